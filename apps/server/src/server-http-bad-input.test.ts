@@ -101,6 +101,11 @@ describe('bad input', () => {
     expect((await fetch(`${node.url}/v1/kv/a`, { method: 'PUT', body })).status).toBe(400);
   });
 
+  it('with a text full of quotes that never ends is refused, and does not hold the node up', async () => {
+    const body = `[1234567890123456,"${'\\"'.repeat(MAX_VALUE_BYTES)}`;
+    expect(await call('PUT', '/v1/kv/a', body)).toMatchObject({ status: 400, body: { code: 'INVALID_ARGUMENT' } });
+  });
+
   it('does not include numbers that can be kept, nor digits in a text', async () => {
     const value = { whole: [1e18, -(2 ** 53)], large: Number.MAX_VALUE, text: '1234567890123456789 "1e400" \\' };
     expect(await call('PUT', '/v1/config/pay/numbers', { value })).toMatchObject({ status: 200 });

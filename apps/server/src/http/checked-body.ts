@@ -2,7 +2,8 @@ import { isUtf8 } from 'node:buffer';
 
 /** Only where one of these is can a number be one that JavaScript changes. */
 const LONG_NUMBER = /\d{16}|\d[eE]\+?\d{3}/;
-const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/gs;
+/** A text need not end: one that does not match would be gone through again from each quote in it, for minutes. */
+const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/gs;
 const LONG_INTEGER = /^-?\d{16,}$/;
 const MAX_SHOWN_CHARACTERS = 64;
 
