@@ -205,7 +205,9 @@ export class PeerStores {
   private shown(known: Known, seenTerm: Term, lastIndex: LogIndex): void {
     const { record } = known;
     if (seenTerm < record.term || (seenTerm === record.term && lastIndex <= record.lastIndex)) return;
-    known.record = { ...record, term: seenTerm, lastIndex };
+    // Not `...record`: see "No spread" in docs/performance.md.
+    const { node, storeId, epoch, mark, knownIndex } = record;
+    known.record = { node, storeId, epoch, mark, term: seenTerm, lastIndex, knownIndex };
   }
 }
 

@@ -24,6 +24,11 @@ export class ByteSource {
   /** A copy of the batch from `#windowStart` on. */
   #window = NO_BYTES;
   #windowStart = 0;
+  /** The locks of a batch have one lease and mostly one value, which their records keep for as long as the history: they share them. */
+  #lastLeaseId: LeaseId | null = null;
+  #lastLeaseIdStart = 0;
+  #lastSmallValue = NO_BYTES;
+  #lastSmallValueStart = 0;
 
   constructor(bytes: Uint8Array) {
     // A plain Uint8Array, whatever came: `slice` of a Node Buffer is a view and would keep the whole entry alive.
@@ -75,8 +80,13 @@ export class ByteSource {
 
   leaseId(): LeaseId {
     this.#require(LEASE_ID_BYTES);
+    const start = this.#position;
     this.#position += LEASE_ID_BYTES;
-    return leaseIdAt(this.#bytes, this.#position - LEASE_ID_BYTES);
+    if (this.#lastLeaseId === null || !this.#repeats(this.#lastLeaseIdStart, LEASE_ID_BYTES)) {
+      this.#lastLeaseId = leaseIdAt(this.#bytes, start);
+      this.#lastLeaseIdStart = start;
+    }
+    return this.#lastLeaseId;
   }
 
   text({ minLength, maxLength }: { readonly minLength: number; readonly maxLength: number }): string {
@@ -96,7 +106,8 @@ export class ByteSource {
     const start = this.#position;
     this.#position += length;
     if (length === 0) return NO_BYTES;
-    if (length <= SMALL_VALUE_BYTES || length > SHARED_VALUE_BYTES) return this.#bytes.slice(start, start + length);
+    if (length <= SMALL_VALUE_BYTES) return this.#smallValue(start, length);
+    if (length > SHARED_VALUE_BYTES) return this.#bytes.slice(start, start + length);
     const { buffer, byteOffset } = this.#bytes;
     if (buffer.byteLength <= KEPT_BUFFER_BYTES) return new Uint8Array(buffer, byteOffset + start, length);
     if (start + length > this.#windowStart + this.#window.length) {
@@ -104,6 +115,23 @@ export class ByteSource {
       this.#windowStart = start;
     }
     return new Uint8Array(this.#window.buffer, start - this.#windowStart, length);
+  }
+
+  #smallValue(start: number, length: number): Uint8Array {
+    if (length !== this.#lastSmallValue.length || !this.#repeats(this.#lastSmallValueStart, length)) {
+      this.#lastSmallValue = this.#bytes.slice(start, start + length);
+      this.#lastSmallValueStart = start;
+    }
+    return this.#lastSmallValue;
+  }
+
+  /** Whether the `length` bytes that were read last stand at `earlier` too. */
+  #repeats(earlier: number, length: number): boolean {
+    const start = this.#position - length;
+    for (let index = 0; index < length; index += 1) {
+      if (this.#bytes[earlier + index] !== this.#bytes[start + index]) return false;
+    }
+    return true;
   }
 
   #require(length: number): void {

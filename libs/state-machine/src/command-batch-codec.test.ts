@@ -36,6 +36,12 @@ describe('command batch codec', () => {
     );
   });
 
+  it('tells leases and short values from those before them that are nearly the same', () => {
+    const values = ['ab', 'ab', 'ac', 'bc', 'b', '', 'b', 'bc'].map((value) => put('a', value));
+    const leases = [1, 1, 2, 2 ** 56, 2 ** 57, 1].map((number) => grant(number));
+    expect(roundTrip(batchOf(...values, ...leases))).toEqual(batchOf(...values, ...leases));
+  });
+
   it('reads a batch of every behaviour, and says which it is', () => {
     const batch = batchOf(put('a', '1'));
     for (const behaviour of Object.values(BEHAVIOURS)) {

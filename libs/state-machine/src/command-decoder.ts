@@ -43,15 +43,22 @@ export function decodeCommand(source: ByteSource): Command {
     case 'queueEnter':
       return {
         type,
-        ...decodeQueue(source),
+        space: decodeSpace(source),
+        name: source.text(KEY_LENGTH),
         leaseId: source.leaseId(),
         wait: decodeFlag(source),
         value: source.bytes(),
       };
     case 'queueLeave':
-      return { type, ...decodeQueue(source), leaseId: source.leaseId(), onlyIfWaiting: decodeFlag(source) };
+      return {
+        type,
+        space: decodeSpace(source),
+        name: source.text(KEY_LENGTH),
+        leaseId: source.leaseId(),
+        onlyIfWaiting: decodeFlag(source),
+      };
     case 'queueEvict':
-      return { type, ...decodeQueue(source) };
+      return { type, space: decodeSpace(source), name: source.text(KEY_LENGTH) };
     case 'compact':
       return { type, revision: revision(source.varint()) };
     default:
@@ -155,10 +162,7 @@ function decodeRange(source: ByteSource): KeyRange {
   return range;
 }
 
-const decodeQueue = (source: ByteSource): { readonly space: QueueSpace; readonly name: string } => ({
-  space: oneOf(QUEUE_SPACES, source.byte()),
-  name: source.text(KEY_LENGTH),
-});
+const decodeSpace = (source: ByteSource): QueueSpace => oneOf(QUEUE_SPACES, source.byte());
 
 /** Grows by what is really there, so a length that lies costs nothing. */
 function decodeList<Element>(source: ByteSource, decodeElement: () => Element): Element[] {

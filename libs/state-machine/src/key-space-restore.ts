@@ -84,16 +84,14 @@ export class KeySpaceRestore {
     const { revision, compactRevision, readableFrom } = this.#meta;
     this.#close(revision + 1);
     const live = new KeyIndex();
-    const departed = new KeyIndex();
     const isAllLive = this.#departed.isEmpty;
     let count = 0;
     for (const key of this.#keys.inOrder()) {
-      const isLive = isAllLive || this.#departed.get(key) === undefined;
-      (isLive ? live : departed).add(key);
+      if (isAllLive || this.#departed.get(key) === undefined) live.add(key);
       count += 1;
       if (count % KEYS_PER_STEP === 0) yield;
     }
-    const versions = new VersionStore({ entries: this.#entries, live, departed });
+    const versions = new VersionStore({ entries: this.#entries, live });
     return new KeySpace({
       versions,
       log: this.#log,

@@ -62,7 +62,7 @@ function emptyContent(maxHotHistoryBytes: number): KeySpaceContent {
   const entries: KeyMap<Key, StoredRecord | KeyHistory> = new KeyMap();
   const log = new RevisionLog(toRevision(FIRST_WRITTEN_REVISION));
   return {
-    versions: new VersionStore({ entries, live: new KeyIndex(), departed: new KeyIndex() }),
+    versions: new VersionStore({ entries, live: new KeyIndex() }),
     log,
     cooling: new HistoryCooling({ entries, log }, toRevision(0), maxHotHistoryBytes),
     unswept: [],

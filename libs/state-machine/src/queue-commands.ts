@@ -18,7 +18,7 @@ export function executeQueueEnter(context: ApplyContext, command: CommandOf<'que
   if (command.name === '') return refusal('MALFORMED');
   if (queuedKey.length > MAX_KEY_BYTES || value.length > MAX_VALUE_BYTES) return refusal('TOO_LARGE');
   if (!leases.has(leaseId)) return refusal('LEASE_NOT_FOUND');
-  const place = queues.find(command, queuedKey);
+  const place = queues.find(command);
   const holder = queues.holder(command.space, command.name);
   if (!command.wait && holder !== null && place?.holding !== true) {
     return { type: 'held', revision: keySpace.revision, holder: describe(holder) };

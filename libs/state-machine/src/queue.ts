@@ -14,6 +14,8 @@ export type QueueMember = {
 
 /** The members of one queue in the order of their `createRevision`: a linked list, so that anyone leaves in O(1). */
 export class Queue {
+  /** Somebody has entered or left, and who holds now is not settled yet. */
+  isTouched = false;
   #head: QueueMember | null = null;
   #tail: QueueMember | null = null;
   #size = 0;

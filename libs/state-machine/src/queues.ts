@@ -25,7 +25,8 @@ export class Queues {
   readonly #members = new KeyMap<string, QueueMember>();
   readonly #queues: Record<QueueSpace, KeyMap<string, Queue>> = { locks: new KeyMap(), elections: new KeyMap() };
   readonly #names: Record<QueueSpace, KeyIndex<string>> = { locks: new KeyIndex(), elections: new KeyIndex() };
-  readonly #touched = new Set<Queue>();
+  /** Entered or left since they were last settled, each once. */
+  #touched: Queue[] = [];
 
   queue(space: QueueSpace, name: string): Queue | null {
     return this.#queues[space].get(name) ?? null;
@@ -36,12 +37,12 @@ export class Queues {
     return this.queue(space, name)?.head ?? null;
   }
 
-  /**
-   * Where the lease stands; the older place when both spellings of its key are there.
-   * @param key of the place, for who has it already
-   */
-  find(place: QueuePlace, key = queueKey(place)): QueueMember | null {
-    const padded = this.#members.get(key) ?? null;
+  /** Where the lease stands; the older place when both spellings of its key are there. */
+  find(place: QueuePlace): QueueMember | null {
+    // Mostly the lock is free or its holder asks, and no key need be put together.
+    const holder = this.holder(place.space, place.name);
+    if (holder === null || holder.place.leaseId === place.leaseId) return holder;
+    const padded = this.#members.get(queueKey(place)) ?? null;
     if (!place.leaseId.startsWith('0')) return padded;
     const unpadded = this.#members.get(unpaddedQueueKey(place)) ?? null;
     if (padded === null || unpadded === null) return padded ?? unpadded;
@@ -75,14 +76,15 @@ export class Queues {
 
   /** Whoever became a holder by the revision's events, each told once. */
   settle(): readonly QueueGrant[] {
-    if (this.#touched.size === 0) return NO_GRANTS;
+    if (this.#touched.length === 0) return NO_GRANTS;
     const grants: QueueGrant[] = [];
-    for (const queue of this.#touched) {
+    for (const queue of this.#takeTouched()) {
       for (const { place, record } of newHolders(queue)) {
-        grants.push({ ...place, fencingToken: record.createRevision });
+        // Not `...place`: see "No spread" in docs/performance.md.
+        const { space, name, leaseId } = place;
+        grants.push({ space, name, leaseId, fencingToken: record.createRevision });
       }
     }
-    this.#touched.clear();
     return grants;
   }
 
@@ -99,7 +101,7 @@ export class Queues {
    */
   *settleRestored(): Generator<undefined, void> {
     let inStep = 0;
-    for (const queue of this.#touched) {
+    for (const queue of this.#takeTouched()) {
       checkRows(queue.sort(), `two keys of one queue were created in one revision: ${queue.head?.place.name ?? ''}`);
       newHolders(queue);
       inStep += queue.size;
@@ -107,7 +109,19 @@ export class Queues {
       inStep = 0;
       yield;
     }
-    this.#touched.clear();
+  }
+
+  #touch(queue: Queue): void {
+    if (queue.isTouched) return;
+    queue.isTouched = true;
+    this.#touched.push(queue);
+  }
+
+  #takeTouched(): readonly Queue[] {
+    const touched = this.#touched;
+    this.#touched = [];
+    for (const queue of touched) queue.isTouched = false;
+    return touched;
   }
 
   #enter(record: KeyRecord, leaseId: LeaseId): void {
@@ -123,15 +137,14 @@ export class Queues {
   #append(place: QueuePlace, record: KeyRecord): void {
     const queue = this.#queueFor(place);
     this.#members.set(record.key, queue.append(place, record));
-    this.#touched.add(queue);
+    this.#touch(queue);
   }
 
   #leave(key: string, member: QueueMember): void {
     const { queue, place } = member;
     queue.remove(member);
     this.#members.delete(key);
-    this.#touched.add(queue);
-    if (queue.size > 0) return;
+    if (queue.size > 0) return this.#touch(queue);
     this.#queues[place.space].delete(place.name);
     this.#names[place.space].delete(place.name);
   }

@@ -6,13 +6,10 @@ import type { KeyRange } from './key-range.js';
 import type { KeyMap } from './key-map.js';
 import type { StoredRecord } from './stored-record.js';
 
-/** Each key that has an entry is in one of the two indexes. */
 type VersionStoreContent = {
   readonly entries: KeyMap<Key, StoredRecord | KeyHistory>;
   /** Keys that exist. */
   readonly live: KeyIndex;
-  /** Keys that were deleted and of which older versions can still be read. */
-  readonly departed: KeyIndex;
 };
 
 const NOTHING: readonly KeyVersion[] = [];
@@ -24,13 +21,11 @@ const NOTHING: readonly KeyVersion[] = [];
 export class VersionStore {
   readonly #entries: KeyMap<Key, StoredRecord | KeyHistory>;
   readonly #live: KeyIndex;
-  readonly #departed: KeyIndex;
 
   /** @param content to begin with; becomes the store's own */
   constructor(content: VersionStoreContent) {
     this.#entries = content.entries;
     this.#live = content.live;
-    this.#departed = content.departed;
   }
 
   current(key: Key): StoredRecord | null {
@@ -46,15 +41,10 @@ export class VersionStore {
     const { key } = version;
     if (previous === null) this.#live.add(key);
     const entry = this.#entries.get(key);
-    if (entry instanceof KeyHistory) {
-      if (previous === null) this.#departed.delete(key);
-      entry.append(version);
-    } else if (entry !== undefined) this.#entries.set(key, new KeyHistory([entry, version]));
+    if (entry instanceof KeyHistory) entry.append(version);
+    else if (entry !== undefined) this.#entries.set(key, new KeyHistory([entry, version]));
     else if (isRecord(version)) this.#entries.set(key, version);
-    if (!isRecord(version)) {
-      this.#live.delete(key);
-      this.#departed.add(key);
-    }
+    if (!isRecord(version)) this.#live.delete(key);
   }
 
   /** The record that was current at `revision`, which must not be below the compacted one. */
@@ -103,10 +93,8 @@ export class VersionStore {
     const entry = this.#entries.get(key);
     if (!(entry instanceof KeyHistory)) return NOTHING;
     const dropped = entry.dropBefore(compactRevision, limit);
-    if (entry.length === 0) {
-      this.#entries.delete(key);
-      this.#departed.delete(key);
-    } else if (entry.length === 1 && isRecord(entry.newest)) this.#entries.set(key, entry.newest);
+    if (entry.length === 0) this.#entries.delete(key);
+    else if (entry.length === 1 && isRecord(entry.newest)) this.#entries.set(key, entry.newest);
     return dropped;
   }
 }

@@ -24,6 +24,7 @@ import type {
 import { bytesOfText, keyOfText, rangeOfWire } from './key-text.js';
 
 const EMPTY_VALUE = new Uint8Array(0);
+const LOCK_WITHOUT_OWNER = lockValue(undefined);
 
 /** The command of a request that has passed validation. `newLeaseId` serves a grant that chose no id itself. */
 export function commandOf(request: WriteRequest, newLeaseId: () => LeaseId): Command {
@@ -180,5 +181,9 @@ function comparisonOf(comparison: WireComparison): Comparison {
 /** A lock's value says how it is held and by whom; an election's is what the candidate proclaims. */
 function queueValue(request: AcquireRequest): Uint8Array {
   if (request.space === 'elections') return request.value ?? EMPTY_VALUE;
-  return Buffer.from(JSON.stringify({ mode: 'exclusive', owner: request.owner }), 'utf8');
+  return request.owner === undefined ? LOCK_WITHOUT_OWNER : lockValue(request.owner);
+}
+
+function lockValue(owner: unknown): Uint8Array {
+  return Buffer.from(JSON.stringify({ mode: 'exclusive', owner }), 'utf8');
 }

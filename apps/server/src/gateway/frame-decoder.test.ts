@@ -30,9 +30,14 @@ describe('reading a client’s frame', () => {
     );
   });
 
-  it('takes short texts apart that begin alike and are as long', () => {
-    const texts = ['range', 'rangs', 'räng', 'range', '', 'r', '\u0012', '', 'räng', 'rangs'];
+  it('takes short texts apart that begin and end alike and are as long', () => {
+    const texts = ['range', 'rinse', 'räne', 'range', '', 'r', '\u0012', '', 'räne', 'rinse'];
     expect(decodeFrame(packr.pack(texts))).toEqual(texts);
+  });
+
+  it('does not take bytes that are no UTF-8 for a text that it has read before', () => {
+    expect(decodeFrame(packr.pack('aäa'))).toBe('aäa');
+    expect(() => decodeFrame(Buffer.of(0xa4, ...Buffer.from('aäaa', 'latin1')))).toThrow(MalformedFrame);
   });
 
   it('leaves out a field that is undefined', () => {

@@ -25,10 +25,10 @@ export function decodeFrame(frame: Buffer): unknown {
 /** No field of the wire has a longer name. */
 const MAX_REPEATED_LENGTH = 16;
 /**
- * The last short text of each length and first character. Most are names of fields and operations, which every request has: to compare
- * them takes a tenth of what it takes to make a string.
+ * The last short text of each length, first and last character (`lease` and `locks` come in turns). Most are names of fields and
+ * operations, which every request has: to compare them takes a tenth of what it takes to make a string.
  */
-const repeatedTexts: (string | undefined)[] = Array.from({ length: (MAX_REPEATED_LENGTH + 1) << 5 });
+const repeatedTexts: (string | undefined)[] = Array.from({ length: (MAX_REPEATED_LENGTH + 1) << 8 });
 
 class FrameReader {
   private position = 0;
@@ -138,15 +138,22 @@ class FrameReader {
 
   private text(length: number): string {
     const start = this.advance(length);
-    const place = length > MAX_REPEATED_LENGTH ? -1 : (length << 5) | ((this.frame[start] ?? 0) & 0x1f);
+    if (length === 0 || length > MAX_REPEATED_LENGTH) return this.textAt(start, length);
+    const first = this.frame[start] ?? 0;
+    const last = this.frame[start + length - 1] ?? 0;
+    const place = (length << 8) | ((first & 0x1f) << 3) | (last & 0x07);
     const repeated = repeatedTexts[place];
     if (repeated !== undefined && this.holdsAt(start, repeated)) return repeated;
+    const text = this.textAt(start, length);
+    // Only ASCII can be compared with its bytes.
+    if (text.length === length) repeatedTexts[place] = text;
+    return text;
+  }
+
+  private textAt(start: number, length: number): string {
     // One character for each byte: plain ASCII, or bytes to be looked at once more.
     const text = this.frame.toString('latin1', start, start + length);
-    if (ASCII.test(text)) {
-      if (place >= 0) repeatedTexts[place] = text;
-      return text;
-    }
+    if (ASCII.test(text)) return text;
     const bytes = this.frame.subarray(start, start + length);
     if (!isUtf8(bytes)) throw new MalformedFrame('text that is not UTF-8');
     return bytes.toString('utf8');

@@ -27,6 +27,7 @@ export class Waiters {
   }
 
   remove(waiter: Waiter): void {
+    if (this.count === 0) return;
     const key = placeKey(waiter.place);
     const waiters = this.byPlace.get(key);
     if (waiters?.delete(waiter) !== true) return;
