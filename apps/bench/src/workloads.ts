@@ -32,6 +32,10 @@ export const put = (client: Latchkey) => (position: number) => client.kv.put(key
 
 export const linearizableGet = (client: Latchkey) => (position: number) => client.kv.get(keyAt(position));
 
+/** As applications take locks: with a limit for the wait, an owner, and a signal. */
+export const lockedRun = (client: Latchkey) => (position: number) =>
+  client.lock(keyAt(position)).run(({ signal }) => signal.throwIfAborted(), { waitMs: 5_000, owner: { job: 'bench' } });
+
 /** Uncontended: every pair has a lock name of its own among the keys. */
 export const lockPair = (client: Latchkey) => async (position: number) => {
   const lock = await client.lock(`bench/${position % KEY_COUNT}`).acquire();

@@ -108,9 +108,8 @@ export class ClientCore {
       },
       failed: (error) => this.#rejectOpening(error),
     });
-    const session = (signal?: AbortSignal): Promise<KeptLease> => this.#sessions.whenReady(signal);
     const { requests, watches } = this;
-    this.claims = new Claims({ requests, watches, clock, turns: new LocalTurns(clock), session });
+    this.claims = new Claims({ requests, watches, clock, turns: new LocalTurns(clock), sessions: this.#sessions });
   }
 
   get session(): KeptLease | null {

@@ -3,6 +3,7 @@ import { ClientClosedError, LockHeldError, UnavailableError, hasCode } from '../
 import type { Clock } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { KeptLease } from '../session/kept-lease.js';
+import type { SessionKeeper } from '../session/session-keeper.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import { Claim } from './claim.js';
 import { HeldClaims } from './held-claims.js';
@@ -19,8 +20,8 @@ export type ClaimRequest = {
   readonly space: WireQueueSpace;
   readonly name: string;
   /** 0 = only if it is free; absent = as long as it takes. Counts the wait inside this client too. */
-  readonly waitMs?: number;
-  readonly signal?: AbortSignal;
+  readonly waitMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
   readonly owner?: unknown;
   readonly value?: Uint8Array;
 };
@@ -30,7 +31,7 @@ export type ClaimsParts = {
   readonly watches: WatchHub;
   readonly clock: Clock;
   readonly turns: LocalTurns;
-  readonly session: (signal?: AbortSignal) => Promise<KeptLease>;
+  readonly sessions: Pick<SessionKeeper, 'live' | 'whenReady'>;
 };
 
 /** Takes and gives back places at the front of queues (locks, elections). */
@@ -82,7 +83,7 @@ export class Claims {
     let leaveTurn = true;
     try {
       for (;;) {
-        const lease = await this.#session(request, waitUntilMs);
+        const lease = this.parts.sessions.live ?? (await this.#nextSession(request, waitUntilMs));
         const outcome = await this.#askOnce({ request, lease, waitUntilMs, turn });
         // A waiter whose session ended, or whose place was taken away, has lost nothing but its place: it queues again.
         if (outcome === 'askAgain') continue;
@@ -121,10 +122,10 @@ export class Claims {
     });
   }
 
-  async #session(request: ClaimRequest, waitUntilMs: number): Promise<KeptLease> {
+  async #nextSession(request: ClaimRequest, waitUntilMs: number): Promise<KeptLease> {
     const { signal } = request;
     const deadlineMs = this.#answerDeadlineMs(waitUntilMs);
-    if (deadlineMs === Number.POSITIVE_INFINITY) return this.parts.session(signal);
+    if (deadlineMs === Number.POSITIVE_INFINITY) return this.parts.sessions.whenReady(signal);
     signal?.throwIfAborted();
     const gaveUp = new AbortController();
     const timer = this.parts.clock.setTimer(Math.max(0, deadlineMs - this.parts.clock.nowMs()), () =>
@@ -134,7 +135,7 @@ export class Claims {
     const onAbort = (): void => gaveUp.abort(signal?.reason);
     signal?.addEventListener('abort', onAbort, { once: true });
     try {
-      return await this.parts.session(gaveUp.signal);
+      return await this.parts.sessions.whenReady(gaveUp.signal);
     } finally {
       timer.cancel();
       signal?.removeEventListener('abort', onAbort);

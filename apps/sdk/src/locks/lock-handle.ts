@@ -29,8 +29,10 @@ export class LockHandle {
    * @throws LockHeldError when `waitMs` is over; UnavailableError when no node answers; the signal's reason when it aborts
    */
   async acquire(options: AcquireOptions = {}): Promise<Lock> {
-    const owner = options.owner === undefined ? {} : { owner: plainJson(options.owner) };
-    return new Lock(this.name, await this.claims.acquire({ ...options, ...owner, space: 'locks', name: this.name }));
+    const { name } = this;
+    const { waitMs, signal } = options;
+    const owner = options.owner === undefined ? undefined : plainJson(options.owner);
+    return new Lock(name, await this.claims.acquire({ space: 'locks', name, waitMs, signal, owner }));
   }
 
   /** The lock if it is free now, else null. */

@@ -34,6 +34,11 @@ export class SessionKeeper {
     return this.#current;
   }
 
+  /** The session, if it can be relied on now. */
+  get live(): KeptLease | null {
+    return this.#current?.isLive === true ? this.#current : null;
+  }
+
   start(): void {
     void this.#open();
   }
@@ -41,7 +46,8 @@ export class SessionKeeper {
   /** Resolves with a live session, at once when there is one. */
   whenReady(signal?: AbortSignal): Promise<KeptLease> {
     if (this.#closedBy !== null) return Promise.reject(this.#closedBy);
-    if (this.#current?.isLive === true) return Promise.resolve(this.#current);
+    const { live } = this;
+    if (live !== null) return Promise.resolve(live);
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {
         this.#waiters.delete(waiter);
