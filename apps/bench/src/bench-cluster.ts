@@ -4,17 +4,13 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { poll } from './cluster/poll.js';
 
-const OWN_CLI_ENTRY = fileURLToPath(new URL('../../../../cli/apps/cli/src/main.js', import.meta.url));
 const START_TIMEOUT_MS = 60_000;
 
-export type BenchNode = {
+type BenchNode = {
   readonly id: string;
   readonly clientUrl: string;
-  readonly pid: number;
-  readonly postgresPid: number | null;
 };
 
 /** Three nodes on fresh data of their own, brought up by `latchkey up` as a user would. */
@@ -24,8 +20,8 @@ export class BenchCluster implements AsyncDisposable {
     private readonly up: ChildProcess,
   ) {}
 
-  /** @param options.cliEntry the built program of another checkout, to measure that one */
-  static async start({ cliEntry = OWN_CLI_ENTRY } = {}): Promise<BenchCluster> {
+  /** @param options.cliEntry the built program of the checkout that is measured */
+  static async start({ cliEntry }: { readonly cliEntry: string }): Promise<BenchCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'latchkey-bench-'));
     const clientPort = await freePortRange();
     const peerPort = clientPort + PORTS_APART;
@@ -47,22 +43,16 @@ export class BenchCluster implements AsyncDisposable {
     return cluster;
   }
 
-  get endpoints(): readonly string[] {
-    return this.nodes().map(({ clientUrl }) => clientUrl);
-  }
-
   /** The nodes that run at the moment. */
-  nodes(): readonly BenchNode[] {
+  private nodes(): readonly BenchNode[] {
     const state = JSON.parse(readFileSync(join(this.directory, 'cluster.json'), 'utf8')) as {
-      nodes: { id: string; clientUrl: string; process: { pid: number } | null; postgres: { pid: number } | null }[];
+      nodes: { id: string; clientUrl: string; process: { pid: number } | null }[];
     };
-    return state.nodes.flatMap(({ id, clientUrl, process: node, postgres }) =>
-      node === null ? [] : [{ id, clientUrl, pid: node.pid, postgresPid: postgres?.pid ?? null }],
-    );
+    return state.nodes.flatMap(({ id, clientUrl, process: node }) => (node === null ? [] : [{ id, clientUrl }]));
   }
 
   /** The node that all running ones take for the leader, or null when they do not agree (yet). */
-  async leader(): Promise<BenchNode | null> {
+  private async leader(): Promise<BenchNode | null> {
     try {
       const nodes = this.nodes();
       const leaders = await Promise.all(nodes.map(({ clientUrl }) => leaderAccordingTo(clientUrl)));

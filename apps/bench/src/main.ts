@@ -8,23 +8,19 @@ import { compareCommand } from './comparison/compare-command.js';
 import { stageCommand } from './comparison/stage-command.js';
 import { durabilityCommands } from './durability/durability-commands.js';
 import { positiveNumber } from './option-parsers.js';
-import { measureSpeed, type SpeedOptions } from './speed.js';
 
 const program = new Command('bench')
   .description('Measures clusters of three nodes on this machine, fsync on.')
   .addHelpText(
     'after',
     `
+Without a command it compares, for more than an hour; \`--quick\` takes two minutes, \`help compare\` has all options.
+
 rounds, sizes, catch-up and sustained are the measurements of docs/durability.md. They take from several minutes to half
 an hour, print what they find on the way, and end with 1 when a goal is missed; \`help <command>\` names a short form.`,
   );
 
-program
-  .command('speed', { isDefault: true })
-  .description('throughput, latency, idle costs and fail-over: 256 B values over 10,000 keys, one client')
-  .option('--quick', 'shorter runs')
-  .option('--only <names>', 'idle, put, get, lock, failover (comma separated)', (text: string) => text.split(','))
-  .action((options: SpeedOptions) => measureSpeed(options));
+program.addCommand(compareCommand(), { isDefault: true });
 for (const command of durabilityCommands()) program.addCommand(command);
 program
   .command('budget')
@@ -41,7 +37,6 @@ program
 program.command('echo', { hidden: true }).action(serveEcho);
 program.command('bare-member', { hidden: true }).action(serveBareMember);
 program.addCommand(buildsCommand());
-program.addCommand(compareCommand());
 program.addCommand(stageCommand(), { hidden: true });
 
 await program.parseAsync();

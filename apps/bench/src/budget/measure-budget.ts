@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { ProcessCluster } from '../cluster/process-cluster.js';
 import { connectToLeader } from '../durability/leader-client.js';
 import { linearizableGet, lockPair, loop, put } from '../workloads.js';
@@ -18,22 +19,29 @@ export async function measureBudget({ seconds }: { readonly seconds: number }): 
   await using client = await connectToLeader(cluster);
   const leader = await cluster.leader();
   console.log(
-    `CPU per operation in µs; p50 in ms. ${seconds} s each, ${WARM_UP_MS / 1_000} s before each that do not count`,
+    `CPU per operation in µs; p50 in ms; bytes per operation on all connections. ${seconds} s each, ${WARM_UP_MS / 1_000} s before each that do not count`,
   );
-  console.log(['', 'per s', 'p50', ...PARTS, 'together'].map((title) => title.padStart(11)).join(''));
+  console.log(['', 'per s', 'p50', ...PARTS, 'together', 'bytes'].map((title) => title.padStart(11)).join(''));
   for (const { name, operation, inFlight: counts } of LOADS) {
     for (const inFlight of counts) {
       const repeat = operation(client);
       await loop({ inFlight, durationMs: WARM_UP_MS }, repeat);
+      const bytesBefore = await readLoopbackBytes();
       const before = await readCpuByPart(cluster, leader);
       const { perSecond, latencyMs } = await loop({ inFlight, durationMs: seconds * 1_000 }, repeat);
       const cpu = perOperation(before, await readCpuByPart(cluster, leader), latencyMs.count);
-      const figures = [...PARTS.map((part) => cpu[part]), together(cpu)].map((microseconds) => microseconds.toFixed(0));
+      const byteCount = ((await readLoopbackBytes()) - bytesBefore) / latencyMs.count;
+      const figures = [...PARTS.map((part) => cpu[part]), together(cpu), byteCount].map((figure) => figure.toFixed(0));
       const cells = [`${name}, ${inFlight}`, perSecond.toFixed(0), latencyMs.p50.toFixed(2), ...figures];
       console.log(cells.map((cell) => cell.padStart(11)).join(''));
     }
   }
   await printFloors(cluster.member(leader).databaseUrl);
+}
+
+/** Between client, nodes and databases, with the headers of TCP; and whatever else talks on this machine. */
+async function readLoopbackBytes(): Promise<number> {
+  return Number(await readFile('/sys/class/net/lo/statistics/tx_bytes', 'utf8'));
 }
 
 async function printFloors(databaseUrl: string): Promise<void> {

@@ -13,15 +13,17 @@ import { resultJson, type ComparisonReport } from './report/result-json.js';
 import { resultSummary } from './report/result-summary.js';
 import { resultTable } from './report/result-table.js';
 import { runComparison, type ComparisonListener } from './run-comparison.js';
+import { OURS } from './verdict.js';
 import { WORKLOAD_CHOICES } from './workloads/all-workloads.js';
 
 const DEFAULT_OUT = join('docs', 'benchmarks');
+const PEER_NAMES = SYSTEM_NAMES.filter((name) => name !== OURS);
 
 type CompareFlags = {
   readonly quick?: boolean;
   readonly large?: boolean;
   readonly only?: readonly string[];
-  readonly systems: readonly SystemName[];
+  readonly peers: readonly (SystemName | 'none')[];
   readonly runs?: number;
   readonly out: string;
   readonly dataFolder: string;
@@ -37,7 +39,7 @@ export function compareCommand(): Command {
     .option('--quick', 'about two minutes: one short run, without the slowest workloads')
     .option('--large', 'growth up to a million keys as well')
     .option('--only <workloads>', WORKLOAD_CHOICES.join(', '), listOf(WORKLOAD_CHOICES))
-    .option('--systems <names>', SYSTEM_NAMES.join(', '), listOf(SYSTEM_NAMES), SYSTEM_NAMES)
+    .option('--peers <names>', 'comma separated, or none', listOf([...PEER_NAMES, 'none']), PEER_NAMES)
     .option('--runs <count>', `default ${DEFAULT_RUNS}, ${QUICK_RUNS} when quick`, positiveInteger)
     .option('--out <folder>', 'where JSON and SVG go', DEFAULT_OUT)
     .option('--data-folder <folder>', 'where the members keep their data while they run', tmpdir())
@@ -55,8 +57,10 @@ async function compare(flags: CompareFlags): Promise<void> {
     throw new Error(`${flags.dataFolder} is in memory, where fsync costs nothing: choose another --data-folder`);
   }
   const startedAt = new Date().toISOString();
-  const { systems, skipped } = installed(flags.systems);
+  const { systems, skipped } = installed(flags.peers);
   for (const { name, missing } of skipped) console.log(`${name} is skipped: ${missing} is not installed`);
+  if (!quick && flags.only === undefined)
+    console.log('With all peers this takes more than an hour; --quick two minutes.');
 
   const plan = { systems, only: flags.only ?? null, quick, runs, settings, dataFolder: flags.dataFolder };
   const { results, failures } = await runComparison(plan, progress(runs));
@@ -76,11 +80,11 @@ async function compare(flags: CompareFlags): Promise<void> {
   writeFiles(flags, report);
 }
 
-function installed(names: readonly SystemName[]): {
+function installed(peers: CompareFlags['peers']): {
   readonly systems: readonly System[];
   readonly skipped: readonly { readonly name: SystemName; readonly missing: string }[];
 } {
-  const systems = SYSTEM_NAMES.filter((name) => names.includes(name)).map((name) => ALL_SYSTEMS[name]);
+  const systems = SYSTEM_NAMES.filter((name) => name === OURS || peers.includes(name)).map((name) => ALL_SYSTEMS[name]);
   const checked = systems.map((system) => ({ system, missing: system.missing() }));
   return {
     systems: checked.filter(({ missing }) => missing === null).map(({ system }) => system),

@@ -1,5 +1,6 @@
-import { readCpuSeconds, readMemoryBytes } from '../peers/tree-usage.js';
+import { readCpuSeconds, readMemoryBytes, readPeakRssBytes } from '../peers/tree-usage.js';
 import type { Cluster, Member } from '../peers/system.js';
+import type { Sample } from './quantity.js';
 
 const rootsOf = (members: readonly Member[]): readonly number[] =>
   members.flatMap(({ pid, otherPids }) => [pid, ...otherPids]);
@@ -25,6 +26,11 @@ export class CpuMeter {
   }
 }
 
-export async function readClusterMemoryMiB(cluster: Cluster): Promise<number> {
-  return (await readMemoryBytes(rootsOf(cluster.members()))) / 1024 ** 2;
+/** What all servers have now, and the most since they were started. */
+export async function measureMemory(cluster: Cluster, workload: string): Promise<readonly Sample[]> {
+  const roots = rootsOf(cluster.members());
+  return [
+    { workload, quantity: 'memoryMiB', value: (await readMemoryBytes(roots)) / 1024 ** 2 },
+    { workload, quantity: 'peakRssMiB', value: (await readPeakRssBytes(roots)) / 1024 ** 2 },
+  ];
 }

@@ -26,6 +26,38 @@ describe('goals', () => {
     expect(outcomes.map(({ reached }) => reached)).toEqual([true, false, true]);
   });
 
+  it('that every round must keep are missed by one bad round among good ones', () => {
+    const what = { workload: 'leader killed', quantity: 'failedWrites' } as const;
+    const row: ResultRow = { ...what, bySystem: new Map([['latchkey', spreadOf([0, 3, 0])]]) };
+    const outcomes = goalOutcomes(
+      [row],
+      [
+        { ...what, neverAbove: 0 },
+        { ...what, neverAbove: 3 },
+      ],
+    );
+    expect(outcomes.map(({ reached }) => reached)).toEqual([false, true]);
+    expect(outcomes.map(describeGoal)[0]).toContain('3.0 at worst, goal never above 0');
+  });
+
+  it('for growth compare Latchkey with itself, where both sizes were measured', () => {
+    const rate = (workload: string, value: number): ResultRow => ({
+      workload,
+      quantity: 'perSecond',
+      bySystem: new Map([['latchkey', spreadOf([value])]]),
+    });
+    const goals = [0.5, 0.6].map((share): Goal => ({
+      workload: 'many',
+      quantity: 'perSecond',
+      ofWorkload: 'few',
+      share,
+    }));
+    const outcomes = goalOutcomes([rate('few', 100), rate('many', 50)], goals);
+    expect(outcomes.map(({ reached }) => reached)).toEqual([true, false]);
+    expect(outcomes.map(describeGoal)[1]).toBe('many, per second: 0.50 times that of "few", goal 0.60');
+    expect(goalOutcomes([rate('many', 50)], goals)).toEqual([]);
+  });
+
   it('have no outcome where the workload or the peer was not measured', () => {
     expect(goalOutcomes([ROW], [goal({ against: 'nats', advantage: 1 })])).toEqual([]);
     expect(goalOutcomes([], [goal({ atMost: 2 })])).toEqual([]);

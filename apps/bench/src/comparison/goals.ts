@@ -4,12 +4,17 @@ import { QUANTITIES, formatValue, type Quantity } from './quantity.js';
 import { OURS, advantageOver } from './verdict.js';
 import { WORKLOAD_NAMES as NAMES } from './workload-names.js';
 
-/** What Latchkey is to reach in one run: an advantage over a peer, or (without a peer) a median of its own. */
+/**
+ * What Latchkey is to reach in one run: an advantage over a peer, a share of what it does in another workload, or a value of its own.
+ * All by the median, but for `neverAbove`, which every round must keep.
+ */
 export type Goal = {
   readonly workload: string;
   readonly quantity: Quantity;
 } & (
   | { readonly against: SystemName; readonly advantage: number }
+  | { readonly ofWorkload: string; readonly share: number }
+  | { readonly neverAbove: number }
   | { readonly atMost: number }
   | { readonly atLeast: number }
 );
@@ -45,10 +50,18 @@ export const GOALS: readonly Goal[] = [
   { workload: NAMES.watch(100, 'own'), quantity: 'p99Ms', atMost: 15 },
   ...against(NAMES.watchCeiling, 'perSecond', { nats: 2, etcd: 3 }),
   { workload: NAMES.leaderKilled, quantity: 'gapMs', atMost: 150 },
-  { workload: NAMES.leaderKilled, quantity: 'failedWrites', atMost: 0 },
+  { workload: NAMES.leaderKilled, quantity: 'gapMs', neverAbove: 500 },
+  { workload: NAMES.leaderKilled, quantity: 'failedWrites', neverAbove: 0 },
   ...against(NAMES.leaderKilled, 'gapMs', { zookeeper: 8, etcd: 16 }),
   { workload: NAMES.leaderHung, quantity: 'gapMs', atMost: 1_000 },
   { workload: NAMES.size(1_000_000), quantity: 'memoryMiB', atMost: 1_024 * MEMBERS },
+  { workload: NAMES.restart(1_000_000), quantity: 'restartMs', atMost: 5_000 },
+  ...(['put', 'get'] as const).map((operation): Goal => ({
+    workload: NAMES.growth(operation, 1_000_000),
+    quantity: 'perSecond',
+    ofWorkload: NAMES.growth(operation, 1_000),
+    share: 1 / 1.5,
+  })),
   { workload: NAMES.idle, quantity: 'memoryMiB', atMost: 120 * MEMBERS },
   { workload: NAMES.idle, quantity: 'cpuPercent', atMost: 2 * MEMBERS },
 ];
@@ -58,18 +71,29 @@ export type GoalOutcome = { readonly goal: Goal; readonly reached: boolean; read
 /** Goals that were not measured have no outcome. */
 export function goalOutcomes(rows: readonly ResultRow[], goals: readonly Goal[] = GOALS): readonly GoalOutcome[] {
   return goals.flatMap((goal) => {
-    const row = rows.find(({ workload, quantity }) => workload === goal.workload && quantity === goal.quantity);
-    const measured = row === undefined ? null : measuredFor(goal, row);
+    const measured = measuredFor(goal, rows);
     return measured === null ? [] : [{ goal, measured, reached: isReached(goal, measured) }];
   });
 }
 
-function measuredFor(goal: Goal, row: ResultRow): number | null {
-  return 'against' in goal ? advantageOver(goal.against, row) : (row.bySystem.get(OURS)?.median ?? null);
+function measuredFor(goal: Goal, rows: readonly ResultRow[]): number | null {
+  const rowOf = (name: string) =>
+    rows.find(({ workload, quantity }) => workload === name && quantity === goal.quantity);
+  const row = rowOf(goal.workload);
+  const ours = row?.bySystem.get(OURS);
+  if (row === undefined || ours === undefined) return null;
+  if ('against' in goal) return advantageOver(goal.against, row);
+  if ('ofWorkload' in goal) {
+    const other = rowOf(goal.ofWorkload)?.bySystem.get(OURS);
+    return other === undefined ? null : ours.median / other.median;
+  }
+  return 'neverAbove' in goal ? ours.max : ours.median;
 }
 
 function isReached(goal: Goal, measured: number): boolean {
   if ('against' in goal) return measured >= goal.advantage;
+  if ('ofWorkload' in goal) return measured >= goal.share;
+  if ('neverAbove' in goal) return measured <= goal.neverAbove;
   return 'atMost' in goal ? measured <= goal.atMost : measured >= goal.atLeast;
 }
 
@@ -80,6 +104,11 @@ export function describeGoal({ goal, measured }: GoalOutcome): string {
   if ('against' in goal) {
     return `${what}: ${measured.toFixed(2)} times as good as ${goal.against}, goal ${goal.advantage.toFixed(2)}`;
   }
+  if ('ofWorkload' in goal) {
+    return `${what}: ${measured.toFixed(2)} times that of "${goal.ofWorkload}", goal ${goal.share.toFixed(2)}`;
+  }
+  const value = `${formatValue(goal.quantity, measured)} ${unit}`.trimEnd();
+  if ('neverAbove' in goal) return `${what}: ${value} at worst, goal never above ${goal.neverAbove}`;
   const limit = 'atMost' in goal ? `at most ${goal.atMost}` : `at least ${goal.atLeast}`;
-  return `${what}: ${formatValue(goal.quantity, measured)} ${unit}`.trimEnd() + `, goal ${limit}`;
+  return `${what}: ${value}, goal ${limit}`;
 }

@@ -12,6 +12,7 @@ export const QUANTITIES = {
   failedWrites: { label: 'writes that failed, per round', unit: '', better: 'lower', digits: 1 },
   restartMs: { label: 'until the first read', unit: 'ms', better: 'lower', digits: 0 },
   memoryMiB: { label: 'memory of all servers', unit: 'MiB', better: 'lower', digits: 0 },
+  peakRssMiB: { label: 'peak RSS, all processes added up', unit: 'MiB', better: 'lower', digits: 0 },
   cpuPercent: { label: 'CPU of all servers, of one core', unit: '%', better: 'lower', digits: 2 },
 } as const satisfies Record<string, QuantityShape>;
 

@@ -10,7 +10,7 @@ export const WORKLOAD_NAMES = {
   growth: (operation: LoadOperation, keys: number) =>
     `${operation}, 64 in flight, ${keys.toLocaleString('en-US')} keys`,
   size: (keys: number) => `with ${keys.toLocaleString('en-US')} keys`,
-  restart: 'restart with 100,000 keys',
+  restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
   memory: 'after all of put, get, lock and watch',
 } as const;

@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { parseProcessStat, readCpuSeconds, readMemoryBytes, treeOf } from './tree-usage.js';
+import { parseProcessStat, readCpuSeconds, readMemoryBytes, readPeakRssBytes, treeOf } from './tree-usage.js';
 
 const MEBIBYTE = 1024 ** 2;
+const PEAK_BYTES = 256 * MEBIBYTE;
 
 describe('usage of process trees', () => {
   it('reads a line whose command name holds blanks and parentheses', () => {
@@ -31,6 +32,19 @@ describe('usage of process trees', () => {
       expect(await readMemoryBytes([pid])).toBeGreaterThan(MEBIBYTE);
     } finally {
       process_.kill('SIGKILL');
+    }
+  });
+
+  it('knows how much memory a process had that has given it back', async () => {
+    const program = `
+      Buffer.alloc(${PEAK_BYTES}, 1);
+      setInterval(() => (gc(), process.memoryUsage.rss() < ${PEAK_BYTES} && console.log('freed')), 10);`;
+    const child = spawn(process.execPath, ['--expose-gc', '-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
+    try {
+      await once(child.stdout, 'data');
+      expect(await readPeakRssBytes([child.pid ?? 0])).toBeGreaterThan(PEAK_BYTES);
+    } finally {
+      child.kill('SIGKILL');
     }
   });
 

@@ -1,4 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
+import { readProcessUsage } from '../process-usage.js';
 
 /** Linux counts CPU time of a process in these ticks (USER_HZ), whatever the kernel's own rate is. */
 const CLOCK_TICKS_PER_SECOND = 100;
@@ -44,6 +45,18 @@ export async function readCpuSeconds(roots: readonly number[]): Promise<number> 
 export async function readMemoryBytes(roots: readonly number[]): Promise<number> {
   const tree = treeOf(roots, await readAllStats());
   const sizes = await Promise.all(tree.map(({ pid }) => readPssBytes(pid)));
+  return sizes.reduce((sum, size) => sum + size, 0);
+}
+
+/**
+ * The most that each of these processes, and each below them, has had resident, added up. No less than they ever had together: a page
+ * that several share counts for each.
+ */
+export async function readPeakRssBytes(roots: readonly number[]): Promise<number> {
+  const tree = treeOf(roots, await readAllStats());
+  const usages = await Promise.all(tree.map(({ pid }) => readProcessUsage(pid).catch(() => null)));
+  // One that has ended, and was not waited for yet, names no size.
+  const sizes = usages.map((usage) => usage?.peakRssBytes ?? 0).filter((size) => size > 0);
   return sizes.reduce((sum, size) => sum + size, 0);
 }
 

@@ -28,7 +28,7 @@ const SHOWN: readonly (readonly [string, Quantity])[] = [
   [NAMES.leaderKilled, 'gapMs'],
   [NAMES.leaderHung, 'gapMs'],
   [NAMES.load('put', 64), 'serverCpuMicros'],
-  [NAMES.restart, 'restartMs'],
+  [NAMES.restart(100_000), 'restartMs'],
   [NAMES.size(100_000), 'memoryMiB'],
   [NAMES.idle, 'cpuPercent'],
 ];

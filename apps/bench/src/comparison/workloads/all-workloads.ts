@@ -1,4 +1,4 @@
-import { readClusterMemoryMiB } from '../cpu-meter.js';
+import { measureMemory } from '../cpu-meter.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
 import type { Workload } from '../workload.js';
 import { contendedLock } from './contended-lock.js';
@@ -13,9 +13,7 @@ const memoryAfterWork: Workload = {
   stage: 'work',
   needs: [],
   quick: true,
-  run: async ({ cluster }) => [
-    { workload: WORKLOAD_NAMES.memory, quantity: 'memoryMiB', value: await readClusterMemoryMiB(cluster) },
-  ],
+  run: ({ cluster }) => measureMemory(cluster, WORKLOAD_NAMES.memory),
 };
 
 /** In the order in which they run. */

@@ -1,14 +1,14 @@
 import { pollFor, within } from '../../peers/poll.js';
 import type { Cluster } from '../../peers/system.js';
 import { KeySpace } from '../bench-data.js';
-import { readClusterMemoryMiB } from '../cpu-meter.js';
+import { measureMemory } from '../cpu-meter.js';
 import type { Sample } from '../quantity.js';
 import { WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
 import type { Workload } from '../workload.js';
 import { fill, measureLoad } from './load-workloads.js';
 
 const IN_FLIGHT = 64;
-/** With so many keys the restart is measured. */
+/** With so many keys and more the restart is measured. */
 const RESTART_KEYS = 100_000;
 const RESTART_LIMIT_MS = 300_000;
 const FIRST_READ_LIMIT_MS = 2_000;
@@ -35,9 +35,8 @@ export const growth: Workload = {
       } finally {
         await client.close();
       }
-      const memoryMiB = await readClusterMemoryMiB(cluster);
-      samples.push({ workload: WORKLOAD_NAMES.size(count), quantity: 'memoryMiB', value: memoryMiB });
-      if (count === RESTART_KEYS) samples.push(await measureRestart(cluster, keys));
+      samples.push(...(await measureMemory(cluster, WORKLOAD_NAMES.size(count))));
+      if (count >= RESTART_KEYS) samples.push(await measureRestart(cluster, keys));
     }
     return samples;
   },
@@ -55,7 +54,7 @@ async function measureRestart(cluster: Cluster, keys: KeySpace): Promise<Sample>
   });
   const restartMs = performance.now() - startMs;
   await cluster.settledLeader();
-  return { workload: WORKLOAD_NAMES.restart, quantity: 'restartMs', value: restartMs };
+  return { workload: WORKLOAD_NAMES.restart(keys.count), quantity: 'restartMs', value: restartMs };
 }
 
 async function readOnce(cluster: Cluster, keys: KeySpace): Promise<true> {

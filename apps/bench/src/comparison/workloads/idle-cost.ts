@@ -1,4 +1,4 @@
-import { CpuMeter, readClusterMemoryMiB } from '../cpu-meter.js';
+import { CpuMeter, measureMemory } from '../cpu-meter.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
 import type { Workload } from '../workload.js';
 
@@ -19,7 +19,7 @@ export const idleCost: Workload = {
         quantity: 'cpuPercent',
         value: (serverSeconds / (settings.idleMs / 1000)) * 100,
       },
-      { workload: WORKLOAD_NAMES.idle, quantity: 'memoryMiB', value: await readClusterMemoryMiB(cluster) },
+      ...(await measureMemory(cluster, WORKLOAD_NAMES.idle)),
     ];
   },
 };
