@@ -49,7 +49,9 @@ describe('the package of the SDK', () => {
       const charge = `declare function chargeCustomer(call: { signal: AbortSignal; fencingToken: number }): Promise<void>;`;
       await writeFile(join(project, 'example.ts'), `${example}\n${charge}\nconfig satisfies object;\n`);
       const settings = ['--strict', '--noEmit', '--module', 'nodenext', '--target', 'es2023', '--types', 'node'];
-      await node([join(ROOT, 'node_modules/typescript/bin/tsc'), ...settings, 'example.ts'], project);
+      const compiled = node([join(ROOT, 'node_modules/typescript/bin/tsc'), ...settings, 'example.ts'], project);
+      // The compiler says what is wrong on its standard output, which the error's message leaves out.
+      await compiled.catch((error: Error & { readonly stdout: string }) => expect.fail(error.message + error.stdout));
     },
     TIMEOUT_MS,
   );

@@ -77,7 +77,7 @@ export { parseRequest } from './validation/parse-request.js';
 export type { RequestLimits } from './validation/request-limits.js';
 export { ConfigHistoryQuery, ListConfigQuery, PutConfigBody, RollbackBody, WatchQuery } from './http/config.dto.js';
 export { CompactBody, GetKeyQuery, ListKeysQuery, PutKeyBody, PutKeyQuery, TxnBody } from './http/kv.dto.js';
-export { isBase64Text } from './http/text-rules.js';
+export { isBase64Text } from './http/base64-text.js';
 export { GrantLeaseBody } from './http/lease.dto.js';
 export { AddMemberBody, TransferLeadershipBody } from './http/member.dto.js';
 export { AcquireLockBody, ListLocksQuery, ReleaseLockBody } from './http/lock.dto.js';

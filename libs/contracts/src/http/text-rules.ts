@@ -1,5 +1,6 @@
 import { IsOptional, IsString, Matches, MaxLength, ValidateBy, type ValidationOptions } from 'class-validator';
 import { MAX_KEY_BYTES } from '../limits.js';
+import { BASE64 } from './base64-text.js';
 
 const LEASE_ID = /^[0-7][0-9a-f]{15}$/;
 /** Below 2^53, so that it is exact as a number. */
@@ -7,8 +8,6 @@ const NATURAL_NUMBER = /^\d{1,15}$/;
 const NODE_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 /** No path: the transport has its own. */
 const PEER_URL = /^http:\/\/[A-Za-z0-9._[\]:-]{1,255}:\d{1,5}$/;
-/** Padding is optional, as curl users forget it; white space is not allowed. */
-const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /** Several decorators as one. */
 function all(...decorators: readonly PropertyDecorator[]): PropertyDecorator {
@@ -31,9 +30,6 @@ export const IsNaturalText = (): PropertyDecorator =>
   Matches(NATURAL_NUMBER, { message: 'must be an integer from 0 on' });
 
 export const IsBooleanText = (): PropertyDecorator => Matches(/^(true|false)$/, { message: 'must be true or false' });
-
-/** Four digits are three bytes: one digit alone is none. */
-export const isBase64Text = (text: string): boolean => BASE64.test(text) && text.replace(/=+$/, '').length % 4 !== 1;
 
 export const IsBase64Text = (): PropertyDecorator => Matches(BASE64, { message: 'must be base64' });
 
