@@ -1,10 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { poll } from './cluster/poll.js';
+import { freePortRange } from './peers/free-ports.js';
+import { MEMBER_COUNT } from './peers/member-group.js';
 
 const START_TIMEOUT_MS = 60_000;
 
@@ -23,8 +24,8 @@ export class BenchCluster implements AsyncDisposable {
   /** @param options.cliEntry the built program of the checkout that is measured */
   static async start({ cliEntry }: { readonly cliEntry: string }): Promise<BenchCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'latchkey-bench-'));
-    const clientPort = await freePortRange();
-    const peerPort = clientPort + PORTS_APART;
+    const clientPort = await freePortRange(2 * MEMBER_COUNT);
+    const peerPort = clientPort + MEMBER_COUNT;
     const arguments_ = [
       'up',
       '--data',
@@ -90,20 +91,8 @@ export class BenchCluster implements AsyncDisposable {
   }
 }
 
-const PORTS_APART = 10;
-
 async function leaderAccordingTo(clientUrl: string): Promise<string | null> {
   const response = await fetch(`${clientUrl}/v1/status`, { signal: AbortSignal.timeout(1_000) });
   const status = (await response.json()) as { leaderId: string | null };
   return status.leaderId;
-}
-
-/** A free port with, most likely, free ones behind it; `up` checks and says so if not. */
-async function freePortRange(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return Math.min(port, 65_000);
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { freePorts } from './free-ports.js';
+import { freePortRange } from './free-ports.js';
 import { connectOneOfMany } from './latchkey-crowd.js';
 import { LatchkeyClient } from './latchkey-client.js';
 import { MemberProcess } from './member-process.js';
@@ -15,8 +15,6 @@ import type { Client, Cluster, Member, Purpose, System } from './system.js';
 const CLI_ENTRY = fileURLToPath(new URL('../../../../../cli/apps/cli/src/main.js', import.meta.url));
 const SETTLE_LIMIT_MS = 60_000;
 const ANSWER_LIMIT_MS = 1_000;
-/** `up` counts its ports upwards from the first; the highest of them must exist. */
-const FIRST_PORT_MAX = 65_000;
 
 type RunningNode = Member & { readonly clientUrl: string };
 
@@ -27,7 +25,10 @@ export const latchkeySystem: System = {
   abilities: ['kv', 'lock', 'watch', 'leader'],
   missing: () => null,
   version: workingTree,
-  create: async (directory) => new LatchkeyCluster(directory, await firstPort(), await firstPort()),
+  create: async (directory) => {
+    const clientPort = await freePortRange(2 * MEMBER_COUNT);
+    return new LatchkeyCluster(directory, clientPort, clientPort + MEMBER_COUNT);
+  },
 };
 
 class LatchkeyCluster implements Cluster {
@@ -116,9 +117,4 @@ async function workingTree(): Promise<string> {
     ({ stdout }) => stdout.trim(),
     () => 'unknown',
   );
-}
-
-async function firstPort(): Promise<number> {
-  const [port = FIRST_PORT_MAX] = await freePorts(1);
-  return Math.min(port, FIRST_PORT_MAX);
 }
