@@ -1,0 +1,53 @@
+import type { Command } from 'commander';
+
+type Parameter = {
+  readonly mandatory: boolean;
+  readonly variadic: boolean;
+  readonly choices: readonly string[] | null;
+};
+type Flag = Parameter & { readonly value: 'none' | 'optional' | 'required'; readonly default: unknown };
+type CommandSurface = { readonly arguments: readonly Parameter[]; readonly flags: Readonly<Record<string, Flag>> };
+/** By full command name, such as `latchkey config set`. */
+export type CliSurface = Readonly<Record<string, CommandSurface>>;
+
+/** Describes the commands that `runProgram` defines, without running any. */
+export async function readCliSurface(
+  commandClass: typeof Command,
+  runProgram: (argv: string[]) => Promise<void>,
+): Promise<CliSurface> {
+  const { parseAsync } = commandClass.prototype;
+  let surface: CliSurface = {};
+  commandClass.prototype.parseAsync = function (this: Command): Promise<Command> {
+    surface = describeCommand(this);
+    return Promise.resolve(this);
+  };
+  try {
+    await runProgram([]);
+  } finally {
+    commandClass.prototype.parseAsync = parseAsync;
+  }
+  return surface;
+}
+
+export function describeCommand(command: Command, prefix = ''): CliSurface {
+  const flags: Record<string, Flag> = {};
+  for (const option of command.options) {
+    const { mandatory, variadic, argChoices: choices = null } = option;
+    const value = option.required ? 'required' : option.optional ? 'optional' : 'none';
+    for (const name of [option.long, option.short]) {
+      if (name !== undefined)
+        flags[name] = { mandatory, variadic, choices, value, default: option.defaultValue ?? null };
+    }
+  }
+  const parameters = command.registeredArguments.map(({ required, variadic, argChoices }) => ({
+    mandatory: required,
+    variadic,
+    choices: argChoices ?? null,
+  }));
+  const surface: Record<string, CommandSurface> = {};
+  for (const name of [command.name(), ...command.aliases()]) {
+    surface[prefix + name] = { arguments: parameters, flags };
+    for (const child of command.commands) Object.assign(surface, describeCommand(child, `${prefix}${name} `));
+  }
+  return surface;
+}
