@@ -1,16 +1,14 @@
-// Builds the named apps (all without a name) with `nest build`, leaving out those whose sources have not changed since.
-import { spawn } from 'node:child_process';
+// Builds the named apps (all without a name), leaving out those whose sources have not changed since.
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundleServer } from './bundle-server.mjs';
+import { compileApp } from './compile-app.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const NEST = join(ROOT, 'node_modules/@nestjs/cli/bin/nest.js');
 const APPS = ['server', 'cli', 'sdk', 'demo', 'bench'];
-const PARALLEL_BUILDS = 2;
-const SHARED_INPUTS = ['package-lock.json', 'tsconfig.json', 'nest-cli.json', 'tools/bundle-server.mjs'];
+const SHARED_INPUTS = ['package-lock.json', 'tsconfig.json', 'tools/compile-app.mjs', 'tools/bundle-server.mjs'];
 
 const wanted = process.argv.slice(2);
 const unknown = wanted.filter((app) => !APPS.includes(app));
@@ -21,19 +19,10 @@ if (unknown.length > 0) {
 
 const fingerprint = fingerprintOf(['apps', 'libs']);
 const queue = (wanted.length > 0 ? wanted : APPS).filter((app) => !isUpToDate(app));
-await Promise.all(Array.from({ length: PARALLEL_BUILDS }, () => buildNext()));
-
-async function buildNext() {
-  for (let app = queue.shift(); app !== undefined; app = queue.shift()) {
-    const { code, output } = await run(process.execPath, [NEST, 'build', app]);
-    if (code !== 0) {
-      console.error(`build: ${app} failed\n${output}`);
-      process.exit(1);
-    }
-    if (app === 'server') await bundleServer(ROOT);
-    mkdirSync(join(ROOT, 'dist', app), { recursive: true });
-    writeFileSync(stampOf(app), fingerprint);
-  }
+for (const app of queue) {
+  await compileApp(ROOT, app);
+  if (app === 'server') await bundleServer(ROOT);
+  writeFileSync(stampOf(app), fingerprint);
 }
 
 function isUpToDate(app) {
@@ -58,13 +47,4 @@ function fingerprintOf(folders) {
     }
   }
   return hash.digest('hex');
-}
-
-function run(command, args) {
-  return new Promise((resolve) => {
-    const child = spawn(command, args, { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '';
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-    child.on('close', (code) => resolve({ code, output }));
-  });
 }

@@ -1,3 +1,5 @@
+// Before any decorated class is loaded: the build does not keep the order of static imports.
+import 'reflect-metadata';
 import { setFlagsFromString } from 'node:v8';
 
 // Loading the libraries leaves some 20 MB of garbage that an idle node would keep for ever: the engine grows its heap

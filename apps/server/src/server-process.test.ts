@@ -37,7 +37,7 @@ function runNode(variables: Readonly<Record<string, string>>): Promise<Ended> {
 
 const memory = { LATCHKEY_STORAGE: 'memory', LATCHKEY_CLIENT_PORT: '0' };
 
-describe.skipIf(!existsSync(MAIN))('the process of a node (built by `nest build server`)', () => {
+describe.skipIf(!existsSync(MAIN))('the process of a node (built by `npm run build`)', () => {
   it('says loudly that nothing survives, stops cleanly on SIGTERM, and soon', async () => {
     const { code, output, errors, stopMs } = await runNode(memory);
     expect({ code, errors }).toEqual({ code: 0, errors: '' });
