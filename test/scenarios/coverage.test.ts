@@ -41,7 +41,7 @@ describe('table of what the scenarios cover (COVERAGE.md)', () => {
   });
 
   it('would notice a test that is not there', () => {
-    const path = 'libs/raft/src/election.test.ts';
+    const path = 'libs/raft/src/election/election.test.ts';
     expect(hasTest({ path, name: 'keeps a leader from being disturbed' })).toBe(true);
     expect(hasTest({ path, name: 'a test of that name' })).toBe(false);
     expect(hasTest({ path: 'libs/raft/src/no-such.test.ts', name: 'keeps a leader from being disturbed' })).toBe(false);

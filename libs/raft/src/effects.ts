@@ -1,9 +1,9 @@
-import type { HardState } from './hard-state.js';
+import type { HardState } from './log/hard-state.js';
 import type { LogIndex, NodeId, PersistId, ProposalId, ReadId, Term } from './ids.js';
-import type { LogEntry } from './log-entry.js';
-import type { Membership, MembershipRefusal } from './membership.js';
+import type { LogEntry } from './log/log-entry.js';
+import type { Membership, MembershipRefusal } from './membership/membership.js';
 import type { RaftMessage } from './messages.js';
-import type { LogPosition, SnapshotMeta } from './snapshot-meta.js';
+import type { LogPosition, SnapshotMeta } from './log/snapshot-meta.js';
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 

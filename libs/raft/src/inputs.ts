@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId, PersistId, ProposalId, ReadId, Term } from './ids.js';
-import type { MembershipChange } from './membership.js';
+import type { MembershipChange } from './membership/membership.js';
 import type { RaftMessage } from './messages.js';
-import type { LogPosition, SnapshotMeta } from './snapshot-meta.js';
+import type { LogPosition, SnapshotMeta } from './log/snapshot-meta.js';
 
 export type Proposal = { readonly proposalId: ProposalId; readonly data: Uint8Array };
 

@@ -1,20 +1,20 @@
-import { handleAppendAccepted, handleAppendRejected } from './append-answers.js';
-import { handleAppendRequest, handleCommitNotice } from './append-receiver.js';
+import { handleAppendAccepted, handleAppendRejected } from './replication/append-answers.js';
+import { handleAppendRequest, handleCommitNotice } from './replication/append-receiver.js';
 import {
   handlePreVoteRequest,
   handlePreVoteResponse,
   handleVoteRequest,
   handleVoteResponse,
   isHeldOff,
-} from './election.js';
+} from './election/election.js';
 import type { NodeId } from './ids.js';
 import { assertNever } from './invariant.js';
-import { handleTimeoutNow } from './leadership-transfer.js';
+import { handleTimeoutNow } from './election/leadership-transfer.js';
 import type { RaftMessage } from './messages.js';
 import type { RaftState } from './raft-state.js';
 import { handleReadIndexRefused, handleReadIndexRequest, handleReadIndexResponse } from './reads.js';
-import { handleRemovedNotice, isFromRemovedNode, tellRemoved } from './removal.js';
-import { adoptTerm } from './roles.js';
+import { handleRemovedNotice, isFromRemovedNode, tellRemoved } from './membership/removal.js';
+import { adoptTerm } from './election/roles.js';
 
 /** No cluster gets here by elections; a term above it is damage, and the next term must still be an exact number. */
 export const MAX_TERM = 2 ** 48;

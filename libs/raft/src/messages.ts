@@ -1,5 +1,5 @@
 import type { LogIndex, ReadId, Term } from './ids.js';
-import type { LogEntry } from './log-entry.js';
+import type { LogEntry } from './log/log-entry.js';
 
 /**
  * What nodes say to each other. The sender is taken from the authenticated connection, never from the message.

@@ -1,5 +1,5 @@
 import type { NodeId } from './ids.js';
-import type { Membership } from './membership.js';
+import type { Membership } from './membership/membership.js';
 
 /** Settings of one Raft node. Times are milliseconds of the driver's monotonic clock. */
 export type RaftConfig = {

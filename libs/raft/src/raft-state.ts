@@ -1,14 +1,14 @@
-import { Durability } from './durability.js';
+import { Durability } from './log/durability.js';
 import type { Role } from './effects.js';
-import type { HardState } from './hard-state.js';
+import type { HardState } from './log/hard-state.js';
 import type { LogIndex, NodeId, ReadId, Term } from './ids.js';
 import { invariant } from './invariant.js';
-import type { LogEntry } from './log-entry.js';
-import type { Progress } from './progress.js';
+import type { LogEntry } from './log/log-entry.js';
+import type { Progress } from './replication/progress.js';
 import type { RaftConfig } from './raft-config.js';
-import { RaftLog } from './raft-log.js';
+import { RaftLog } from './log/raft-log.js';
 import { seededRandom, type RandomSource } from './random-source.js';
-import type { LogPosition, SnapshotMeta } from './snapshot-meta.js';
+import type { LogPosition, SnapshotMeta } from './log/snapshot-meta.js';
 import { StepOutput } from './step-output.js';
 
 /** What a node starts from: its hard state and its whole log, as they are on disk. */

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId, Term } from './ids.js';
-import type { Membership } from './membership.js';
+import type { Membership } from './membership/membership.js';
 import type { Role } from './effects.js';
 
 /** How far one peer is, as its leader knows. */

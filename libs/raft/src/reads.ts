@@ -1,8 +1,8 @@
-import { announceReadIndex, sendEmptyAppend } from './append-sender.js';
+import { announceReadIndex, sendEmptyAppend } from './replication/append-sender.js';
 import type { LogIndex, NodeId, ReadId } from './ids.js';
 import type { RaftMessage } from './messages.js';
-import type { Progress } from './progress.js';
-import { hasQuorum, isVoter, quorumValue } from './quorum.js';
+import type { Progress } from './replication/progress.js';
+import { hasQuorum, isVoter, quorumValue } from './membership/quorum.js';
 import type { LeaderState, Reader, RaftState, ReadRound } from './raft-state.js';
 
 /*

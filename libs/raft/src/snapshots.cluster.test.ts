@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from './ids.js';
-import type { MembershipChange } from './membership.js';
+import type { MembershipChange } from './membership/membership.js';
 import {
   ELECTION_TIMEOUT_MS,
   FIVE_NODES,

@@ -1,6 +1,6 @@
-import { isDiskStalled } from './disk-stall.js';
+import { isDiskStalled } from './election/disk-stall.js';
 import { logIndex } from './ids.js';
-import type { Progress } from './progress.js';
+import type { Progress } from './replication/progress.js';
 import type { PeerProgress, RaftStatus } from './raft-status.js';
 import type { RaftState } from './raft-state.js';
 

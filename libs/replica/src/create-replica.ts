@@ -1,6 +1,6 @@
 import { RaftNode } from '@latchkey/raft';
 import type { Replica, ReplicaOptions } from './replica-api.js';
-import { DrivenReplica } from './driven-replica.js';
+import { DrivenReplica } from './driver/driven-replica.js';
 
 /** One member of the cluster. Nothing happens before `start`. */
 export function createReplica<Outcome>(options: ReplicaOptions<Outcome>): Replica<Outcome> {

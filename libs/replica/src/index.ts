@@ -32,9 +32,9 @@ export type {
 } from './ports/peer-transport.js';
 export type { CheckpointedStateMachine, CommittedCommand, StateMachine, StateRestore } from './ports/state-machine.js';
 export type { StoreVerifier, VerifiedPage } from './ports/store-verifier.js';
-export type { RejoinReason } from './lost-history.js';
-export { HistoryLostError } from './history-lost-error.js';
-export type { IdentityOptions } from './node-identity.js';
+export type { RejoinReason } from './ports/identity-store.js';
+export { HistoryLostError } from './identity/history-lost-error.js';
+export type { IdentityOptions } from './identity/node-identity.js';
 export type {
   CheckpointOptions,
   CheckpointPatience,
@@ -45,8 +45,8 @@ export type {
   ReplicaStatus,
 } from './replica-api.js';
 export { MAX_KEPT_CLAIMS, MAX_REMEMBERED_CLAIMS, MAX_SNAPSHOT_CHUNK_BYTES } from './limits.js';
-export type { RememberedClaim } from './remembered-claims.js';
-export { markOf, rememberedClaims } from './remembered-claims.js';
+export type { RememberedClaim } from './identity/remembered-claims.js';
+export { markOf, rememberedClaims } from './identity/remembered-claims.js';
 export { createReplica } from './create-replica.js';
 export type { ReplicaErrorCode, RetryClass } from './replica-error.js';
 export { ReplicaError } from './replica-error.js';

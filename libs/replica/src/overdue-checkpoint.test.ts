@@ -1,9 +1,9 @@
 import type { LogEntry } from '@latchkey/raft';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ByteSlab } from './byte-slab.js';
+import { ByteSlab } from './proposals/byte-slab.js';
 import { CHECKPOINT_RETRY_MIN_MS, MAX_CHECKPOINTS_BEHIND, RELOAD_BACKOFF_MIN_MS } from './limits.js';
 import type { LogStoreErrorCode } from './ports/log-store.js';
-import { sealProposal } from './proposal-envelope.js';
+import { sealProposal } from './proposals/proposal-envelope.js';
 import { textCommand } from './test-support/recording-state-machine.js';
 import { commandEntry, persistEffect, ScriptedReplica } from './test-support/scripted-replica.js';
 

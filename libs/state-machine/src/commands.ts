@@ -1,5 +1,5 @@
 import type { Key, LeaseId, Revision } from './ids.js';
-import type { KeyRange } from './key-range.js';
+import type { KeyRange } from './mvcc/key-range.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
 export type QueueSpace = 'locks' | 'elections';

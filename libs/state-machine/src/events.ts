@@ -1,5 +1,5 @@
 import type { Key, LeaseId, Revision } from './ids.js';
-import type { KeyRecord, PastRecord } from './key-record.js';
+import type { KeyRecord, PastRecord } from './mvcc/key-record.js';
 import type { QueueSpace } from './commands.js';
 
 type EventOf<Version> =

@@ -1,7 +1,7 @@
-export { isCold, pastValueBytes } from './cold-record.js';
-export { encodeCommandBatch, decodeCommandBatch } from './command-batch-codec.js';
-export { MalformedCommandBatch } from './byte-source.js';
-export { CorruptStateRows } from './corrupt-state-rows.js';
+export { isCold, pastValueBytes } from './mvcc/cold-record.js';
+export { encodeCommandBatch, decodeCommandBatch } from './codec/command-batch-codec.js';
+export { MalformedCommandBatch } from './codec/byte-source.js';
+export { CorruptStateRows } from './rows/corrupt-state-rows.js';
 export type {
   Command,
   CommandBatch,
@@ -18,9 +18,9 @@ export type { KeyEvent, LeaseChange, PastKeyEvent, PastRevisionEvents, QueueGran
 export type { Key, LeaseId, Revision } from './ids.js';
 export { isLeaseId, key, leaseId, revision } from './ids.js';
 export { StateInvariantViolation } from './invariant.js';
-export type { KeyRange } from './key-range.js';
-export { contains, isSingleKey, prefixRange, singleKey } from './key-range.js';
-export type { ColdKeyRecord, KeyRecord, PastRecord } from './key-record.js';
+export type { KeyRange } from './mvcc/key-range.js';
+export { contains, isSingleKey, prefixRange, singleKey } from './mvcc/key-range.js';
+export type { ColdKeyRecord, KeyRecord, PastRecord } from './mvcc/key-record.js';
 export {
   MAX_IDEMPOTENCY_KEYS,
   MAX_IDEMPOTENCY_KEY_LENGTH,
@@ -38,7 +38,7 @@ export {
   MAX_VALUE_BYTES,
   MIN_LEASE_TTL_MS,
 } from './limits.js';
-export { AttachedKeys, NewClusterRows } from './new-cluster-rows.js';
+export { AttachedKeys, NewClusterRows } from './checkpoint/new-cluster-rows.js';
 export type {
   DeleteOutcome,
   OperationOutcome,
@@ -50,8 +50,8 @@ export type {
   RefusalCode,
   TransactionOutcome,
 } from './outcomes.js';
-export { raiseRevisions, RESTORE_REVISION_STEP } from './raise-revisions.js';
-export { decodeMeta, type StateMeta } from './section-rows.js';
+export { raiseRevisions, RESTORE_REVISION_STEP } from './checkpoint/raise-revisions.js';
+export { decodeMeta, type StateMeta } from './rows/section-rows.js';
 export type {
   ApplyResult,
   LeaseInfo,
@@ -62,7 +62,7 @@ export type {
   StateReader,
 } from './state-machine-api.js';
 export { StateMachine, type EntryMeta, type StateMachineOptions } from './state-machine.js';
-export { MAX_PAGE_BYTES, MAX_PAGE_ROWS } from './state-changes.js';
-export type { StateRestore } from './state-restore.js';
-export { recordOfRow, versionKey } from './version-rows.js';
-export { ROW_FORMAT, SECTIONS, type StateChanges, type StateRow, type StateRowChange } from './state-rows.js';
+export { MAX_PAGE_BYTES, MAX_PAGE_ROWS } from './checkpoint/state-changes.js';
+export type { StateRestore } from './checkpoint/state-restore.js';
+export { recordOfRow, versionKey } from './rows/version-rows.js';
+export { ROW_FORMAT, SECTIONS, type StateChanges, type StateRow, type StateRowChange } from './rows/state-rows.js';

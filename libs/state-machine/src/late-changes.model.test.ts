@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
-import type { StateChanges } from './state-rows.js';
+import type { StateChanges } from './rows/state-rows.js';
 import { live, lives, type LifeStep } from './test-support/arbitrary-life.js';
 import { everythingReadable } from './test-support/everything-readable.js';
 import { expectSame } from './test-support/expect-same.js';

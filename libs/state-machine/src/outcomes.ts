@@ -1,5 +1,5 @@
 import type { Key, LeaseId, Revision } from './ids.js';
-import type { KeyRecord } from './key-record.js';
+import type { KeyRecord } from './mvcc/key-record.js';
 
 /** Why a command changed nothing. Part of the replicated state (cached for retries): never renamed. */
 export type RefusalCode =

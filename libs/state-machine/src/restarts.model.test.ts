@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, it, vi } from 'vitest';
 import type * as Limits from './limits.js';
 import type { ApplyResult } from './state-machine-api.js';
-import type { StateChanges } from './state-rows.js';
+import type { StateChanges } from './rows/state-rows.js';
 import { live, lives, type LifeStep } from './test-support/arbitrary-life.js';
 import { answersOf, everythingReadable } from './test-support/everything-readable.js';
 import { expectSame, withPlainRecords } from './test-support/expect-same.js';

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { key, revision } from './ids.js';
-import type { KeyRecord } from './key-record.js';
+import type { KeyRecord } from './mvcc/key-record.js';
 import { StateHash } from './state-hash.js';
-import { StoredRecord } from './stored-record.js';
-import { MAX_PACKED_BYTES, packValue } from './stored-value.js';
+import { StoredRecord } from './mvcc/stored-record.js';
+import { MAX_PACKED_BYTES, packValue } from './mvcc/stored-value.js';
 
 const SEED = 2_209;
 const PROPERTY_RUNS = 200;

@@ -1,6 +1,6 @@
 import type { KeyEvent } from './events.js';
-import { contentOf } from './stored-record.js';
-import { lengthOfValue, PREFIX_CHARACTERS, type StoredValue } from './stored-value.js';
+import { contentOf } from './mvcc/stored-record.js';
+import { lengthOfValue, PREFIX_CHARACTERS, type StoredValue } from './mvcc/stored-value.js';
 
 const EVEN_FACTOR = 0x9e3779b1;
 const ODD_FACTOR = 0x85ebca6b;

@@ -1,6 +1,6 @@
-import type { KeyRange } from './key-range.js';
+import type { KeyRange } from './mvcc/key-range.js';
 import type { Key, LeaseId, Revision } from './ids.js';
-import type { KeyRecord, PastRecord } from './key-record.js';
+import type { KeyRecord, PastRecord } from './mvcc/key-record.js';
 import type { LeaseChange, PastRevisionEvents, QueueGrant, RevisionEvents } from './events.js';
 import type { Outcome, Refusal } from './outcomes.js';
 import type { QueueSpace } from './commands.js';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encodeCommandBatch } from './command-batch-codec.js';
+import { encodeCommandBatch } from './codec/command-batch-codec.js';
 import type { Command } from './commands.js';
 import { key } from './ids.js';
 import { StateMachine } from './state-machine.js';

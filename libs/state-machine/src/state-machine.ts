@@ -1,17 +1,17 @@
-import { emptyState, type ApplyContext, type ReplicatedState } from './apply-context.js';
+import { emptyState, type ApplyContext, type ReplicatedState } from './apply/apply-context.js';
 import { CURRENT_BEHAVIOUR, type Behaviour } from './behaviour-flags.js';
-import { MalformedCommandBatch } from './byte-source.js';
-import { behaviourOf, decodeCommandBatch } from './command-batch-codec.js';
+import { MalformedCommandBatch } from './codec/byte-source.js';
+import { behaviourOf, decodeCommandBatch } from './codec/command-batch-codec.js';
 import type { CommandBatch, QueueSpace } from './commands.js';
 import type { PastRevisionEvents } from './events.js';
-import { executeBatch } from './exactly-once.js';
+import { executeBatch } from './apply/exactly-once.js';
 import { revision, type Key, type LeaseId, type Revision } from './ids.js';
 import { invariant } from './invariant.js';
-import { isTombstone } from './key-history.js';
-import type { KeyRecord, PastRecord } from './key-record.js';
+import { isTombstone } from './mvcc/key-history.js';
+import type { KeyRecord, PastRecord } from './mvcc/key-record.js';
 import type { Refusal } from './outcomes.js';
 import { refusal } from './refusal.js';
-import { takeStateChanges } from './state-changes.js';
+import { takeStateChanges } from './checkpoint/state-changes.js';
 import type {
   ApplyResult,
   LeaseInfo,
@@ -21,8 +21,8 @@ import type {
   RangeResult,
   StateReader,
 } from './state-machine-api.js';
-import { StateRestore } from './state-restore.js';
-import type { StateChanges } from './state-rows.js';
+import { StateRestore } from './checkpoint/state-restore.js';
+import type { StateChanges } from './rows/state-rows.js';
 
 /** Where an entry stands in the log. */
 export type EntryMeta = {

@@ -3,4 +3,4 @@ export type { PostgresLogStoreOptions } from './postgres-log-store.js';
 export { createPostgresLogStore, PostgresLogStore } from './postgres-log-store.js';
 export type { PostgresStores } from './postgres-stores.js';
 export { createPostgresStores } from './postgres-stores.js';
-export type { StoreClaim } from './store-claim.js';
+export type { StoreClaim } from './identity/store-claim.js';

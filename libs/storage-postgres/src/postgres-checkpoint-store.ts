@@ -8,19 +8,19 @@ import {
   type SnapshotStaging,
 } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
-import { refusalOf, writeCheckpoint, type Writer } from './checkpoint-save.js';
-import { readRecord } from './checkpoint-record.js';
-import { PostgresCheckpointView } from './checkpoint-view.js';
-import { shownAddress } from './database-address.js';
-import { moveBase } from './log-compaction.js';
-import { PageVacuum } from './page-vacuum.js';
-import { storeFailure, type FailureStage } from './postgres-failure.js';
+import { refusalOf, writeCheckpoint, type Writer } from './checkpoint/checkpoint-save.js';
+import { readRecord } from './checkpoint/checkpoint-record.js';
+import { PostgresCheckpointView } from './checkpoint/checkpoint-view.js';
+import { shownAddress } from './connection/database-address.js';
+import { moveBase } from './log/log-compaction.js';
+import { PageVacuum } from './checkpoint/page-vacuum.js';
+import { storeFailure, type FailureStage } from './connection/postgres-failure.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
-import { RowLookups } from './row-lookups.js';
+import { RowLookups } from './checkpoint/row-lookups.js';
 import { GENERATION_SEQUENCE, PAGE_TABLE, ROW_TABLE } from './schema-names.js';
-import { PostgresStaging, type RunStatements } from './snapshot-staging.js';
-import { dropOtherGenerations, GenerationSweep } from './state-waste.js';
-import { StoreConnection } from './store-connection.js';
+import { PostgresStaging, type RunStatements } from './checkpoint/snapshot-staging.js';
+import { dropOtherGenerations, GenerationSweep } from './checkpoint/state-waste.js';
+import { StoreConnection } from './connection/store-connection.js';
 
 /** Each has a connection of its own, and keeps the database from reusing the space of all that is deleted meanwhile. */
 export const MAX_OPEN_VIEWS = 4;

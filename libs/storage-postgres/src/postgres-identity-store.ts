@@ -8,8 +8,8 @@ import {
   type StoreIdentity,
 } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
-import { shownAddress } from './database-address.js';
-import { readIdentity } from './identity-record.js';
+import { shownAddress } from './connection/database-address.js';
+import { readIdentity } from './identity/identity-record.js';
 import {
   erasePeers,
   writeFounders,
@@ -18,11 +18,11 @@ import {
   writeLoss,
   writePeers,
   writeVoteWanted,
-} from './identity-writer.js';
-import { storeFailure, type FailureStage } from './postgres-failure.js';
+} from './identity/identity-writer.js';
+import { storeFailure, type FailureStage } from './connection/postgres-failure.js';
 import type { PostgresCheckpointStore } from './postgres-checkpoint-store.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
-import { StoreConnection } from './store-connection.js';
+import { StoreConnection } from './connection/store-connection.js';
 
 /** Calls that wait for their turn. The driver has one per peer at most; more are a bug of it. */
 const MAX_WAITING_CALLS = 256;

@@ -1,19 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { invariant, InvariantViolation, type HardState, type LogEntry, type NodeId } from '@latchkey/raft';
 import { LogStoreError, type DurableState, type LogStore, type NewHistory, type PersistBatch } from '@latchkey/replica';
-import { appendPointAt, atTheEnd } from './append-point.js';
-import { shownAddress } from './database-address.js';
-import { rowsOf, type LogTail } from './log-row.js';
-import { readState } from './log-reader.js';
-import { LogSegments } from './log-segments.js';
-import { placeOfStore, writeLog, type LogSegment, type RowPlace } from './log-writer.js';
-import { writeNewHistory } from './new-history.js';
-import { storeFailure, type FailureStage } from './postgres-failure.js';
-import { RowBytes } from './row-bytes.js';
-import { checkServer } from './server-check.js';
-import { planInstallation, writeInstallation, type StagedSnapshot } from './snapshot-installer.js';
-import { claimStore, migrate, type StoreClaim } from './store-claim.js';
-import { StoreConnection } from './store-connection.js';
+import { appendPointAt, atTheEnd } from './log/append-point.js';
+import { shownAddress } from './connection/database-address.js';
+import { rowsOf, type LogTail } from './log/log-row.js';
+import { readState } from './log/log-reader.js';
+import { LogSegments } from './log/log-segments.js';
+import { placeOfStore, writeLog, type LogSegment, type RowPlace } from './log/log-writer.js';
+import { writeNewHistory } from './identity/new-history.js';
+import { storeFailure, type FailureStage } from './connection/postgres-failure.js';
+import { RowBytes } from './log/row-bytes.js';
+import { checkServer } from './connection/server-check.js';
+import { planInstallation, writeInstallation, type StagedSnapshot } from './checkpoint/snapshot-installer.js';
+import { claimStore, migrate, type StoreClaim } from './identity/store-claim.js';
+import { StoreConnection } from './connection/store-connection.js';
 
 export type PostgresLogStoreOptions = {
   /** `postgres://user:password@host:port/database`; the user must be able to create a schema. No connection pooler. */

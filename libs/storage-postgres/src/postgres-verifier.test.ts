@@ -3,7 +3,7 @@ import { logIndex, nodeId, term, type LogEntry, type SnapshotMeta } from '@latch
 import { LogStoreError, type LogStore, type StateRow, type VerifiedPage } from '@latchkey/replica';
 import { createDatabase, queryOnce } from '../../../test/support/postgres.js';
 import { createPostgresStores, type PostgresStores } from './postgres-stores.js';
-import { checksumOfRow } from './row-totals.js';
+import { checksumOfRow } from './checkpoint/row-totals.js';
 import { PEER } from './test-support/peer-record.js';
 import { META, RowDatabase, rowOf, version } from './test-support/row-database.js';
 

@@ -1,18 +1,18 @@
 import { invariant, InvariantViolation } from '@latchkey/raft';
 import { LogStoreError, type StoreVerifier, type VerifiedPage } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
-import { readClaims } from './claim-record.js';
-import { readRecord } from './checkpoint-record.js';
-import { refusalOf } from './checkpoint-save.js';
-import { shownAddress } from './database-address.js';
-import { readPeers, readSelf } from './identity-record.js';
-import { verifyLogPage, type LogPage, type LogPlace } from './log-verifier.js';
-import { storeFailure } from './postgres-failure.js';
+import { readClaims } from './identity/claim-record.js';
+import { readRecord } from './checkpoint/checkpoint-record.js';
+import { refusalOf } from './checkpoint/checkpoint-save.js';
+import { shownAddress } from './connection/database-address.js';
+import { readPeers, readSelf } from './identity/identity-record.js';
+import { verifyLogPage, type LogPage, type LogPlace } from './log/log-verifier.js';
+import { storeFailure } from './connection/postgres-failure.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
 import { BATCH_TABLE, IDENTITY_TABLE, PAGE_TABLE, ROW_TABLE } from './schema-names.js';
-import { StateRowReader } from './state-row-reader.js';
-import { verifyRowTotals } from './state-verifier.js';
-import { StoreConnection } from './store-connection.js';
+import { StateRowReader } from './checkpoint/state-row-reader.js';
+import { verifyRowTotals } from './checkpoint/state-verifier.js';
+import { StoreConnection } from './connection/store-connection.js';
 
 /** A row of the state lies in either, and both are read as one. */
 const STATE_TABLES = `${ROW_TABLE} and ${PAGE_TABLE}`;

@@ -1,15 +1,15 @@
 import type { Effect } from '../effects.js';
-import type { HardState } from '../hard-state.js';
+import type { HardState } from '../log/hard-state.js';
 import { proposalId, readId, type LogIndex, type NodeId } from '../ids.js';
 import type { Input } from '../inputs.js';
-import type { LogEntry } from '../log-entry.js';
-import type { Membership } from '../membership.js';
+import type { LogEntry } from '../log/log-entry.js';
+import type { Membership } from '../membership/membership.js';
 import type { RaftMessage } from '../messages.js';
-import { otherVoters } from '../quorum.js';
+import { otherVoters } from '../membership/quorum.js';
 import type { RaftConfig } from '../raft-config.js';
 import { RaftNode } from '../raft-node.js';
 import type { RaftStatus } from '../raft-status.js';
-import type { LogPosition, SnapshotMeta } from '../snapshot-meta.js';
+import type { LogPosition, SnapshotMeta } from '../log/snapshot-meta.js';
 import { hardState, membershipOf, NO_BASE, preVoteResponse, raftConfig, voteResponse } from './raft-builders.js';
 import { StoredLog } from './stored-log.js';
 

@@ -1,10 +1,10 @@
-import type { HardState } from '../hard-state.js';
+import type { HardState } from '../log/hard-state.js';
 import { logIndex, nodeId, term, type NodeId } from '../ids.js';
-import type { LogEntry } from '../log-entry.js';
-import type { Membership } from '../membership.js';
+import type { LogEntry } from '../log/log-entry.js';
+import type { Membership } from '../membership/membership.js';
 import type { RaftMessage } from '../messages.js';
 import type { RaftConfig } from '../raft-config.js';
-import type { LogPosition, SnapshotMeta } from '../snapshot-meta.js';
+import type { LogPosition, SnapshotMeta } from '../log/snapshot-meta.js';
 
 export const HEARTBEAT_INTERVAL_MS = 50;
 export const ELECTION_TIMEOUT_MS = 300;

@@ -1,8 +1,8 @@
-import type { HardState } from '../hard-state.js';
+import type { HardState } from '../log/hard-state.js';
 import { logIndex, type LogIndex, type NodeId, type Term } from '../ids.js';
-import type { LogEntry } from '../log-entry.js';
-import type { Membership } from '../membership.js';
-import type { LogPosition } from '../snapshot-meta.js';
+import type { LogEntry } from '../log/log-entry.js';
+import type { Membership } from '../membership/membership.js';
+import type { LogPosition } from '../log/snapshot-meta.js';
 import type { StoredLog } from './stored-log.js';
 
 type Committed = { readonly entry: LogEntry; readonly seenInTerm: Term; readonly stateHash: number };

@@ -1,6 +1,6 @@
 import type { Effect } from '../effects.js';
 import { proposalId, type NodeId } from '../ids.js';
-import type { Membership, MembershipChange } from '../membership.js';
+import type { Membership, MembershipChange } from '../membership/membership.js';
 import { LoneNode, type LoneNodeOptions } from './lone-node.js';
 import { appendAccepted } from './raft-builders.js';
 

@@ -1,6 +1,6 @@
 import { logIndex, type LogIndex, type Term } from '../ids.js';
-import type { LogEntry } from '../log-entry.js';
-import type { LogPosition } from '../snapshot-meta.js';
+import type { LogEntry } from '../log/log-entry.js';
+import type { LogPosition } from '../log/snapshot-meta.js';
 import { ensure } from './raft-oracle.js';
 
 /** A log as effects change it: as it is on a disk, or will be once all writes are done. */

@@ -1,6 +1,6 @@
 import type { LogIndex, PersistId } from '../ids.js';
-import type { LogEntry } from '../log-entry.js';
-import type { Membership } from '../membership.js';
+import type { LogEntry } from '../log/log-entry.js';
+import type { Membership } from '../membership/membership.js';
 import { ensure } from './raft-oracle.js';
 import type { VirtualDisk } from './virtual-disk.js';
 import { VirtualState, type StateImage } from './virtual-state.js';

@@ -1,11 +1,11 @@
 import { proposalId, type NodeId } from '../ids.js';
-import type { MembershipChange } from '../membership.js';
+import type { MembershipChange } from '../membership/membership.js';
 import type { RaftMessage } from '../messages.js';
 import type { RaftConfig } from '../raft-config.js';
 import { seededRandom, type RandomSource } from '../random-source.js';
 import { EventQueue } from './event-queue.js';
 import { membershipOf, raftConfig } from './raft-builders.js';
-import { hasQuorum } from '../quorum.js';
+import { hasQuorum } from '../membership/quorum.js';
 import { ensure, RaftOracle } from './raft-oracle.js';
 import { VirtualNode, type SnapshotTransfer } from './virtual-node.js';
 

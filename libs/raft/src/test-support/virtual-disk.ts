@@ -1,5 +1,5 @@
 import type { Effect } from '../effects.js';
-import type { LogEntry } from '../log-entry.js';
+import type { LogEntry } from '../log/log-entry.js';
 import { hardState, NO_BASE } from './raft-builders.js';
 import { StoredLog } from './stored-log.js';
 import type { StateImage } from './virtual-state.js';

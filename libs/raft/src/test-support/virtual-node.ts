@@ -5,7 +5,7 @@ import type { RaftMessage } from '../messages.js';
 import type { RaftConfig } from '../raft-config.js';
 import { RaftNode } from '../raft-node.js';
 import type { RaftStatus } from '../raft-status.js';
-import type { LogPosition, SnapshotMeta } from '../snapshot-meta.js';
+import type { LogPosition, SnapshotMeta } from '../log/snapshot-meta.js';
 import type { EventQueue } from './event-queue.js';
 import { ensure, type RaftOracle } from './raft-oracle.js';
 import type { StoredLog } from './stored-log.js';

@@ -1,7 +1,7 @@
 import { logIndex, term } from '../ids.js';
-import type { LogEntry } from '../log-entry.js';
-import type { Membership } from '../membership.js';
-import type { SnapshotMeta } from '../snapshot-meta.js';
+import type { LogEntry } from '../log/log-entry.js';
+import type { Membership } from '../membership/membership.js';
+import type { SnapshotMeta } from '../log/snapshot-meta.js';
 import { ensure, nextStateHash } from './raft-oracle.js';
 
 /** A state as a checkpoint holds it, or a snapshot on its way. */

@@ -7,6 +7,12 @@ export type StoreId = string;
 export type LossReason = 'corrupt' | 'diverged';
 
 /**
+ * Why a node takes part no more with what it held. `replaced`: the others remember another store; `behind`: they have seen more
+ * of this one; `corrupt`: it cannot be read; `diverged`: its state is not that of a majority.
+ */
+export type RejoinReason = 'replaced' | 'behind' | LossReason;
+
+/**
  * That a process has claimed a store. `mark` is random, 48 bits: a store that was set back to a copy comes to the same epochs
  * once more, and by other claims.
  */

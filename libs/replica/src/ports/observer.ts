@@ -1,5 +1,5 @@
 import type { LogIndex, Membership, NodeId, Role, SnapshotMeta, Term } from '@latchkey/raft';
-import type { RejoinReason } from '../lost-history.js';
+import type { RejoinReason } from './identity-store.js';
 
 /** Where a replica tells what happens to it: logs, metrics, tests, the application's leader tasks. All optional. */
 export interface ReplicaObserver {

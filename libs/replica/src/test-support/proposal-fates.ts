@@ -1,6 +1,6 @@
 import { logIndex, term, type Effect, type Input } from '@latchkey/raft';
 import { LEADER_WAIT_ELECTION_TIMEOUTS } from '../limits.js';
-import { commandOf } from '../proposal-envelope.js';
+import { commandOf } from '../proposals/proposal-envelope.js';
 import { ELECTION_TIMEOUT_MS } from './scripted-replica.js';
 
 /** How long a proposal waits for a leader, or for certainty about the one it was sent to. */

@@ -15,7 +15,7 @@ import {
   MemoryDisk,
   MemoryLogStore,
 } from '@latchkey/storage-memory';
-import { DrivenReplica } from '../driven-replica.js';
+import { DrivenReplica } from '../driver/driven-replica.js';
 import type { SnapshotOffer } from '../driver-calls.js';
 import type { DurableState } from '../ports/log-store.js';
 import type { PeerAddress, PeerMessage, PeerTransport, PeerTransportHandlers } from '../ports/peer-transport.js';

@@ -1,9 +1,9 @@
 import { persistId, term, type Effect, type LogEntry, type SnapshotMeta } from '@latchkey/raft';
 import { MemoryCheckpointStore, MemoryDisk, MemoryLogStore } from '@latchkey/storage-memory';
-import { ByteSlab } from '../byte-slab.js';
+import { ByteSlab } from '../proposals/byte-slab.js';
 import type { SnapshotOffer } from '../driver-calls.js';
 import type { StateRow } from '../ports/checkpoint-store.js';
-import { sealProposal } from '../proposal-envelope.js';
+import { sealProposal } from '../proposals/proposal-envelope.js';
 import { metaAt } from './fake-checkpoints.js';
 import { rowsOf, textCommand } from './recording-state-machine.js';
 import { commandEntry, N2, ScriptedReplica } from './scripted-replica.js';

@@ -8,8 +8,8 @@ import {
   MemoryLogStore,
 } from '@latchkey/storage-memory';
 import { createReplica } from '../create-replica.js';
-import { HistoryLostError } from '../history-lost-error.js';
-import type { IdentityOptions } from '../node-identity.js';
+import { HistoryLostError } from '../identity/history-lost-error.js';
+import type { IdentityOptions } from '../identity/node-identity.js';
 import type { LossReason } from '../ports/identity-store.js';
 import type { LogStoreError } from '../ports/log-store.js';
 import type { ReplicaObserver } from '../ports/observer.js';

@@ -1,10 +1,10 @@
 import { logIndex, nodeId, term, type LogIndex } from '@latchkey/raft';
 import type { DriverCalls, RequestedInput, SnapshotOffer } from '../driver-calls.js';
 import type { LeaderView } from '../leader-view.js';
-import type { SnapshotChunk, SnapshotProgress } from '../outgoing-snapshot.js';
+import type { SnapshotChunk, SnapshotProgress } from '../snapshots/outgoing-snapshot.js';
 import type { PeerMessage } from '../ports/peer-transport.js';
-import { SnapshotTransfers } from '../snapshot-transfers.js';
-import { WakeUp } from '../wake-up.js';
+import { SnapshotTransfers } from '../snapshots/snapshot-transfers.js';
+import { WakeUp } from '../driver/wake-up.js';
 import { FakeCheckpoints } from './fake-checkpoints.js';
 import { VirtualClock } from './virtual-clock.js';
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import type { Command, CommandBatch, Comparison, Operation } from '../commands.js';
 import { key, leaseId, revision } from '../ids.js';
-import { singleKey, type KeyRange } from '../key-range.js';
+import { singleKey, type KeyRange } from '../mvcc/key-range.js';
 
 const byteText = (minLength: number, maxLength: number): fc.Arbitrary<string> =>
   fc.uint8Array({ minLength, maxLength }).map((codes) => String.fromCharCode(...codes));

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import type { Command, Operation, TransactionOperation } from '../commands.js';
 import { revision } from '../ids.js';
-import { prefixRange } from '../key-range.js';
+import { prefixRange } from '../mvcc/key-range.js';
 import { bytes, del, delPrefix, enter, evict, grant, lease, leave, put, readPrefix, revoke, txn } from './commands.js';
 
 /** Few names and leases, so that commands meet each other. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { key, leaseId, revision } from '../ids.js';
-import type { KeyRecord } from '../key-record.js';
-import { REFUSAL_CODES } from '../outcome-wire.js';
+import type { KeyRecord } from '../mvcc/key-record.js';
+import { REFUSAL_CODES } from '../codec/outcome-wire.js';
 import type { OperationOutcome, Outcome, QueueHolder, RefusalCode } from '../outcomes.js';
 
 const numbers = fc.oneof(fc.nat(300), fc.maxSafeNat());

@@ -7,7 +7,7 @@ import type {
   TransactionOperation,
 } from '../commands.js';
 import { key, leaseId, revision, type LeaseId } from '../ids.js';
-import { prefixRange, singleKey } from '../key-range.js';
+import { prefixRange, singleKey } from '../mvcc/key-range.js';
 
 /** Commands in the fewest words, for tests. */
 export const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0));

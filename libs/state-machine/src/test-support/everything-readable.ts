@@ -1,5 +1,5 @@
 import { key, revision } from '../ids.js';
-import { prefixRange } from '../key-range.js';
+import { prefixRange } from '../mvcc/key-range.js';
 import type { StateMachine } from '../state-machine.js';
 import { KEYS, LEASES, LOCKS } from './arbitrary-history.js';
 import { lease } from './commands.js';

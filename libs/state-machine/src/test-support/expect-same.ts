@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { StoredRecord } from '../stored-record.js';
+import { StoredRecord } from '../mvcc/stored-record.js';
 
 /** Quick for what is equal, and with a difference to read for what is not. Records are compared as they can be read. */
 export function expectSame(actual: unknown, expected: unknown): void {

@@ -1,6 +1,6 @@
 import type { Comparison, Operation } from '../commands.js';
 import type { LeaseId } from '../ids.js';
-import type { KeyRange } from '../key-range.js';
+import type { KeyRange } from '../mvcc/key-range.js';
 import { text } from './commands.js';
 
 export type NaiveRecord = {

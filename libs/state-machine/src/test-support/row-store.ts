@@ -1,6 +1,6 @@
-import { ByteSource } from '../byte-source.js';
+import { ByteSource } from '../codec/byte-source.js';
 import { StateMachine } from '../state-machine.js';
-import { SECTIONS, type StateRow, type StateRowChange } from '../state-rows.js';
+import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
 
 const ROWS_PER_CALL = 7;
 

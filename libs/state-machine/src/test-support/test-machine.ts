@@ -1,5 +1,5 @@
 import { CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
-import { encodeCommandBatch } from '../command-batch-codec.js';
+import { encodeCommandBatch } from '../codec/command-batch-codec.js';
 import type { Command, CommandOrigin } from '../commands.js';
 import type { Outcome } from '../outcomes.js';
 import type { ApplyResult } from '../state-machine-api.js';

@@ -1,6 +1,6 @@
-import { ColdRecord } from '../cold-record.js';
-import type { KeyRecord, PastRecord } from '../key-record.js';
-import { recordOfRow, versionKey } from '../version-rows.js';
+import { ColdRecord } from '../mvcc/cold-record.js';
+import type { KeyRecord, PastRecord } from '../mvcc/key-record.js';
+import { recordOfRow, versionKey } from '../rows/version-rows.js';
 import type { RowStore } from './row-store.js';
 
 /** A record of which the test knows that it has its value. */

@@ -13,7 +13,7 @@ const PUBLIC_VIEWS = [
   'status',
 ];
 
-/** The checkpoint in plain SQL: see docs/sql.md. Rows are laid out as libs/state-machine/src/state-rows.ts says. */
+/** The checkpoint in plain SQL: see docs/sql.md. Rows are laid out as libs/state-machine/src/rows/state-rows.ts says. */
 export class CreateViews1765400000000 implements MigrationInterface {
   readonly name = 'CreateViews1765400000000';
 

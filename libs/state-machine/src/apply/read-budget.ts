@@ -1,0 +1,85 @@
+import type { ApplyContext } from './apply-context.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
+import type { Comparison, DeleteOperation, PutOperation, RangeOperation } from '../commands.js';
+import { DeletedRanges } from './deleted-ranges.js';
+import { contains, singleKey, type KeyRange } from '../mvcc/key-range.js';
+import type { KeySpace } from '../mvcc/key-space.js';
+import { MAX_READ_BYTES, MAX_READ_RECORDS } from '../limits.js';
+import { RECORD_BYTES } from '../sessions/outcome-bytes.js';
+import { valueBytes } from '../mvcc/stored-record.js';
+
+type Read = { readonly range: KeyRange; readonly limit: number; readonly keysOnly: boolean };
+
+/**
+ * What one command may read, counted before it writes anything: one that would read more is refused as a whole.
+ *
+ * Counted on the state as the command finds it. What it puts itself counts for the reads after that, and after a deletion a
+ * read with a limit counts as many keys more as were deleted in its range: it may come that much further. So it is never less
+ * than what is read.
+ */
+export class ReadBudget {
+  readonly #keySpace: KeySpace;
+  #recordsLeft = MAX_READ_RECORDS;
+  #bytesLeft = MAX_READ_BYTES;
+  readonly #puts: PutOperation[] = [];
+  readonly #deleted: DeletedRanges;
+
+  constructor(keySpace: KeySpace) {
+    this.#keySpace = keySpace;
+    this.#deleted = new DeletedRanges((range) => keySpace.liveCount(range));
+  }
+
+  get isExceeded(): boolean {
+    return this.#recordsLeft < 0 || this.#bytesLeft < 0;
+  }
+
+  /** False when it must not be made any more. */
+  allows({ range, target }: Comparison): boolean {
+    this.#read({ range, limit: 0, keysOnly: target !== 'value' });
+    return !this.isExceeded;
+  }
+
+  /** The next operation that will run. */
+  add(operation: PutOperation | DeleteOperation | RangeOperation): void {
+    switch (operation.type) {
+      case 'put':
+        if (operation.wantPrevious) this.#answer({ range: singleKey(operation.key), limit: 0, keysOnly: false });
+        this.#puts.push(operation);
+        return;
+      case 'delete':
+        if (operation.wantPrevious) this.#answer({ range: operation.range, limit: 0, keysOnly: false });
+        this.#deleted.add(operation.range);
+        return;
+      case 'range':
+        return this.#answer(operation);
+    }
+  }
+
+  #answer(read: Read): void {
+    this.#read(read);
+    for (const { key, value } of this.#puts) {
+      if (contains(read.range, key)) this.#spend(1, RECORD_BYTES + (read.keysOnly ? 0 : value.length));
+    }
+  }
+
+  #read({ range, limit, keysOnly }: Read): void {
+    const reach = limit === 0 ? Infinity : limit + this.#deleted.countIn(range);
+    const count = Math.min(reach, this.#keySpace.liveCount(range));
+    this.#spend(count, count * RECORD_BYTES);
+    // Keys are gone through only when there are few enough of them.
+    if (keysOnly || count === 0 || this.isExceeded) return;
+    for (const key of this.#keySpace.liveKeys(range, count)) {
+      const record = this.#keySpace.get(key);
+      if (record !== null) this.#spend(0, valueBytes(record));
+    }
+  }
+
+  #spend(recordCount: number, byteCount: number): void {
+    this.#recordsLeft -= recordCount;
+    this.#bytesLeft -= byteCount;
+  }
+}
+
+/** Null for what was proposed before reads had a limit. */
+export const readBudgetOf = ({ behaviour, state }: ApplyContext): ReadBudget | null =>
+  behaviour >= BEHAVIOURS.limitedReads ? new ReadBudget(state.keySpace) : null;

@@ -1,0 +1,108 @@
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { key, revision } from '../ids.js';
+import { KeyHistory, isTombstone, type KeyVersion } from './key-history.js';
+import { StoredRecord } from './stored-record.js';
+
+const SEED = 20_261_123;
+const HISTORIES = 300;
+const MAX_VERSIONS = 40;
+/** Of compaction at once, so that it also passes many versions. */
+const MAX_ADVANCE = 60;
+const KEY = key('a');
+
+const record = (modRevision: number): KeyVersion =>
+  new StoredRecord({
+    key: KEY,
+    content: new Uint8Array(0),
+    createRevision: revision(modRevision),
+    modRevision: revision(modRevision),
+    version: 1,
+    leaseId: null,
+    updatedAtMs: 0,
+  });
+
+const tombstone = (modRevision: number): KeyVersion => ({
+  key: KEY,
+  content: null,
+  modRevision: revision(modRevision),
+  updatedAtMs: 0,
+});
+
+/** What is visible at `compactRevision` or later, by looking at each version. */
+function visible(versions: readonly KeyVersion[], compactRevision: number): KeyVersion[] {
+  const current = versions.filter(({ modRevision }) => modRevision <= compactRevision).at(-1);
+  return versions.filter(
+    (version) => version.modRevision > compactRevision || (version === current && !isTombstone(version)),
+  );
+}
+
+const arbitraryHistory = fc
+  .array(fc.record({ gap: fc.integer({ min: 1, max: 5 }), isDeletion: fc.boolean() }), {
+    minLength: 1,
+    maxLength: MAX_VERSIONS,
+    size: 'max',
+  })
+  .map((steps) => {
+    let modRevision = 0;
+    return steps.map(({ gap, isDeletion }) => {
+      modRevision += gap;
+      return isDeletion ? tombstone(modRevision) : record(modRevision);
+    });
+  });
+const arbitraryAdvances = fc.array(fc.nat({ max: MAX_ADVANCE }), {
+  minLength: 1,
+  maxLength: MAX_VERSIONS,
+  size: 'max',
+});
+
+describe('history of a key', () => {
+  it('drops exactly what cannot be seen any more, however far compaction has come since the last time', () => {
+    fc.assert(
+      fc.property(arbitraryHistory, arbitraryAdvances, (versions, advances) => {
+        const history = new KeyHistory([...versions]);
+        let left: readonly KeyVersion[] = versions;
+        let compacted = 0;
+        for (const advance of advances) {
+          compacted += advance;
+          const expected = visible(left, compacted);
+          expect(history.dropBefore(revision(compacted), Infinity)).toEqual(
+            left.filter((version) => !expected.includes(version)),
+          );
+          expect(versions.filter((version) => history.holds(version))).toEqual(expected);
+          expect(history.length).toBe(expected.length);
+          if (expected.length === 0) return;
+          left = expected;
+        }
+      }),
+      { seed: SEED, numRuns: HISTORIES },
+    );
+  });
+
+  it('drops no more at once than it is told to, but never leaves a deletion in front', () => {
+    // Two deletions never follow one another.
+    const histories = arbitraryHistory.map((versions) =>
+      versions.map((version, index) =>
+        index % 3 === 2 ? tombstone(version.modRevision) : record(version.modRevision),
+      ),
+    );
+    fc.assert(
+      fc.property(histories, fc.integer({ min: 1, max: 5 }), fc.nat(), (versions, limit, advance) => {
+        const history = new KeyHistory([...versions]);
+        const compacted = revision(advance % (1 + history.newest.modRevision));
+        const expected = visible(versions, compacted);
+        const droppedInAll: KeyVersion[] = [];
+        for (;;) {
+          const dropped = history.dropBefore(compacted, limit);
+          droppedInAll.push(...dropped);
+          if (dropped.length === 0) break;
+          expect(dropped.length).toBeLessThanOrEqual(limit + 1);
+          if (history.length > 0) expect(isTombstone(history.oldest)).toBe(false);
+        }
+        expect([...droppedInAll, ...expected]).toEqual(versions);
+        expect(history.length).toBe(expected.length);
+      }),
+      { seed: SEED, numRuns: HISTORIES },
+    );
+  });
+});

@@ -1,0 +1,343 @@
+import type { ColdRecord } from './cold-record.js';
+import { EntryMemory } from './entry-memory.js';
+import type { KeyEvent, PastKeyEvent, PastRevisionEvents, RevisionEvents } from '../events.js';
+import { HistoryCooling, MAX_HOT_HISTORY_BYTES } from './history-cooling.js';
+import { revision as toRevision, type Key, type LeaseId, type Revision } from '../ids.js';
+import { isRecord, isTombstone, type KeyHistory, type KeyVersion } from './key-history.js';
+import { KeyIndex } from './key-index.js';
+import { KeyMap } from './key-map.js';
+import type { KeyRange } from './key-range.js';
+import type { PastRecord } from './key-record.js';
+import type { Refusal } from '../outcomes.js';
+import { pastRange } from './past-range.js';
+import { refusal } from '../refusal.js';
+import { RevisionLog } from './revision-log.js';
+import type { PastRangeResult, RangeQuery, RangeResult } from '../state-machine-api.js';
+import { StoredRecord } from './stored-record.js';
+import type { StoredValue } from './stored-value.js';
+import { VersionChanges, type CapturedVersions } from './version-changes.js';
+import { VersionStore } from './version-store.js';
+
+const EMPTY_STORE_REVISION = 1;
+/** Of the first write ever. */
+export const FIRST_WRITTEN_REVISION = EMPTY_STORE_REVISION + 1;
+/**
+ * Compacted versions looked at with every entry, and besides for every one that was added: now, or when there is room. Some
+ * 3 µs each among a million keys: where old revisions wrote a hundred keys each, more would cost more than the writes themselves.
+ */
+const SWEPT_VERSIONS_PER_ENTRY = 64;
+const SWEPT_VERSIONS_PER_WRITE = 2;
+/** Whose values may leave memory with every entry, however few there are: takes less than a millisecond. */
+const COOLED_VERSIONS_PER_ENTRY = 1_024;
+/** What one entry frees takes less than 10 ms. */
+const MAX_SWEPT_VERSIONS_PER_ENTRY = 4_096;
+/**
+ * Of one key, however much an entry has freed already. So many may be due when the sweep passes a version: that one, and what the key
+ * was at the revision compacted before. With fewer it would leave the log while its key still holds it.
+ */
+const MIN_SWEPT_VERSIONS_PER_KEY = 2;
+
+/**
+ * Of a revision that has written nothing yet; never pushed to. Most revisions write one version, and an empty array that is
+ * pushed to gets room for seventeen.
+ */
+const NO_VERSIONS: KeyVersion[] = [];
+const NO_EVENTS: KeyEvent[] = [];
+
+/** What a key space begins with; all of it counts as given out. */
+export type KeySpaceContent = {
+  readonly versions: VersionStore;
+  /** From the revision after the compacted one on, or from an older one. */
+  readonly log: RevisionLog;
+  readonly cooling: HistoryCooling;
+  /** Keys to sweep whose revisions are not in the log. */
+  readonly unswept: Key[];
+  readonly revision: Revision;
+  readonly compactRevision: Revision;
+  /** Not before `compactRevision`. */
+  readonly readableFrom: Revision;
+};
+
+function emptyContent(maxHotHistoryBytes: number): KeySpaceContent {
+  const entries: KeyMap<Key, StoredRecord | KeyHistory> = new KeyMap();
+  const log = new RevisionLog(toRevision(FIRST_WRITTEN_REVISION));
+  return {
+    versions: new VersionStore({ entries, live: new KeyIndex() }),
+    log,
+    cooling: new HistoryCooling({ entries, log }, toRevision(0), maxHotHistoryBytes),
+    unswept: [],
+    revision: toRevision(EMPTY_STORE_REVISION),
+    compactRevision: toRevision(0),
+    readableFrom: toRevision(0),
+  };
+}
+
+/**
+ * The multi-version key space, as in etcd v3. Writes take effect at once, under the next revision; `commit` ends that
+ * revision and tells what it did. Compaction is logical at once, and frees memory little by little (`sweep`).
+ */
+export class KeySpace {
+  readonly #versions: VersionStore;
+  readonly #log: RevisionLog;
+  readonly #unswept: Key[];
+  readonly #changes: VersionChanges;
+  readonly #cooling: HistoryCooling;
+  readonly #entryMemory: EntryMemory;
+  #revision: Revision;
+  #nextRevision: Revision;
+  #compactRevision: Revision;
+  #readableFrom: Revision;
+  #written = NO_VERSIONS;
+  #events = NO_EVENTS;
+  #sweepDebt = 0;
+  #sweptInEntry = 0;
+
+  /** @param content becomes the key space's own */
+  constructor({ versions, log, cooling, unswept, revision, compactRevision, readableFrom }: KeySpaceContent) {
+    this.#versions = versions;
+    this.#log = log;
+    this.#cooling = cooling;
+    this.#entryMemory = new EntryMemory(log);
+    this.#unswept = unswept;
+    this.#revision = revision;
+    this.#nextRevision = toRevision(revision + 1);
+    this.#compactRevision = compactRevision;
+    this.#readableFrom = readableFrom;
+    this.#changes = new VersionChanges({ versions, log, readableFrom: () => this.#readableFrom }, revision);
+  }
+
+  static empty(maxHotHistoryBytes = MAX_HOT_HISTORY_BYTES): KeySpace {
+    return new KeySpace(emptyContent(maxHotHistoryBytes));
+  }
+
+  /** What of the history is in memory with its values. */
+  get hotHistory(): Pick<HistoryCooling, 'maxHotBytes' | 'hotBytes'> {
+    return this.#cooling;
+  }
+
+  /** The last committed revision. */
+  get revision(): Revision {
+    return this.#revision;
+  }
+
+  /** The revision as an operation inside a transaction sees it: one more once something was written. */
+  get revisionInside(): Revision {
+    return this.#events.length > 0 ? this.#nextRevision : this.#revision;
+  }
+
+  /** To where the applied entries have compacted; outcomes depend on it. */
+  get compactRevision(): Revision {
+    return this.#compactRevision;
+  }
+
+  /**
+   * The oldest revision that can be asked for. Later than the compacted one only where the state comes from a checkpoint without
+   * what later entries have compacted, until these are applied again.
+   */
+  get readableFrom(): Revision {
+    return this.#readableFrom;
+  }
+
+  get(key: Key): StoredRecord | null {
+    return this.#versions.current(key);
+  }
+
+  /** Returns the version that was there before. */
+  put(
+    key: Key,
+    { content, leaseId }: { readonly content: StoredValue; readonly leaseId: LeaseId | null },
+    atMs: number,
+  ): StoredRecord | null {
+    const previous = this.#versions.current(key);
+    const record = new StoredRecord({
+      // All versions share the first one's key string.
+      key: previous === null ? key : previous.key,
+      content,
+      createRevision: previous === null ? this.#nextRevision : previous.createRevision,
+      modRevision: this.#nextRevision,
+      version: previous === null ? 1 : previous.version + 1,
+      leaseId,
+      updatedAtMs: atMs,
+    });
+    this.#versions.append(record, previous);
+    // Else it is the old value that was kept.
+    if (previous === null || content !== previous.content) this.#entryMemory.wrote(content);
+    if (previous !== null) this.#cooling.superseded(previous);
+    this.#note(record, { type: 'put', record, previous });
+    return previous;
+  }
+
+  /** Returns the version that was there; null, and nothing is written, when there was none. */
+  delete(key: Key, atMs: number): StoredRecord | null {
+    const previous = this.#versions.current(key);
+    if (previous === null) return null;
+    const modRevision = this.#nextRevision;
+    const tombstone = { key: previous.key, content: null, modRevision, updatedAtMs: atMs };
+    this.#versions.append(tombstone, previous);
+    this.#cooling.superseded(previous);
+    this.#note(tombstone, { type: 'delete', key: previous.key, modRevision, previous });
+    return previous;
+  }
+
+  /** Ends the revision; null, and the revision stays, when nothing was written. */
+  commit(proposedAtMs: number): RevisionEvents | null {
+    if (this.#events.length === 0) return null;
+    const events = this.#events;
+    this.#sweepDebt += SWEPT_VERSIONS_PER_WRITE * events.length;
+    this.#log.append(this.#written);
+    this.#revision = this.#nextRevision;
+    this.#nextRevision = toRevision(this.#revision + 1);
+    this.#written = NO_VERSIONS;
+    this.#events = NO_EVENTS;
+    return { revision: this.#revision, proposedAtMs, events };
+  }
+
+  /** An entry was applied that lay in these bytes; values may be views of them. */
+  entryApplied(bytes: Uint8Array): void {
+    this.#entryMemory.applied(bytes);
+  }
+
+  liveCount(range: KeyRange): number {
+    return this.#versions.liveCount(range);
+  }
+
+  liveKeys(range: KeyRange, limit: number): Key[] {
+    return this.#versions.liveKeys(range, limit);
+  }
+
+  /** Current records, also those written by the transaction that is under way. */
+  rangeNow(query: Omit<RangeQuery, 'revision'>): RangeResult {
+    const records: StoredRecord[] = [];
+    for (const key of this.#versions.liveKeys(query.range, query.limit)) {
+      const record = this.#versions.current(key);
+      if (record !== null) records.push(query.keysOnly ? record.withoutValue() : record);
+    }
+    const whole = query.limit === 0 || records.length < query.limit;
+    const count = whole ? records.length : this.#versions.liveCount(query.range);
+    return { records, count, more: count > records.length };
+  }
+
+  range(query: RangeQuery): PastRangeResult | Refusal {
+    if (query.revision === null || query.revision === this.#revision) return this.rangeNow(query);
+    const refused = this.#refuseRead(query.revision);
+    if (refused !== null) return refused;
+    const since = this.#log.slots(query.revision + 1, this.#revision);
+    return pastRange(this.#versions, since, { ...query, revision: query.revision });
+  }
+
+  /** As `getAt`, for a revision that need not be readable: null also when it is not known any more. */
+  recordAt(key: Key, revision: Revision): StoredRecord | ColdRecord | null {
+    return this.#versions.recordAt(key, revision);
+  }
+
+  getAt(key: Key, revision: Revision): PastRecord | null | Refusal {
+    return this.#refuseRead(revision) ?? this.#versions.recordAt(key, revision);
+  }
+
+  history(key: Key): readonly KeyVersion[] {
+    return this.#versions.history(key, this.#readableFrom);
+  }
+
+  /** See `StateReader.eventsFrom`. */
+  eventsFrom(fromRevision: Revision, maxRevisions: number): readonly PastRevisionEvents[] | Refusal {
+    if (this.#readableFrom > 0 && fromRevision <= this.#readableFrom) {
+      return refusal('COMPACTED', this.#readableFrom);
+    }
+    const revisions: PastRevisionEvents[] = [];
+    let next = Math.max(fromRevision, EMPTY_STORE_REVISION + 1);
+    for (; next <= this.#revision && revisions.length < maxRevisions; next += 1) revisions.push(this.#eventsOf(next));
+    return revisions;
+  }
+
+  /** Source: etcd Compact: not at or below the compacted revision, not above the current one. */
+  compact(revision: Revision): Refusal | null {
+    if (revision <= this.#compactRevision) return refusal('COMPACTED', this.#compactRevision);
+    if (revision > this.#revision) return refusal('FUTURE_REVISION', this.#revision);
+    this.#compactRevision = revision;
+    if (revision > this.#readableFrom) this.#readableFrom = revision;
+    return null;
+  }
+
+  /**
+   * Frees some of what compaction made unreadable; called once per entry. Faster than entries can add to it, and never
+   * so much that the node would stop for it.
+   */
+  sweep(): void {
+    const wanted = SWEPT_VERSIONS_PER_ENTRY + this.#sweepDebt;
+    let budget = Math.min(wanted, MAX_SWEPT_VERSIONS_PER_ENTRY);
+    this.#cooling.cool(this.#readableFrom, Math.max(COOLED_VERSIONS_PER_ENTRY, budget));
+    this.#sweepDebt = wanted - budget;
+    this.#sweptInEntry = 0;
+    while (budget > 0 && this.#unswept.length > 0) {
+      const key = this.#unswept.pop();
+      budget -= key === undefined ? 1 : Math.max(1, this.#sweepKey(key));
+    }
+    while (budget > 0 && this.#log.oldestRevision <= this.#readableFrom) {
+      const versions = this.#log.dropOldest(Math.min(budget, SWEPT_VERSIONS_PER_ENTRY));
+      let freed = 0;
+      for (const version of versions) {
+        const isOnly = this.#versions.isOnly(version);
+        if (!isOnly) {
+          freed += this.#sweepKey(version.key);
+          if (!this.#versions.holds(version)) continue;
+        }
+        // One with a successor goes as soon as compaction has passed that: not worth the packing.
+        if (isRecord(version) && (isOnly || this.#versions.current(version.key) === version)) version.settle();
+        this.#changes.survived(version);
+      }
+      budget -= Math.max(versions.length, freed);
+    }
+    // Nothing is left that the debt would be for.
+    if (budget > 0) this.#sweepDebt = 0;
+    this.#changes.swept();
+  }
+
+  /** What has changed since the last call, or the beginning, at the cost of that. */
+  takeChanges(): CapturedVersions {
+    return this.#changes.capture();
+  }
+
+  /** What was taken last is in a checkpoint now: values that are old need not be in memory any more. */
+  changesSaved(): void {
+    this.#cooling.saved(this.#changes.givenThrough);
+  }
+
+  /** How many versions of the key were freed. Those that are left go when the sweep comes to the next of its versions. */
+  #sweepKey(key: Key): number {
+    const limit = Math.max(MIN_SWEPT_VERSIONS_PER_KEY, MAX_SWEPT_VERSIONS_PER_ENTRY - this.#sweptInEntry);
+    const dropped = this.#versions.dropBefore(key, this.#readableFrom, limit);
+    this.#sweptInEntry += dropped.length;
+    this.#cooling.dropped(dropped);
+    if (dropped.length > 0) this.#changes.dropped(dropped, this.#versions.oldest(key));
+    return dropped.length;
+  }
+
+  #note(version: KeyVersion, event: KeyEvent): void {
+    if (this.#events === NO_EVENTS) {
+      this.#written = [version];
+      this.#events = [event];
+      return;
+    }
+    this.#written.push(version);
+    this.#events.push(event);
+  }
+
+  #refuseRead(revision: Revision): Refusal | null {
+    if (revision < this.#readableFrom) return refusal('COMPACTED', this.#readableFrom);
+    if (revision > this.#revision) return refusal('FUTURE_REVISION', this.#revision);
+    return null;
+  }
+
+  #eventsOf(revision: number): PastRevisionEvents {
+    const events: PastKeyEvent[] = [];
+    let proposedAtMs = 0;
+    for (const version of this.#log.versionsOf(revision)) {
+      const { key, modRevision } = version;
+      const previous = this.#versions.recordAt(key, revision - 1);
+      proposedAtMs = version.updatedAtMs;
+      if (!isTombstone(version)) events.push({ type: 'put', record: version, previous });
+      else if (previous !== null) events.push({ type: 'delete', key, modRevision, previous });
+    }
+    return { revision: toRevision(revision), proposedAtMs, events };
+  }
+}

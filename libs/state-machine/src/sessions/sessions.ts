@@ -1,0 +1,222 @@
+import { ChangedRows } from '../rows/changed-rows.js';
+import type { LeaseId } from '../ids.js';
+import { keepOutcome, outcomeOf, type KeptOutcome } from './kept-outcome.js';
+import {
+  FORGOTTEN_OUTCOME_BYTES,
+  MAX_ALL_SESSIONS_OUTCOME_BYTES,
+  MAX_SESSION_OUTCOMES,
+  MAX_SESSION_OUTCOME_BYTES,
+} from '../limits.js';
+import { outcomeBytes, outcomeKeyBytes } from './outcome-bytes.js';
+import { encodeOutcome } from '../codec/outcome-encoder.js';
+import type { Outcome } from '../outcomes.js';
+import { refusal } from '../refusal.js';
+import { partCount } from '../rows/row-parts.js';
+
+type Session = {
+  readonly leaseId: LeaseId;
+  acknowledgedThrough: number;
+  /** Outcomes by sequence that are in no rows given out yet, and those that are. No sequence is in both. */
+  fresh: Map<number, KeptOutcome>;
+  given: Map<number, KeptOutcome>;
+  /** Rows that were given out and must go. */
+  gone: GoneOutcome[];
+  /** Of records in the outcomes, by `outcomeBytes`: what one session is limited by. */
+  heldBytes: number;
+  /** The same with their keys: what all sessions together are limited by. */
+  savedBytes: number;
+};
+
+/** Rows of one outcome that are gone: its parts from `fromPart` to before `toPart`. */
+export type GoneOutcome = {
+  readonly leaseId: LeaseId;
+  readonly sequence: number;
+  readonly fromPart: number;
+  readonly toPart: number;
+};
+
+/** Rows to write and to delete. */
+export type SessionChanges = {
+  /** `acknowledgedThrough` null: the session is gone. */
+  readonly sessions: readonly { readonly leaseId: LeaseId; readonly acknowledgedThrough: number | null }[];
+  readonly gone: readonly GoneOutcome[];
+  readonly outcomes: readonly {
+    readonly leaseId: LeaseId;
+    readonly sequence: number;
+    readonly outcome: KeptOutcome;
+  }[];
+};
+
+/** Stands for no outcomes; nothing is ever put into it. */
+const NO_OUTCOMES = new Map<number, KeptOutcome>();
+
+const NO_SESSIONS: readonly LeaseId[] = [];
+const FORGOTTEN = refusal('ANSWER_FORGOTTEN');
+
+/**
+ * What each session's commands were answered, until the client has said that it knows. A session is a lease and ends
+ * with it. An outcome keeps the records it answers with (previous versions, ranges) alive beyond compaction. So both number
+ * and bytes are limited for each session, and the bytes of all together. Source: Raft dissertation §6.3, FAILURE-MODES 38.
+ */
+export class Sessions {
+  readonly #sessions = new Map<LeaseId, Session>();
+  /** Those with fresh outcomes or rows that must go. */
+  readonly #touched = new Set<Session>();
+  readonly #changedRows = new ChangedRows<LeaseId>();
+  #goneWithSessions: GoneOutcome[] = [];
+  /** Of all sessions. */
+  #savedBytes = 0;
+
+  /** The outcome of an earlier attempt; null when there was none; 'acknowledged' when it is not kept any more. */
+  recall(leaseId: LeaseId, sequence: number): Outcome | 'acknowledged' | null {
+    const session = this.#sessions.get(leaseId);
+    if (sequence <= (session?.acknowledgedThrough ?? 0)) return 'acknowledged';
+    const kept = session?.fresh.get(sequence) ?? session?.given.get(sequence);
+    return kept === undefined ? null : outcomeOf(kept);
+  }
+
+  isFull(leaseId: LeaseId): boolean {
+    const session = this.#sessions.get(leaseId);
+    if (session === undefined) return false;
+    return heldOutcomes(session) >= MAX_SESSION_OUTCOMES || session.heldBytes >= MAX_SESSION_OUTCOME_BYTES;
+  }
+
+  remember(leaseId: LeaseId, sequence: number, outcome: Outcome): void {
+    const session = this.#open(leaseId);
+    if (session.fresh.size === 0) this.#touched.add(session);
+    session.fresh.set(sequence, keepOutcome(outcome));
+    this.#hold(session, outcome, 1);
+  }
+
+  /**
+   * When all sessions together hold too much, those that hold most lose the answers with records, until there is some room again. What
+   * their commands did stays done once: a repeat is answered with ANSWER_FORGOTTEN. The sessions that lost some.
+   */
+  forgetLargest(): readonly LeaseId[] {
+    if (this.#savedBytes <= MAX_ALL_SESSIONS_OUTCOME_BYTES) return NO_SESSIONS;
+    const forgetful: LeaseId[] = [];
+    // Of a hundred thousand sessions a few may hold all of it: to put the others in order would take longer than all else.
+    const holding = [...this.#sessions.values()].filter(({ savedBytes }) => savedBytes > 0);
+    for (const session of holding.sort(bySavedBytes)) {
+      if (this.#savedBytes <= MAX_ALL_SESSIONS_OUTCOME_BYTES - FORGOTTEN_OUTCOME_BYTES) break;
+      this.#forgetRecords(session);
+      forgetful.push(session.leaseId);
+    }
+    return forgetful;
+  }
+
+  /** Forgets the outcomes up to and including `sequence`. False when that had been done before. */
+  acknowledge(leaseId: LeaseId, sequence: number): boolean {
+    const session = this.#open(leaseId);
+    if (sequence <= session.acknowledgedThrough) return false;
+    if (session.acknowledgedThrough === 0) this.#changedRows.created(leaseId);
+    else this.#changedRows.changed(leaseId);
+    const step = sequence - session.acknowledgedThrough;
+    if (step <= heldOutcomes(session)) {
+      for (let each = session.acknowledgedThrough + 1; each <= sequence; each += 1) this.#forget(session, each);
+    } else {
+      // The client names any number it likes: never count up to it.
+      for (const each of [...session.fresh.keys(), ...session.given.keys()])
+        if (each <= sequence) this.#forget(session, each);
+    }
+    if (session.gone.length > 0) this.#touched.add(session);
+    session.acknowledgedThrough = sequence;
+    return true;
+  }
+
+  end(leaseId: LeaseId): void {
+    const session = this.#sessions.get(leaseId);
+    if (session === undefined) return;
+    this.#sessions.delete(leaseId);
+    this.#touched.delete(session);
+    if (session.acknowledgedThrough > 0) this.#changedRows.deleted(leaseId);
+    for (const sequence of session.given.keys()) this.#forget(session, sequence);
+    for (const gone of session.gone) this.#goneWithSessions.push(gone);
+    this.#savedBytes -= session.savedBytes;
+  }
+
+  /** What has changed since the last call, at the cost of that. */
+  takeChanges(): SessionChanges {
+    const sessions = this.#changedRows.take().map((leaseId) => {
+      const acknowledgedThrough = this.#sessions.get(leaseId)?.acknowledgedThrough ?? 0;
+      return { leaseId, acknowledgedThrough: acknowledgedThrough > 0 ? acknowledgedThrough : null };
+    });
+    const gone = this.#goneWithSessions.map((each) => this.#unlessThereAgain(each));
+    this.#goneWithSessions = [];
+    const outcomes: { leaseId: LeaseId; sequence: number; outcome: KeptOutcome }[] = [];
+    for (const session of this.#touched) {
+      const { leaseId, fresh } = session;
+      for (const each of session.gone) gone.push(this.#unlessThereAgain(each));
+      session.gone = [];
+      for (const [sequence, outcome] of fresh) outcomes.push({ leaseId, sequence, outcome });
+      if (session.given.size === 0) session.given = fresh;
+      else for (const [sequence, outcome] of fresh) session.given.set(sequence, outcome);
+      session.fresh = new Map();
+    }
+    this.#touched.clear();
+    return { sessions, gone, outcomes };
+  }
+
+  /**
+   * An outcome may have come in the place of one that was given out: that of a session which came back under the id of one that
+   * ended, or that of a forgotten answer. Its rows are not gone.
+   */
+  #unlessThereAgain(gone: GoneOutcome): GoneOutcome {
+    const again = this.#sessions.get(gone.leaseId)?.fresh.get(gone.sequence);
+    return again === undefined ? gone : { ...gone, fromPart: partsOf(outcomeOf(again)) };
+  }
+
+  #forgetRecords(session: Session): void {
+    for (const [sequence, kept] of [...session.fresh, ...session.given]) {
+      if (outcomeBytes(outcomeOf(kept)) === 0) continue;
+      this.#forget(session, sequence);
+      session.fresh.set(sequence, FORGOTTEN);
+    }
+    this.#touched.add(session);
+  }
+
+  #forget(session: Session, sequence: number): void {
+    const { leaseId, fresh, given } = session;
+    const kept = fresh.get(sequence) ?? given.get(sequence);
+    if (kept === undefined) return;
+    const outcome = outcomeOf(kept);
+    this.#hold(session, outcome, -1);
+    if (fresh.delete(sequence)) return;
+    given.delete(sequence);
+    session.gone.push({ leaseId, sequence, fromPart: 0, toPart: partsOf(outcome) });
+  }
+
+  /** One outcome more, or one fewer. */
+  #hold(session: Session, outcome: Outcome, sign: 1 | -1): void {
+    const heldBytes = outcomeBytes(outcome);
+    if (heldBytes === 0) return;
+    const savedBytes = heldBytes + outcomeKeyBytes(outcome);
+    session.heldBytes += sign * heldBytes;
+    session.savedBytes += sign * savedBytes;
+    this.#savedBytes += sign * savedBytes;
+  }
+
+  #open(leaseId: LeaseId): Session {
+    const known = this.#sessions.get(leaseId);
+    if (known !== undefined) return known;
+    const session: Session = {
+      leaseId,
+      acknowledgedThrough: 0,
+      fresh: new Map(),
+      given: NO_OUTCOMES,
+      gone: [],
+      heldBytes: 0,
+      savedBytes: 0,
+    };
+    this.#sessions.set(leaseId, session);
+    return session;
+  }
+}
+
+const heldOutcomes = (session: Session): number => session.fresh.size + session.given.size;
+
+const partsOf = (outcome: Outcome): number => partCount((sink) => encodeOutcome(sink, outcome));
+
+/** Most first. The same on every node: two sessions with as much are told apart by their ids. */
+const bySavedBytes = (left: Session, right: Session): number =>
+  right.savedBytes - left.savedBytes || (left.leaseId < right.leaseId ? -1 : 1);

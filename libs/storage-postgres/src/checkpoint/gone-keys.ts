@@ -1,0 +1,72 @@
+import { byteaElements, elementsIn } from '../connection/binary-array.js';
+
+/** One behind the other, in parts. */
+type Run = Buffer[];
+
+/**
+ * Keys that are to be taken out of pages, a hundred thousand at once perhaps. They come as their versions were freed, and go in
+ * their own order, in which they lie. Each part of them is sorted when it comes, and parts are merged as the keys are asked for: all
+ * of it in one turn would keep the event loop from everything else.
+ */
+export class GoneKeys {
+  /** Encoded, since each key as an object would take five times the memory. */
+  private readonly runs: Run[] = [];
+  private lastKey: Uint8Array | null = null;
+  private size = 0;
+
+  get byteCount(): number {
+    return this.size;
+  }
+
+  add(keys: readonly Uint8Array[]): void {
+    const sorted = inOrder(keys);
+    const [first] = sorted;
+    if (first === undefined) return;
+    // Keys that were overwritten in the order in which they were written need no merging.
+    const goesOn = this.lastKey !== null && Buffer.compare(this.lastKey, first) < 0;
+    const part = byteaElements(sorted);
+    if (goesOn) this.runs.at(-1)?.push(part);
+    else this.runs.push([part]);
+    this.lastKey = sorted.at(-1) ?? null;
+    this.size += part.length;
+  }
+
+  /** In their order, so many at a time. */
+  *slices(keyCount: number): Iterable<readonly Uint8Array[]> {
+    let slice: Uint8Array[] = [];
+    for (const key of merged(this.runs)) {
+      slice.push(key);
+      if (slice.length < keyCount) continue;
+      yield slice;
+      slice = [];
+    }
+    if (slice.length > 0) yield slice;
+  }
+}
+
+export const inOrder = (keys: readonly Uint8Array[]): Uint8Array[] =>
+  keys.toSorted((left, right) => Buffer.compare(left, right));
+
+function merged(runs: readonly Run[]): Generator<Uint8Array> {
+  if (runs.length <= 1) return keysOf(runs[0] ?? []);
+  const middle = runs.length >> 1;
+  return inTurn(merged(runs.slice(0, middle)), merged(runs.slice(middle)));
+}
+
+function* keysOf(run: Run): Generator<Uint8Array> {
+  for (const part of run) yield* elementsIn(part);
+}
+
+function* inTurn(lefts: Generator<Uint8Array>, rights: Generator<Uint8Array>): Generator<Uint8Array> {
+  let left = lefts.next();
+  let right = rights.next();
+  while (left.done !== true || right.done !== true) {
+    if (right.done === true || (left.done !== true && Buffer.compare(left.value, right.value) <= 0)) {
+      yield left.value;
+      left = lefts.next();
+    } else {
+      yield right.value;
+      right = rights.next();
+    }
+  }
+}
