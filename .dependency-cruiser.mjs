@@ -71,6 +71,16 @@ export default {
     ),
     noBuiltIns('lessor', lib('lessor')),
     mayImportOnly(
+      'node-service',
+      lib('node-service'),
+      ['libs/node-service/', 'libs/raft/', 'libs/replica/', 'libs/state-machine/', 'libs/lessor/', 'libs/contracts/'],
+      'The node service runs unchanged in the server and in the simulator, so it knows no adapter and no framework.',
+    ),
+    {
+      ...noBuiltIns('node-service', lib('node-service')),
+      to: { dependencyTypes: ['core'], pathNot: '^(node:)?crypto$' },
+    },
+    mayImportOnly(
       'storage-memory',
       lib('storage-memory'),
       ['libs/storage-memory/', 'libs/replica/', 'libs/raft/'],

@@ -1,22 +1,10 @@
+import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-const LIBS = [
-  'backup',
-  'conformance',
-  'contracts',
-  'lessor',
-  'linearizability',
-  'raft',
-  'replica',
-  'simulator',
-  'state-machine',
-  'storage-memory',
-  'storage-postgres',
-  'transport-socketio',
-];
+const LIBS = readdirSync(source('./libs'));
 
 export default defineConfig({
   plugins: [mutationPlugin()],

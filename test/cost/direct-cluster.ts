@@ -2,7 +2,7 @@ import { nodeId, type NodeId } from '@latchkey/raft';
 import { createReplica, type Replica } from '@latchkey/replica';
 import { StateMachine, type ApplyResult } from '@latchkey/state-machine';
 import { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '@latchkey/storage-memory';
-import { REPLICA_LIMITS } from '../../apps/server/src/cluster/replica-options.js';
+import { REPLICA_LIMITS } from '../../libs/node-service/src/cluster/replica-options.js';
 import { StandingClock } from './standing-clock.js';
 import { WiredTransports } from './wired-transports.js';
 

@@ -3,20 +3,21 @@ import { LeaseClient } from '@latchkey/lessor';
 import type { Replica } from '@latchkey/replica';
 import { encodeCommandBatch, leaseId, StateMachine, type ApplyResult } from '@latchkey/state-machine';
 import { Packr } from 'msgpackr';
-import { PastValues } from '../../apps/server/src/history/past-values.js';
-import { LocalReads } from '../../apps/server/src/commands/local-reads.js';
-import { Proposer } from '../../apps/server/src/commands/proposer.js';
-import { RequestExecutor } from '../../apps/server/src/commands/request-executor.js';
-import { ClientConnection, type ClientLink } from '../../apps/server/src/gateway/client-connection.js';
+import { PastValues } from '../../libs/node-service/src/history/past-values.js';
+import { LocalReads } from '../../libs/node-service/src/requests/local-reads.js';
+import { Proposer } from '../../libs/node-service/src/cluster/proposer.js';
+import { RequestExecutor } from '../../libs/node-service/src/requests/request-executor.js';
+import { ClientConnection, type ClientLink } from '../../libs/node-service/src/requests/client-connection.js';
 import { decodeFrame } from '../../apps/server/src/gateway/frame-decoder.js';
 import { encodeResponses } from '../../apps/server/src/gateway/frame-encoder.js';
-import { LockView } from '../../apps/server/src/locks/lock-view.js';
-import { QueueTimes } from '../../apps/server/src/locks/queue-times.js';
-import { Waiters } from '../../apps/server/src/locks/waiters.js';
-import { WatchHub } from '../../apps/server/src/watch/watch-hub.js';
-import { WatchOpener } from '../../apps/server/src/watch/watch-opener.js';
+import { LockView } from '../../libs/node-service/src/locks/lock-view.js';
+import { QueueTimes } from '../../libs/node-service/src/locks/queue-times.js';
+import { Waiters } from '../../libs/node-service/src/locks/waiters.js';
+import { WatchHub } from '../../libs/node-service/src/watch/watch-hub.js';
+import { WatchOpener } from '../../libs/node-service/src/watch/watch-opener.js';
 import { applyAt } from './apply-at.js';
 import type { MeasuredPath } from './measured-path.js';
+import { SYSTEM_RANDOM } from '../../apps/server/src/cluster/system-random.js';
 import { StandingClock } from './standing-clock.js';
 import { BATCH, KEYS, keyTextAt, SESSION, SESSION_TTL_MS, valueAt } from './work-load.js';
 
@@ -57,6 +58,7 @@ function connectionTo(link: ClientLink): ClientConnection {
   const past = new PastValues({ reader, readRows: nothingOld, onCorrupt: nothingOld });
   const view = new LockView(reader, new QueueTimes(), clock);
   const executor = new RequestExecutor({
+    random: SYSTEM_RANDOM,
     replica: () => replica,
     proposer,
     reads: new LocalReads(reader, view, past),
@@ -95,6 +97,8 @@ function answeringReplica(): Replica<ApplyResult> {
 
 class CountingLink implements ClientLink {
   readonly unsentBytes = 0;
+  readonly scheduleFlush = (flush: () => void) => process.nextTick(flush);
+  readonly sizeOf = () => 0;
   answers = 0;
   private onSent: () => void = () => undefined;
 

@@ -1,7 +1,7 @@
 import { nodeId, type NodeId } from '@latchkey/raft';
 import { createPostgresStores } from '@latchkey/storage-postgres';
 import { createSocketIoTransport, type SocketIoTransport } from '@latchkey/transport-socketio';
-import { SystemClock } from '../../apps/server/src/cluster/system-clock.js';
+import { SystemClock } from '../../libs/node-service/src/cluster/system-clock.js';
 import { createDatabase, queryOnce } from '../support/postgres.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import type { LabPlatform, ProcessParts } from './lab-platform.js';

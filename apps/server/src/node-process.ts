@@ -5,9 +5,8 @@ import { setTimeout } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import type { NestExpressApplication } from '@nestjs/platform-express';
 import { IoAdapter } from '@nestjs/platform-socket.io';
+import { ClusterNode, NodeEvents, type Loggers } from '@latchkey/node-service';
 import { AppModule } from './app.module.js';
-import { ClusterNode } from './cluster/cluster-node.js';
-import { NodeEvents } from './cluster/node-events.js';
 import { ApiDocs } from './docs/api-docs.js';
 import { ClientGateway } from './gateway/client.gateway.js';
 import { checkBody } from './http/checked-body.js';
@@ -17,7 +16,6 @@ import { SameOriginGuard } from './http/same-origin.guard.js';
 import { UnaskedFieldsGuard } from './http/unasked-fields.guard.js';
 import { UnreadAnswers } from './http/unread-answers.js';
 import { NestLogger } from './logging/nest-logger.js';
-import type { Loggers } from './logging/part-logger.js';
 import { Metrics } from './metrics/metrics.js';
 import type { NodeSettings } from './settings/settings.js';
 

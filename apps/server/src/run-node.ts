@@ -1,5 +1,6 @@
+import type { PartLogger } from '@latchkey/node-service';
 import { HistoryLostError, LogStoreError } from '@latchkey/replica';
-import { createLoggers, type PartLogger } from './logging/part-logger.js';
+import { createLoggers } from './logging/part-logger.js';
 import { startNode, type RunningNode } from './node-process.js';
 import { readSettings } from './settings/read-settings.js';
 import type { NodeSettings } from './settings/settings.js';

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Controller, Get, Inject, Req, Res } from '@nestjs/common';
-import { wireError } from '../commands/wire-error.js';
+import { wireError, type Loggers } from '@latchkey/node-service';
 import { isForeignOrigin } from '../gateway/handshake.js';
-import { LOGGERS, type Loggers } from '../logging/part-logger.js';
+import { LOGGERS } from '../logging/part-logger.js';
 import { Backups } from './backups.js';
 import { sendBackup } from './send-backup.js';
 

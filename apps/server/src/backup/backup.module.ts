@@ -1,8 +1,7 @@
 import { Module } from '@nestjs/common';
+import { ClusterNode, VERSION } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
-import { ClusterNode } from '../cluster/cluster-node.js';
 import { CLOCK } from '../cluster/tokens.js';
-import { VERSION } from '../cluster/version.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { BackupController } from './backup.controller.js';
 import { Backups } from './backups.js';

@@ -1,7 +1,7 @@
 import { BackupEncoder, MAX_FRAME_ROW_BYTES, type BackupHeader } from '@latchkey/backup';
+import { wireError } from '@latchkey/node-service';
 import { LogStoreError, ReplicaError, type CheckpointView, type Replica, type StateRow } from '@latchkey/replica';
 import { decodeMeta } from '@latchkey/state-machine';
-import { wireError } from '../commands/wire-error.js';
 
 /**
  * Backups that a node makes at a time. Each holds a view of the store, of which there are few and which peers need as well;

@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { BackupDamaged, readBackup, type BackupHeader } from '@latchkey/backup';
+import type { Stores } from '@latchkey/node-service';
 import { logIndex, MAX_VOTERS, term, type SnapshotMeta } from '@latchkey/raft';
 import type { DurableState, SnapshotStaging } from '@latchkey/replica';
 import {
@@ -12,7 +13,6 @@ import {
   StateMachine,
   type StateMeta,
 } from '@latchkey/state-machine';
-import type { Stores } from '../cluster/adapters.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { RestoreRefused } from './restore-refused.js';
 

@@ -1,18 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import type { CheckpointStore, IdentityStore, LogStore, PeerTransport, StoreVerifier } from '@latchkey/replica';
-import type { PartLogger } from '../logging/part-logger.js';
+import { knownPeers, SoloTransport, type PartLogger, type Stores } from '@latchkey/node-service';
+import type { PeerTransport } from '@latchkey/replica';
 import type { NodeSettings } from '../settings/settings.js';
-import { knownPeers } from './replica-options.js';
-import { SoloTransport } from './solo-transport.js';
-
-/** All in the same place and under one claim; closing the log store closes the others. */
-export type Stores = {
-  readonly logStore: LogStore;
-  readonly checkpoints: CheckpointStore;
-  readonly identity: IdentityStore;
-  /** Null where nothing can be damaged without the process. */
-  readonly verifier: StoreVerifier | null;
-};
 
 /** A write that hangs for so long is given up, and the node is silent until its database works: well after a leader has given way. */
 const PERSIST_ELECTION_TIMEOUTS = 10;

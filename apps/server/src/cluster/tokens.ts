@@ -1,2 +1,3 @@
-/** Injection token of the node's clock; the other parts are injected by their class. */
+/** Injection tokens of the parts that have no class. */
 export const CLOCK = Symbol('Clock');
+export const NODE_SERVICE = Symbol('NodeService');

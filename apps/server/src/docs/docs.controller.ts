@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { Controller, Get, Inject, Param, Res } from '@nestjs/common';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 import { ApiDocs, type DocsFile } from './api-docs.js';
 
 @Controller('docs')

@@ -1,6 +1,6 @@
 import type { INestApplication } from '@nestjs/common';
 import { DocumentBuilder, SwaggerModule } from '@nestjs/swagger';
-import { VERSION } from '../cluster/version.js';
+import { VERSION } from '@latchkey/node-service';
 import { describeDtos } from './describe-dtos.js';
 import { describeHeaders } from './describe-headers.js';
 

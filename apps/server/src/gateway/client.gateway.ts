@@ -9,13 +9,16 @@ import {
   parseFrame,
   REQUESTS_EVENT,
 } from '@latchkey/contracts';
-import { ClusterNode } from '../cluster/cluster-node.js';
-import { RequestExecutor } from '../commands/request-executor.js';
-import { LOGGERS, type Loggers, type PartLogger } from '../logging/part-logger.js';
+import {
+  ClusterNode,
+  type ClientConnection,
+  type Loggers,
+  type NodeService,
+  type PartLogger,
+} from '@latchkey/node-service';
+import { NODE_SERVICE } from '../cluster/tokens.js';
+import { LOGGERS } from '../logging/part-logger.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
-import { WatchHub } from '../watch/watch-hub.js';
-import { WatchOpener } from '../watch/watch-opener.js';
-import { ClientConnection } from './client-connection.js';
 import * as parser from './client-packet-parser.js';
 import { decodeFrame, MalformedFrame } from './frame-decoder.js';
 import { isForeignOrigin, refusalOfHandshake } from './handshake.js';
@@ -53,9 +56,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   private server: Server | null = null;
 
   constructor(
-    @Inject(RequestExecutor) private readonly executor: RequestExecutor,
-    @Inject(WatchOpener) private readonly watches: WatchOpener,
-    @Inject(WatchHub) private readonly hub: WatchHub,
+    @Inject(NODE_SERVICE) private readonly service: NodeService,
     @Inject(SETTINGS) private readonly settings: NodeSettings,
     @Inject(ClusterNode) private readonly node: ClusterNode,
     @Inject(LOGGERS) loggers: Loggers,
@@ -90,11 +91,8 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   }
 
   handleConnection(socket: Socket): void {
-    const link = new SocketLink(socket, () => this.hub.writable());
-    const connection = new ClientConnection(
-      { executor: this.executor, watches: this.watches, limits: this.settings },
-      link,
-    );
+    const link = new SocketLink(socket, () => this.service.watchHub.writable());
+    const connection = this.service.connect(link);
     this.connections.set(connection, link);
     link.announce([this.settings.nodeId, this.node.leaderId]);
     link.onMessage((message) => this.receive(socket, connection, link, message));

@@ -2,9 +2,9 @@ import { Packr } from 'msgpackr';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CLIENT_EVENTS, WATCH_EVENT } from '@latchkey/contracts';
+import { SharedMessage } from '@latchkey/node-service';
 import { decodeFrame, MalformedFrame } from './frame-decoder.js';
 import { encodeWatchFrame } from './frame-encoder.js';
-import { SharedMessage } from '../watch/shared-message.js';
 
 const packr = new Packr({ useRecords: false, variableMapSize: true });
 const RUNS = 300;

@@ -8,7 +8,7 @@ import {
   type ResponseFrame,
   type WatchMessage,
 } from '@latchkey/contracts';
-import type { SharedMessage } from '../watch/shared-message.js';
+import type { SharedMessage } from '@latchkey/node-service';
 import { SocketMessage } from './socket-message.js';
 
 /**

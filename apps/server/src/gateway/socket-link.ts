@@ -1,8 +1,7 @@
 import type { Socket } from 'socket.io';
 import type { NodeAnnouncement, ResponseFrame } from '@latchkey/contracts';
-import type { SharedMessage } from '../watch/shared-message.js';
-import type { ClientLink } from './client-connection.js';
-import { encodeAnnouncement, encodeResponses, encodeWatchFrame } from './frame-encoder.js';
+import type { ClientLink, SharedMessage } from '@latchkey/node-service';
+import { encodeAnnouncement, encodeResponses, encodeWatchFrame, packedMessage } from './frame-encoder.js';
 import type { SocketMessage } from './socket-message.js';
 
 /** The part of engine.io's websocket transport that is looked at: the `ws` socket below and its `drain`. */
@@ -42,6 +41,14 @@ export class SocketLink implements ClientLink {
 
   get unsentBytes(): number {
     return this.queuedBytes + (this.transport.socket?.bufferedAmount ?? 0);
+  }
+
+  scheduleFlush(flush: () => void): void {
+    process.nextTick(flush);
+  }
+
+  sizeOf(message: SharedMessage): number {
+    return packedMessage(message).byteLength;
   }
 
   announce(announcement: NodeAnnouncement): void {

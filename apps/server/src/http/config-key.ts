@@ -1,5 +1,5 @@
 import { MAX_KEY_BYTES, isNestedTooDeep, type WireRecord } from '@latchkey/contracts';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 
 /** Configuration is a view of the key space: `config/<namespace>/<key>`, each value a JSON text. */
 export const configPrefix = (namespace: string): string => `config/${checkedNamespace(namespace)}/`;

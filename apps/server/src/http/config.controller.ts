@@ -7,7 +7,7 @@ import {
   RollbackBody,
   type WireRecord,
 } from '@latchkey/contracts';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 import { checkedConfigKey, configBytes, configEntry, configKey, configPrefix, jsonOfConfig } from './config-key.js';
 import { HttpRequests } from './http-requests.js';
 import { optionalNumber, revisionOfIfMatch } from './if-match.js';

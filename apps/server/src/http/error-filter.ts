@@ -1,8 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { Catch, HttpException, type ArgumentsHost, type ExceptionFilter } from '@nestjs/common';
 import { ERROR_TRAITS, errorBody, type ErrorBody } from '@latchkey/contracts';
-import type { PartLogger } from '../logging/part-logger.js';
-import { errorBodyOfReplica } from '../commands/wire-error.js';
+import { errorBodyOfReplica, type PartLogger } from '@latchkey/node-service';
 
 const NOT_FOUND_STATUS = 404;
 const TOO_LARGE_STATUS = 413;

@@ -1,8 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { ErrorBody, WatchMessage } from '@latchkey/contracts';
+import type { SharedMessage, Watch, WatchSink } from '@latchkey/node-service';
 import type { Clock, Timer } from '@latchkey/replica';
-import type { SharedMessage } from '../watch/shared-message.js';
-import type { Watch, WatchSink } from '../watch/watch.js';
 
 /** Proxies and clients give up on a stream that says nothing. */
 const KEEP_ALIVE_INTERVAL_MS = 15_000;

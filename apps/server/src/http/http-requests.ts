@@ -9,10 +9,14 @@ import {
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
-import { RequestExecutor, type RequestOrigin } from '../commands/request-executor.js';
-import { WireError, wireError } from '../commands/wire-error.js';
-import { answerBytes } from '../gateway/answer-bytes.js';
-import type { Acquisition } from '../locks/acquisition.js';
+import {
+  answerBytes,
+  RequestExecutor,
+  WireError,
+  wireError,
+  type Acquisition,
+  type RequestOrigin,
+} from '@latchkey/node-service';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { UnreadAnswers } from './unread-answers.js';
 

@@ -1,11 +1,8 @@
 import { Module } from '@nestjs/common';
+import { ClusterNode } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
-import { AdministrationModule } from '../administration/administration.module.js';
-import { ClusterNode } from '../cluster/cluster-node.js';
 import { CLOCK } from '../cluster/tokens.js';
-import { CommandsModule } from '../commands/commands.module.js';
 import { MetricsModule } from '../metrics/metrics.module.js';
-import { WatchModule } from '../watch/watch.module.js';
 import { ConfigController } from './config.controller.js';
 import { HttpRequests } from './http-requests.js';
 import { KvController } from './kv.controller.js';
@@ -18,7 +15,7 @@ import { UnreadAnswers } from './unread-answers.js';
 import { WatchController } from './watch.controller.js';
 
 @Module({
-  imports: [AdministrationModule, CommandsModule, WatchModule, MetricsModule],
+  imports: [MetricsModule],
   // The watch routes stand before `config/:namespace/:key`, which would take `watch` for a key.
   controllers: [
     StatusController,

@@ -1,4 +1,4 @@
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 
 /** `If-Match: 7` or, as an entity tag, `"7"`. 0 = the key must not exist. @throws WireError */
 export function revisionOfIfMatch(header: string | undefined): number | undefined {

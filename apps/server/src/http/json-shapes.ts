@@ -6,7 +6,7 @@ import {
   type WireOperationResult,
   type WireRecord,
 } from '@latchkey/contracts';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 
 /** `{value}` when the bytes are text, else `{valueBase64}`. */
 export type JsonValue = { readonly value: string } | { readonly valueBase64: string };

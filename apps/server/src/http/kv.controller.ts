@@ -1,6 +1,6 @@
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Put, Query } from '@nestjs/common';
 import { CompactBody, GetKeyQuery, ListKeysQuery, PutKeyBody, PutKeyQuery, TxnBody } from '@latchkey/contracts';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 import { HttpRequests } from './http-requests.js';
 import { optionalNumber, revisionOfIfMatch } from './if-match.js';
 import { bytesOfJson, jsonRecord, jsonTxnResult } from './json-shapes.js';

@@ -1,8 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
 import { AcquireLockBody, ListLocksQuery, ReleaseLockBody, type WireLock } from '@latchkey/contracts';
-import { wireError } from '../commands/wire-error.js';
-import type { Acquisition } from '../locks/acquisition.js';
+import { wireError, type Acquisition } from '@latchkey/node-service';
 import { HttpRequests } from './http-requests.js';
 import { validated } from './validated.js';
 

@@ -11,9 +11,8 @@ import {
   type PipeTransform,
 } from '@nestjs/common';
 import { AddMemberBody, TransferLeadershipBody, type MembersResult, type TransferResult } from '@latchkey/contracts';
+import { Administration, wireError } from '@latchkey/node-service';
 import { nodeId, type NodeId } from '@latchkey/raft';
-import { Administration } from '../administration/administration.js';
-import { wireError } from '../commands/wire-error.js';
 import { peerUrlOfText } from '../settings/list-settings.js';
 import { validated } from './validated.js';
 

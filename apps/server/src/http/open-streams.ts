@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { errorBody } from '@latchkey/contracts';
+import type { ClusterNode } from '@latchkey/node-service';
 import type { Clock, Timer } from '@latchkey/replica';
-import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { EventStream } from './event-stream.js';
 
 /** An election is over by then. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 import { isBrowserUnderName, isForeignOrigin } from '../gateway/handshake.js';
 
 const READING_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD']);

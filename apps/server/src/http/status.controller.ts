@@ -1,9 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { Controller, Get, Header, Inject, Res } from '@nestjs/common';
 import type { StatusResult } from '@latchkey/contracts';
-import { ClusterNode } from '../cluster/cluster-node.js';
-import { NodeStatus } from '../cluster/node-status.js';
-import { wireError } from '../commands/wire-error.js';
+import { ClusterNode, NodeStatus, wireError } from '@latchkey/node-service';
 import { Metrics } from '../metrics/metrics.js';
 
 /** What an operator asks. */

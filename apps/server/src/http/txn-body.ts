@@ -1,5 +1,5 @@
 import { MAX_TXN_DEPTH } from '@latchkey/contracts';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 import { bytesOfJson } from './json-shapes.js';
 
 /**

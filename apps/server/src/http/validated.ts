@@ -1,6 +1,6 @@
 import type { PipeTransform } from '@nestjs/common';
 import { validateSync } from 'class-validator';
-import { wireError } from '../commands/wire-error.js';
+import { wireError } from '@latchkey/node-service';
 
 const FORBIDDEN_NAMES: ReadonlySet<string> = new Set(['__proto__', 'constructor', 'prototype']);
 

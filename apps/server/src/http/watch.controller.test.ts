@@ -2,14 +2,11 @@ import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { MAX_BEHIND_MS, valueAtHand, WatchHub, WatchOpener, type ClusterNode } from '@latchkey/node-service';
 import { logIndex, nodeId, type LogIndex, type NodeId } from '@latchkey/raft';
 import { key, type Command } from '@latchkey/state-machine';
 import { LocalLog } from '../../../../libs/lessor/src/test-support/local-log.js';
 import { ManualClock } from '../../../../libs/lessor/src/test-support/manual-clock.js';
-import type { ClusterNode } from '../cluster/cluster-node.js';
-import { valueAtHand } from '../history/past-values.js';
-import { MAX_BEHIND_MS, WatchHub } from '../watch/watch-hub.js';
-import { WatchOpener } from '../watch/watch-opener.js';
 import { OpenStreams } from './open-streams.js';
 import { WatchController } from './watch.controller.js';
 

@@ -1,14 +1,17 @@
 import type { ServerResponse } from 'node:http';
 import { Controller, Get, Headers, Inject, Param, Query, Res } from '@nestjs/common';
 import { WatchQuery, errorBody } from '@latchkey/contracts';
+import {
+  ClusterNode,
+  rangeOfWire,
+  WatchHub,
+  WatchOpener,
+  WireError,
+  wireError,
+  wireRecord,
+} from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
-import { ClusterNode } from '../cluster/cluster-node.js';
 import { CLOCK } from '../cluster/tokens.js';
-import { rangeOfWire } from '../commands/key-text.js';
-import { wireRecord } from '../commands/to-result.js';
-import { WireError, wireError } from '../commands/wire-error.js';
-import { WatchHub } from '../watch/watch-hub.js';
-import { WatchOpener } from '../watch/watch-opener.js';
 import { configEntry, configPrefix } from './config-key.js';
 import { EventStream, eventText, idText } from './event-stream.js';
 import { optionalNumber } from './if-match.js';

@@ -1,5 +1,5 @@
 import type { LoggerService } from '@nestjs/common';
-import type { PartLogger } from './part-logger.js';
+import type { PartLogger } from '@latchkey/node-service';
 
 /** What Nest says about itself: only what matters to whoever runs the node. */
 export class NestLogger implements LoggerService {

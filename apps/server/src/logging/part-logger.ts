@@ -1,23 +1,8 @@
 import { pino } from 'pino';
+import type { LogDetails, Loggers } from '@latchkey/node-service';
 import type { LogLevels } from '../settings/settings.js';
 
 export const LOGGERS = Symbol('Loggers');
-
-type Details = Readonly<Record<string, unknown>>;
-
-/** Log of one part of the node. One JSON object per line; control characters are escaped, so no value can forge a line. */
-export interface PartLogger {
-  info(message: string, details?: Details): void;
-  warn(message: string, details?: Details): void;
-  error(message: string, details?: Details): void;
-  fatal(message: string, details?: Details): void;
-  debug(message: string, details?: Details): void;
-  trace(message: string, details?: Details): void;
-}
-
-export interface Loggers {
-  part(name: string): PartLogger;
-}
 
 /** What a stranger wrote may be long; a log line shall not be. */
 const MAX_TEXT_CHARACTERS = 1_024;
@@ -37,7 +22,7 @@ export function createLoggers(options: {
       const child = root.child({ part: name }, { level: options.levels.byPart.get(name) ?? options.levels.general });
       const at =
         (level: 'info' | 'warn' | 'error' | 'fatal' | 'debug' | 'trace') =>
-        (message: string, details: Details = {}): void =>
+        (message: string, details: LogDetails = {}): void =>
           child[level](cut(details), message.slice(0, MAX_TEXT_CHARACTERS));
       return {
         info: at('info'),
@@ -51,7 +36,7 @@ export function createLoggers(options: {
   };
 }
 
-function cut(details: Details): Details {
+function cut(details: LogDetails): LogDetails {
   const shown: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(details)) {
     if (typeof value === 'string') shown[name] = value.slice(0, MAX_TEXT_CHARACTERS);

@@ -1,17 +1,11 @@
 import { Module } from '@nestjs/common';
-import { ClusterNode } from '../cluster/cluster-node.js';
-import { NodeEvents } from '../cluster/node-events.js';
-import { NodeStatus } from '../cluster/node-status.js';
+import { ClusterNode, NodeEvents, NodeStatus, Waiters, WatchHub } from '@latchkey/node-service';
 import { ClientGateway } from '../gateway/client.gateway.js';
 import { GatewayModule } from '../gateway/gateway.module.js';
-import { LocksModule } from '../locks/locks.module.js';
-import { Waiters } from '../locks/waiters.js';
-import { WatchHub } from '../watch/watch-hub.js';
-import { WatchModule } from '../watch/watch.module.js';
 import { Metrics } from './metrics.js';
 
 @Module({
-  imports: [LocksModule, WatchModule, GatewayModule],
+  imports: [GatewayModule],
   providers: [
     {
       provide: Metrics,

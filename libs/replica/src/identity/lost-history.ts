@@ -1,6 +1,6 @@
 import type { NodeId } from '@latchkey/raft';
 import type { IdentityMessage } from '../ports/identity-messages.js';
-import type { IdentityStore, RejoinReason, StoreIdentity } from '../ports/identity-store.js';
+import type { IdentityStore, StoreIdentity } from '../ports/identity-store.js';
 import { isRecoverable } from '../persistence/store-reload.js';
 import { wantsItsVoteBack } from './store-standing.js';
 

@@ -1,0 +1,74 @@
+import { ConfigurableModuleBuilder, Global, Module, type FactoryProvider, type InjectionToken } from '@nestjs/common';
+import {
+  Administration,
+  ClusterNode,
+  createNodeService,
+  NodeEvents,
+  NodeStatus,
+  RequestExecutor,
+  SystemClock,
+  Waiters,
+  WatchHub,
+  WatchOpener,
+  type Loggers,
+  type NodeService,
+  type PartLogger,
+  type Stores,
+} from '@latchkey/node-service';
+import type { Clock, PeerTransport } from '@latchkey/replica';
+import { LOGGERS } from '../logging/part-logger.js';
+import { SETTINGS, type NodeSettings } from '../settings/settings.js';
+import { createPeerTransport, createStores } from './adapters.js';
+import { SYSTEM_RANDOM } from './system-random.js';
+import { CLOCK, NODE_SERVICE } from './tokens.js';
+
+export type NodeModuleOptions = {
+  readonly settings: NodeSettings;
+  readonly loggers: Loggers;
+  /** Default: the store that the settings name. */
+  readonly createStores?: (settings: NodeSettings) => Stores | Promise<Stores>;
+  /** Default: the transport that the settings name. */
+  readonly createTransport?: (settings: NodeSettings, logger: PartLogger) => PeerTransport | Promise<PeerTransport>;
+};
+
+const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<NodeModuleOptions>()
+  .setClassMethodName('forRoot')
+  .build();
+
+async function nodeServiceOf(options: NodeModuleOptions, clock: Clock): Promise<NodeService> {
+  const { settings, loggers } = options;
+  return createNodeService({
+    options: { ...settings, canHavePeers: settings.peerSecret !== '' || options.createTransport !== undefined },
+    stores: await (options.createStores ?? createStores)(settings),
+    transport: await (options.createTransport ?? createPeerTransport)(settings, loggers.part('peers')),
+    clock,
+    random: SYSTEM_RANDOM,
+    loggers,
+  });
+}
+
+const servicePart = (provide: InjectionToken, name: keyof NodeService): FactoryProvider => ({
+  provide,
+  inject: [NODE_SERVICE],
+  useFactory: (service: NodeService) => service[name],
+});
+
+const PROVIDERS: FactoryProvider[] = [
+  { provide: SETTINGS, inject: [MODULE_OPTIONS_TOKEN], useFactory: ({ settings }: NodeModuleOptions) => settings },
+  { provide: LOGGERS, inject: [MODULE_OPTIONS_TOKEN], useFactory: ({ loggers }: NodeModuleOptions) => loggers },
+  { provide: CLOCK, useFactory: () => new SystemClock() },
+  { provide: NODE_SERVICE, inject: [MODULE_OPTIONS_TOKEN, CLOCK], useFactory: nodeServiceOf },
+  servicePart(ClusterNode, 'node'),
+  servicePart(NodeEvents, 'events'),
+  servicePart(NodeStatus, 'status'),
+  servicePart(RequestExecutor, 'executor'),
+  servicePart(WatchOpener, 'watches'),
+  servicePart(WatchHub, 'watchHub'),
+  servicePart(Waiters, 'waiters'),
+  servicePart(Administration, 'administration'),
+];
+
+/** Provides the node service and its parts to the HTTP and socket fronts. */
+@Global()
+@Module({ providers: PROVIDERS, exports: PROVIDERS })
+export class NodeModule extends ConfigurableModuleClass {}

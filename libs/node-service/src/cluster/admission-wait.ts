@@ -1,0 +1,46 @@
+import type { NodeId } from '@latchkey/raft';
+import type { Clock, ReplicaStatus } from '@latchkey/replica';
+import type { PartLogger } from '../ports/loggers.js';
+
+/** Nodes that start together have met by then. */
+export const ADMISSION_PATIENCE_MS = 10_000;
+
+/**
+ * Why a node does not take part yet. One that was removed while it was away is refused by all others, as they do not know it
+ * any more: nobody can tell it.
+ */
+export function whyNotAdmitted(connectedPeers: readonly NodeId[]): string {
+  return connectedPeers.length > 0
+    ? 'this node waits for the others to say that they know its database; the first start of a cluster needs all its nodes'
+    : 'no other node is connected with this one: they cannot be reached, or the cluster has removed it while it was away ' +
+        '("latchkey member list" at another node tells)';
+}
+
+const WAITS_TO_BE_ADDED =
+  'this node waits to be added to the cluster ("latchkey member add"); the first members of a new one are started without "join"';
+
+export type AdmissionWaitOptions = {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly replica: { status(): Pick<ReplicaStatus, 'phase' | 'connectedPeers' | 'membership'> };
+  readonly logger: Pick<PartLogger, 'warn'>;
+};
+
+/** Says it once in the log when that takes long: a node to which nobody speaks would say nothing either. */
+export class AdmissionWait {
+  private readonly warnAtMs: number;
+  private hasWarned = false;
+
+  constructor(private readonly options: AdmissionWaitOptions) {
+    this.warnAtMs = options.clock.nowMs() + ADMISSION_PATIENCE_MS;
+  }
+
+  look(): void {
+    const { clock, replica, logger } = this.options;
+    if (this.hasWarned || clock.nowMs() < this.warnAtMs) return;
+    const { phase, connectedPeers, membership } = replica.status();
+    if (phase !== 'admitting') return;
+    this.hasWarned = true;
+    const isMember = membership.voters.length > 0;
+    logger.warn(isMember ? whyNotAdmitted(connectedPeers) : WAITS_TO_BE_ADDED, { connected: connectedPeers });
+  }
+}

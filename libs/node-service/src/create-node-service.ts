@@ -1,0 +1,190 @@
+import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from '@latchkey/lessor';
+import { createReplica, type Clock, type PeerTransport } from '@latchkey/replica';
+import { AdministrationDesk } from './administration/administration-desk.js';
+import { Administration } from './administration/administration.js';
+import { ClusterNode, type ReplicaFactory } from './cluster/cluster-node.js';
+import { NodeEvents } from './cluster/node-events.js';
+import { NodeStatus } from './cluster/node-status.js';
+import { Proposer } from './cluster/proposer.js';
+import { HistoryCompactor } from './history/history-compactor.js';
+import { PastValues } from './history/past-values.js';
+import type { AcquisitionParts } from './locks/acquisition.js';
+import { LockView } from './locks/lock-view.js';
+import { QueueTimes } from './locks/queue-times.js';
+import { Waiters } from './locks/waiters.js';
+import type { NodeOptions } from './node-options.js';
+import type { Loggers } from './ports/loggers.js';
+import type { RandomSource } from './ports/random.js';
+import type { Stores } from './ports/stores.js';
+import { ClientConnection, type ClientLink } from './requests/client-connection.js';
+import { LocalReads } from './requests/local-reads.js';
+import { RequestExecutor } from './requests/request-executor.js';
+import { WatchHub } from './watch/watch-hub.js';
+import { WatchOpener } from './watch/watch-opener.js';
+
+/** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
+const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
+
+export type NodeServiceParts = {
+  readonly options: NodeOptions;
+  readonly stores: Stores;
+  readonly transport: PeerTransport;
+  readonly clock: Clock;
+  readonly random: RandomSource;
+  readonly loggers: Loggers;
+  /** Lets a simulation observe the replica and vary its options. */
+  readonly createReplica?: ReplicaFactory;
+};
+
+/** One cluster node without its network fronts. */
+export type NodeService = {
+  readonly node: ClusterNode;
+  readonly events: NodeEvents;
+  readonly status: NodeStatus;
+  readonly executor: RequestExecutor;
+  readonly watches: WatchOpener;
+  readonly watchHub: WatchHub;
+  readonly waiters: Waiters;
+  readonly administration: Administration;
+  /** Opens the stores and listens to peers. @throws LogStoreError, and the transport's errors */
+  start(): Promise<void>;
+  /** Transfers leadership, then closes the transport and the stores. */
+  stop(): Promise<void>;
+  /** Serves one client over `link`, until the caller closes the returned connection. */
+  connect(link: ClientLink): ClientConnection;
+};
+
+type Core = {
+  readonly options: NodeOptions;
+  readonly clock: Clock;
+  readonly node: ClusterNode;
+  readonly events: NodeEvents;
+  readonly proposer: Proposer;
+};
+
+export function createNodeService(parts: NodeServiceParts): NodeService {
+  const { options, clock, random, loggers } = parts;
+  const events = new NodeEvents(loggers.part('raft'));
+  const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger: loggers.part('node') });
+  const replica = (): ClusterNode['replica'] => node.replica;
+  const proposer = new Proposer(replica);
+  const core: Core = { options, clock, node, events, proposer };
+  const { reader } = node.state;
+  const status = new NodeStatus(node, options);
+  const past = new PastValues({
+    reader,
+    readRows: (keys) => node.readRows(keys),
+    onCorrupt: (error) => node.foundCorrupt(error),
+  });
+
+  // Apply listeners run in this order. A waiter that is woken reads the lease's remaining time and the queue's times.
+  const leases = attachLeaseClient(core);
+  const acquisitions = attachLocks(core, leases);
+  attachCompactor(core);
+  attachLessor(core);
+  const watchHub = attachWatchHub(core, past);
+
+  const watches = new WatchOpener(watchHub, replica, reader);
+  const executor = new RequestExecutor({
+    replica,
+    proposer,
+    reads: new LocalReads(reader, acquisitions.view, past),
+    leases,
+    acquisitions,
+    clock,
+    random,
+    status: () => status.status(),
+  });
+  return {
+    node,
+    events,
+    status,
+    executor,
+    watches,
+    watchHub,
+    waiters: acquisitions.waiters,
+    administration: attachAdministration(core, status),
+    start: () => node.start(),
+    stop: () => node.stop(),
+    connect: (link) => new ClientConnection({ executor, watches, limits: options }, link),
+  };
+}
+
+function attachLeaseClient({ node, clock }: Core): LeaseClient {
+  const client = new LeaseClient({
+    clock,
+    askLeader: (question) => node.askLeader('leases', question),
+    lives: (leaseId) => node.state.reader.lease(leaseId) !== null,
+    readBarrier: () => node.replica.readBarrier(),
+  });
+  // A replaced state needs no listener: what is known of a lease stays true while it lives.
+  node.state.onApply((result) => client.applied(result));
+  return client;
+}
+
+function attachLocks({ node, clock, proposer }: Core, leases: LeaseClient): AcquisitionParts {
+  const { reader } = node.state;
+  const times = new QueueTimes();
+  node.state.onApply((result, proposedAtMs) => times.applied(result, proposedAtMs));
+  node.state.onReplaced(() => times.replaced(reader));
+  const waiters = new Waiters();
+  node.state.onApply((result) => waiters.applied(result));
+  node.state.onReplaced(() => waiters.replaced());
+  node.awaitCommitsWhile(() => waiters.size > 0);
+  return {
+    clock,
+    reader,
+    waiters,
+    view: new LockView(reader, times, clock),
+    propose: (commands) => proposer.propose(commands),
+    remainingMs: (leaseId) => remainingMsOf(leases, leaseId),
+  };
+}
+
+function attachCompactor({ node, clock, events, proposer, options }: Core): void {
+  const compactor = new HistoryCompactor({
+    clock,
+    reader: node.state.reader,
+    keptRevisions: options.historyRevisions,
+    maxAgeMs: options.historyMaxAgeMs,
+    maxBytes: MAX_HISTORY_BYTES,
+    propose: (commands) => proposer.propose(commands),
+  });
+  node.state.onApply((result) => compactor.applied(result));
+  events.onLeadershipReady(() => compactor.start());
+  events.onRoleChanged(() => compactor.stop());
+}
+
+function attachLessor({ node, clock, events, proposer }: Core): void {
+  const lessor = new Lessor({
+    clock,
+    reader: node.state.reader,
+    propose: (commands) => proposer.propose(commands),
+    confirmLeadership: () => node.replica.confirmLeadership(),
+  });
+  node.state.onApply((result) => lessor.applied(result.leaseChanges));
+  node.serveAsLeader('leases', (_from, question) => answerQuestion(lessor, question));
+  events.onLeadershipReady((term) => lessor.start(term));
+  events.onRoleChanged(() => lessor.stop());
+}
+
+function attachWatchHub({ node, clock }: Core, past: PastValues): WatchHub {
+  const hub = new WatchHub({ clock, reader: node.state.reader, past });
+  node.state.onApply((result) => hub.applied(result));
+  node.state.onReplaced(() => hub.replaced());
+  node.awaitCommitsWhile(() => hub.size > 0);
+  return hub;
+}
+
+function attachAdministration({ node, clock, options }: Core, status: NodeStatus): Administration {
+  const members = (): ReturnType<NodeStatus['members']> => status.members();
+  const { replica } = node;
+  const desk = new AdministrationDesk({ replica, members, canHavePeers: options.canHavePeers });
+  node.serveAsLeader('administration', (_from, question) => desk.answer(question));
+  return new Administration({
+    askLeader: (question) => node.askLeader('administration', question),
+    status: () => replica.status(),
+    members,
+    clock,
+  });
+}

@@ -1,0 +1,220 @@
+import { errorBody, type AcquireRequest, type AcquireResult, type ErrorBody } from '@latchkey/contracts';
+import type { Clock, Timer } from '@latchkey/replica';
+import {
+  leaseId,
+  type ApplyResult,
+  type Command,
+  type LeaseId,
+  type Outcome,
+  type StateReader,
+} from '@latchkey/state-machine';
+import { bytesOfText } from '../wire/key-text.js';
+import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
+import { leaveQueue } from './leave-queue.js';
+import type { LockView } from './lock-view.js';
+import { hadLock } from './past-holding.js';
+import type { QueuePlace } from './queue-place.js';
+import type { Waiter, Waiters } from './waiters.js';
+
+export type AcquireReply = {
+  readonly granted: (result: AcquireResult) => void;
+  readonly failed: (error: ErrorBody) => void;
+};
+
+export type AcquisitionParts = {
+  readonly clock: Clock;
+  readonly reader: StateReader;
+  readonly waiters: Waiters;
+  readonly view: LockView;
+  /** @throws ReplicaError */
+  readonly propose: (commands: readonly Command[]) => Promise<ApplyResult>;
+  /** How long the lease lives at least; never rejects. */
+  readonly remainingMs: (leaseId: LeaseId) => number | Promise<number>;
+};
+
+/** Whoever waits for less is queued at once: its time counts from there. */
+const MIN_PATIENT_WAIT_MS = 100;
+
+const MAY_BE_GRANTED =
+  'the place in the queue may still be there, and be granted the lock: release the lock, or ask for it again';
+
+type CancelReason = 'CANCELLED' | 'UNAVAILABLE';
+type LeaveReason = 'LOCK_WAIT_TIMEOUT' | CancelReason;
+
+const LEAVE_MESSAGES: Readonly<Record<LeaveReason, string>> = {
+  LOCK_WAIT_TIMEOUT: 'the lock was not granted in time',
+  CANCELLED: 'cancelled',
+  UNAVAILABLE: 'this node is stopping, and the place in the queue is given up; ask another node',
+};
+
+/**
+ * One `acquire` request between its command and its answer. The queue itself is replicated state: this only waits for
+ * what becomes of a place in it, and always answers by the state as it is, not by a remembered outcome, because a
+ * request that was repeated elsewhere has the outcome of its first attempt.
+ */
+export class Acquisition implements Waiter {
+  readonly place: QueuePlace;
+  private phase: 'entering' | 'waiting' | 'leaving' | 'answered' = 'entering';
+  private timer: Timer | null = null;
+  private cancelledAs: CancelReason | null = null;
+  private readonly waitMs: number | null;
+
+  constructor(
+    private readonly parts: AcquisitionParts,
+    request: AcquireRequest,
+    private readonly reply: AcquireReply,
+  ) {
+    this.place = { space: request.space, name: bytesOfText(request.name), leaseId: leaseId(request.lease) };
+    this.waitMs = request.waitMs ?? null;
+  }
+
+  get isAnswered(): boolean {
+    return this.phase === 'answered';
+  }
+
+  /** As far as this node knows others are in front, and the client has time: nothing is answered before one of those has left. */
+  get mustQueue(): boolean {
+    const { space, name, leaseId: lease } = this.place;
+    const { reader } = this.parts;
+    if (this.waitMs !== null && this.waitMs < MIN_PATIENT_WAIT_MS) return false;
+    return reader.queueLength(space, name) > 0 && reader.queueEntry(space, name, lease) === null;
+  }
+
+  /** The outcome of its `queueEnter` is known. */
+  entered(outcome: Outcome): void {
+    if (this.isAnswered) return;
+    switch (outcome.type) {
+      case 'refused':
+        return this.fail(errorBodyOfRefusal(outcome));
+      case 'held': {
+        const holder = this.parts.view.holder(this.place.space, this.place.name, outcome.holder);
+        return this.fail(
+          errorBody('LOCK_HELD', 'somebody else holds it', { holder, currentRevision: outcome.revision }),
+        );
+      }
+      case 'acquired':
+      case 'queued':
+        return this.settleIn();
+      default:
+        return this.fail(errorBody('INTERNAL', `acquire had the outcome ${outcome.type}`));
+    }
+  }
+
+  /**
+   * As `entered`, of a command with an idempotency key: the outcome may be that of an earlier attempt. One that was refused the lock,
+   * or whose place was given up when its client left, has had no effect that lasts: the command is sent again, without the key. What was
+   * granted, at once or after a wait, is not asked for again: it has been released since.
+   */
+  enteredWithKey(outcome: Outcome, command: Command): void {
+    const { space, name, leaseId: lease } = this.place;
+    const { reader } = this.parts;
+    const isOutdated =
+      outcome.type === 'held'
+        ? outcome.revision < reader.revision
+        : outcome.type === 'queued' &&
+          reader.queueEntry(space, name, lease) === null &&
+          hadLock(reader, this.place, outcome.createRevision) === false;
+    if (isOutdated && this.cancelledAs === null) void this.enterAnew(command);
+    else this.entered(outcome);
+  }
+
+  /** Its command was not carried out, or nobody knows. */
+  fail(error: ErrorBody): void {
+    if (this.isAnswered) return;
+    const mayHaveEntered = this.phase === 'entering' && error.code === 'OUTCOME_UNKNOWN';
+    this.finish();
+    this.reply.failed(error);
+    // Its client has given up before this answer: nobody would know of a place that it got all the same, and of the lock.
+    if (mayHaveEntered && this.cancelledAs !== null) void leaveQueue(this.parts, this.place, () => undefined);
+  }
+
+  /** Something happened to the place. */
+  recheck(): void {
+    if (this.isAnswered) return;
+    const { space, name, leaseId: lease } = this.place;
+    const entry = this.parts.reader.queueEntry(space, name, lease);
+    if (entry === null) {
+      // While leaving, the outcome of that tells why the place is gone.
+      if (this.phase !== 'leaving') this.fail(this.lostPlace());
+      return;
+    }
+    if (entry.holding) this.grant(entry.record.createRevision);
+  }
+
+  /** The client does not want it any more, or cannot wait here: answered with the reason, or the grant if that came first. */
+  cancel(reason: CancelReason = 'CANCELLED'): void {
+    if (this.phase === 'entering') this.cancelledAs ??= reason;
+    else if (this.phase === 'waiting') void this.leave(reason);
+  }
+
+  /**
+   * Nobody listens for the answer any more, but the place stays: the client may ask again by way of another node, and
+   * its lease ends the place if it never does.
+   */
+  abandon(): void {
+    this.finish();
+  }
+
+  private async enterAnew(command: Command): Promise<void> {
+    try {
+      const { outcomes } = await this.parts.propose([command]);
+      for (const outcome of outcomes) this.entered(outcome);
+    } catch (error) {
+      const body = errorBodyOfReplica(error);
+      if (body === null) throw error;
+      this.fail(body);
+    }
+  }
+
+  private settleIn(): void {
+    this.phase = 'waiting';
+    this.recheck();
+    if (this.isAnswered) return;
+    this.parts.waiters.add(this);
+    if (this.cancelledAs !== null) void this.leave(this.cancelledAs);
+    else if (this.waitMs !== null)
+      this.timer = this.parts.clock.setTimer(this.waitMs, () => void this.leave('LOCK_WAIT_TIMEOUT'));
+  }
+
+  private async leave(reason: LeaveReason): Promise<void> {
+    if (this.phase !== 'waiting') return;
+    const gaveUp = errorBody(reason, LEAVE_MESSAGES[reason]);
+    // The client has repeated itself, and waits there with its other request.
+    if (this.parts.waiters.countAt(this.place) > 1) return this.fail(gaveUp);
+    this.phase = 'leaving';
+    const outcome = await leaveQueue(this.parts, this.place, () =>
+      this.fail(errorBody('OUTCOME_UNKNOWN', MAY_BE_GRANTED)),
+    );
+    if (this.isAnswered) return;
+    if (outcome?.type === 'queueLeft' && outcome.left) return this.fail(gaveUp);
+    this.phase = 'waiting';
+    this.recheck();
+  }
+
+  private grant(fencingToken: number): void {
+    this.finish();
+    const { revision } = this.parts.reader;
+    const remainingMs = this.parts.remainingMs(this.place.leaseId);
+    if (typeof remainingMs === 'number') this.reply.granted({ revision, fencingToken, remainingMs });
+    else void remainingMs.then((known) => this.reply.granted({ revision, fencingToken, remainingMs: known }));
+  }
+
+  /**
+   * Perhaps an earlier request of the lease has given it up, by way of a node that was cut off until now: whoever asks again has a
+   * place again. That is left to the client. It may have gone without a word, and a place taken for it here would be granted
+   * a lock that nobody knows of.
+   */
+  private lostPlace(): ErrorBody {
+    if (this.parts.reader.lease(this.place.leaseId) === null)
+      return errorBody('LEASE_NOT_FOUND', 'the lease has ended');
+    const body = errorBody('LOCK_NOT_HELD', 'the place in the queue was given up or taken away; ask again to wait on');
+    return { ...body, retry: 'safe' };
+  }
+
+  private finish(): void {
+    this.phase = 'answered';
+    this.timer?.cancel();
+    this.timer = null;
+    this.parts.waiters.remove(this);
+  }
+}

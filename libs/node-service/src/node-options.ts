@@ -1,0 +1,28 @@
+import type { NodeId } from '@latchkey/raft';
+
+/** The validated settings that the node service reads. */
+export type NodeOptions = {
+  readonly nodeId: NodeId;
+  readonly clusterId: string;
+  /** The cluster's first members and their peer URLs, this one too; for a node that joins: members, and itself. */
+  readonly peers: ReadonlyMap<NodeId, string>;
+  /** Nodes that join, and their peer URLs, as far as `peers` does not name them. */
+  readonly joiningPeers: ReadonlyMap<NodeId, string>;
+  /** Not one of the first members: begins without any, and waits until the cluster adds it. */
+  readonly join: boolean;
+  /** False for a single node that has no peer listener: it refuses to add members. */
+  readonly canHavePeers: boolean;
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+  /** A checkpoint of the applied state is saved after so many log entries. */
+  readonly snapshotEntries: number;
+  /** Revisions of history that are kept; 0 = all. */
+  readonly historyRevisions: number;
+  /** Older history is not kept; 0 = however old. */
+  readonly historyMaxAgeMs: number;
+  /** Values of versions that are not current: more of them than this are read from the database. */
+  readonly historyMemoryBytes: number;
+  /** The database is looked at for damage this long after the last look has ended; 0 = never. */
+  readonly verifyIntervalMs: number;
+  readonly maxValueBytes: number;
+};

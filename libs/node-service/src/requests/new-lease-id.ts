@@ -1,0 +1,27 @@
+import { createHash } from 'node:crypto';
+import { isLeaseId, leaseId, type LeaseId } from '@latchkey/state-machine';
+import type { RandomSource } from '../ports/random.js';
+
+const ID_BYTES = 8;
+/** So that no other use of a key's hash gives the same id. */
+const KEY_DOMAIN = 'latchkey lease id of an idempotency key\n';
+
+/** 63 random bits and never zero, so that two nodes need not agree on the next one. */
+export function randomLeaseId(random: RandomSource): LeaseId {
+  for (;;) {
+    const text = idText(random.bytes(ID_BYTES));
+    if (isLeaseId(text)) return leaseId(text);
+  }
+}
+
+/** The same on every node: a grant that is repeated has to be the same command. */
+export function leaseIdOfKey(idempotencyKey: string): LeaseId {
+  const hash = createHash('sha256').update(KEY_DOMAIN).update(idempotencyKey).digest();
+  return leaseId(idText(hash.subarray(0, ID_BYTES)));
+}
+
+/** The first bit stays 0: in etcd, lease ids are signed numbers. */
+function idText(bytes: Buffer): string {
+  bytes[0] = (bytes[0] ?? 0) & 0x7f;
+  return bytes.toString('hex');
+}
