@@ -7,8 +7,12 @@ export const CLI_ENTRY = fileURLToPath(new URL('../../apps/cli/bin/latchkey.mjs'
 export type CliEnd = { readonly code: number | null; readonly stdout: string; readonly stderr: string };
 
 /** Runs the built command line to its end. */
-export async function runCli(endpoints: readonly string[], args: readonly string[]): Promise<CliEnd> {
-  const child = spawn(process.execPath, [CLI_ENTRY, ...args], {
+export async function runCli(
+  endpoints: readonly string[],
+  args: readonly string[],
+  entry = CLI_ENTRY,
+): Promise<CliEnd> {
+  const child = spawn(process.execPath, [entry, ...args], {
     env: { ...process.env, LATCHKEY_ENDPOINTS: endpoints.join(',') },
     stdio: ['ignore', 'pipe', 'pipe'],
   });

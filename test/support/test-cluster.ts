@@ -1,8 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { inject } from 'vitest';
 import { createDatabase } from './postgres.js';
 import { waitFor } from './wait-for.js';
 
@@ -41,21 +44,27 @@ type TestNode = {
   output: string;
 };
 
+type StartOptions = { readonly entry?: string; readonly settings?: Readonly<Record<string, string>> };
+
 export type TestClusterOptions = {
   readonly size?: number;
+  /** Default: Postgres if the machine has it, otherwise the embedded store. */
+  readonly storage?: 'postgres' | 'embedded' | 'memory';
   readonly settings?: Readonly<Record<string, string>>;
   /** Of the nodes whose database is not an empty one of the server that the tests of the file share. */
   readonly databaseUrls?: ReadonlyMap<string, string>;
 };
 
-/** Real node processes, each with a real Postgres database of its own. */
+/** Real node processes, each with a store of its own. */
 export class TestCluster implements AsyncDisposable {
   private readonly toldToEnd = new WeakSet<ChildProcess>();
+  private readonly dataDirectories: string[] = [];
 
   private constructor(
     private readonly nodes: Map<string, TestNode>,
     private readonly settings: Readonly<Record<string, string>>,
     private readonly databaseUrls: ReadonlyMap<string, string>,
+    readonly storage: NonNullable<TestClusterOptions['storage']>,
   ) {}
 
   /** Starts `size` nodes and waits for a leader that all of them follow. */
@@ -78,7 +87,8 @@ export class TestCluster implements AsyncDisposable {
     const ports = await freePorts(ids.length * 2);
     const places = ids.map((id, position) => placeOf(id, ports[position], ports[ids.length + position]));
     const peers = places.map(({ id, peerUrl }) => `${id}=${peerUrl}`).join(',');
-    const cluster = new TestCluster(new Map(), options.settings ?? {}, options.databaseUrls ?? new Map());
+    const storage = options.storage ?? (inject('hasPostgres') ? 'postgres' : 'embedded');
+    const cluster = new TestCluster(new Map(), options.settings ?? {}, options.databaseUrls ?? new Map(), storage);
     for (const place of places) await cluster.prepareNode(place, { LATCHKEY_PEERS: peers });
     return cluster;
   }
@@ -117,7 +127,11 @@ export class TestCluster implements AsyncDisposable {
   }
 
   databaseUrl(id: string): string {
-    return this.node(id).environment['LATCHKEY_DATABASE_URL'] ?? '';
+    return this.setting(id, 'LATCHKEY_DATABASE_URL');
+  }
+
+  dataDirectory(id: string): string {
+    return this.setting(id, 'LATCHKEY_DATA_DIR');
   }
 
   clientPort(id: string): number {
@@ -134,11 +148,12 @@ export class TestCluster implements AsyncDisposable {
     for (const node of this.nodes.values()) node.output = '';
   }
 
-  startNode(id: string): void {
+  /** `entry` runs another build of the server. It and `settings` apply to this start only. */
+  startNode(id: string, { entry = SERVER_ENTRY, settings = {} }: StartOptions = {}): void {
     const node = this.node(id);
     node.exitCode = null;
-    const child = spawn(process.execPath, [SERVER_ENTRY], {
-      env: { PATH: process.env['PATH'], ...node.environment },
+    const child = spawn(process.execPath, [entry], {
+      env: { PATH: process.env['PATH'], ...node.environment, ...settings },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     node.process = child;
@@ -220,6 +235,7 @@ export class TestCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.runningIds.map((id) => this.kill(id)));
+    for (const directory of this.dataDirectories) rmSync(directory, { recursive: true, force: true });
     this.assertNoneDied();
   }
 
@@ -256,12 +272,27 @@ export class TestCluster implements AsyncDisposable {
         LATCHKEY_PEER_HOST: '127.0.0.1',
         LATCHKEY_PEER_PORT: new URL(place.peerUrl).port,
         LATCHKEY_PEER_SECRET: 'a secret of the tests',
-        LATCHKEY_STORAGE: 'postgres',
-        LATCHKEY_DATABASE_URL: this.databaseUrls.get(place.id) ?? (await createDatabase()),
+        LATCHKEY_STORAGE: this.storage,
+        ...(await this.createStore(place.id)),
         ...settings,
         ...this.settings,
       },
     });
+  }
+
+  private async createStore(id: string): Promise<Record<string, string>> {
+    if (this.storage === 'memory') return {};
+    if (this.storage === 'postgres')
+      return { LATCHKEY_DATABASE_URL: this.databaseUrls.get(id) ?? (await createDatabase()) };
+    const directory = mkdtempSync(join(tmpdir(), 'latchkey-test-'));
+    this.dataDirectories.push(directory);
+    return { LATCHKEY_DATA_DIR: directory };
+  }
+
+  private setting(id: string, name: string): string {
+    const value = this.node(id).environment[name];
+    if (value === undefined) throw new Error(`${id} has no ${name}: its storage is ${this.storage}`);
+    return value;
   }
 
   private node(id: string): TestNode {
