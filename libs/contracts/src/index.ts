@@ -81,3 +81,4 @@ export { isBase64Text } from './http/base64-text.js';
 export { GrantLeaseBody } from './http/lease.dto.js';
 export { AddMemberBody, TransferLeadershipBody } from './http/member.dto.js';
 export { AcquireLockBody, ListLocksQuery, ReleaseLockBody } from './http/lock.dto.js';
+export { isExactNumber } from './validation/exact-number.js';
