@@ -87,6 +87,12 @@ export default {
       'Adapters know ports, not each other.',
     ),
     mayImportOnly(
+      'storage-lmdb',
+      lib('storage-lmdb'),
+      ['libs/storage-lmdb/', 'libs/replica/', 'libs/raft/', ...npm('lmdb')],
+      'Adapters know ports, not each other.',
+    ),
+    mayImportOnly(
       'storage-postgres',
       lib('storage-postgres'),
       ['libs/storage-postgres/', 'libs/replica/', 'libs/raft/', ...npm('typeorm', 'pg', 'reflect-metadata')],

@@ -14,7 +14,13 @@ const EXIT = { failed: 1, wrongSetting: 2, database: 4 } as const;
 const UNUSED_SECRET = 'unused by a restore';
 
 /** Those of a node that say whose database it is; all others would only be in the way. */
-const OF_THE_DATABASE = ['LATCHKEY_NODE_ID', 'LATCHKEY_CLUSTER_ID', 'LATCHKEY_PEERS', 'LATCHKEY_DATABASE_URL'] as const;
+const OF_THE_DATABASE = [
+  'LATCHKEY_NODE_ID',
+  'LATCHKEY_CLUSTER_ID',
+  'LATCHKEY_PEERS',
+  'LATCHKEY_DATABASE_URL',
+  'LATCHKEY_DATA_DIR',
+] as const;
 
 /**
  * The process behind `latchkey restore`: a file as its argument, the node's settings in its environment. Prints a line of
@@ -35,7 +41,8 @@ export async function runRestore(): Promise<void> {
 
 function settingsFrom(variables: Readonly<Record<string, string | undefined>>): NodeSettings {
   const wanted = Object.fromEntries(OF_THE_DATABASE.map((name) => [name, variables[name]]));
-  return readSettings({ ...wanted, LATCHKEY_STORAGE: 'postgres', LATCHKEY_PEER_SECRET: UNUSED_SECRET });
+  const storage = variables['LATCHKEY_STORAGE'] === 'embedded' ? 'embedded' : 'postgres';
+  return readSettings({ ...wanted, LATCHKEY_STORAGE: storage, LATCHKEY_PEER_SECRET: UNUSED_SECRET });
 }
 
 function reasonOf(error: unknown): string {

@@ -22,6 +22,10 @@ export async function createStores(settings: NodeSettings): Promise<Stores> {
         verifier: null,
       };
     }
+    case 'embedded': {
+      const { createLmdbStores } = await import('./lmdb-log-store.js');
+      return createLmdbStores({ directory: settings.dataDir, nodeId, clusterId });
+    }
     case 'postgres': {
       const { createPostgresStores } = await import('./postgres-log-store.js');
       const persistTimeoutMs = Math.max(MIN_PERSIST_TIMEOUT_MS, PERSIST_ELECTION_TIMEOUTS * settings.electionTimeoutMs);

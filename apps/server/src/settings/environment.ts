@@ -1,6 +1,6 @@
 import { IsIn, IsInt, IsString, Matches, Max, Min } from 'class-validator';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
-import { STORAGE_KINDS } from './settings.js';
+import { STORAGE_KINDS, type StorageKind } from './settings.js';
 
 const MAX_PORT = 65_535;
 /** Apart from its own values a node keeps at least this much history, or a watch would be cut off by the next write. */
@@ -46,13 +46,17 @@ export class Environment {
   @Max(MAX_PORT, { message: 'must be a port: 0 to 65535' })
   LATCHKEY_PEER_PORT = 7401;
 
-  @IsIn(STORAGE_KINDS, { message: 'must be postgres or memory' })
-  LATCHKEY_STORAGE: string = 'postgres';
+  @IsIn(STORAGE_KINDS, { message: 'must be postgres, embedded or memory' })
+  LATCHKEY_STORAGE: StorageKind = 'postgres';
 
   @Matches(/^$|^postgres(ql)?:\/\/\S+$/, {
     message: 'must be a URL such as postgres://user:password@host:5432/database',
   })
   LATCHKEY_DATABASE_URL = '';
+
+  /** The directory of the embedded store. No default: a node started from another working directory would seem empty. */
+  @IsString()
+  LATCHKEY_DATA_DIR = '';
 
   @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
   LATCHKEY_PEER_SECRET = '';

@@ -34,7 +34,7 @@ export function readSettings(variables: Variables): NodeSettings {
 
 function checkTogether(environment: Environment): NodeSettings {
   const ownId = nodeId(environment.LATCHKEY_NODE_ID);
-  const storage = environment.LATCHKEY_STORAGE === 'memory' ? 'memory' : 'postgres';
+  const storage = environment.LATCHKEY_STORAGE;
   const listed = parsePeers(environment.LATCHKEY_PEERS);
   const ownUrl = `http://${environment.LATCHKEY_PEER_HOST}:${environment.LATCHKEY_PEER_PORT}`;
   const peers = listed.size === 0 ? new Map([[ownId, ownUrl]]) : listed;
@@ -55,7 +55,9 @@ function checkTogether(environment: Environment): NodeSettings {
       'is needed by a cluster of several nodes (or LATCHKEY_PEER_SECRET_FILE)',
     );
   if (storage === 'postgres' && environment.LATCHKEY_DATABASE_URL === '')
-    throw new SettingsError('LATCHKEY_DATABASE_URL', 'is needed unless LATCHKEY_STORAGE is memory');
+    throw new SettingsError('LATCHKEY_DATABASE_URL', 'is needed unless LATCHKEY_STORAGE is memory or embedded');
+  if (storage === 'embedded' && environment.LATCHKEY_DATA_DIR === '')
+    throw new SettingsError('LATCHKEY_DATA_DIR', 'is needed when LATCHKEY_STORAGE is embedded');
   if (
     environment.LATCHKEY_ELECTION_TIMEOUT_MS <
     environment.LATCHKEY_HEARTBEAT_MS * MIN_HEARTBEATS_PER_ELECTION_TIMEOUT
@@ -76,6 +78,7 @@ function checkTogether(environment: Environment): NodeSettings {
     peerPort: environment.LATCHKEY_PEER_PORT,
     storage,
     databaseUrl: storage === 'postgres' ? environment.LATCHKEY_DATABASE_URL : '',
+    dataDir: environment.LATCHKEY_DATA_DIR,
     peerSecret: environment.LATCHKEY_PEER_SECRET,
     heartbeatMs: environment.LATCHKEY_HEARTBEAT_MS,
     electionTimeoutMs: environment.LATCHKEY_ELECTION_TIMEOUT_MS,

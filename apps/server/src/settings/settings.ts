@@ -2,7 +2,7 @@ import type { NodeOptions } from '@latchkey/node-service';
 
 export const SETTINGS = Symbol('NodeSettings');
 
-export const STORAGE_KINDS = ['postgres', 'memory'] as const;
+export const STORAGE_KINDS = ['postgres', 'embedded', 'memory'] as const;
 export type StorageKind = (typeof STORAGE_KINDS)[number];
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
@@ -17,8 +17,10 @@ export type NodeSettings = Omit<NodeOptions, 'canHavePeers'> & {
   readonly peerHost: string;
   readonly peerPort: number;
   readonly storage: StorageKind;
-  /** Empty with memory storage. */
+  /** Empty unless the storage is `postgres`. */
   readonly databaseUrl: string;
+  /** The directory of the `embedded` store. */
+  readonly dataDir: string;
   /** Empty for a cluster of one that shall stay so. */
   readonly peerSecret: string;
   readonly logLevels: LogLevels;

@@ -1,0 +1,125 @@
+import { setImmediate } from 'node:timers/promises';
+import { invariant, type LogPosition, type SnapshotMeta } from '@latchkey/raft';
+import {
+  LogStoreError,
+  MAX_READ_ROWS,
+  type Checkpoint,
+  type CheckpointStore,
+  type CheckpointView,
+  type SnapshotInstallation,
+  type SnapshotStaging,
+} from '@latchkey/replica';
+import type { Change } from '../file/records.js';
+import { garbageEntries } from '../log/log-entries.js';
+import { headRecord, readHead } from '../log/log-head.js';
+import type { StoreDirectory } from '../store-directory.js';
+import { checkpointRecord, readCheckpoint, tally } from './checkpoint-record.js';
+import { otherGenerations } from './generation.js';
+import { LmdbCheckpointView } from './lmdb-checkpoint-view.js';
+import { LmdbStaging } from './lmdb-staging.js';
+import { RowCodec } from './state-rows.js';
+
+/** Operations that need both files lock the state file first. */
+export class LmdbCheckpointStore implements CheckpointStore {
+  private staging: LmdbStaging | null = null;
+
+  constructor(private readonly directory: StoreDirectory) {}
+
+  async save({ meta, changes }: Checkpoint): Promise<void> {
+    const { log, state } = this.directory.owned();
+    await state.exclusive(async () => {
+      const { generation, totals, meta: previous } = readCheckpoint({ log, state });
+      invariant(meta.index >= (previous?.index ?? 1), `checkpoint ${meta.index} is older than the stored one`);
+      invariant(meta.index <= readHead(log).lastIndex, `checkpoint ${meta.index} is beyond the end of the log`);
+      const codec = new RowCodec(generation);
+      const writes: Change[] = [];
+      for (const page of changes) {
+        for (const { key, value } of page) {
+          const change = value === null ? { key: codec.keyOf(key), value } : codec.encode({ key, value });
+          const replaced = state.get(change.key);
+          if (replaced !== null) tally(totals, replaced, -1);
+          if (change.value !== null) tally(totals, change, 1);
+          writes.push(change);
+        }
+        await setImmediate();
+      }
+      writes.push(checkpointRecord({ generation, meta, totals }));
+      await state.commit(writes);
+    });
+  }
+
+  async readRows(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | null)[]> {
+    invariant(keys.length <= MAX_READ_ROWS, 'too many rows were requested at once');
+    // Reads are synchronous: a caller's loop would otherwise starve the event loop.
+    await setImmediate();
+    const { log, state } = this.directory.owned();
+    const codec = new RowCodec(readHead(log).generation);
+    return keys.map((key) => {
+      const found = state.get(codec.keyOf(key));
+      return found === null ? null : codec.decode(found).value;
+    });
+  }
+
+  async openView(): Promise<CheckpointView | null> {
+    const files = this.directory.owned();
+    const checkpoint = readCheckpoint(files);
+    return checkpoint.meta === null ? null : new LmdbCheckpointView(files.state, checkpoint, checkpoint.meta);
+  }
+
+  async compactLog({ index, term }: LogPosition, signal?: AbortSignal): Promise<void> {
+    const { log, state } = this.directory.owned();
+    await log.exclusive(async () => {
+      const { meta } = readCheckpoint({ log, state });
+      invariant(index <= (meta?.index ?? 0), 'the log was compacted beyond the checkpoint');
+      const head = readHead(log);
+      if (index > head.base.index) await log.commit([headRecord({ ...head, base: { index, term } })]);
+    });
+    await this.collectGarbage(signal);
+  }
+
+  async stageSnapshot(snapshot: SnapshotMeta): Promise<SnapshotStaging> {
+    const { state } = this.directory.owned();
+    await this.staging?.discard();
+    // If this collection fails, the next compaction repeats it and reports the error.
+    this.staging = new LmdbStaging(snapshot, state, () => void this.collectGarbage().catch(() => undefined));
+    return this.staging;
+  }
+
+  async installSnapshot({ staging, hardState, keepsTail }: SnapshotInstallation): Promise<void> {
+    const { log, state } = this.directory.owned();
+    const staged = this.staging;
+    invariant(staged === staging && staged.isOpen, 'a snapshot was installed that is not staged');
+    const { snapshot, generation, totals } = staged;
+    await state.exclusive(async () => {
+      const { meta } = readCheckpoint({ log, state });
+      invariant(snapshot.index >= (meta?.index ?? 1), 'the snapshot is older than the checkpoint');
+      invariant(!keepsTail || snapshot.index <= readHead(log).lastIndex, 'the log has no tail to keep');
+      if (!staged.isOpen) throw new LogStoreError('unavailable', 'the staged snapshot was discarded');
+      staged.isOpen = false;
+      await state.commit([checkpointRecord({ generation, meta: snapshot, totals })]);
+      // This commit is the atomic step: until the head names the generation, it is garbage.
+      await log.exclusive(() => {
+        const head = readHead(log);
+        const base = { index: snapshot.index, term: snapshot.term };
+        const lastIndex = keepsTail ? head.lastIndex : snapshot.index;
+        return log.commit([headRecord({ hardState: hardState ?? head.hardState, base, lastIndex, generation })]);
+      });
+    });
+  }
+
+  /** Deletes the entries and rows of a history that the head no longer names, and any staged snapshot. */
+  async discardHistory(): Promise<void> {
+    if (this.staging !== null) this.staging.isOpen = false;
+    await this.collectGarbage();
+  }
+
+  private async collectGarbage(signal?: AbortSignal): Promise<void> {
+    const { log, state } = this.directory.owned();
+    await log.sweep(() => garbageEntries(readHead(log)), signal);
+    await state.sweep(() => {
+      log.assertOwner();
+      const staged = this.staging?.isOpen === true ? [this.staging.generation] : [];
+      return otherGenerations([readHead(log).generation, ...staged]);
+    }, signal);
+  }
+}

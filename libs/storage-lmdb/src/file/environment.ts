@@ -1,0 +1,56 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { link, mkdir, open as openFile, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { open, type RootDatabase } from 'lmdb';
+import { PAGE_BYTES } from './file-structure.js';
+
+export type Environment = RootDatabase<Buffer, Buffer>;
+
+/** Address space, not memory or disk. LMDB grows the map when the file outgrows it. */
+const INITIAL_MAP_BYTES = 2 ** 30;
+const PRIVATE_FILE = 0o600;
+const PRIVATE_DIRECTORY = 0o700;
+
+export function openEnvironment(path: string): Environment {
+  return open<Buffer, Buffer>({
+    path,
+    noSubdir: true,
+    pageSize: PAGE_BYTES,
+    mapSize: INITIAL_MAP_BYTES,
+    encoding: 'binary',
+    keyEncoding: 'binary',
+    useVersions: true,
+    // By default a commit resolves before it is on disk.
+    overlappingSync: false,
+    // Implicit batches have a promise that cannot be caught, so a failed commit would end the process.
+    eventTurnBatching: false,
+  });
+}
+
+/** Creates the file in one step, so that a short file always means damage and never an interrupted first start. */
+export async function createEnvironment(path: string): Promise<void> {
+  const directory = dirname(path);
+  const firstCreated = await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
+  const temporary = `${path}.${randomUUID()}.tmp`;
+  try {
+    await (await openFile(temporary, 'wx', PRIVATE_FILE)).close();
+    await openEnvironment(temporary).close();
+    await sync(temporary, 'r+');
+    await link(temporary, path).catch((error: unknown) => {
+      if (!existsSync(path)) throw error;
+    });
+  } finally {
+    await Promise.all([temporary, `${temporary}-lock`].map((file) => rm(file, { force: true })));
+  }
+  // Windows cannot sync a directory.
+  if (process.platform === 'win32') return;
+  for (let entry = path; entry.length >= (firstCreated ?? path).length; entry = dirname(entry)) {
+    await sync(dirname(entry), 'r');
+  }
+}
+
+async function sync(path: string, flags: string): Promise<void> {
+  const file = await openFile(path, flags);
+  await file.sync().finally(() => file.close());
+}

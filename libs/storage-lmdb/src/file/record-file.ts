@@ -1,0 +1,175 @@
+import { randomInt } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { LogStoreError } from '@latchkey/replica';
+import type { Transaction } from 'lmdb';
+import { openEnvironment, type Environment } from './environment.js';
+import { record, type Change, type KeyRange, type StoredRecord } from './records.js';
+import { corruption, messageOf } from './store-errors.js';
+
+/** The version of this record is the token of the process that may write. */
+const OWNER_KEY = Buffer.from('owner');
+const TOKEN_COUNT = 2 ** 48 - 1;
+/** Bounds how long garbage collection delays another write. */
+const MAX_DELETES_PER_COMMIT = 4_096;
+const SHOWN_KEY_BYTES = 32;
+/** MDB_PAGE_NOTFOUND and MDB_CORRUPTED. */
+const CORRUPTION_CODES: ReadonlySet<unknown> = new Set([-30797, -30796]);
+
+/** One LMDB file of checksummed records, writable only by the process that claimed it last. */
+export class RecordFile {
+  private readonly environment: Environment;
+  private readonly token = randomInt(1, TOKEN_COUNT);
+  private readonly snapshots = new Set<Transaction>();
+  private queue: Promise<unknown> = Promise.resolve();
+  private hasClaimed = false;
+  private isClosed = false;
+
+  constructor(readonly path: string) {
+    this.environment = openEnvironment(path);
+  }
+
+  get wasEverClaimed(): boolean {
+    return this.owner() !== undefined;
+  }
+
+  get snapshotCount(): number {
+    return this.snapshots.size;
+  }
+
+  /** Fences the previous owner. A process that was fenced cannot take the file back. */
+  async claim(): Promise<void> {
+    if (!this.hasClaimed) {
+      await this.exclusive(() => this.committed(this.environment.put(OWNER_KEY, Buffer.of(0), this.token)));
+      this.hasClaimed = true;
+    }
+    this.assertOwner();
+  }
+
+  assertOwner(): void {
+    if (this.owner() !== this.token) throw this.fenced();
+  }
+
+  get(key: Buffer): StoredRecord | null {
+    const entry = this.reading(() => this.environment.getEntry(key));
+    return entry === undefined ? null : this.verified(key, entry);
+  }
+
+  getJson(key: Buffer): unknown {
+    const found = this.get(key);
+    return found === null ? null : JSON.parse(found.value.toString());
+  }
+
+  /** Visits records in key order until `visit` returns false. */
+  scan(range: KeyRange & { readonly transaction?: Transaction }, visit: (found: StoredRecord) => boolean): void {
+    this.reading(() => {
+      for (const entry of this.environment.getRange({ ...range, versions: true })) {
+        if (!visit(this.verified(entry.key, entry))) return;
+      }
+    });
+  }
+
+  count(range: KeyRange): number {
+    return this.reading(() => this.environment.getKeysCount({ ...range }));
+  }
+
+  /** Pins the current contents. LMDB reuses no page that is freed before `releaseSnapshot`. */
+  takeSnapshot(): Transaction {
+    const snapshot = this.reading(() => this.environment.useReadTransaction());
+    this.environment.resetReadTxn();
+    this.snapshots.add(snapshot);
+    return snapshot;
+  }
+
+  releaseSnapshot(snapshot: Transaction): void {
+    if (this.snapshots.delete(snapshot)) snapshot.done();
+  }
+
+  /** Runs read-modify-write sequences one at a time. Every `commit` belongs inside one. */
+  exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.queue.then(() => {
+      this.assertOpen();
+      return work();
+    });
+    this.queue = result.catch(() => undefined);
+    return result;
+  }
+
+  /** One durable transaction on LMDB's writer thread, which checks the owner inside the transaction. */
+  async commit(changes: readonly Change[]): Promise<void> {
+    const { environment } = this;
+    const writing = environment.ifVersion(OWNER_KEY, this.token, () => {
+      for (const change of changes) {
+        if (change.value === null) void environment.remove(change.key);
+        else void environment.put(change.key, change.value, change.checksum);
+      }
+    });
+    if (!(await this.committed(writing))) throw this.fenced();
+  }
+
+  /** Deletes in several commits. `garbage` is called before each, because other writes run in between. */
+  async sweep(garbage: () => readonly KeyRange[], signal?: AbortSignal): Promise<void> {
+    for (let hasMore = true; hasMore && signal?.aborted !== true;) {
+      hasMore = await this.exclusive(async () => {
+        const keys = garbage().flatMap((range) =>
+          this.reading(() => [...this.environment.getKeys({ ...range, limit: MAX_DELETES_PER_COMMIT })]),
+        );
+        if (keys.length > 0) await this.commit(keys.map((key) => ({ key, value: null })));
+        return keys.length >= MAX_DELETES_PER_COMMIT;
+      });
+    }
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await this.queue;
+    for (const snapshot of this.snapshots) this.releaseSnapshot(snapshot);
+    await this.environment.close();
+  }
+
+  private owner(): number | undefined {
+    return this.reading(() => {
+      // The cached read transaction does not show what another process has committed.
+      this.environment.resetReadTxn();
+      return this.environment.getEntry(OWNER_KEY)?.version;
+    });
+  }
+
+  private verified(key: Buffer, entry: { readonly value: Buffer; readonly version?: number }): StoredRecord {
+    const found = record(key, entry.value);
+    if (found.checksum === entry.version) return found;
+    throw corruption(this.path, `checksum mismatch in record 0x${key.toString('hex', 0, SHOWN_KEY_BYTES)}`);
+  }
+
+  private reading<Result>(read: () => Result): Result {
+    this.assertOpen();
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof Error && 'code' in error && typeof error.code === 'number')) throw error;
+      if (CORRUPTION_CODES.has(error.code)) throw corruption(this.path, error.message);
+      throw new LogStoreError('unavailable', `cannot read ${this.path}: ${error.message}`, { cause: error });
+    }
+  }
+
+  private async committed(writing: Promise<boolean>): Promise<boolean> {
+    try {
+      return await writing;
+    } catch (error) {
+      // lmdb-js delivers the reason in a second rejected promise.
+      const details = error instanceof Error && 'commitError' in error ? error.commitError : error;
+      const cause: unknown = await Promise.race([details, setImmediate(error)]).catch((reason: unknown) => reason);
+      throw new LogStoreError('outcomeUnknown', `cannot write ${this.path} (is the disk full?): ${messageOf(cause)}`, {
+        cause,
+        summary: 'the store cannot be written',
+      });
+    }
+  }
+
+  private assertOpen(): void {
+    if (this.isClosed) throw new LogStoreError('unavailable', 'the store is closed');
+  }
+
+  private fenced(): LogStoreError {
+    return new LogStoreError('fenced', `another process has taken over ${this.path}; run one node per data directory`);
+  }
+}

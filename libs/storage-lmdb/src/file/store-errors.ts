@@ -1,0 +1,17 @@
+import { LogStoreError } from '@latchkey/replica';
+
+export function corruption(path: string, problem: string): LogStoreError {
+  return new LogStoreError('corrupt', `${path} is damaged: ${problem}`, { summary: 'the store is damaged' });
+}
+
+/** Damage that prevents opening the store at all, so the node cannot repair it by rejoining. */
+export function unusableFile(path: string, problem: string): LogStoreError {
+  const remedy =
+    'Move its directory away and start the node again to resync it from the other nodes; ' +
+    'if they have no majority, restore a backup';
+  return corruption(path, `${problem}. ${remedy}`);
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

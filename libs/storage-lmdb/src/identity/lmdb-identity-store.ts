@@ -1,0 +1,92 @@
+import { invariant, type LogIndex, type NodeId } from '@latchkey/raft';
+import {
+  LogStoreError,
+  type IdentityStore,
+  type LossReason,
+  type NewHistory,
+  type PeerRecord,
+  type StoreIdentity,
+} from '@latchkey/replica';
+import type { LmdbCheckpointStore } from '../checkpoint/lmdb-checkpoint-store.js';
+import type { RecordFile } from '../file/record-file.js';
+import { emptyHead, headRecord, readHead } from '../log/log-head.js';
+import type { StoreDirectory } from '../store-directory.js';
+import { identityRecord, readIdentity, withClaim, type StoredIdentity } from './identity-record.js';
+
+export class LmdbIdentityStore implements IdentityStore {
+  constructor(
+    private readonly directory: StoreDirectory,
+    private readonly checkpoints: LmdbCheckpointStore,
+  ) {}
+
+  async identify(): Promise<StoreIdentity> {
+    const { log } = await this.directory.open();
+    // Read first: damage that prevented the claim must be reported as damage, not as fencing.
+    const identity = readIdentity(log);
+    log.assertOwner();
+    return { ...identity, claims: identity.claims.map(({ epoch, mark }) => ({ epoch, mark })), isNew: isNew(log) };
+  }
+
+  keepClaim(epoch: number): Promise<void> {
+    return this.update(({ claims }) => ({
+      claims: claims.map((claim) => (claim.epoch === epoch ? { ...claim, isKept: true } : claim)),
+    }));
+  }
+
+  rememberFounders(founders: readonly NodeId[]): Promise<void> {
+    return this.update((identity) => {
+      invariant(identity.founders === null, 'the initial members are stored already');
+      return { founders };
+    });
+  }
+
+  rememberJoined(index: LogIndex): Promise<void> {
+    return this.update(({ joinedIndex }) => (index > joinedIndex ? { joinedIndex: index } : {}));
+  }
+
+  rememberPeers(records: readonly PeerRecord[]): Promise<void> {
+    return this.update(({ peers }) => ({
+      peers: [...new Map([...peers, ...records].map((peer) => [peer.node, peer])).values()],
+    }));
+  }
+
+  forgetPeers(nodes: readonly NodeId[]): Promise<void> {
+    return this.update(({ peers }) => ({ peers: peers.filter((peer) => !nodes.includes(peer.node)) }));
+  }
+
+  markLost(reason: LossReason): Promise<void> {
+    return this.update(({ lost }) => ({ lost: lost ?? reason }));
+  }
+
+  wantVoteBack(node: NodeId): Promise<void> {
+    return this.update(({ peers }) => ({ wantsVoteBack: true, peers: peers.filter((peer) => peer.node !== node) }));
+  }
+
+  async startAnew(history: NewHistory): Promise<void> {
+    const { log, state } = this.directory.owned();
+    const reset = (): Promise<void> => {
+      const identity = { ...readIdentity(log), ...history, claims: [], founders: [], lost: null };
+      return log.commit([identityRecord(withClaim(identity, identity.epoch)), headRecord(emptyHead())]);
+    };
+    await state.exclusive(() => log.exclusive(reset));
+    await this.checkpoints.discardHistory();
+  }
+
+  private async update(change: (identity: StoredIdentity) => Partial<StoredIdentity>): Promise<void> {
+    const { log } = this.directory.owned();
+    await log.exclusive(() => {
+      const identity = readIdentity(log);
+      return log.commit([identityRecord({ ...identity, ...change(identity) })]);
+    });
+  }
+}
+
+function isNew(log: RecordFile): boolean {
+  try {
+    const { hardState, lastIndex } = readHead(log);
+    return hardState.currentTerm === 0 && hardState.votedFor === null && lastIndex === 0;
+  } catch (error) {
+    if (error instanceof LogStoreError && error.code === 'corrupt') return false;
+    throw error;
+  }
+}

@@ -1,0 +1,1 @@
+export { createLmdbStores } from './lmdb-stores.js';

@@ -1,0 +1,40 @@
+import { invariant } from '@latchkey/raft';
+import type { DurableState, LogStore, PersistBatch } from '@latchkey/replica';
+import { readCheckpoint } from '../checkpoint/checkpoint-record.js';
+import { claimStore } from '../identity/identity-record.js';
+import type { StoreDirectory } from '../store-directory.js';
+import { entryRecord, readEntry } from './log-entries.js';
+import { headRecord, readHead } from './log-head.js';
+
+export class LmdbLogStore implements LogStore {
+  constructor(private readonly directory: StoreDirectory) {}
+
+  async load(): Promise<DurableState> {
+    const files = await this.directory.open();
+    await claimStore(files, this.directory.options);
+    const { hardState, base, lastIndex } = readHead(files.log);
+    const entries = Array.from({ length: lastIndex - base.index }, (_, at) =>
+      readEntry(files.log, base.index + 1 + at),
+    );
+    return { hardState, base, entries, checkpoint: readCheckpoint(files).meta };
+  }
+
+  async persist({ hardState, truncateFrom, entries }: PersistBatch): Promise<void> {
+    const { log } = this.directory.owned();
+    if (hardState === null && truncateFrom === null && entries.length === 0) return;
+    const records = entries.map(entryRecord);
+    await log.exclusive(() => {
+      const head = readHead(log);
+      invariant(truncateFrom === null || truncateFrom > head.base.index, 'a compacted entry was truncated');
+      const keptIndex = Math.min(head.lastIndex, (truncateFrom ?? Infinity) - 1);
+      const areConsecutive = entries.every((entry, at) => entry.index === keptIndex + 1 + at);
+      invariant(areConsecutive, 'appended entries do not follow the end of the log');
+      const next = { ...head, hardState: hardState ?? head.hardState, lastIndex: keptIndex + entries.length };
+      return log.commit([...records, headRecord(next)]);
+    });
+  }
+
+  close(): Promise<void> {
+    return this.directory.close();
+  }
+}

@@ -1,0 +1,92 @@
+import { accessSync, constants, existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { invariant, type NodeId } from '@latchkey/raft';
+import { LogStoreError } from '@latchkey/replica';
+import { createEnvironment } from './file/environment.js';
+import { findStructureDamage } from './file/file-structure.js';
+import { RecordFile } from './file/record-file.js';
+import { messageOf, unusableFile } from './file/store-errors.js';
+
+export type LmdbStoreOptions = {
+  /** Created if it does not exist. Must be on a local file system. */
+  readonly directory: string;
+  readonly nodeId: NodeId;
+  readonly clusterId: string;
+};
+
+/**
+ * An LMDB file has a single writer, and grows while a reader is open. Checkpoints therefore have a file of their own:
+ * saving one does not block the log, and reading one does not pin the log's pages.
+ */
+export type StoreFiles = { readonly log: RecordFile; readonly state: RecordFile };
+
+/** Opens and closes the files that the stores of one node share. */
+export class StoreDirectory {
+  private opening: Promise<StoreFiles> | null = null;
+  private closing: Promise<void> | null = null;
+  private files: StoreFiles | null = null;
+  private openFailure: LogStoreError | null = null;
+
+  constructor(readonly options: LmdbStoreOptions) {}
+
+  async open(): Promise<StoreFiles> {
+    invariant(this.closing === null, 'a closed store was loaded');
+    const directory = resolve(this.options.directory);
+    try {
+      this.opening ??= openFiles(directory);
+      this.files = await this.opening;
+      return this.files;
+    } catch (error) {
+      const message = `cannot use the data directory ${directory}: ${messageOf(error)}`;
+      this.opening = null;
+      this.openFailure =
+        error instanceof LogStoreError ? error : new LogStoreError('unavailable', message, { cause: error });
+      throw this.openFailure;
+    }
+  }
+
+  /** @throws LogStoreError if the files could not be opened, or another process has claimed them */
+  owned(): StoreFiles {
+    if (this.files === null && this.openFailure !== null) throw this.openFailure;
+    invariant(this.files !== null, 'the store was used before it was loaded');
+    this.files.log.assertOwner();
+    return this.files;
+  }
+
+  close(): Promise<void> {
+    this.closing ??= this.closeFiles();
+    return this.closing;
+  }
+
+  private async closeFiles(): Promise<void> {
+    const files = await this.opening?.catch(() => null);
+    await Promise.all([files?.state.close(), files?.log.close()]);
+  }
+}
+
+/** The state file is created first and claimed last, which tells a lost file from an interrupted first start. */
+async function openFiles(directory: string): Promise<StoreFiles> {
+  const logPath = join(directory, 'log.mdb');
+  if (existsSync(join(directory, 'PG_VERSION'))) {
+    throw new LogStoreError('foreign', `${directory} is a Postgres data directory; use an empty directory`);
+  }
+  const state = await openFile(join(directory, 'state.mdb'), { mustExist: existsSync(logPath) });
+  try {
+    return { state, log: await openFile(logPath, { mustExist: state.wasEverClaimed }) };
+  } catch (error) {
+    await state.close();
+    throw error;
+  }
+}
+
+async function openFile(path: string, { mustExist }: { readonly mustExist: boolean }): Promise<RecordFile> {
+  if (!existsSync(path)) {
+    if (mustExist) throw unusableFile(path, 'the file is missing');
+    await createEnvironment(path);
+  }
+  const damage = findStructureDamage(path);
+  if (damage !== null) throw unusableFile(path, damage);
+  // LMDB's own error would not name its lock file.
+  if (existsSync(`${path}-lock`)) accessSync(`${path}-lock`, constants.W_OK);
+  return new RecordFile(path);
+}
