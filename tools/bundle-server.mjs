@@ -6,7 +6,11 @@ import { rolldown } from 'rolldown';
 
 const LIBRARY = /[\\/]node_modules[\\/]/;
 /** Native code, and what libraries only try to load: found in node_modules as ever, or not at all. */
-const OPTIONAL = [/^@nestjs\/microservices/, /^@fastify\//, /^(bufferutil|utf-8-validate|pg-native|msgpackr-extract)$/];
+const OPTIONAL = [
+  /^@nestjs\/microservices/,
+  /^@fastify\//,
+  /^(lmdb|bufferutil|utf-8-validate|pg-native|msgpackr-extract)$/,
+];
 
 /** Positions in the sources, where a stack should point; none in libraries, which would make the maps large. */
 const sourcePositions = {

@@ -52,5 +52,9 @@ export async function createEnvironment(path: string): Promise<void> {
 
 async function sync(path: string, flags: string): Promise<void> {
   const file = await openFile(path, flags);
-  await file.sync().finally(() => file.close());
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }

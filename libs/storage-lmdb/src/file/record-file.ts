@@ -108,7 +108,8 @@ export class RecordFile {
 
   /** Deletes in several commits. `garbage` is called before each, because other writes run in between. */
   async sweep(garbage: () => readonly KeyRange[], signal?: AbortSignal): Promise<void> {
-    for (let hasMore = true; hasMore && signal?.aborted !== true;) {
+    for (let hasMore = true; hasMore;) {
+      if (signal?.aborted === true) return;
       hasMore = await this.exclusive(async () => {
         const keys = garbage().flatMap((range) =>
           this.reading(() => [...this.environment.getKeys({ ...range, limit: MAX_DELETES_PER_COMMIT })]),
