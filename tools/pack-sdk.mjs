@@ -1,49 +1,49 @@
-// Packs the built SDK as others install it: JavaScript, types, and its own two dependencies. `npm run pack:sdk` says where it lies.
-import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+// Builds the package @latchkey/sdk in dist/sdk-package. Each line of `exports` in apps/sdk/package.json becomes an entry point.
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join, posix } from 'node:path';
+import { buildIfStale, ROOT } from './build-cache.mjs';
+import { emitDeclarations } from './packaging/declarations.mjs';
+import { writeLicenses } from './packaging/licenses.mjs';
+import { bundleSdk } from './packaging/sdk-bundle.mjs';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const PACKAGE = join(ROOT, 'dist/sdk-package');
-const FILES = join(PACKAGE, 'dist');
-/** The types of the SDK name this library; none of its code is needed to run. */
-const CONTRACTS = '@latchkey/contracts';
-const CONTRACTS_INDEX = join(FILES, 'libs/contracts/src/index.js');
+const { dependencies: _bundled, ...manifest } = JSON.parse(readFileSync(join(ROOT, 'apps/sdk/package.json'), 'utf8'));
+const entries = Object.entries(manifest.exports).map(([subpath, source]) => ({
+  subpath,
+  name: subpath === '.' ? 'index' : basename(subpath),
+  source: posix.join('apps/sdk', source),
+}));
 
-rmSync(PACKAGE, { recursive: true, force: true });
-mkdirSync(FILES, { recursive: true });
-cpSync(join(ROOT, 'dist/sdk/apps'), join(FILES, 'apps'), { recursive: true, filter: (path) => !path.endsWith('.map') });
-run('node_modules/typescript/bin/tsc', [
-  ...['--project', 'apps/sdk/tsconfig.app.json', '--outDir', FILES],
-  ...['--declaration', '--emitDeclarationOnly', '--incremental', 'false', '--tsBuildInfoFile', 'null'],
-]);
-for (const path of readdirSync(FILES, { recursive: true }))
-  if (path.endsWith('.d.ts')) nameContractsByPath(join(FILES, path));
-for (const path of readdirSync(join(FILES, 'apps'), { recursive: true }))
-  if (path.endsWith('.js')) dropMapComment(join(FILES, 'apps', path));
-for (const file of ['apps/sdk/package.json', 'apps/sdk/README.md', 'LICENSE']) {
-  cpSync(join(ROOT, file), join(PACKAGE, file.split('/').at(-1)));
-}
+await buildIfStale('dist/sdk-package', async (folder) => {
+  const dist = join(folder, 'dist');
+  const input = Object.fromEntries(entries.map(({ name, source }) => [name, source]));
+  writeLicenses(await bundleSdk(input, Object.keys(manifest.peerDependencies ?? {}), dist), dist);
+  await emitDeclarations(Object.values(input), dist);
+  for (const { name, source } of entries) {
+    // Both formats share one set of declarations, or classes with private members would be incompatible between them.
+    const reexport = `export * from './${source.replace(/\.ts$/, '.js')}';\n`;
+    for (const extension of ['d.ts', 'd.mts']) writeFileSync(join(dist, `${name}.${extension}`), reexport);
+  }
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(publishedManifest(), null, 2)}\n`);
+  for (const file of ['apps/sdk/README.md', 'LICENSE']) cpSync(join(ROOT, file), join(folder, basename(file)));
+});
 
-function nameContractsByPath(file) {
-  const path = relative(dirname(file), CONTRACTS_INDEX);
-  writeFileSync(
-    file,
-    readFileSync(file, 'utf8').replaceAll(`'${CONTRACTS}'`, `'${path.startsWith('.') ? path : `./${path}`}'`),
-  );
-}
-
-function dropMapComment(file) {
-  writeFileSync(file, readFileSync(file, 'utf8').replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
-}
-
-function run(script, words) {
-  const { status, stdout } = spawnSync(process.execPath, [join(ROOT, script), ...words], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
-  if (status === 0) return;
-  console.error(stdout);
-  process.exit(1);
+/** @returns {object} */
+function publishedManifest() {
+  const exported = entries.map(({ subpath, name }) => [
+    subpath,
+    {
+      import: { types: `./dist/${name}.d.mts`, default: `./dist/${name}.mjs` },
+      require: { types: `./dist/${name}.d.ts`, default: `./dist/${name}.js` },
+    },
+  ]);
+  return {
+    ...manifest,
+    type: 'commonjs',
+    files: ['dist'],
+    exports: { ...Object.fromEntries(exported), './package.json': './package.json' },
+    // `moduleResolution: node10` ignores `exports`.
+    main: './dist/index.js',
+    types: './dist/index.d.ts',
+    typesVersions: { '*': Object.fromEntries(entries.map(({ name }) => [name, [`./dist/${name}.d.ts`]])) },
+  };
 }

@@ -1,29 +1,31 @@
-import { afterEach, describe, expect, it } from 'vitest';
-import type { Heartbeat } from '../ports/heartbeat.js';
-import { createHeartbeat, workerFile } from './create-heartbeat.js';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-const NO_SUCH_NODE = 'http://127.0.0.1:1';
-/** Node starts threads from files only. */
-const NO_FILE = new URL('http://127.0.0.1/heartbeat.worker.js');
+describe('heartbeat fallback', () => {
+  it.each([
+    ['cannot be created', new URL('unsupported:heartbeat'), /URL/],
+    ['throws', 'throw new Error("out of memory")', /out of memory/],
+    ['exits', 'process.exit(3)', /exit code 3/],
+  ])('uses the main thread and warns once for all clients when the worker %s', async (_, script, cause) => {
+    vi.resetModules();
+    const { createHeartbeat } = await import('./create-heartbeat.js');
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const endpoints = [await refusingEndpoint()];
+    const heartbeats = [createHeartbeat(endpoints, null, script), createHeartbeat(endpoints, null, script)];
+    onTestFinished(() => {
+      for (const heartbeat of heartbeats) heartbeat.close();
+      warn.mockRestore();
+    });
 
-const created: Heartbeat[] = [];
-
-afterEach(() => {
-  for (const heartbeat of created.splice(0)) heartbeat.close();
+    await expect.poll(() => heartbeats.map(({ thread }) => thread), { timeout: 30_000 }).toEqual(['main', 'main']);
+    expect(warn.mock.calls).toEqual([[expect.stringMatching(cause), { code: 'LATCHKEY_HEARTBEAT_FALLBACK' }]]);
+  });
 });
 
-function heartbeatFrom(file: URL | null): Heartbeat {
-  const heartbeat = createHeartbeat([NO_SUCH_NODE], null, file);
-  created.push(heartbeat);
-  return heartbeat;
+async function refusingEndpoint(): Promise<string> {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
-
-describe('renewals in the main thread', () => {
-  it('are what is left in a CommonJS bundle, where a module does not know its own place', () => {
-    expect(heartbeatFrom(workerFile(undefined)).thread).toBe('main');
-  });
-
-  it('are what is left when no thread can be started', () => {
-    expect(heartbeatFrom(NO_FILE).thread).toBe('main');
-  });
-});

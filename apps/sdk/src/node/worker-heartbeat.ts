@@ -4,9 +4,10 @@ import type { Heartbeat, RenewalClock } from '../ports/heartbeat.js';
 import type { FromHeartbeatWorker, HeartbeatWorkerData, ToHeartbeatWorker } from './heartbeat.worker.js';
 
 export type WorkerHeartbeatParts = HeartbeatWorkerData & {
-  readonly file: URL;
+  /** A file, or source text. */
+  readonly script: URL | string;
   /** Renews in this thread; called if the worker cannot run. */
-  readonly fallback: () => Heartbeat;
+  readonly fallback: (cause: unknown) => Heartbeat;
 };
 
 /** Renewals from a thread of their own, so that a busy event loop does not lose the session. */
@@ -21,12 +22,12 @@ export class WorkerHeartbeat implements Heartbeat {
   constructor(private readonly parts: WorkerHeartbeatParts) {
     const workerData: HeartbeatWorkerData = { endpoints: parts.endpoints, clientName: parts.clientName };
     // Without the application's flags (--inspect, --import of a loader): it needs none of them.
-    this.#worker = new Worker(parts.file, { workerData, execArgv: [], name: 'latchkey-heartbeat' });
+    this.#worker = new Worker(parts.script, { eval: typeof parts.script === 'string', workerData, execArgv: [], name: 'latchkey-heartbeat' });
     // The client's own connection keeps the process alive, not the heartbeat.
     this.#worker.unref();
     this.#worker.on('message', (message: FromHeartbeatWorker) => this.onGone?.(message.leaseId));
-    this.#worker.on('error', () => this.#fallBack());
-    this.#worker.on('exit', () => this.#fallBack());
+    this.#worker.on('error', (error) => this.#fallBack(error));
+    this.#worker.on('exit', (code) => this.#fallBack(`exit code ${code}`));
   }
 
   get thread(): 'worker' | 'main' {
@@ -65,9 +66,9 @@ export class WorkerHeartbeat implements Heartbeat {
     this.#worker.postMessage(message);
   }
 
-  #fallBack(): void {
+  #fallBack(cause: unknown): void {
     if (this.#closed || this.#fallback !== null) return;
-    const fallback = this.parts.fallback();
+    const fallback = this.parts.fallback(cause);
     this.#fallback = fallback;
     fallback.onGone = (leaseId) => this.onGone?.(leaseId);
     for (const [leaseId, { ttlMs }] of this.#kept) this.#fallbackClocks.set(leaseId, fallback.keep(leaseId, ttlMs));

@@ -1,0 +1,38 @@
+// Skips a build step whose inputs have not changed since it last succeeded.
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const INPUT_FILES = ['package.json', 'package-lock.json', 'tsconfig.json'];
+const INPUT_FOLDERS = ['apps', 'libs', 'tools'];
+const FINGERPRINT = fingerprint();
+
+/**
+ * @param {string} folder where the step writes, relative to the checkout
+ * @param {(folder: string) => unknown} step gets the folder, empty and as an absolute path
+ * @returns {Promise<void>}
+ */
+export async function buildIfStale(folder, step) {
+  const output = join(ROOT, folder);
+  const stamp = join(output, '.built-from');
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === FINGERPRINT) return;
+  rmSync(output, { recursive: true, force: true });
+  mkdirSync(output, { recursive: true });
+  await step(output);
+  writeFileSync(stamp, FINGERPRINT);
+}
+
+/** @returns {string} a hash of every input's path, size and modification time */
+function fingerprint() {
+  const sources = INPUT_FOLDERS.flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+  const hash = createHash('sha256');
+  for (const path of [...INPUT_FILES.map((file) => join(ROOT, file)), ...sources]) {
+    const { size, mtimeMs } = statSync(path);
+    hash.update(`${path.slice(ROOT.length)}\0${size}\0${mtimeMs}\n`);
+  }
+  return hash.digest('hex');
+}
