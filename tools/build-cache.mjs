@@ -26,7 +26,9 @@ export async function buildIfStale(folder, step) {
 
 /** @returns {string} a hash of every input's path, size and modification time */
 function fingerprint() {
-  const sources = INPUT_FOLDERS.flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }))
+  const sources = INPUT_FOLDERS.flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }),
+  )
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name));
   const hash = createHash('sha256');

@@ -13,14 +13,20 @@ export async function emitDeclarations(entries, outDir) {
   // Loading the compiler takes longer than a build that is up to date.
   const { default: ts } = await import('typescript');
   const { config } = ts.readConfigFile(join(ROOT, 'tsconfig.json'), (path) => ts.sys.readFile(path));
-  const { options } = ts.parseJsonConfigFileContent(config, ts.sys, ROOT, {
-    declaration: true,
-    emitDeclarationOnly: true,
-    noCheck: true,
-    incremental: false,
-    rootDir: ROOT,
-    outDir,
-  }, join(ROOT, 'tsconfig.json'));
+  const { options } = ts.parseJsonConfigFileContent(
+    config,
+    ts.sys,
+    ROOT,
+    {
+      declaration: true,
+      emitDeclarationOnly: true,
+      noCheck: true,
+      incremental: false,
+      rootDir: ROOT,
+      outDir,
+    },
+    join(ROOT, 'tsconfig.json'),
+  );
   const reached = new Set(entries.map((entry) => join(ROOT, entry)));
   const program = ts.createProgram([...reached], options);
   for (const source of reached) {
@@ -29,7 +35,8 @@ export async function emitDeclarations(entries, outDir) {
       for (const { fileName, pos } of ts.preProcessFile(text).importedFiles.toReversed()) {
         const alias = options.paths[fileName]?.[0];
         if (alias === undefined && !fileName.startsWith('.')) continue;
-        const target = alias === undefined ? join(dirname(source), fileName.replace(/\.js$/, '.ts')) : join(ROOT, alias);
+        const target =
+          alias === undefined ? join(dirname(source), fileName.replace(/\.js$/, '.ts')) : join(ROOT, alias);
         reached.add(target);
         declaration = declaration.slice(0, pos) + declaration.slice(pos).replace(fileName, specifierOf(source, target));
       }

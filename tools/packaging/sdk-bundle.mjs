@@ -42,7 +42,9 @@ export async function bundleSdk(input, peers, outDir) {
     writeFileSync(path, await toCommonJs(chunk));
     if (!chunk.isEntry) continue;
     // A peer may be an ES module (Nest 12), which Jest can import but not require. The shared chunks are CommonJS either way.
-    const esm = chunk.imports.some(isPeer) ? chunk.code : `export { ${chunk.exports.join(', ')} } from './${chunk.fileName}';\n`;
+    const esm = chunk.imports.some(isPeer)
+      ? chunk.code
+      : `export { ${chunk.exports.join(', ')} } from './${chunk.fileName}';\n`;
     writeFileSync(join(outDir, `${chunk.name}.mjs`), esm);
   }
   return chunks.flatMap((chunk) => chunk.moduleIds);
@@ -73,7 +75,13 @@ async function toCommonJs({ fileName, code }) {
   const { output } = await build({
     ...OPTIONS,
     input: fileName,
-    plugins: [{ name: 'one-chunk', resolveId: (id, importer) => ({ id, external: importer !== undefined }), load: (id) => (id === fileName ? code : null) }],
+    plugins: [
+      {
+        name: 'one-chunk',
+        resolveId: (id, importer) => ({ id, external: importer !== undefined }),
+        load: (id) => (id === fileName ? code : null),
+      },
+    ],
     makeAbsoluteExternalsRelative: false,
     output: { format: 'cjs', strict: true, esModule: true, dynamicImportInCjs: false, comments: { jsdoc: false } },
   });

@@ -22,7 +22,12 @@ export class WorkerHeartbeat implements Heartbeat {
   constructor(private readonly parts: WorkerHeartbeatParts) {
     const workerData: HeartbeatWorkerData = { endpoints: parts.endpoints, clientName: parts.clientName };
     // Without the application's flags (--inspect, --import of a loader): it needs none of them.
-    this.#worker = new Worker(parts.script, { eval: typeof parts.script === 'string', workerData, execArgv: [], name: 'latchkey-heartbeat' });
+    this.#worker = new Worker(parts.script, {
+      eval: typeof parts.script === 'string',
+      workerData,
+      execArgv: [],
+      name: 'latchkey-heartbeat',
+    });
     // The client's own connection keeps the process alive, not the heartbeat.
     this.#worker.unref();
     this.#worker.on('message', (message: FromHeartbeatWorker) => this.onGone?.(message.leaseId));

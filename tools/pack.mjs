@@ -1,0 +1,14 @@
+// Writes the tarballs of `latchkey` and `@latchkey/sdk` to dist/packages.
+import { execFileSync, execSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildIfStale, ROOT } from './build-cache.mjs';
+
+const FOLDER = 'dist/packages';
+
+await buildIfStale(FOLDER, () => {
+  const options = { cwd: ROOT, stdio: ['ignore', 'ignore', 'inherit'] };
+  for (const script of ['tools/pack-sdk.mjs', 'tools/prepare.mjs']) execFileSync(process.execPath, [script], options);
+  execSync(`npm pack . ./dist/sdk-package --ignore-scripts --loglevel warn --pack-destination ${FOLDER}`, options);
+});
+for (const file of readdirSync(join(ROOT, FOLDER))) if (file.endsWith('.tgz')) console.log(join(ROOT, FOLDER, file));

@@ -1,0 +1,12 @@
+// Builds what the `latchkey` package ships. npm runs this before it packs the checkout or installs it from a git URL.
+import { execFileSync } from 'node:child_process';
+import { relative } from 'node:path';
+import { ROOT } from './build-cache.mjs';
+
+const { npm_command: command, npm_config_local_prefix: project = '', npm_config_global: isGlobal } = process.env;
+// npm also runs `prepare` after installing the checkout's own dependencies, when no package is being made.
+const isOwnInstall = ['ci', 'install'].includes(command) && isGlobal !== 'true' && relative(project, ROOT) === '';
+
+if (!isOwnInstall) {
+  execFileSync(process.execPath, ['tools/build.mjs', 'server', 'cli'], { cwd: ROOT, stdio: 'inherit' });
+}
