@@ -1,34 +1,42 @@
+import { isIPv6 } from 'node:net';
 import { usageError } from '../cli-error.js';
 
-const PORT = /^\d{1,5}$/;
+const PORT = /^:?(\d{1,5})$/;
 
 /**
- * `http://127.0.0.1:7301,7302,other:7301` → URLs. A bare port repeats the host before it; a missing scheme is http.
- * @throws CliError (usage) naming the endpoint that is none
+ * Parses `http://127.0.0.1:7301,7302,proxy/staging` into base URLs without a trailing slash. A bare port reuses the rest of the
+ * previous endpoint; the default scheme is http.
+ * @throws CliError (usage) naming the invalid endpoint
  */
 export function parseEndpoints(text: string): readonly string[] {
   const endpoints: string[] = [];
   let previous: URL | null = null;
-  for (const part of text.split(',').map((piece) => piece.trim())) {
+  for (const part of text.split(/[,\s]+/)) {
     if (part === '') continue;
-    const url = endpointUrl(part, previous);
-    if (url === null) throw usageError(`endpoint "${part}" must be like http://127.0.0.1:7301`);
-    previous = url;
-    endpoints.push(url.origin);
+    previous = endpointUrl(part, previous);
+    endpoints.push(previous.origin + previous.pathname.replace(/\/+$/, ''));
   }
-  if (endpoints.length === 0) throw usageError('no endpoints given; write for example http://127.0.0.1:7301,7302,7303');
+  if (endpoints.length === 0) throw usageError('no endpoints given; example: http://127.0.0.1:7301,7302,7303');
   return endpoints;
 }
 
-function endpointUrl(part: string, previous: URL | null): URL | null {
-  if (PORT.test(part))
-    return previous === null ? null : urlOrNull(`${previous.protocol}//${previous.hostname}:${part}`);
-  return urlOrNull(part.includes('://') ? part : `http://${part}`);
-}
-
-function urlOrNull(text: string): URL | null {
-  if (!URL.canParse(text)) return null;
+function endpointUrl(part: string, previous: URL | null): URL {
+  const refuse = (problem: string): never => {
+    const shown = part.replace(/^(\w+:\/\/)?.*@/, '$1***@');
+    throw usageError(`endpoint "${shown}" must be like http://127.0.0.1:7301 (${problem})`);
+  };
+  const port = PORT.exec(part)?.[1];
+  let text = part.includes('://') ? part.replace(/^ws(s?):/i, 'http$1:') : `http://${part}`;
+  if (port !== undefined) {
+    if (previous === null) return refuse('the first endpoint needs a host');
+    text = `${previous.protocol}//${previous.hostname}:${port}${previous.pathname}`;
+  }
+  // URL would take "http" for the host of these typos, and the rest for a path.
+  if (/^(https?:\/[^/]|https?\/\/|\/)/i.test(part)) refuse('malformed scheme');
+  if (!URL.canParse(text)) refuse(isIPv6(part) ? 'put an IPv6 address in brackets' : 'invalid host or port');
   const url = new URL(text);
-  const isEndpoint = /^https?:$/.test(url.protocol) && url.pathname === '/' && url.search === '' && url.username === '';
-  return isEndpoint ? url : null;
+  if (!/^https?:$/.test(url.protocol)) refuse('unsupported scheme');
+  if (url.username !== '' || url.password !== '') refuse('credentials in the URL are not supported');
+  if (url.search !== '') refuse('a query is not supported');
+  return url;
 }

@@ -1,38 +1,43 @@
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { parse, stringify, YAMLParseError } from 'yaml';
+import { stringify } from 'yaml';
 import { messageOf, systemErrorCode, usageError } from '../cli-error.js';
 import {
   MAX_NODES,
   type ClusterDescription,
-  type HostAndPort,
   type NodeDescription,
   type NodeSettings,
   type PeerSecret,
 } from './cluster-description.js';
+import { decodeYaml, parseYaml } from './cluster-yaml.js';
 import { FieldReader } from './field-reader.js';
+import { listenerOf, readListener, readPeerUrl } from './node-addresses.js';
 import { assertSettingNames } from './setting-names.js';
 
 const NODE_ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
-const DEFAULT_CLIENT_HOST = '127.0.0.1';
+const DEFAULT_CLIENT = { host: '127.0.0.1', port: 7301 };
 /** In a database URL: another server on each machine. Without a host it is a Unix socket. */
 const LOCAL_HOSTS: ReadonlySet<string> = new Set(['', 'localhost', '127.0.0.1', '[::1]']);
 
 /** @throws CliError (usage) when the file is missing or says something wrong, naming the field. */
-export function readClusterFile(path: string): ClusterDescription {
+export function readClusterFile(path: string, warn?: (message: string) => void): ClusterDescription {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = decodeYaml(readFileSync(path));
   } catch (error) {
     if (systemErrorCode(error) === 'ENOENT') throw usageError(`there is no cluster file ${path}`);
     throw usageError(`cannot read the cluster file ${path}: ${messageOf(error)}`);
   }
-  return parseClusterFile(text, path);
+  return parseClusterFile(text, path, warn);
 }
 
 /** `path` names the file in messages; its folder is where a relative `secretFile` starts from. */
-export function parseClusterFile(text: string, path: string): ClusterDescription {
-  const file = new FieldReader(path, '', parseYaml(text, path));
+export function parseClusterFile(
+  text: string,
+  path: string,
+  warn: (message: string) => void = () => undefined,
+): ClusterDescription {
+  const file = new FieldReader(path, '', parseYaml(text, path, warn));
   const storage = file.oneOf('storage', ['postgres', 'memory'], 'postgres');
   const description: ClusterDescription = {
     clusterId: file.text('clusterId'),
@@ -47,16 +52,6 @@ export function parseClusterFile(text: string, path: string): ClusterDescription
   refuseDuplicates(file, description.nodes);
   refuseJoiningNobody(file, description.nodes);
   return description;
-}
-
-function parseYaml(text: string, path: string): unknown {
-  try {
-    return parse(text);
-  } catch (error) {
-    const line = error instanceof YAMLParseError ? error.linePos?.[0].line : undefined;
-    const firstLine = messageOf(error).split(' at line')[0] ?? 'not YAML';
-    throw usageError(`${path}${line === undefined ? '' : `:${line}`}: ${firstLine}`);
-  }
 }
 
 function readSecret(file: FieldReader, path: string): PeerSecret {
@@ -81,40 +76,17 @@ function readNode(fields: FieldReader): NodeDescription {
   if (!NODE_ID.test(id)) throw fields.error('id', `"${id}" must be 1 to 64 letters, digits, ".", "_" or "-"`);
   const peerUrl = readPeerUrl(fields);
   const databaseUrl = fields.optionalText('databaseUrl');
-  const client = fields.mapping('client');
-  if (client === null) throw fields.error('client', 'is missing (client: {host, port})');
   const node: NodeDescription = {
     id,
-    peerUrl: peerUrl.origin,
-    peerListen: readListener(fields.mapping('peerListen'), { host: peerUrl.hostname, port: Number(peerUrl.port) }),
-    client: { host: client.optionalText('host') ?? DEFAULT_CLIENT_HOST, port: client.port('port') },
+    peerUrl,
+    peerListen: readListener(fields, 'peerListen', listenerOf(peerUrl)),
+    client: readListener(fields, 'client', DEFAULT_CLIENT),
     databaseUrl,
     join: fields.flag('join'),
     settings: readSettings(fields),
   };
-  client.end();
   fields.end();
   return node;
-}
-
-function readPeerUrl(fields: FieldReader): URL {
-  const text = fields.text('peerUrl');
-  const url = URL.canParse(text) ? new URL(text) : null;
-  const plain = url !== null && /^https?:$/.test(url.protocol) && url.pathname === '/' && url.search === '';
-  if (url === null || !plain || url.port === '') {
-    throw fields.error('peerUrl', `"${text}" must be like http://host:7401`);
-  }
-  return url;
-}
-
-function readListener(fields: FieldReader | null, otherwise: HostAndPort): HostAndPort {
-  if (fields === null) return otherwise;
-  const listener = {
-    host: fields.optionalText('host') ?? otherwise.host,
-    port: fields.has('port') ? fields.port('port') : otherwise.port,
-  };
-  fields.end();
-  return listener;
 }
 
 /** Several may all have joined: once the first members are replaced, none of the file is one. */
@@ -174,6 +146,6 @@ export function renderClusterFile(description: ClusterDescription, path: string)
 }
 
 function peerListenIsImplied(node: NodeDescription): boolean {
-  const url = new URL(node.peerUrl);
-  return url.hostname === node.peerListen.host && Number(url.port) === node.peerListen.port;
+  const { host, port } = listenerOf(node.peerUrl);
+  return host === node.peerListen.host && port === node.peerListen.port;
 }

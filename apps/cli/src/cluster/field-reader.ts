@@ -41,14 +41,14 @@ export class FieldReader {
     if (value === undefined || value === null) return null;
     // A clusterId of only digits is a number to YAML.
     if (typeof value === 'number') return String(value);
-    if (typeof value !== 'string' || value.trim() === '') throw this.error(field, 'must be a non-empty text');
+    if (typeof value !== 'string' || value.trim() === '') throw this.error(field, 'must be a non-empty string');
     return value;
   }
 
-  port(field: string): number {
+  port(field: string, otherwise: number): number {
     this.#read.add(field);
-    const value = this.#fields[field];
-    if (value === undefined || value === null) throw this.error(field, 'is missing');
+    const written = this.#fields[field] ?? otherwise;
+    const value = typeof written === 'string' && /^\d+$/.test(written.trim()) ? Number(written) : written;
     if (typeof value !== 'number' || !Number.isInteger(value) || value < 1 || value > PORT_MAX) {
       throw this.error(field, `must be a port number (1 to ${PORT_MAX}), got ${JSON.stringify(value)}`);
     }
@@ -58,6 +58,8 @@ export class FieldReader {
   flag(field: string): boolean {
     this.#read.add(field);
     const value = this.#fields[field] ?? false;
+    if (typeof value === 'string' && /^(true|yes|on)$/i.test(value)) return true;
+    if (typeof value === 'string' && /^(false|no|off)$/i.test(value)) return false;
     if (typeof value !== 'boolean') throw this.error(field, `must be true or false, got ${JSON.stringify(value)}`);
     return value;
   }
@@ -70,10 +72,13 @@ export class FieldReader {
     return choice;
   }
 
-  mapping(field: string): FieldReader | null {
+  /** @param expand turns a scalar shorthand into the mapping */
+  mapping(field: string, expand?: (text: string) => unknown): FieldReader | null {
     this.#read.add(field);
     if (!this.has(field)) return null;
-    return new FieldReader(this.#file, this.#pathOf(field), this.#fields[field]);
+    const value = this.#fields[field];
+    const isShorthand = expand !== undefined && (typeof value === 'string' || typeof value === 'number');
+    return new FieldReader(this.#file, this.#pathOf(field), isShorthand ? expand(String(value).trim()) : value);
   }
 
   list(field: string): readonly FieldReader[] {
@@ -89,7 +94,7 @@ export class FieldReader {
     for (const [field, value] of Object.entries(this.#fields)) {
       this.#read.add(field);
       if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean') {
-        throw this.error(field, 'must be a text, a number, true or false');
+        throw this.error(field, 'must be a string, a number, true or false');
       }
       texts[field] = String(value);
     }
@@ -99,7 +104,7 @@ export class FieldReader {
   /** @throws CliError (usage) for a field that was never read. */
   end(): void {
     const unknown = Object.keys(this.#fields).find((field) => !this.#read.has(field));
-    if (unknown !== undefined) throw this.error(unknown, `is not known here (known: ${[...this.#read].join(', ')})`);
+    if (unknown !== undefined) throw this.error(unknown, `unknown field (expected: ${[...this.#read].join(', ')})`);
   }
 
   #pathOf(field: string): string {

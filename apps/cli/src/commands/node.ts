@@ -23,14 +23,14 @@ export function addNodeCommand(program: Command, output: Output): void {
     .command('node')
     .summary('run one node of a cluster file')
     .description(
-      'Runs one node in the foreground. One file describes all nodes; a LATCHKEY_* variable in the environment wins over it.',
+      'Runs one node in the foreground. One file describes all nodes; a LATCHKEY_* variable in the environment overrides it.',
     )
-    .requiredOption('--config <file>', 'the cluster file (docs/cli.md has its fields)')
-    .requiredOption('--id <node>', 'which of its nodes to run')
-    .option('--join', 'a new node of a running cluster: it waits for "latchkey member add"', false)
+    .requiredOption('--config <file>', 'the cluster file (see docs/cli.md)')
+    .requiredOption('--id <node>', 'id of the node to run')
+    .option('--join', 'join an existing cluster; waits for "latchkey member add"', false)
     .addOption(new Option('--server-entry <file>').hideHelp())
     .action(async (flags: NodeFlags) => {
-      const description = readClusterFile(flags.config);
+      const description = readClusterFile(flags.config, (warning) => output.note(`latchkey: warning: ${warning}`));
       const node = findNode(description, flags.id);
       const joining = flags.join ? { ...node, join: true } : node;
       const environment = environmentOfOneNode(description, joining, process.env);

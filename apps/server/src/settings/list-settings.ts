@@ -17,7 +17,7 @@ export function parsePeers(
     if (part === '') continue;
     const separator = part.indexOf('=');
     if (separator < 1) refuse(`${JSON.stringify(part)} is not <node id>=<url>`);
-    const name = part.slice(0, separator);
+    const name = part.slice(0, separator).trim();
     if (!/^[A-Za-z0-9_.-]{1,64}$/.test(name)) refuse(`${JSON.stringify(name)} is not a node id`);
     const url = peerUrlOfText(part.slice(separator + 1));
     if (url === null) refuse(`${JSON.stringify(part.slice(separator + 1))} is not a URL such as http://host:7401`);
@@ -29,8 +29,9 @@ export function parsePeers(
   return peers;
 }
 
-/** In its plain form; null for what is no URL of a node. */
-export function peerUrlOfText(text: string): string | null {
+/** The origin of `http://host:port` or `host:port`; null if it is not a peer address. */
+export function peerUrlOfText(address: string): string | null {
+  const text = address.trim().replace(/^[^/]+:\d+\/?$/, 'http://$&');
   if (!URL.canParse(text)) return null;
   const url = new URL(text);
   const isBare = url.pathname === '/' && url.search === '' && url.hash === '' && url.username === '';
