@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { damagedIdentityStoreChecks, identityStoreChecks, registerConformance } from '@latchkey/conformance';
 import { nodeId } from '@latchkey/raft';
 import { createPostgresStores } from '@latchkey/storage-postgres';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import {
   interruptedPersistChecks,
   logStoreChecks,

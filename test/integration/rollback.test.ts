@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { nodeId } from '@latchkey/raft';
 import { createPostgresLogStore } from '@latchkey/storage-postgres';
 import { describe, expect, it } from 'vitest';

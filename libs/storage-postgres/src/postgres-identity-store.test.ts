@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { Client } from 'pg';
 import { afterEach, describe, expect, it } from 'vitest';
 import { InvariantViolation, logIndex, nodeId, term, type LogEntry, type SnapshotMeta } from '@latchkey/raft';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { afterEach, describe, expect, it } from 'vitest';
 import { Client } from 'pg';
 import { logIndex, nodeId, term, type LogEntry } from '@latchkey/raft';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { afterEach, describe, expect, it } from 'vitest';
 import { logIndex, nodeId, term, type LogEntry, type SnapshotMeta } from '@latchkey/raft';
 import { LogStoreError, type LogStore, type StateRow, type VerifiedPage } from '@latchkey/replica';

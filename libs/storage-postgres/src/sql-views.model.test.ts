@@ -1,3 +1,4 @@
+// @module-tag postgres
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { prefixRange, type Key, type StateMachine } from '@latchkey/state-machine';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { afterEach, describe, expect, it } from 'vitest';
 import {
   compact,

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { expect, it, vi } from 'vitest';
 import { queryOnce } from '../../../test/support/postgres.js';
 import { metaOf, RowDatabase, version } from './test-support/row-database.js';

@@ -148,6 +148,7 @@ describe('a supervised cluster', () => {
 
   it(
     'starts a Postgres again that was killed, where its node looks for it, and lets the node run on',
+    { tags: ['postgres'], timeout: 2 * POSTGRES_LIMIT_MS },
     async () => {
       const { supervisor: started, happening } = await supervise('postgres', {}, startEmbeddedPostgres);
       await startAndWait(started);
@@ -159,7 +160,6 @@ describe('a supervised cluster', () => {
       expect(started.states[1]).toMatchObject({ process: before?.process, postgres: { port: before?.postgres?.port } });
       expect(happening.died).toEqual([]);
     },
-    2 * POSTGRES_LIMIT_MS,
   );
 
   it('tries until the Postgres starts: a full disk may take its time to be mended', async () => {

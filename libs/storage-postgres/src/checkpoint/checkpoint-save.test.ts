@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { LogStoreError, type CheckpointStore, type StateRowChange } from '@latchkey/replica';
 import { Client } from 'pg';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';

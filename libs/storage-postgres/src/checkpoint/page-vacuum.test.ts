@@ -1,3 +1,4 @@
+// @module-tag postgres
 import type { StateRowChange } from '@latchkey/replica';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { queryOnce } from '../../../../test/support/postgres.js';

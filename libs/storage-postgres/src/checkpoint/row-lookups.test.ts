@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStoreError, MAX_READ_ROWS, type StateRow } from '@latchkey/replica';
 import { queryOnce } from '../../../../test/support/postgres.js';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { logIndex, term } from '@latchkey/raft';
 import { LogStoreError, type CheckpointStore, type StateRow, type StateRowChange } from '@latchkey/replica';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { describe, expect, it } from 'vitest';
 import { createDatabase, queryOnce } from '../../../../test/support/postgres.js';
 import { StoreConnection } from './store-connection.js';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { logIndex, nodeId, term } from '@latchkey/raft';

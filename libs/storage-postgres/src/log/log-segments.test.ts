@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { logIndex, nodeId, term, type LogEntry } from '@latchkey/raft';
 import { LogStoreError, type DurableState } from '@latchkey/replica';

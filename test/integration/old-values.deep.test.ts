@@ -108,38 +108,46 @@ describe('history that nodes keep in their databases only', () => {
     expect(values).toEqual(Array.from({ length: LARGE_WRITES }, (_, at) => at));
   });
 
-  it('is read again after the database has dropped the connection that it is read by', async () => {
-    for (const id of cluster.ids) {
-      const name = `latchkey ${id} history`;
+  it(
+    'is read again after the database has dropped the connection that it is read by',
+    { tags: ['postgres'] },
+    async () => {
+      for (const id of cluster.ids) {
+        const name = `latchkey ${id} history`;
+        await queryOnce(
+          cluster.databaseUrl(id),
+          `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '${name}'`,
+        );
+      }
+      await allIsRead();
+    },
+  );
+
+  it(
+    'is not taken from a damaged row: the node answers nothing more, as with any damage',
+    { tags: ['postgres'] },
+    async () => {
+      const id = await cluster.follower();
       await queryOnce(
         cluster.databaseUrl(id),
-        `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '${name}'`,
-      );
-    }
-    await allIsRead();
-  });
-
-  it('is not taken from a damaged row: the node answers nothing more, as with any damage', async () => {
-    const id = await cluster.follower();
-    await queryOnce(
-      cluster.databaseUrl(id),
-      `UPDATE latchkey.state_page SET row_values[1] = set_byte(row_values[1], 40, 0)
+        `UPDATE latchkey.state_page SET row_values[1] = set_byte(row_values[1], 40, 0)
        WHERE last_key = (SELECT last_key FROM latchkey.state_page ORDER BY last_key LIMIT 1)`,
-    );
-    const answers: number[] = [];
-    for (const revision of [...written.keys()].slice(0, 60)) {
-      const path = `/v1/kv/written%2Fa?consistency=serializable&revision=${revision}`;
-      answers.push(
-        await ask(id, path).then(
-          ({ status }) => status,
-          () => 0,
-        ),
       );
-      if (answers.at(-1) !== 200) break;
-    }
-    expect([0, 503]).toContain(answers.at(-1));
-    await waitFor(`${id} to end`, () =>
-      cluster.output(id).includes('the database holds what was never written') ? true : null,
-    );
-  });
+      const answers: number[] = [];
+      for (const revision of [...written.keys()].slice(0, 60)) {
+        const path = `/v1/kv/written%2Fa?consistency=serializable&revision=${revision}`;
+        answers.push(
+          await ask(id, path).then(
+            ({ status }) => status,
+            () => 0,
+          ),
+        );
+        if (answers.at(-1) !== 200) break;
+      }
+      expect([0, 503]).toContain(answers.at(-1));
+      await waitFor(`${id} to end`, () =>
+        cluster.output(id).includes('the database holds what was never written') ? true : null,
+      );
+    },
+  );
 });

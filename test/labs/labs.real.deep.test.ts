@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { describeLab } from './lab-story.js';
 import { agreementStories } from './stories/agreement.js';
 import { budgetStories } from './stories/budgets.js';

@@ -30,7 +30,9 @@ describe('a state that is saved every few entries', () => {
       await waitFor(`${id} to compact its log`, async () => {
         const { firstLogIndex, lastLogIndex, checkpointIndex } = await cluster.status(id);
         const isShort = firstLogIndex > WRITES - MAX_STORED_ENTRIES && checkpointIndex >= firstLogIndex - 1;
-        return isShort && (await storedEntries(cluster, id)) <= MAX_STORED_ENTRIES ? lastLogIndex : null;
+        const stored =
+          cluster.storage === 'postgres' ? await storedEntries(cluster, id) : lastLogIndex - firstLogIndex + 1;
+        return isShort && stored <= MAX_STORED_ENTRIES ? lastLogIndex : null;
       });
     }
   });

@@ -1,3 +1,5 @@
+// @module-tag postgres
+// @module-tag pgrep
 import { beforeAll, describe, expect, it } from 'vitest';
 import { DatabaseCluster, MAX_GAP_MS, MAX_RETURN_MS } from '../support/database-cluster.js';
 import type { StopMode } from '../support/node-database.js';

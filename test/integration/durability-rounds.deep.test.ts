@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { describe, expect, it } from 'vitest';
 import { runRounds } from '../../apps/bench/src/rounds/rounds.js';
 

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { beforeAll, describe, expect, it } from 'vitest';
 import { queryOnce, testPostgres } from '../support/postgres.js';
 import { RecordedLoad } from '../support/recorded-load.js';

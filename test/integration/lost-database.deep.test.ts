@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { queryOnce, testPostgres } from '../support/postgres.js';

@@ -1,3 +1,4 @@
+// @module-tag postgres
 import { type ChildProcess, spawn } from 'node:child_process';
 import {
   chmodSync,
@@ -10,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:net';
-import { platform, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from 'pg';
@@ -162,7 +163,7 @@ describe('embedded Postgres whose owner died', () => {
     await until('the server ends', () => !isAlive(pid));
   });
 
-  it.runIf(platform() === 'linux')('is stopped by the next start when even the watch over it was killed', async () => {
+  it('is stopped by the next start when even the watch over it was killed', { tags: ['linux'] }, async () => {
     const { owner, pid } = await startFromOtherProcess();
     for (const watch of processesWith('latchkey-orphan-watch', String(pid))) process.kill(watch, 'SIGKILL');
     owner.kill('SIGKILL');
@@ -250,7 +251,7 @@ describe('embedded Postgres on a directory with traces of an earlier run', () =>
   });
 });
 
-describe.runIf(process.getuid?.() === 0)('embedded Postgres started by root', () => {
+describe('embedded Postgres started by root', { tags: ['root'] }, () => {
   it('runs as another user', async () => {
     const { pid } = await start();
     expect(statSync(`/proc/${pid}`).uid).not.toBe(0);
