@@ -1,0 +1,99 @@
+import { execFile, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { delimiter, dirname, join } from 'node:path';
+import { ROOT, sharedInstall, userEnvironment, type Dependencies } from './package-install.js';
+import { waitFor } from './wait-for.js';
+
+/** For a hook or test that creates a project: it may have to pack and install first. */
+export const INSTALL_TIMEOUT_MS = 600_000;
+const OUTPUT_TIMEOUT_MS = 60_000;
+
+type Variables = Readonly<Record<string, string>>;
+export type ProjectOptions = {
+  /** A folder of the checkout to start from, such as `examples/nest-app`. */
+  readonly copy?: string;
+  /** Contents by path. Without a package.json, the project is CommonJS. */
+  readonly files?: Readonly<Record<string, string>>;
+  /** Replaces `DEFAULT_DEPENDENCIES`. Every distinct set costs one `npm install`. */
+  readonly dependencies?: Dependencies;
+};
+
+/** A user's project outside the checkout, with the packed `latchkey` and `@latchkey/sdk` installed by npm. */
+export class PackageProject implements AsyncDisposable {
+  readonly #started: ProjectProcess[] = [];
+
+  constructor(readonly path: string) {}
+
+  /** The project is a new folder below a shared install, whose node_modules it must not change. */
+  static async create({ copy, files = {}, dependencies }: ProjectOptions = {}): Promise<PackageProject> {
+    const project = new PackageProject(await mkdtemp(join(await sharedInstall(dependencies), 'project-')));
+    await project.write({ 'package.json': '{ "private": true }' });
+    if (copy !== undefined)
+      await cp(join(ROOT, copy), project.path, { recursive: true, filter: (path) => !path.endsWith('node_modules') });
+    await project.write(files);
+    return project;
+  }
+
+  async write(files: Readonly<Record<string, string>>): Promise<void> {
+    for (const [name, content] of Object.entries(files)) {
+      await mkdir(dirname(join(this.path, name)), { recursive: true });
+      await writeFile(join(this.path, name), content);
+    }
+  }
+
+  /** Runs `node` or an installed program (`tsc`, `jest`, `latchkey`). Rejects with its `code` and output if it fails. */
+  run(program: string, args: readonly string[] = [], env: Variables = {}): Promise<{ stdout: string; stderr: string }> {
+    return new Promise((resolve, reject) => {
+      execFile(program, args, { ...this.#options(env), timeout: INSTALL_TIMEOUT_MS }, (error, stdout, stderr) => {
+        if (error === null) resolve({ stdout, stderr });
+        else reject(Object.assign(new Error(error.message + stdout), { code: error.code, stdout, stderr }));
+      });
+    });
+  }
+
+  /** Starts a program that runs until it is stopped or the project is disposed of. */
+  start(program: string, args: readonly string[] = [], env: Variables = {}): ProjectProcess {
+    const started = new ProjectProcess(spawn(program, args, this.#options(env)));
+    this.#started.push(started);
+    return started;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const started of this.#started.toReversed()) await started.stop();
+    await rm(this.path, { recursive: true, force: true });
+  }
+
+  #options(variables: Variables): { cwd: string; env: NodeJS.ProcessEnv } {
+    const env = userEnvironment();
+    const bins = [this.path, dirname(this.path)].map((folder) => join(folder, 'node_modules/.bin'));
+    return { cwd: this.path, env: { ...env, PATH: [...bins, env['PATH']].join(delimiter), ...variables } };
+  }
+}
+
+export class ProjectProcess {
+  /** Standard output and standard error so far. */
+  output = '';
+  readonly exited: Promise<number | null>;
+
+  constructor(readonly child: ChildProcessWithoutNullStreams) {
+    for (const stream of [child.stdout, child.stderr])
+      stream.setEncoding('utf8').on('data', (text: string) => (this.output += text));
+    this.exited = once(child, 'close').then(([code]) => code as number | null);
+  }
+
+  printed(pattern: RegExp): Promise<RegExpExecArray> {
+    return waitFor(
+      () => `${String(pattern)} in:\n${this.output}`,
+      () => pattern.exec(this.output),
+      OUTPUT_TIMEOUT_MS,
+    );
+  }
+
+  /** @returns the exit code */
+  stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
+    this.child.stdin.end();
+    this.child.kill(signal);
+    return this.exited;
+  }
+}
