@@ -1,7 +1,13 @@
 import { parseFrame, type RequestFrame, type ResponseFrame } from '@latchkey/contracts';
 import { LeaseClient } from '@latchkey/lessor';
 import type { Replica } from '@latchkey/replica';
-import { encodeCommandBatch, leaseId, StateMachine, type ApplyResult } from '@latchkey/state-machine';
+import {
+  CURRENT_BEHAVIOUR,
+  encodeCommandBatch,
+  leaseId,
+  StateMachine,
+  type ApplyResult,
+} from '@latchkey/state-machine';
 import { Packr } from 'msgpackr';
 import { PastValues } from '../../libs/node-service/src/history/past-values.js';
 import { LocalReads } from '../../libs/node-service/src/requests/local-reads.js';
@@ -54,7 +60,7 @@ function connectionTo(link: ClientLink): ClientConnection {
   const askLeader = async (question: Uint8Array): Promise<Uint8Array> => question;
   const leases = new LeaseClient({ clock, askLeader, lives: () => false, readBarrier: async () => undefined });
   const replica = answeringReplica();
-  const proposer = new Proposer(() => replica);
+  const proposer = new Proposer(() => replica, { current: CURRENT_BEHAVIOUR, require: () => Promise.resolve() });
   const past = new PastValues({ reader, readRows: nothingOld, onCorrupt: nothingOld });
   const view = new LockView(reader, new QueueTimes(), clock);
   const executor = new RequestExecutor({

@@ -39,6 +39,7 @@ export class WiredTransports {
 
   private wire(deliver: (frame: Buffer) => void): PeerWire {
     return {
+      version: 7,
       // Never connected: it always says that it can take more.
       tcp: new Socket(),
       emitFrame: (frame) => this.clock.defer(() => deliver(frame)),

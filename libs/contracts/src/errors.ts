@@ -26,6 +26,10 @@ export type ErrorCode =
   | 'SEQUENCE_ACKNOWLEDGED'
   | 'IDEMPOTENCY_KEY_REUSED'
   | 'TOO_MANY'
+  /** The data has reached the cluster's quota, and the write would grow it. */
+  | 'QUOTA_EXCEEDED'
+  /** The feature needs a newer cluster version; `details.laggingMembers` names the members that hold it back. */
+  | 'UPGRADE_REQUIRED'
   | 'CANCELLED'
   /** Nothing was done: no leader, stopping. */
   | 'UNAVAILABLE'
@@ -55,6 +59,8 @@ export const ERROR_TRAITS: Readonly<Record<ErrorCode, ErrorTraits>> = {
   SEQUENCE_ACKNOWLEDGED: { httpStatus: 409, retry: 'never' },
   IDEMPOTENCY_KEY_REUSED: { httpStatus: 409, retry: 'never' },
   TOO_MANY: { httpStatus: 429, retry: 'safe' },
+  QUOTA_EXCEEDED: { httpStatus: 507, retry: 'never' },
+  UPGRADE_REQUIRED: { httpStatus: 409, retry: 'never' },
   CANCELLED: { httpStatus: 499, retry: 'safe' },
   UNAVAILABLE: { httpStatus: 503, retry: 'safe' },
   OVERLOADED: { httpStatus: 503, retry: 'safe' },

@@ -67,7 +67,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const events = new NodeEvents(loggers.part('raft'));
   const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger: loggers.part('node') });
   const replica = (): ClusterNode['replica'] => node.replica;
-  const proposer = new Proposer(replica);
+  const proposer = new Proposer(replica, node.clusterVersion);
   const core: Core = { options, clock, node, events, proposer };
   const { reader } = node.state;
   const status = new NodeStatus(node, options);

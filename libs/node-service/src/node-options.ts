@@ -1,5 +1,8 @@
 import type { NodeId } from '@latchkey/raft';
 
+/** Fits a node with 1 GiB of memory (docs/quota.md). */
+export const DEFAULT_QUOTA_BYTES = 256 * 1024 * 1024;
+
 /** The validated settings that the node service reads. */
 export type NodeOptions = {
   readonly nodeId: NodeId;
@@ -25,4 +28,8 @@ export type NodeOptions = {
   /** The database is looked at for damage this long after the last look has ended; 0 = never. */
   readonly verifyIntervalMs: number;
   readonly maxValueBytes: number;
+  /** The quota that this node replicates when it leads; 0 = unlimited. Default: `DEFAULT_QUOTA_BYTES`. */
+  readonly quotaBytes?: number;
+  /** The cluster version is not raised above this while the node is a member. Default: the newest. */
+  readonly maxClusterVersion?: number;
 };

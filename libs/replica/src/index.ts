@@ -47,6 +47,7 @@ export type {
 export { MAX_KEPT_CLAIMS, MAX_REMEMBERED_CLAIMS, MAX_SNAPSHOT_CHUNK_BYTES } from './limits.js';
 export type { RememberedClaim } from './identity/remembered-claims.js';
 export { markOf, rememberedClaims } from './identity/remembered-claims.js';
+export { commandOf as commandOfEnvelope } from './proposals/proposal-envelope.js';
 export { createReplica } from './create-replica.js';
 export type { ReplicaErrorCode, RetryClass } from './replica-error.js';
 export { ReplicaError } from './replica-error.js';

@@ -3,12 +3,10 @@
  * under, and it is applied as that number says for as long as a log may hold it: a node that starts from an old log must
  * come to the same state as the nodes that applied it when it was new.
  *
- * A change of format or of behaviour adds a number with its reason, and the code asks for it where the ways part. A node
- * that does not know a number takes the batch for malformed, and so goes another way than the others: together with a new
- * number the protocol between the nodes gets a new version, which keeps nodes that know it apart from those that do not.
+ * A change of format or of behaviour adds a number with its reason, and the code asks for it where the ways part.
  *
- * That says nothing about a node's own log. An older build that is started on it would drop acknowledged writes in the same way,
- * so the store gets a new format, too (`STORE_FORMAT`), and the older build refuses it.
+ * The same numbers are cluster versions. A build takes a batch with an unknown number for malformed and would diverge, so nodes
+ * propose under the replicated cluster version, which rises only when every member supports it (docs/upgrading.md).
  */
 export const BEHAVIOURS = {
   /** Semantics of etcd v3, and refusals for what would give two holders of a lock the same or a falling token. */
@@ -28,12 +26,17 @@ export const BEHAVIOURS = {
    * one before, though it had released it.
    */
   leavesWithBothKeys: 4,
+  /** Latchkey 0.2: the replicated cluster version, the quota, and every command with a tag from 24 on. */
+  clusterVersion: 5,
 } as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];
 
-/** What new batches are proposed under. */
-export const CURRENT_BEHAVIOUR = BEHAVIOURS.leavesWithBothKeys;
+/** The newest behaviour, and cluster version, that this build supports. */
+export const CURRENT_BEHAVIOUR = BEHAVIOURS.clusterVersion;
+
+/** The version of a cluster that has never raised it: that of Latchkey 0.1. */
+export const BASE_CLUSTER_VERSION = BEHAVIOURS.leavesWithBothKeys;
 
 export const isBehaviour = (number: number | undefined): number is Behaviour =>
   number !== undefined && number >= BEHAVIOURS.first && number <= CURRENT_BEHAVIOUR;

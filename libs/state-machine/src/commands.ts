@@ -99,6 +99,8 @@ export type Command =
     }
   /** Removes the holder, whoever it is. */
   | { readonly type: 'queueEvict'; readonly space: QueueSpace; readonly name: string }
+  /** Raises the cluster version, which never goes down, and sets the quota (0: unlimited). Proposed by the leader. */
+  | { readonly type: 'clusterUpdate'; readonly version: number; readonly quotaBytes: number }
   /** Forget history below `revision`; the versions that are current at it stay readable. */
   | { readonly type: 'compact'; readonly revision: Revision };
 

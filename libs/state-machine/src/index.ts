@@ -1,3 +1,5 @@
+export { BASE_CLUSTER_VERSION, BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from './behaviour-flags.js';
+export { versionOfBatch, versionOfCommand, versionOfRows } from './cluster/required-version.js';
 export { isCold, pastValueBytes } from './mvcc/cold-record.js';
 export { encodeCommandBatch, decodeCommandBatch } from './codec/command-batch-codec.js';
 export { MalformedCommandBatch } from './codec/byte-source.js';

@@ -14,6 +14,8 @@ export type RefusalCode =
   | 'DUPLICATE_KEY'
   | 'TOO_LARGE'
   | 'TOO_MANY'
+  /** The data has reached the quota, and the command would grow it. */
+  | 'QUOTA_EXCEEDED'
   /** The session's lease has ended: whether an earlier attempt took effect is no longer known. */
   | 'SESSION_NOT_FOUND'
   /** The client said that it has this answer already. A bug of the client. */
@@ -99,4 +101,5 @@ export type Outcome =
     }
   | { readonly type: 'evicted'; readonly revision: Revision; readonly holder: QueueHolder | null }
   | { readonly type: 'compacted'; readonly revision: Revision; readonly compactRevision: Revision }
+  | { readonly type: 'clusterUpdated'; readonly revision: Revision }
   | Refusal;

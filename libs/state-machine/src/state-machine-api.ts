@@ -4,6 +4,7 @@ import type { KeyRecord, PastRecord } from './mvcc/key-record.js';
 import type { LeaseChange, PastRevisionEvents, QueueGrant, RevisionEvents } from './events.js';
 import type { Outcome, Refusal } from './outcomes.js';
 import type { QueueSpace } from './commands.js';
+import type { Behaviour } from './behaviour-flags.js';
 
 /** Everything one log entry did. */
 export type ApplyResult = {
@@ -57,6 +58,13 @@ export interface StateReader {
   readonly compactRevision: Revision;
   /** Bytes of values that are in memory though their versions are not current; short values do not count. */
   readonly hotHistoryBytes: number;
+  /** The behaviour that every member supports, and under which nodes propose. */
+  readonly clusterVersion: Behaviour;
+  /** 0: unlimited. */
+  readonly quotaBytes: number;
+  /** The size that the quota limits. */
+  readonly dataBytes: number;
+  readonly keyCount: number;
   /** 16 hex digits; equal on all nodes that have applied the same entries. */
   readonly stateHash: string;
   get(key: Key): KeyRecord | null;

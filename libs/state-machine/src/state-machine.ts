@@ -23,6 +23,7 @@ import type {
 } from './state-machine-api.js';
 import { StateRestore } from './checkpoint/state-restore.js';
 import type { StateChanges } from './rows/state-rows.js';
+import { dataBytes } from './cluster/quota.js';
 
 /** Where an entry stands in the log. */
 export type EntryMeta = {
@@ -115,7 +116,7 @@ export class StateMachine implements StateReader {
     this.advance(index, term);
     const context: ApplyContext = {
       state: this.#state,
-      behaviour,
+      behaviour: this.#state.cluster.behaviourFor(behaviour),
       term,
       proposedAtMs,
       revisions: [],
@@ -136,6 +137,16 @@ export class StateMachine implements StateReader {
     if (!this.#isUntidy) return;
     this.#isUntidy = false;
     this.#state.keySpace.sweep();
+  }
+
+  /** Frees a few milliseconds' worth of compacted history while no entries arrive. Returns false if there was none. */
+  reclaim(): boolean {
+    return this.#state.keySpace.reclaim();
+  }
+
+  /** Whether the next checkpoint would delete rows of compacted history. */
+  get hasObsoleteRows(): boolean {
+    return this.#state.keySpace.hasObsoleteRows;
   }
 
   /**
@@ -160,6 +171,22 @@ export class StateMachine implements StateReader {
 
   get hotHistoryBytes(): number {
     return this.#state.keySpace.hotHistory.hotBytes;
+  }
+
+  get clusterVersion(): Behaviour {
+    return this.#state.cluster.version;
+  }
+
+  get quotaBytes(): number {
+    return this.#state.cluster.quotaBytes;
+  }
+
+  get dataBytes(): number {
+    return dataBytes(this.#state);
+  }
+
+  get keyCount(): number {
+    return this.#state.keySpace.liveCount({ start: '', end: null });
   }
 
   get stateHash(): string {

@@ -14,6 +14,7 @@ import { checkServer } from './connection/server-check.js';
 import { planInstallation, writeInstallation, type StagedSnapshot } from './checkpoint/snapshot-installer.js';
 import { claimStore, migrate, type StoreClaim } from './identity/store-claim.js';
 import { StoreConnection } from './connection/store-connection.js';
+import { raiseStoreFormat } from './identity/store-format.js';
 
 export type PostgresLogStoreOptions = {
   /** `postgres://user:password@host:port/database`; the user must be able to create a schema. No connection pooler. */
@@ -103,6 +104,17 @@ export class PostgresLogStore implements LogStore {
     return this.write((owned, willWrite) => {
       const segment = this.segments.current;
       return appendBatch(owned, { batch, answerTimeoutMs, rowBytes, segment }, willWrite);
+    });
+  }
+
+  requireClusterVersion(clusterVersion: number): Promise<void> {
+    return this.write(async ({ connection, claim, hardState, tail }, willWrite) => {
+      willWrite();
+      return {
+        hardState,
+        tail,
+        place: await raiseStoreFormat(connection.client, { epoch: claim.epoch, clusterVersion }),
+      };
     });
   }
 

@@ -22,6 +22,7 @@ export const MIGRATIONS_TABLE = 'migrations';
 
 /**
  * What the tables and the bytes in them mean, those of log entries too (`behaviour-flags.ts` of the state machine). A store of a
- * newer format is refused, not guessed at. A new one needs a migration that writes it into the stores there are.
+ * newer format is refused, not guessed at. A store starts at this format, which Latchkey 0.1 reads, and moves on with the
+ * cluster version (`identity/store-format.ts`). A migration must not raise it: that would rule out a rollback.
  */
 export const STORE_FORMAT = 10;

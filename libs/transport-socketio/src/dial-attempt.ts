@@ -7,7 +7,7 @@ import { channelLimits } from './peer-channel.js';
 import type { PeerConnection, PeerWire } from './peer-connection.js';
 import { maxFrameHeadBytes } from './peer-codec.js';
 import type { HandshakeIdentity, PeerHello } from './peer-handshake.js';
-import { createHello, isWelcome, peerPath } from './peer-handshake.js';
+import { createHello, peerPath, welcomedVersion } from './peer-handshake.js';
 import * as parser from './peer-packet-parser.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 import { PeerWebSocket } from './peer-web-socket.js';
@@ -78,12 +78,18 @@ export class DialAttempt {
   #onWelcome(welcome: unknown): void {
     if (this.#isOver || this.#link !== null) return;
     const { identity } = this.#options;
-    if (this.#hello === null || !isWelcome(welcome, identity, this.#hello.hello, this.#hello.challenge)) {
+    const sent = this.#hello;
+    const version = sent === null ? null : welcomedVersion(welcome, identity, sent.hello, sent.challenge);
+    if (version === null) {
       this.#end({ kind: 'impostor' });
       return;
     }
+    if (version < identity.minVersion()) {
+      this.#end({ kind: 'unreachable', reason: 'the cluster version was raised during the handshake' });
+      return;
+    }
     clearTimeout(this.#timer);
-    const connection = this.#options.onConnected(wireOf(this.#socket));
+    const connection = this.#options.onConnected(wireOf(this.#socket, version));
     this.#link = { connection, sinceMs: performance.now() };
   }
 
@@ -142,12 +148,13 @@ function clientOptions(
   };
 }
 
-function wireOf(socket: Socket): PeerWire {
+function wireOf(socket: Socket, version: number): PeerWire {
   const tcp = tcpOf(socket);
   invariant(tcp !== null, 'a connected peer has no TCP socket');
   const { engine } = socket.io;
   return {
     tcp,
+    version,
     emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
     waitingPacketCount: () => engine.writeBuffer.length,
     onDrain: (listener) => engine.on('drain', listener),

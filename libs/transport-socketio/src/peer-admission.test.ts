@@ -61,7 +61,15 @@ function dialAsPeer(
     parser,
     autoConnect: false,
     auth: (send: (hello: PeerHello) => void) =>
-      send(change(createHello(identity, { to: target.id, channel }, socket.io.engine.id))),
+      send(
+        change(
+          createHello(
+            { ...identity, minVersion: () => peerProtocolVersion },
+            { to: target.id, channel },
+            socket.io.engine.id,
+          ),
+        ),
+      ),
   });
   return socket.connect();
 }
@@ -111,7 +119,11 @@ describe('a node that does not belong to the cluster', () => {
   });
 
   it.each([
-    ['another protocol version', { version: 1 }, `peer protocol version 1, this node speaks ${peerProtocolVersion}`],
+    [
+      'another protocol version',
+      { version: 1, maxVersion: 1 },
+      `peer protocol version 1, this node speaks ${peerProtocolVersion}`,
+    ],
     [
       'another version that knows no channels',
       { version: peerProtocolVersion + 1, channel: undefined },

@@ -11,6 +11,8 @@ import type { MutablePeerCounters } from './peer-transport-observer.js';
 /** What a dialled and an accepted Socket.IO connection have in common. */
 export type PeerWire = {
   readonly tcp: TcpSocket;
+  /** The negotiated protocol version. */
+  readonly version: number;
   emitFrame(frame: Buffer): void;
   /** Packets that Socket.IO itself still holds back. */
   waitingPacketCount(): number;
@@ -58,6 +60,10 @@ export class PeerConnection {
     this.#options = options;
     options.wire.onDrain(this.#onDrain);
     options.wire.tcp.on('drain', this.#onDrain);
+  }
+
+  get version(): number {
+    return this.#options.wire.version;
   }
 
   /** Whether messages wait here for a peer that reads slowly. */

@@ -13,8 +13,14 @@ import type { NodeId } from '@latchkey/raft';
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PeerChannel } from './peer-channel.js';
 
-/** Also another one when log entries get a number that older nodes do not know (`behaviour-flags.ts` of the state machine). */
-export const peerProtocolVersion = 6;
+/** The newest version. A connection uses the newest that both sides speak. */
+export const peerProtocolVersion = 7;
+/** That of Latchkey 0.1. Its frames are the same, but it cannot apply entries of cluster version 5. */
+export const oldestPeerProtocolVersion = 6;
+
+/** The oldest protocol version whose nodes support this cluster version. */
+export const protocolVersionFor = (clusterVersion: number): number =>
+  clusterVersion >= 5 ? peerProtocolVersion : oldestPeerProtocolVersion;
 
 /** Where peers meet on the peer listener. */
 export const peerPath = '/latchkey-peer';
@@ -30,10 +36,15 @@ export type HandshakeIdentity = {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly secret: string;
+  /** The oldest protocol version that this node accepts at the moment. */
+  readonly minVersion: () => number;
 };
 
 export type PeerHello = {
+  /** The oldest version that the dialler accepts. */
   readonly version: number;
+  /** The newest. Latchkey 0.1 neither sends nor reads it; the welcome proves which version was chosen. */
+  readonly maxVersion?: number;
   readonly clusterId: string;
   readonly from: string;
   readonly to: string;
@@ -52,7 +63,13 @@ export type HelloRefusal = {
 };
 
 export type HelloVerdict =
-  | { readonly accepted: true; readonly from: NodeId; readonly channel: PeerChannel; readonly welcome: string }
+  | {
+      readonly accepted: true;
+      readonly from: NodeId;
+      readonly channel: PeerChannel;
+      readonly version: number;
+      readonly welcome: string;
+    }
   | { readonly accepted: false; readonly refusal: HelloRefusal };
 
 const constantAnswer = 'cluster id, node id or secret is not the one expected here';
@@ -68,7 +85,8 @@ export function createHello(
   challenge: string,
 ): PeerHello {
   const facts = {
-    version: peerProtocolVersion,
+    version: identity.minVersion(),
+    maxVersion: peerProtocolVersion,
     clusterId: identity.clusterId,
     from: identity.nodeId,
     ...wanted,
@@ -77,9 +95,18 @@ export function createHello(
   return { ...facts, proof: proofOf('dialler', identity.secret, facts, challenge).toString('base64url') };
 }
 
-/** The dialler's check of the acceptor. */
-export function isWelcome(welcome: unknown, identity: HandshakeIdentity, hello: PeerHello, challenge: string): boolean {
-  return typeof welcome === 'string' && isProof(welcome, proofOf('acceptor', identity.secret, hello, challenge));
+/** The dialler's check of the acceptor. Returns the version that it chose, or null if the welcome is no proof. */
+export function welcomedVersion(
+  welcome: unknown,
+  identity: HandshakeIdentity,
+  hello: PeerHello,
+  challenge: string,
+): number | null {
+  if (typeof welcome !== 'string') return null;
+  for (let version = peerProtocolVersion; version >= hello.version; version -= 1) {
+    if (isProof(welcome, proofOf('acceptor', identity.secret, { ...hello, version }, challenge))) return version;
+  }
+  return null;
 }
 
 /**
@@ -93,10 +120,12 @@ export function checkHello(
   diallers: (nodeId: string) => NodeId | 'wrongDirection' | 'unknown',
   challenge: string,
 ): HelloVerdict {
-  const version = versionOf(hello);
+  const offered = versionsOf(hello);
+  if (offered === null) return refuse('malformed', 'no well-formed hello', constantAnswer);
+  const version = Math.min(offered.max, peerProtocolVersion);
   // Before its other fields, which may be others in another version.
-  if (version !== null && version !== peerProtocolVersion) {
-    const description = `peer protocol version ${version}, this node speaks ${peerProtocolVersion}`;
+  if (version < Math.max(offered.min, identity.minVersion())) {
+    const description = `peer protocol version ${offered.min}, this node speaks ${peerProtocolVersion}: upgrade the older node to the cluster's version of Latchkey`;
     return refuse('version', description, description);
   }
   if (!isHello(hello)) return refuse('malformed', 'no well-formed hello', constantAnswer);
@@ -116,8 +145,8 @@ export function checkHello(
   if (dialler === 'wrongDirection') {
     return verdict('direction', `between ${from} and ${quote(identity.nodeId)} the greater node id dials`);
   }
-  const welcome = proofOf('acceptor', identity.secret, hello, challenge).toString('base64url');
-  return { accepted: true, from: dialler, channel: hello.channel, welcome };
+  const welcome = proofOf('acceptor', identity.secret, { ...hello, version }, challenge).toString('base64url');
+  return { accepted: true, from: dialler, channel: hello.channel, version, welcome };
 }
 
 function refuse(reason: HelloRefusal['reason'], description: string, answer: string): HelloVerdict {
@@ -150,9 +179,11 @@ function isProof(given: string, expected: Buffer): boolean {
   return bytes.length === proofBytes && timingSafeEqual(bytes, expected);
 }
 
-function versionOf(value: unknown): number | null {
+function versionsOf(value: unknown): { readonly min: number; readonly max: number } | null {
   if (typeof value !== 'object' || value === null || !('version' in value)) return null;
-  return typeof value.version === 'number' ? value.version : null;
+  if (typeof value.version !== 'number') return null;
+  const max = 'maxVersion' in value && typeof value.maxVersion === 'number' ? value.maxVersion : value.version;
+  return { min: value.version, max };
 }
 
 function isHello(value: unknown): value is PeerHello {

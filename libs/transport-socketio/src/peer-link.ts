@@ -90,9 +90,13 @@ export class PeerLink {
     this.#connection?.flush();
   }
 
+  disconnectIfOlderThan(version: number): void {
+    if (this.#connection !== null && this.#connection.version < version) this.#connection.destroy();
+  }
+
   /** A connection that the peer has dialled and that is proven; null when it comes too late and must go. */
   attach(channel: PeerChannel, wire: PeerWire): PeerConnection | null {
-    if (!this.#isStarted) return null;
+    if (!this.#isStarted || wire.version < this.#options.identity.minVersion()) return null;
     if (channel === 'main') return this.#attachMain(wire);
     return this.#bulk?.attach(wire) ?? null;
   }

@@ -115,7 +115,7 @@ export class PeerListener {
     invariant(admission !== undefined, 'a peer connected without admission');
     const { from, channel } = admission;
     socket.emit(parser.welcomeEvent, admission.welcome);
-    const wire = wireOf(socket);
+    const wire = wireOf(socket, admission.version);
     const connection = this.#options.onConnected(from, channel, wire);
     if (connection === null) {
       wire.tcp.destroy();
@@ -187,12 +187,13 @@ function idOf(socket: Socket): string {
   return (socket.conn as unknown as { readonly id: string }).id;
 }
 
-function wireOf(socket: Socket): PeerWire {
+function wireOf(socket: Socket, version: number): PeerWire {
   const { conn } = socket;
   // Private only in Engine.IO's types; what waits there must count, and no public method tells it.
   const engine = conn as unknown as { readonly writeBuffer: readonly unknown[] };
   return {
     tcp: socket.request.socket,
+    version,
     emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
     waitingPacketCount: () => engine.writeBuffer.length,
     onDrain: (listener) => conn.on('drain', listener),

@@ -11,7 +11,7 @@ import type { NodeId } from '@latchkey/raft';
 import { invariant } from '@latchkey/raft';
 import type { PeerAddress, PeerMessage, PeerTransport, PeerTransportHandlers } from '@latchkey/replica';
 import type { HandshakeIdentity } from './peer-handshake.js';
-import { minSecretBytes } from './peer-handshake.js';
+import { minSecretBytes, oldestPeerProtocolVersion, protocolVersionFor } from './peer-handshake.js';
 import { PeerLink } from './peer-link.js';
 import { PeerListener } from './peer-listener.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
@@ -70,6 +70,7 @@ class ConnectedTransport implements SocketIoTransport {
   readonly #listener: PeerListener;
   #handlers: PeerTransportHandlers | null = null;
   #isListening = false;
+  #minVersion = oldestPeerProtocolVersion;
   #closed: Promise<void> | null = null;
 
   constructor(options: SocketIoTransportOptions) {
@@ -78,7 +79,7 @@ class ConnectedTransport implements SocketIoTransport {
     this.#limits = peerTransportLimits(options.limits ?? {});
     this.#warnings = new WarningLimiter(options.observer ?? {}, this.#limits.warningIntervalMs);
     const { nodeId, clusterId, secret } = options;
-    this.#identity = { nodeId, clusterId, secret };
+    this.#identity = { nodeId, clusterId, secret, minVersion: () => this.#minVersion };
     this.setPeers([...options.peers.keys()].map((id) => ({ id, address: null })));
     this.#listener = new PeerListener({
       identity: this.#identity,
@@ -127,6 +128,11 @@ class ConnectedTransport implements SocketIoTransport {
         known.start();
       }
     }
+  }
+
+  requireClusterVersion(version: number): void {
+    this.#minVersion = Math.max(this.#minVersion, protocolVersionFor(version));
+    for (const link of this.#links.values()) link.disconnectIfOlderThan(this.#minVersion);
   }
 
   close(): Promise<void> {

@@ -8,9 +8,9 @@ import {
   type ReplicaOptions,
   type ReplicaPhase,
 } from '@latchkey/replica';
-import { StateMachine, type ApplyResult } from '@latchkey/state-machine';
+import { CURRENT_BEHAVIOUR, StateMachine, type ApplyResult } from '@latchkey/state-machine';
 import type { PartLogger } from '../ports/loggers.js';
-import type { NodeOptions } from '../node-options.js';
+import { DEFAULT_QUOTA_BYTES, type NodeOptions } from '../node-options.js';
 import type { RandomSource } from '../ports/random.js';
 import type { Stores } from '../ports/stores.js';
 import { AdmissionWait } from './admission-wait.js';
@@ -28,6 +28,11 @@ import {
   randomIncarnation,
   REPLICA_LIMITS,
 } from './replica-options.js';
+import { VERSION } from './version.js';
+import { ClusterUpdater } from '../upgrade/cluster-updater.js';
+import { ClusterVersion } from '../upgrade/cluster-version.js';
+import { fenceStores } from '../upgrade/fence-stores.js';
+import { PeerVersions } from '../upgrade/peer-versions.js';
 
 export type ReplicaFactory = (options: ReplicaOptions<ApplyResult>) => Replica<ApplyResult>;
 
@@ -50,6 +55,8 @@ const HAS_ENDED: ReadonlySet<ReplicaPhase> = new Set(['removed', 'stopped', 'fai
 export class ClusterNode {
   readonly state: AppliedState;
   readonly replica: Replica<ApplyResult>;
+  readonly clusterVersion: ClusterVersion;
+  private readonly updater: ClusterUpdater;
   private readonly desks = new LeaderDesks();
   private readonly commitAwaiters: (() => boolean)[] = [];
   private readonly periodicCheckpoints: PeriodicCheckpoints;
@@ -61,7 +68,11 @@ export class ClusterNode {
   private stopping = false;
 
   constructor(private readonly parts: ClusterNodeParts) {
-    const { settings, clock, events, logger, stores, transport, random, createReplica } = parts;
+    const { settings, clock, events, logger, random, createReplica } = parts;
+    const { maxClusterVersion = CURRENT_BEHAVIOUR, quotaBytes = DEFAULT_QUOTA_BYTES } = settings;
+    const fencePeers = (version: number): void => parts.transport.requireClusterVersion?.(version);
+    const stores = fenceStores(parts.stores, fencePeers);
+    const transport = new PeerVersions(parts.transport, clock, { version: VERSION, maxClusterVersion });
     const machine = new StateMachine({ maxHotHistoryBytes: settings.historyMemoryBytes });
     this.state = new AppliedState(machine, machine);
     this.replica = createReplica({
@@ -81,6 +92,19 @@ export class ClusterNode {
       awaitsCommits: () => this.commitAwaiters.some((awaitsCommits) => awaitsCommits()),
       incarnation: randomIncarnation(random),
     });
+    const shared = { replica: this.replica, reader: machine, clock };
+    this.clusterVersion = new ClusterVersion({ ...shared, peers: transport });
+    this.updater = new ClusterUpdater({
+      ...shared,
+      clusterVersion: this.clusterVersion,
+      quotaBytes,
+      fencePeers,
+      logger,
+    });
+    this.state.onReplaced(() => fencePeers(machine.clusterVersion));
+    transport.onAnnounced(() => this.updater.check());
+    events.onLeadershipReady(() => this.updater.start());
+    events.onRoleChanged(() => this.updater.stop());
     this.periodicCheckpoints = new PeriodicCheckpoints({
       clock,
       replica: this.replica,
@@ -175,6 +199,7 @@ export class ClusterNode {
     this.scrubber?.stop();
     await this.handOverLeadership();
     await this.replica.stop();
+    this.updater.stop();
   }
 
   private async handOverOnce(): Promise<void> {

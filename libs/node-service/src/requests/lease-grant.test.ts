@@ -39,7 +39,7 @@ function world() {
   const acquisitions = { reader: log.machine };
   const executor = new RequestExecutor({
     random: { integer: randomInt, bytes: randomBytes, uuid: randomUUID },
-    proposer: { propose },
+    proposer: { propose, isGated: () => false },
     leases,
     clock,
     acquisitions,

@@ -70,6 +70,7 @@ function world() {
   const proposed: ProposeOptions[] = [];
   const parts = {
     proposer: {
+      isGated: () => false,
       propose: (_commands: unknown, _origin: unknown, options: ProposeOptions) => {
         proposed.push(options);
         return new Promise(() => undefined);

@@ -80,8 +80,12 @@ export class RequestExecutor {
     const writes: Prepared[] = [];
     const linearizable: Identified<ReadRequest>[] = [];
     for (const { id, request } of requests) {
-      if (isWrite(request)) writes.push(this.prepare({ id, request }, newLeaseId, sink));
-      else if (isRead(request)) {
+      if (isWrite(request)) {
+        const write = this.prepare({ id, request }, newLeaseId, sink);
+        // In an entry of its own, so that its refusal does not fail the other writes of the frame.
+        if (this.parts.proposer.isGated(write.command)) void this.write([write], origin, sink);
+        else writes.push(write);
+      } else if (isRead(request)) {
         if ('consistency' in request && request.consistency === 'serializable') this.read({ id, request }, sink);
         else linearizable.push({ id, request });
       } else this.executeOther(id, request, sink);

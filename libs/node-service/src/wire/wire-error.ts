@@ -51,6 +51,7 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   DUPLICATE_KEY: 'a transaction may write a key once only',
   TOO_LARGE: 'too large: a value, or what the request reads (too many records or bytes of them)',
   TOO_MANY: 'too many',
+  QUOTA_EXCEEDED: 'storage quota exceeded: delete keys or raise LATCHKEY_QUOTA_BYTES',
   SESSION_NOT_FOUND: 'the session has ended; whether an earlier attempt took effect is not known',
   SEQUENCE_ACKNOWLEDGED: 'this request was acknowledged as answered before',
   ANSWER_FORGOTTEN: 'an earlier attempt was carried out; its answer was too large to be kept',

@@ -38,6 +38,11 @@ export interface LogStore {
    * before it says anything to anybody (FAILURE-MODES 27).
    */
   persist(batch: PersistBatch): Promise<void>;
+  /**
+   * Durably marks the store so that builds which do not support this cluster version refuse to load it. Idempotent. Only
+   * needed by a store that Latchkey 0.1 can open: later builds stop by themselves. @throws LogStoreError as `persist` does
+   */
+  requireClusterVersion?(version: number): Promise<void>;
   /** Gives the store up. Idempotent. */
   close(): Promise<void>;
 }

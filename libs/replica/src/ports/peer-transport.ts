@@ -96,6 +96,11 @@ export interface PeerTransport {
    * A null address means the one that was configured at the start.
    */
   setPeers(peers: readonly PeerAddress[]): void;
+  /**
+   * Disconnects, and refuses from now on, peers that do not support this cluster version. May be called before `start`. Only
+   * needed by a transport that Latchkey 0.1 can connect to: later builds stop by themselves.
+   */
+  requireClusterVersion?(version: number): void;
   /** Idempotent. */
   close(): Promise<void>;
 }

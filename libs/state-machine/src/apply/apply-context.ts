@@ -6,6 +6,7 @@ import { Leases } from '../sessions/leases.js';
 import { Queues } from '../locks/queues.js';
 import { Sessions } from '../sessions/sessions.js';
 import { StateHash } from '../state-hash.js';
+import { ClusterSettings } from '../cluster/cluster-settings.js';
 
 /** Everything that is replicated, by section. `queues` follows from `keySpace`; all others stand for themselves. */
 export type ReplicatedState = {
@@ -14,6 +15,7 @@ export type ReplicatedState = {
   readonly queues: Queues;
   readonly sessions: Sessions;
   readonly idempotencyKeys: IdempotencyKeys;
+  readonly cluster: ClusterSettings;
   readonly hash: StateHash;
 };
 
@@ -24,13 +26,14 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
   queues: new Queues(),
   sessions: new Sessions(),
   idempotencyKeys: new IdempotencyKeys(),
+  cluster: new ClusterSettings(),
   hash: new StateHash(),
 });
 
 /** One entry being applied: the state it changes and what it has done so far. */
 export type ApplyContext = {
   readonly state: ReplicatedState;
-  /** What the entry was proposed under. */
+  /** What the entry was proposed under, or the cluster version if that was raised above it. */
   readonly behaviour: Behaviour;
   readonly term: number;
   readonly proposedAtMs: number;

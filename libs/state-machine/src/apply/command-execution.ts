@@ -12,6 +12,7 @@ import { executeDelete, executePut } from './operations.js';
 import type { Outcome } from '../outcomes.js';
 import { executeQueueEnter, executeQueueEvict, executeQueueLeave } from './queue-commands.js';
 import { executeTransaction } from './transaction.js';
+import { executeClusterUpdate } from '../cluster/cluster-update.js';
 
 /** Executes one command: it takes effect as a whole, under at most one revision, or is refused. */
 export function executeCommand(context: ApplyContext, command: Command): Outcome {
@@ -38,6 +39,8 @@ export function executeCommand(context: ApplyContext, command: Command): Outcome
       return executeQueueLeave(context, command);
     case 'queueEvict':
       return executeQueueEvict(context, command);
+    case 'clusterUpdate':
+      return executeClusterUpdate(context, command);
     case 'compact':
       return executeCompact(context, command);
     default:

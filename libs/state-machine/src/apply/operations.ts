@@ -7,11 +7,13 @@ import type { DeleteOutcome, PutOutcome, RangeOutcome, Refusal } from '../outcom
 import { readBudgetOf } from './read-budget.js';
 import { refusal } from '../refusal.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
+import { growsData, isOverQuota } from '../cluster/quota.js';
 
 /** A put as a transaction of its own. */
 export function executePut(context: ApplyContext, operation: PutOperation): PutOutcome | Refusal {
   const refused = refusePut(context.state, operation);
   if (refused !== null) return refused;
+  if (isOverQuota(context.state) && growsData(context.state, [operation])) return refusal('QUOTA_EXCEEDED');
   const outcome = put(context, operation);
   commitRevision(context);
   return outcome;

@@ -8,6 +8,7 @@ import type { Outcome, QueueHolder } from '../outcomes.js';
 import { queueKey } from '../locks/queue-key.js';
 import type { QueueMember } from '../locks/queue.js';
 import { refusal } from '../refusal.js';
+import { isOverQuota } from '../cluster/quota.js';
 
 type CommandOf<Type extends Command['type']> = Extract<Command, { readonly type: Type }>;
 
@@ -25,6 +26,7 @@ export function executeQueueEnter(context: ApplyContext, command: CommandOf<'que
   }
   if (place !== null) return placed(context, place);
   if (keySpace.get(queuedKey) !== null) return refusal('QUEUE_PLACE_LOST');
+  if (isOverQuota(context.state)) return refusal('QUOTA_EXCEEDED');
   keySpace.put(queuedKey, { content: value, leaseId }, context.proposedAtMs);
   commitRevision(context);
   const entered = queues.queue(command.space, command.name)?.tail;

@@ -9,6 +9,7 @@ import { readBudgetOf, type ReadBudget } from './read-budget.js';
 import { refusal } from '../refusal.js';
 import { refuseShape } from './transaction-shape.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
+import { growsData, isOverQuota } from '../cluster/quota.js';
 
 /** A transaction whose branch is chosen, all the way down. */
 type Branch = { readonly type: 'branch'; readonly succeeded: boolean; readonly steps: readonly Step[] };
@@ -30,6 +31,7 @@ export function executeTransaction(
   if (budget?.isExceeded === true) return refusal('TOO_LARGE');
   const refused = refuseSteps(context.state, branch, new Set());
   if (refused !== null) return refused;
+  if (isOverQuota(context.state) && growsData(context.state, writesOf(branch))) return refusal('QUOTA_EXCEEDED');
   const outcome = run(context, branch);
   commitRevision(context);
   return outcome;
@@ -83,6 +85,11 @@ function refuseSecondPlace(state: ReplicatedState, operation: PutOperation, ente
   if (entered.has(queue)) return refusal('DUPLICATE_KEY');
   entered.add(queue);
   return null;
+}
+
+function writesOf(step: Step): (PutOperation | DeleteOperation)[] {
+  if (step.type === 'branch') return step.steps.flatMap(writesOf);
+  return step.type === 'range' ? [] : [step];
 }
 
 function run(context: ApplyContext, branch: Branch): TransactionOutcome {

@@ -8,7 +8,7 @@ import { FIRST_WRITTEN_REVISION, KeySpace } from '../mvcc/key-space.js';
 import { RevisionLog } from '../mvcc/revision-log.js';
 import type { StateMeta } from '../rows/section-rows.js';
 import { SortedRuns } from './sorted-runs.js';
-import { isSameRecord, StoredRecord } from '../mvcc/stored-record.js';
+import { chargedBytes, isSameRecord, StoredRecord } from '../mvcc/stored-record.js';
 import type { PlacedVersion, VersionWithValue } from '../rows/version-rows.js';
 import { VersionStore } from '../mvcc/version-store.js';
 
@@ -35,6 +35,7 @@ export class KeySpaceRestore {
   /** Of the revisions after `readableFrom`: of others no events can be asked. */
   readonly #log: RevisionLog;
   readonly #cooling: HistoryCooling;
+  #liveBytes = 0;
   #openRevision = 0;
   #open: PlacedVersion[] = [];
 
@@ -69,7 +70,11 @@ export class KeySpaceRestore {
     const entry = this.#entries.get(version.key);
     const newest = entry instanceof KeyHistory ? entry.newest : (entry ?? null);
     this.#check(version, newest);
-    if (newest !== null && isRecord(newest)) this.#cooling.superseded(newest);
+    if (newest !== null && isRecord(newest)) {
+      this.#cooling.superseded(newest);
+      this.#liveBytes -= chargedBytes(newest);
+    }
+    if (isRecord(version)) this.#liveBytes += chargedBytes(version);
     const kept = this.#kept(version, newest);
     this.#append(kept, entry);
     if (modRevision > readableFrom) this.#open.push({ version: kept, position });
@@ -97,6 +102,7 @@ export class KeySpaceRestore {
       log: this.#log,
       cooling: this.#cooling,
       unswept: this.#unswept,
+      liveBytes: this.#liveBytes,
       revision,
       compactRevision,
       readableFrom,

@@ -86,6 +86,7 @@ export class NewClusterRows {
         if (!this.#attached.has(attachmentOf(row).key)) taken.push(row);
         return;
       case SECTIONS.idempotencyKeys:
+      case SECTIONS.cluster:
         taken.push(row);
         return;
       case SECTIONS.sessions:

@@ -64,6 +64,8 @@ export class StateBuilder {
         return this.#addSessionOutcome(row);
       case SECTIONS.idempotencyKeys:
         return this.#addIdempotencyKey(row);
+      case SECTIONS.cluster:
+        return this.#state.cluster.restore(row);
       default:
         return checkRows(false, `a row of the unknown section ${section ?? 'without a key'}`);
     }

@@ -32,6 +32,7 @@ type CapturedChanges = {
   readonly leases: LeaseChanges;
   readonly sessions: SessionChanges;
   readonly idempotencyKeys: IdempotencyKeyChanges;
+  readonly cluster: readonly StateRowChange[];
 };
 
 /**
@@ -47,6 +48,7 @@ export function takeStateChanges(state: ReplicatedState, position: AppliedPositi
     leases: leases.takeChanges(),
     sessions: sessions.takeChanges(),
     idempotencyKeys: idempotencyKeys.takeChanges(),
+    cluster: state.cluster.takeChanges(),
   };
   return {
     passingCount: versions.passingCount,
@@ -74,6 +76,7 @@ function* rowsOf(changes: CapturedChanges, versions: TakenVersions): IterableIte
   yield* versionRows(versions);
   yield* sessionRows(changes.sessions);
   yield* idempotencyRows(changes.idempotencyKeys);
+  yield* changes.cluster;
 }
 
 function* leaseRows({ leases, ended, forgotten }: LeaseChanges): IterableIterator<StateRowChange> {

@@ -88,7 +88,7 @@ const DAMAGES: readonly (readonly [string, Damage, string])[] = [
   ['compaction is ahead of the revision', changed(meta, byteSet(32, 200)), 'compacted 200'],
   ['the revision is zero', changed(meta, (row) => byteSet(24, 0)(byteSet(32, 0)(row))), 'revision 0'],
   ['a number is above 2^53', changed(meta, byteSet(1, 255)), 'above 2^53'],
-  ['a section is unknown', added({ key: Uint8Array.of(8), value: new Uint8Array(0) }), 'unknown section 8'],
+  ['a section is unknown', added({ key: Uint8Array.of(200), value: new Uint8Array(0) }), 'unknown section 200'],
   ['a key is empty', added({ key: new Uint8Array(0), value: new Uint8Array(0) }, meta), 'out of order'],
   [
     'one comes twice',

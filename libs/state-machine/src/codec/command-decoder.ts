@@ -59,6 +59,8 @@ export function decodeCommand(source: ByteSource): Command {
       };
     case 'queueEvict':
       return { type, space: decodeSpace(source), name: source.text(KEY_LENGTH) };
+    case 'clusterUpdate':
+      return { type, version: source.varint(), quotaBytes: source.varint() };
     case 'compact':
       return { type, revision: revision(source.varint()) };
     default:

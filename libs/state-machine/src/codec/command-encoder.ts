@@ -9,7 +9,7 @@ import type {
   TransactionOperation,
 } from '../commands.js';
 import {
-  COMMAND_TYPES,
+  COMMAND_TAGS,
   COMPARISON_RESULTS,
   COMPARISON_TARGETS,
   DELETE_FLAGS,
@@ -22,7 +22,7 @@ import { isSingleKey, type KeyRange } from '../mvcc/key-range.js';
 
 /** Writes one command: its type, then its parts. */
 export function encodeCommand(sink: ByteSink, command: Command | Operation): void {
-  sink.byte(COMMAND_TYPES.indexOf(command.type));
+  sink.byte(COMMAND_TAGS[command.type]);
   switch (command.type) {
     case 'put':
       return encodePut(sink, command);
@@ -58,6 +58,9 @@ export function encodeCommand(sink: ByteSink, command: Command | Operation): voi
       return sink.byte(Number(command.onlyIfWaiting));
     case 'queueEvict':
       return encodeQueue(sink, command);
+    case 'clusterUpdate':
+      sink.varint(command.version);
+      return sink.varint(command.quotaBytes);
     case 'compact':
       return sink.varint(command.revision);
     default:

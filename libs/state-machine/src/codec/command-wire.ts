@@ -3,21 +3,26 @@ import type { Command, Comparison, CommandOrigin, Operation, QueueSpace } from '
 /** Numbers of the batch encoding. They stand in logs: never changed, never given twice. */
 export const ORIGIN_TYPES = ['none', 'session', 'idempotencyKey'] as const satisfies readonly CommandOrigin['type'][];
 
-export const COMMAND_TYPES = [
-  'put',
-  'delete',
-  'range',
-  'transaction',
-  'leaseGrant',
-  'leaseRevoke',
-  'leaseExpire',
-  'leaseCheckpoint',
-  'leaseRenew',
-  'queueEnter',
-  'queueLeave',
-  'queueEvict',
-  'compact',
-] as const satisfies readonly (Command | Operation)['type'][];
+export const COMMAND_TAGS = {
+  put: 0,
+  delete: 1,
+  range: 2,
+  transaction: 3,
+  leaseGrant: 4,
+  leaseRevoke: 5,
+  leaseExpire: 6,
+  leaseCheckpoint: 7,
+  leaseRenew: 8,
+  queueEnter: 9,
+  queueLeave: 10,
+  queueEvict: 11,
+  compact: 12,
+  // From here on, cluster version 5.
+  clusterUpdate: 24,
+} as const satisfies Record<(Command | Operation)['type'], number>;
+
+/** The inverse of `COMMAND_TAGS`; unused tags are holes. */
+export const COMMAND_TYPES = namesByTag(COMMAND_TAGS);
 
 export const QUEUE_SPACES = ['locks', 'elections'] as const satisfies readonly QueueSpace[];
 
@@ -44,3 +49,9 @@ export const RANGE_FORMS = { singleKey: 0, bounded: 1, unbounded: 2 } as const;
 
 /** Nesting that a decoder follows before it gives up; more than `apply` takes, so that it is a refusal there. */
 export const MAX_DECODED_DEPTH = 64;
+
+function namesByTag<Name extends string>(tags: Readonly<Record<Name, number>>): readonly Name[] {
+  const names: Name[] = [];
+  for (const name in tags) names[tags[name]] = name;
+  return names;
+}

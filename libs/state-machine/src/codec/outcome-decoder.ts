@@ -65,6 +65,8 @@ function decodeOther(source: ByteSource, type: OtherType, at: Revision): Outcome
       return { type, revision: at, left: decodeFlag(source), fencingToken: decodeRevisionOrNone(source) };
     case 'evicted':
       return { type, revision: at, holder: decodeFlag(source) ? decodeHolder(source) : null };
+    case 'clusterUpdated':
+      return { type, revision: at };
     case 'compacted':
       return { type, revision: at, compactRevision: revision(source.varint()) };
     default:

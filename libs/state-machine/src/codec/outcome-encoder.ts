@@ -53,6 +53,8 @@ export function encodeOutcome(sink: ByteSink, outcome: Outcome | OperationOutcom
       sink.byte(Number(outcome.holder !== null));
       if (outcome.holder !== null) encodeHolder(sink, outcome.holder);
       return;
+    case 'clusterUpdated':
+      return;
     case 'compacted':
       return sink.varint(outcome.compactRevision);
     default:

@@ -16,6 +16,7 @@ export const OUTCOME_TYPES = {
   evicted: 11,
   compacted: 12,
   refused: 13,
+  clusterUpdated: 24,
 } as const satisfies Record<(Outcome | OperationOutcome)['type'], number>;
 
 export const REFUSAL_CODES = {
@@ -36,4 +37,5 @@ export const REFUSAL_CODES = {
   QUEUE_PLACE_LOST: 14,
   MALFORMED: 15,
   ANSWER_FORGOTTEN: 16,
+  QUOTA_EXCEEDED: 24,
 } as const satisfies Record<RefusalCode, number>;

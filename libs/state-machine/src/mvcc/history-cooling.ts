@@ -49,6 +49,14 @@ export class HistoryCooling {
     return this.#hotBytes;
   }
 
+  /** Whether `cool` has values to evict now. */
+  get isDue(): boolean {
+    return (
+      this.#hotBytes > this.maxHotBytes &&
+      this.#coldRevision < Math.min(this.#savedRevision, this.#log.nextRevision - 1)
+    );
+  }
+
   /** A checkpoint holds all versions up to this revision now. */
   saved(revision: Revision): void {
     this.#savedRevision = revision;

@@ -13,7 +13,7 @@ import { pastRange } from './past-range.js';
 import { refusal } from '../refusal.js';
 import { RevisionLog } from './revision-log.js';
 import type { PastRangeResult, RangeQuery, RangeResult } from '../state-machine-api.js';
-import { StoredRecord } from './stored-record.js';
+import { chargedBytes, StoredRecord } from './stored-record.js';
 import type { StoredValue } from './stored-value.js';
 import { VersionChanges, type CapturedVersions } from './version-changes.js';
 import { VersionStore } from './version-store.js';
@@ -52,6 +52,7 @@ export type KeySpaceContent = {
   readonly cooling: HistoryCooling;
   /** Keys to sweep whose revisions are not in the log. */
   readonly unswept: Key[];
+  readonly liveBytes: number;
   readonly revision: Revision;
   readonly compactRevision: Revision;
   /** Not before `compactRevision`. */
@@ -66,6 +67,7 @@ function emptyContent(maxHotHistoryBytes: number): KeySpaceContent {
     log,
     cooling: new HistoryCooling({ entries, log }, toRevision(0), maxHotHistoryBytes),
     unswept: [],
+    liveBytes: 0,
     revision: toRevision(EMPTY_STORE_REVISION),
     compactRevision: toRevision(0),
     readableFrom: toRevision(0),
@@ -87,13 +89,24 @@ export class KeySpace {
   #nextRevision: Revision;
   #compactRevision: Revision;
   #readableFrom: Revision;
+  #liveBytes: number;
   #written = NO_VERSIONS;
   #events = NO_EVENTS;
   #sweepDebt = 0;
   #sweptInEntry = 0;
 
   /** @param content becomes the key space's own */
-  constructor({ versions, log, cooling, unswept, revision, compactRevision, readableFrom }: KeySpaceContent) {
+  constructor({
+    versions,
+    log,
+    cooling,
+    unswept,
+    liveBytes,
+    revision,
+    compactRevision,
+    readableFrom,
+  }: KeySpaceContent) {
+    this.#liveBytes = liveBytes;
     this.#versions = versions;
     this.#log = log;
     this.#cooling = cooling;
@@ -113,6 +126,16 @@ export class KeySpace {
   /** What of the history is in memory with its values. */
   get hotHistory(): Pick<HistoryCooling, 'maxHotBytes' | 'hotBytes'> {
     return this.#cooling;
+  }
+
+  /** The sum of `chargedBytes` over all current records. */
+  get liveBytes(): number {
+    return this.#liveBytes;
+  }
+
+  /** Whether the checkpoint still has rows of versions that were freed. */
+  get hasObsoleteRows(): boolean {
+    return this.#changes.hasGoneRows;
   }
 
   /** The last committed revision. */
@@ -160,6 +183,7 @@ export class KeySpace {
       updatedAtMs: atMs,
     });
     this.#versions.append(record, previous);
+    this.#liveBytes += chargedBytes(record) - chargedBytes(previous);
     // Else it is the old value that was kept.
     if (previous === null || content !== previous.content) this.#entryMemory.wrote(content);
     if (previous !== null) this.#cooling.superseded(previous);
@@ -174,6 +198,7 @@ export class KeySpace {
     const modRevision = this.#nextRevision;
     const tombstone = { key: previous.key, content: null, modRevision, updatedAtMs: atMs };
     this.#versions.append(tombstone, previous);
+    this.#liveBytes -= chargedBytes(previous);
     this.#cooling.superseded(previous);
     this.#note(tombstone, { type: 'delete', key: previous.key, modRevision, previous });
     return previous;
@@ -290,6 +315,15 @@ export class KeySpace {
     // Nothing is left that the debt would be for.
     if (budget > 0) this.#sweepDebt = 0;
     this.#changes.swept();
+  }
+
+  /** One sweep of the largest size, outside of an entry. Returns false if there was nothing to free. */
+  reclaim(): boolean {
+    if (this.#unswept.length === 0 && this.#log.oldestRevision > this.#readableFrom && !this.#cooling.isDue)
+      return false;
+    this.#sweepDebt = Math.max(this.#sweepDebt, MAX_SWEPT_VERSIONS_PER_ENTRY);
+    this.sweep();
+    return true;
   }
 
   /** What has changed since the last call, or the beginning, at the cost of that. */

@@ -9,6 +9,7 @@ import {
   readValue,
   type StoredValue,
 } from './stored-value.js';
+import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 
 export type StoredRecordParts = Omit<KeyRecord, 'value'> & { readonly content: StoredValue };
 
@@ -76,3 +77,7 @@ export const contentOf = (record: KeyRecord): StoredValue =>
 
 /** How many bytes the value of any record has. */
 export const valueBytes = (record: KeyRecord): number => lengthOfValue(contentOf(record));
+
+/** What a current record counts against the quota; 0 for none. */
+export const chargedBytes = (record: StoredRecord | null): number =>
+  record === null ? 0 : RECORD_OVERHEAD_BYTES + record.key.length + lengthOfValue(record.content);

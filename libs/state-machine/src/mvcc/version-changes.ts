@@ -73,6 +73,11 @@ export class VersionChanges {
     return this.#givenThrough;
   }
 
+  /** Whether the next capture deletes rows. */
+  get hasGoneRows(): boolean {
+    return this.#gone.length > 0;
+  }
+
   /**
    * The sweep has freed these, of one key: there must be no row of them any more, unless the state that is captured needs it.
    * @param successor the oldest version of the key that is still held

@@ -14,6 +14,7 @@ import {
   STORE_TABLE,
 } from '../schema-names.js';
 import type { StoreConnection } from '../connection/store-connection.js';
+import { NEWEST_STORE_FORMAT } from './store-format.js';
 
 /** Whose store it is. */
 export type StoreOwnership = { readonly nodeId: string; readonly clusterId: string };
@@ -99,8 +100,8 @@ async function checkOwnership({ runner }: StoreConnection, { nodeId, clusterId }
       `not to node ${nodeId} of cluster ${clusterId}`;
     throw new LogStoreError('foreign', message);
   }
-  if (store.format > STORE_FORMAT) {
-    const message = `the database was written by a newer Latchkey (format ${store.format}, this one knows ${STORE_FORMAT})`;
+  if (store.format > NEWEST_STORE_FORMAT) {
+    const message = `the database was written by a newer Latchkey (format ${store.format}, this one knows ${NEWEST_STORE_FORMAT})`;
     throw new LogStoreError('foreign', message);
   }
 }

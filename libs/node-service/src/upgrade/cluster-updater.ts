@@ -1,0 +1,68 @@
+import { ReplicaError, type Clock, type Replica, type Timer } from '@latchkey/replica';
+import {
+  BEHAVIOURS,
+  CURRENT_BEHAVIOUR,
+  encodeCommandBatch,
+  type Command,
+  type StateReader,
+} from '@latchkey/state-machine';
+import type { PartLogger } from '../ports/loggers.js';
+import type { ClusterVersion } from './cluster-version.js';
+
+/** Covers what no announcement signals: a failed proposal, or the removal of a lagging member. */
+const RETRY_MS = 250;
+
+export type ClusterUpdaterParts = {
+  readonly replica: Pick<Replica<unknown>, 'propose'>;
+  readonly reader: Pick<StateReader, 'clusterVersion' | 'quotaBytes'>;
+  readonly clusterVersion: Pick<ClusterVersion, 'laggingMembers'>;
+  readonly quotaBytes: number;
+  /** Disconnects builds that do not support the version. */
+  readonly fencePeers: (version: number) => void;
+  readonly clock: Clock;
+  readonly logger: PartLogger;
+};
+
+/** The leader's task: raises the cluster version once every member supports it, and replicates this node's quota setting. */
+export class ClusterUpdater {
+  private leads = false;
+  private isProposing = false;
+  private timer: Timer | null = null;
+
+  constructor(private readonly parts: ClusterUpdaterParts) {}
+
+  start(): void {
+    this.leads = true;
+    this.check();
+  }
+
+  stop(): void {
+    this.leads = false;
+    this.timer?.cancel();
+  }
+
+  check(): void {
+    const { reader, quotaBytes, clock, clusterVersion } = this.parts;
+    this.timer?.cancel();
+    if (!this.leads || (reader.clusterVersion === CURRENT_BEHAVIOUR && reader.quotaBytes === quotaBytes)) return;
+    this.timer = clock.setTimer(RETRY_MS, () => this.check());
+    if (!this.isProposing && clusterVersion.laggingMembers().length === 0) void this.propose();
+  }
+
+  private async propose(): Promise<void> {
+    const { replica, quotaBytes, fencePeers, logger } = this.parts;
+    const commands: Command[] = [{ type: 'clusterUpdate', version: CURRENT_BEHAVIOUR, quotaBytes }];
+    // A leader sends an entry before it stores it, and a member may be rolled back at this very moment.
+    fencePeers(CURRENT_BEHAVIOUR);
+    this.isProposing = true;
+    try {
+      // Always under the behaviour that introduced the command: a build that is too old must read it, in order to stop.
+      await replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands }, BEHAVIOURS.clusterVersion));
+      logger.info('cluster version and quota set', { clusterVersion: CURRENT_BEHAVIOUR, quotaBytes });
+    } catch (error) {
+      if (!(error instanceof ReplicaError)) throw error;
+    } finally {
+      this.isProposing = false;
+    }
+  }
+}

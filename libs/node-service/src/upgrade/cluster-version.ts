@@ -1,0 +1,80 @@
+import type { NodeId } from '@latchkey/raft';
+import type { Clock, Replica } from '@latchkey/replica';
+import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR, type Behaviour, type StateReader } from '@latchkey/state-machine';
+import { errorBodyOfReplica, WireError, wireError } from '../wire/wire-error.js';
+import type { BuildVersion, PeerVersions } from './peer-versions.js';
+
+const POLL_MS = 20;
+/** Members of a new cluster have announced themselves by then. */
+const ANNOUNCEMENT_WAIT_MS = 1_000;
+const RAISE_WAIT_MS = 5_000;
+
+export type ClusterVersionParts = {
+  readonly replica: Pick<Replica<unknown>, 'status' | 'readBarrier'>;
+  readonly reader: Pick<StateReader, 'clusterVersion'>;
+  readonly peers: Pick<PeerVersions, 'of' | 'own'>;
+  readonly clock: Clock;
+};
+
+/** This node's view of the replicated cluster version, and the gate for features that need a newer one. */
+export class ClusterVersion {
+  constructor(private readonly parts: ClusterVersionParts) {}
+
+  /** As applied on this node. */
+  get current(): Behaviour {
+    return this.parts.reader.clusterVersion;
+  }
+
+  /** Null for a member that is not connected or runs Latchkey 0.1. */
+  buildOf(member: NodeId): BuildVersion | null {
+    const { peers, replica } = this.parts;
+    return member === replica.status().nodeId ? peers.own : peers.of(member);
+  }
+
+  /** The members, learners included, that keep the cluster from reaching `version`. */
+  laggingMembers(version: number = CURRENT_BEHAVIOUR): NodeId[] {
+    if (this.current >= version) return [];
+    const { voters, votersOutgoing, learners } = this.parts.replica.status().membership;
+    const members = [...new Set([...voters, ...votersOutgoing, ...learners])].sort();
+    return members.filter((member) => (this.buildOf(member)?.maxClusterVersion ?? BASE_CLUSTER_VERSION) < version);
+  }
+
+  /**
+   * Resolves when the cluster has reached `version`. Waits for a raise that is about to happen, as in a new cluster.
+   * @param feature names what was requested in the error message
+   * @throws WireError UPGRADE_REQUIRED, or UNAVAILABLE without a leader
+   */
+  async require(feature: string, version: number = CURRENT_BEHAVIOUR): Promise<void> {
+    if (this.current >= version) return;
+    const { clock, replica } = this.parts;
+    // This node may merely be behind.
+    await replica.readBarrier().catch((error: unknown) => {
+      const body = errorBodyOfReplica(error);
+      throw body === null ? error : new WireError(body);
+    });
+    const startedAtMs = clock.nowMs();
+    while (this.current < version) {
+      const waitedMs = clock.nowMs() - startedAtMs;
+      const lagging = this.laggingMembers(version);
+      if (lagging.some((member) => this.buildOf(member) !== null || waitedMs >= ANNOUNCEMENT_WAIT_MS)) {
+        throw this.refusal(feature, version, lagging);
+      }
+      if (waitedMs >= RAISE_WAIT_MS) throw wireError('UNAVAILABLE', 'the cluster version is being raised; retry later');
+      await new Promise<void>((resolve) => void clock.setTimer(POLL_MS, resolve));
+    }
+  }
+
+  private refusal(feature: string, requiredVersion: number, laggingMembers: readonly NodeId[]): WireError {
+    const reasons = laggingMembers.map((member) => `${member} ${this.whyLagging(member)}`).join(', ');
+    return wireError(
+      'UPGRADE_REQUIRED',
+      `${feature} needs cluster version ${requiredVersion}, but the cluster is at ${this.current}: ${reasons}`,
+      { clusterVersion: this.current, requiredVersion, laggingMembers },
+    );
+  }
+
+  private whyLagging(member: NodeId): string {
+    if (this.buildOf(member) !== null) return 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
+    return this.parts.replica.status().connectedPeers.includes(member) ? 'must be upgraded' : 'is not connected';
+  }
+}

@@ -1,0 +1,115 @@
+import type { NodeId } from '@latchkey/raft';
+import type { Clock, PeerAddress, PeerMessage, PeerTransport, PeerTransportHandlers, Timer } from '@latchkey/replica';
+import { Listeners } from '../cluster/listeners.js';
+
+/** What a node tells its peers about its build. */
+export type BuildVersion = {
+  readonly version: string;
+  /** The highest cluster version that the node supports and its settings allow. */
+  readonly maxClusterVersion: number;
+};
+
+type Announcement = BuildVersion & { readonly wantsReply: boolean };
+
+/**
+ * Announcements travel as responses to a leader request with this id, which no request ever has. Latchkey 0.1 ignores such a
+ * response, whereas a new message type would make it close the connection; and every transport can carry it.
+ */
+const ANNOUNCEMENT_ID = 0;
+/** A transport may drop messages, so a silent peer is asked again. */
+const REPEAT_MS = 250;
+
+/** Wraps a transport to exchange build versions with every connected peer. */
+export class PeerVersions implements PeerTransport {
+  /** Connected peers; null until one announces itself. Forgotten on disconnect: a peer may come back as an older build. */
+  private readonly peers = new Map<NodeId, BuildVersion | null>();
+  private readonly announced = new Listeners<NodeId>();
+  private timer: Timer | null = null;
+
+  readonly onAnnounced = this.announced.add;
+
+  constructor(
+    private readonly transport: PeerTransport,
+    private readonly clock: Clock,
+    readonly own: BuildVersion,
+  ) {}
+
+  /** Null for a peer that is not connected or has announced nothing, as Latchkey 0.1 never does. */
+  of(peer: NodeId): BuildVersion | null {
+    return this.peers.get(peer) ?? null;
+  }
+
+  start(handlers: PeerTransportHandlers): Promise<void> {
+    return this.transport.start({
+      onMessage: (from, message) => {
+        if (message.type === 'leaderResponse' && message.requestId === ANNOUNCEMENT_ID)
+          this.receive(from, message.body);
+        else handlers.onMessage(from, message);
+      },
+      onPeerUp: (peer) => {
+        this.peers.set(peer, null);
+        this.ask(peer);
+        handlers.onPeerUp(peer);
+      },
+      onPeerDown: (peer) => {
+        this.peers.delete(peer);
+        handlers.onPeerDown(peer);
+      },
+    });
+  }
+
+  send(to: NodeId, message: PeerMessage): void {
+    this.transport.send(to, message);
+  }
+
+  flush(): void {
+    this.transport.flush();
+  }
+
+  setPeers(peers: readonly PeerAddress[]): void {
+    this.transport.setPeers(peers);
+  }
+
+  close(): Promise<void> {
+    this.timer?.cancel();
+    this.peers.clear();
+    return this.transport.close();
+  }
+
+  private ask(peer: NodeId): void {
+    this.announce(peer, { ...this.own, wantsReply: true });
+    this.timer ??= this.clock.setTimer(REPEAT_MS, () => {
+      this.timer = null;
+      for (const [other, build] of this.peers) if (build === null) this.ask(other);
+    });
+  }
+
+  private announce(to: NodeId, announcement: Announcement): void {
+    const body = Buffer.from(JSON.stringify(announcement));
+    this.transport.send(to, { type: 'leaderResponse', requestId: ANNOUNCEMENT_ID, body });
+  }
+
+  private receive(from: NodeId, body: Uint8Array): void {
+    const announcement = parseAnnouncement(body);
+    if (announcement === null || !this.peers.has(from)) return;
+    const { wantsReply, ...build } = announcement;
+    this.peers.set(from, build);
+    if (wantsReply) this.announce(from, { ...this.own, wantsReply: false });
+    this.announced.tell(from);
+  }
+}
+
+/** Ignores unknown fields, which a newer build may add. */
+function parseAnnouncement(body: Uint8Array): Announcement | null {
+  try {
+    // The fields are checked below.
+    const { version, maxClusterVersion, wantsReply } = JSON.parse(Buffer.from(body).toString()) as Record<
+      string,
+      unknown
+    >;
+    if (typeof version !== 'string' || typeof maxClusterVersion !== 'number') return null;
+    return { version, maxClusterVersion, wantsReply: wantsReply === true };
+  } catch {
+    return null;
+  }
+}
