@@ -1,4 +1,5 @@
 import type { WireRecord } from '@latchkey/contracts';
+import { isNestedTooDeep } from '../kv/exact-json.js';
 import { fromJsonBytes, toText } from '../kv/text-codec.js';
 
 /** One setting. `revision` is what `ifRevision` and `rollback` want. */
@@ -32,11 +33,15 @@ export function configEntry<Value>(record: WireRecord, keyPrefix: string): Confi
   };
 }
 
-/** What was written past the configuration API and is no JSON is the text that it is, as in the HTTP API: one such key must not hide the others. */
+/**
+ * A value written through the key-value API may be invalid JSON, too deep, or have a number that JavaScript would change. It is read as its
+ * text, as in the HTTP API: one such key must not hide the others.
+ */
 export function configValue<Value>(bytes: Uint8Array): Value {
   // The caller names the type of its settings.
   try {
-    return fromJsonBytes(bytes) as Value;
+    const value = fromJsonBytes(bytes);
+    return (isNestedTooDeep(value) ? toText(bytes) : value) as Value;
   } catch {
     return toText(bytes) as Value;
   }

@@ -30,7 +30,7 @@ export class KvEntry {
     return toText(this.value);
   }
 
-  /** The value read as JSON. @throws SyntaxError when it is not */
+  /** The value read as JSON. @throws SyntaxError when it is not, or has a number that JavaScript would change */
   json<Value = unknown>(): Value {
     // The caller names the type; only the caller knows what was written there.
     return fromJsonBytes(this.value) as Value;

@@ -1,9 +1,11 @@
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { kindOf, parseExactly, stringifyExactly } from './exact-json.js';
 
 /** As written, also where the text begins with a byte order mark. */
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 /** Without that mark, which `JSON.parse` does not know. */
-const jsonDecoder = new TextDecoder();
+const jsonDecoder = new TextDecoder('utf-8', { fatal: true });
+const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** A value as callers give it: text becomes UTF-8. */
 export type ValueInput = string | Uint8Array;
@@ -11,30 +13,46 @@ export type ValueInput = string | Uint8Array;
 /**
  * A copy: a request is sent a moment later, or again after an outage, and the caller may have filled its buffer anew by then. As a Buffer,
  * whose memory comes from Node's pool: a new Uint8Array of 256 B costs more than ten times as much.
+ * @throws InvalidArgumentError for a value that the conversion would change
  */
 export function toBytes(value: ValueInput): Uint8Array {
-  return typeof value === 'string' ? Buffer.from(value, 'utf8') : Buffer.from(value);
+  if (typeof value === 'string') {
+    if (LONE_SURROGATE.test(value)) throw invalidValue('has half of a surrogate pair, which UTF-8 cannot hold');
+    return Buffer.from(value, 'utf8');
+  }
+  return value instanceof Uint8Array ? Buffer.from(value) : untypedBytes(value);
+}
+
+/** What callers without types pass. `Buffer.from` would cut each element of any array down to a byte. */
+function untypedBytes(value: ArrayLike<number>): Uint8Array {
+  const kind = kindOf(value);
+  const isBytes = Array.isArray(value)
+    ? value.every((element) => element === (element & 0xff))
+    : /^(Uint8|Uint8Clamped|Int8)Array$|ArrayBuffer$/.test(kind);
+  if (isBytes) return Buffer.from(new Uint8Array(value));
+  throw invalidValue(`is of type ${kind}; pass a string (such as JSON.stringify(value)) or a Uint8Array`);
+}
+
+function invalidValue(what: string): InvalidArgumentError {
+  return new InvalidArgumentError(`value ${what}`, { details: { field: 'value' } });
 }
 
 export function toText(bytes: Uint8Array): string {
   return textDecoder.decode(bytes);
 }
 
-/** @throws InvalidArgumentError for what JSON cannot express (undefined, functions, cycles, BigInt) */
-export function toJsonBytes(value: unknown): Uint8Array {
-  let text: string | undefined;
-  try {
-    text = JSON.stringify(value);
-  } catch (cause) {
-    throw new InvalidArgumentError('the value cannot be written as JSON', { details: { field: 'value' }, cause });
-  }
-  if (text === undefined) {
-    throw new InvalidArgumentError('the value cannot be written as JSON', { details: { field: 'value' } });
-  }
-  return toBytes(text);
+/** @throws InvalidArgumentError for what JSON cannot hold (NaN, a Set, a function, a cycle) */
+export function toJsonBytes(value: unknown, field = 'value'): Uint8Array {
+  return Buffer.from(stringifyExactly(value, field), 'utf8');
 }
 
-/** @throws SyntaxError when the bytes are not JSON */
+/** @throws SyntaxError when the bytes are not JSON, or have a number that JavaScript would change */
 export function fromJsonBytes(bytes: Uint8Array): unknown {
-  return JSON.parse(jsonDecoder.decode(bytes)) as unknown;
+  let text: string;
+  try {
+    text = jsonDecoder.decode(bytes);
+  } catch (cause) {
+    throw new SyntaxError('the value is not UTF-8 text', { cause });
+  }
+  return parseExactly(text);
 }
