@@ -1,4 +1,6 @@
+import { readEndpoints } from './connection/endpoints.js';
 import { InvalidArgumentError } from './errors/latchkey-error.js';
+import { optionCheck } from './option-warnings.js';
 
 export const DEFAULT_SESSION_TTL_MS = 10_000;
 export const DEFAULT_REQUEST_TIMEOUT_MS = 10_000;
@@ -9,8 +11,8 @@ const MAX_SESSION_TTL_MS = 24 * 60 * 60 * 1000;
 export const MAX_CLIENT_NAME_CHARACTERS = 128;
 
 export type ConnectOptions = {
-  /** `http://host:port` of one or more nodes; any of them will do. */
-  readonly endpoints: readonly string[];
+  /** One or more nodes, as a list or separated by commas: `http://host:7301`, `host:7301`, `https://proxy/path`. Any of them will do. */
+  readonly endpoints: string | URL | readonly (string | URL)[];
   /** How long locks outlive this process at most. Default 10,000. */
   readonly sessionTtlMs?: number;
   /** Told to each node when connecting. At most 128 characters. */
@@ -28,18 +30,24 @@ export type ClientSettings = {
   readonly requestTimeoutMs: number;
 };
 
+const checkOptions = optionCheck<ConnectOptions>('connect', {
+  endpoints: true,
+  sessionTtlMs: true,
+  clientName: true,
+  requestTimeoutMs: true,
+  signal: true,
+});
+
 /** @throws InvalidArgumentError naming the option */
 export function readSettings(options: ConnectOptions): ClientSettings {
+  checkOptions(options);
   const { sessionTtlMs = DEFAULT_SESSION_TTL_MS, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options;
   if (!Number.isInteger(sessionTtlMs) || sessionTtlMs < MIN_SESSION_TTL_MS || sessionTtlMs > MAX_SESSION_TTL_MS) {
     throw invalid('sessionTtlMs', `must be whole milliseconds from ${MIN_SESSION_TTL_MS} to ${MAX_SESSION_TTL_MS}`);
   }
   if (!Number.isFinite(requestTimeoutMs) || requestTimeoutMs <= 0)
     throw invalid('requestTimeoutMs', 'must be positive');
-  if (!Array.isArray(options.endpoints) || options.endpoints.length === 0) {
-    throw invalid('endpoints', 'must name at least one node');
-  }
-  const endpoints = options.endpoints.map(readEndpoint);
+  const endpoints = readEndpoints(options.endpoints);
   return { endpoints, sessionTtlMs, requestTimeoutMs, clientName: readClientName(options.clientName) };
 }
 
@@ -48,17 +56,6 @@ function readClientName(clientName: unknown): string | null {
   if (clientName === undefined || clientName === null) return null;
   if (typeof clientName === 'string' && clientName.length <= MAX_CLIENT_NAME_CHARACTERS) return clientName;
   throw invalid('clientName', `must be text of at most ${MAX_CLIENT_NAME_CHARACTERS} characters`);
-}
-
-function readEndpoint(endpoint: unknown): string {
-  if (typeof endpoint !== 'string' || !URL.canParse(endpoint)) {
-    throw invalid('endpoints', `${JSON.stringify(endpoint)} is not a URL`);
-  }
-  const url = new URL(endpoint);
-  if (url.protocol !== 'http:' && url.protocol !== 'https:') {
-    throw invalid('endpoints', `${endpoint} does not begin with http:// or https://`);
-  }
-  return url.origin;
 }
 
 function invalid(field: string, what: string): InvalidArgumentError {

@@ -5,7 +5,7 @@ import { NodeWebSocket } from 'socket.io-client';
 /** The part of a `ws` client socket that is used here. */
 type UpgradingSocket = { once(event: 'upgrade', listener: (response: IncomingMessage) => void): void };
 
-/** The dialler's Engine.IO transport: a websocket that shows its TCP socket and does not mask. */
+/** The dialler's Engine.IO transport: a websocket that shows its TCP socket. */
 export class PeerWebSocket extends NodeWebSocket {
   /** Null until the server has agreed to the upgrade. */
   tcp: TcpSocket | null = null;
@@ -15,9 +15,7 @@ export class PeerWebSocket extends NodeWebSocket {
     protocols: string | string[] | undefined,
     options: Record<string, unknown>,
   ): unknown {
-    // Masking protects proxies from scripts in browsers, and costs a pass over all bytes on both sides. `ws` skips it for the
-    // mask 0, which is what its freshly allocated mask buffer holds when nothing is put into it.
-    const websocket: UpgradingSocket = super.createSocket(uri, protocols, { ...options, generateMask: () => {} });
+    const websocket: UpgradingSocket = super.createSocket(uri, protocols, options);
     websocket.once('upgrade', (response) => {
       this.tcp = response.socket;
     });

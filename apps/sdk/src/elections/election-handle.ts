@@ -1,6 +1,7 @@
 import { readSnapshot } from '../kv/range-reader.js';
 import { toJsonBytes } from '../kv/text-codec.js';
 import type { Claims } from '../locks/claims.js';
+import { optionCheck } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchStream } from '../watch/watch-stream.js';
@@ -14,6 +15,11 @@ export type CampaignOptions = {
   /** How long to be a candidate; absent = as long as it takes. */
   readonly waitMs?: number;
 };
+
+type ObserveOptions = { readonly signal?: AbortSignal };
+
+const checkCampaign = optionCheck<CampaignOptions>('campaign', { waitMs: true, signal: true });
+const checkObserve = optionCheck<ObserveOptions>('observe', { signal: true });
 
 /** An election by its name: `latchkey.election('scheduler')`. */
 export class ElectionHandle {
@@ -29,14 +35,16 @@ export class ElectionHandle {
    * @throws LockHeldError when `waitMs` is over; UnavailableError; the signal's reason
    */
   async campaign(value: unknown, options: CampaignOptions = {}): Promise<Leadership> {
+    checkCampaign(options);
     const request = { ...options, space: 'elections', name: this.name, value: toJsonBytes(value) } as const;
     return new Leadership(this.name, await this.claims.acquire(request), this.requests);
   }
 
   /** The leader now, then every change. Says nothing while there is no leader. */
-  observe<Value = unknown>(options: { readonly signal?: AbortSignal } = {}): WatchStream<Leader<Value>> {
+  observe<Value = unknown>(options: ObserveOptions = {}): WatchStream<Leader<Value>> {
+    checkObserve(options);
     const { requests, watches, name } = this;
-    return observeElection<Value>({ requests, watches, name, ...options });
+    return observeElection<Value>({ ...options, requests, watches, name });
   }
 
   /** Who leads now; null = nobody. */

@@ -1,4 +1,5 @@
 import type { Consistency, WireEvent, WireRange } from '@latchkey/contracts';
+import { optionCheck } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { eventRevision } from '../watch/watch-buffer.js';
 import type { WatchHub } from '../watch/watch-hub.js';
@@ -37,6 +38,8 @@ export type KvEvent = {
   /** null when there was none, or it was not asked for. */
   readonly previous: KvEntry | null;
 };
+
+const checkWatch = optionCheck<KvWatchOptions>('kv.watch', { fromRevision: true, previous: true, signal: true });
 
 /** The key space itself. Values are bytes: text is written as UTF-8, and read with `entry.text()` or `entry.json()`. */
 export class KvClient {
@@ -78,10 +81,11 @@ export class KvClient {
 
   /**
    * Every change, once, in order, also across lost connections and nodes. A reader who is slow loses nothing: the flow stops and goes on later.
-   * @throws CompactedError (from the loop) when what it would have to go on from is gone
+   * @throws CompactedError (from the loop) when what it would have to go on from is gone, or the cluster has another history
    */
   watch(keyOrRange: string | WireRange, options: KvWatchOptions = {}): WatchStream<KvEvent> {
-    const subscription = this.watches.subscribe({ range: toRange(keyOrRange), ...options });
+    checkWatch(options);
+    const subscription = this.watches.subscribe({ ...options, range: toRange(keyOrRange) });
     return streamFrom({
       pull: () => subscription.next(),
       itemOf: kvEvent,

@@ -1,6 +1,7 @@
 import type { WireLock } from '@latchkey/contracts';
 import { fromJsonBytes, toJsonBytes } from '../kv/text-codec.js';
 import { hasCode } from '../errors/latchkey-error.js';
+import { optionCheck, warnOnce } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { Claims } from './claims.js';
 import { Lock } from './lock.js';
@@ -16,6 +17,8 @@ export type AcquireOptions = {
 
 export type LockContext = { readonly signal: AbortSignal; readonly fencingToken: number; readonly lock: Lock };
 
+const checkAcquire = optionCheck<AcquireOptions>('acquire', { waitMs: true, signal: true, owner: true });
+
 /** A lock by its name: `latchkey.lock('orders/42')`. Costs nothing until it is used. */
 export class LockHandle {
   constructor(
@@ -29,6 +32,7 @@ export class LockHandle {
    * @throws LockHeldError when `waitMs` is over; UnavailableError when no node answers; the signal's reason when it aborts
    */
   async acquire(options: AcquireOptions = {}): Promise<Lock> {
+    checkAcquire(options);
     const { name } = this;
     const { waitMs, signal } = options;
     const owner = options.owner === undefined ? undefined : plainJson(options.owner);
@@ -37,6 +41,8 @@ export class LockHandle {
 
   /** The lock if it is free now, else null. */
   async tryAcquire(options: Omit<AcquireOptions, 'waitMs'> = {}): Promise<Lock | null> {
+    if (Object.hasOwn(options, 'waitMs'))
+      warnOnce('LATCHKEY_UNKNOWN_OPTION', 'tryAcquire() ignores "waitMs"; use acquire() to wait');
     try {
       return await this.acquire({ ...options, waitMs: 0 });
     } catch (error) {
@@ -69,5 +75,5 @@ export class LockHandle {
 
 /** As JSON says it: dates become text, and so on. */
 function plainJson(owner: unknown): unknown {
-  return fromJsonBytes(toJsonBytes(owner));
+  return fromJsonBytes(toJsonBytes(owner, 'owner'));
 }

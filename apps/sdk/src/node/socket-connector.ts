@@ -10,6 +10,7 @@ import type {
 import { Packr } from 'msgpackr';
 import { NodeWebSocket, io, type Socket } from 'socket.io-client';
 import type { Connection, ConnectionListener, Connector } from '../ports/connector.js';
+import { nodeClock } from './node-clock.js';
 import * as parser from './packet-parser.js';
 import {
   CLIENT_EVENTS,
@@ -39,8 +40,11 @@ export function createSocketConnector(clientName?: string): Connector {
   };
   return {
     open: (endpoint, listener) => {
-      const socket = io(endpoint, {
-        path: CLIENT_SOCKET_PATH,
+      // Socket.IO would take a path in the URL for a namespace.
+      const { origin, pathname } = new URL(endpoint);
+      const socket = io(origin, {
+        path: pathname.replace(/\/$/, '') + CLIENT_SOCKET_PATH,
+        useNativeTimers: true,
         parser,
         transports: [ClientWebSocket],
         reconnection: false,
@@ -54,19 +58,25 @@ export function createSocketConnector(clientName?: string): Connector {
 }
 
 class ClientWebSocket extends NodeWebSocket {
-  #wire: { readonly bytesRead: number } | null = null;
+  #wire: IncomingMessage['socket'] | null = null;
 
   get receivedBytes(): number {
     return this.#wire?.bytesRead ?? 0;
   }
 
   override createSocket(uri: string, protocols: string | string[] | undefined, options: object): unknown {
-    // Masking protects proxies from scripts in browsers, and costs a pass over all bytes on both sides. `ws` skips it for the
-    // mask 0, which is what its freshly allocated mask buffer holds when nothing is put into it.
-    const generateMask = () => {};
-    const webSocket = super.createSocket(uri, protocols, { ...options, closeTimeout: CLOSE_TIMEOUT_MS, generateMask });
+    const webSocket = super.createSocket(uri, protocols, options);
     webSocket.on('upgrade', ({ socket }: IncomingMessage) => (this.#wire = socket));
     return webSocket;
+  }
+
+  /** Not left to the `closeTimeout` option of `ws`, which older versions lack and fake timers stop. */
+  override doClose(): void {
+    super.doClose();
+    const wire = this.#wire;
+    if (wire === null || wire.destroyed) return;
+    const timer = nodeClock.setTimer(CLOSE_TIMEOUT_MS, () => wire.destroy());
+    wire.once('close', () => timer.cancel());
   }
 }
 

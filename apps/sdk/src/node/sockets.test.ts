@@ -125,7 +125,7 @@ describe('the client over real sockets', () => {
   });
 
   it('refuses an endpoint that is not a URL before doing anything', async () => {
-    await expect(connect({ endpoints: ['localhost:7301'] })).rejects.toMatchObject({
+    await expect(connect({ endpoints: ['localhost:port'] })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       field: 'endpoints',
     });
