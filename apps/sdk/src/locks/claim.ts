@@ -1,5 +1,5 @@
 import type { WireQueueSpace } from '@latchkey/contracts';
-import { LockNotHeldError } from '../errors/latchkey-error.js';
+import { LockNotHeldError, SessionLostError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
 
 export type ClaimParts = {
@@ -41,9 +41,14 @@ export class Claim {
 
   /** @throws SessionLostError past the deadline, LockNotHeldError after release or when it was taken away */
   assertHeld(): void {
-    // Asking the lease may find the deadline passed, which ends this claim before the next line reads its state.
-    if (this.parts.lease.isLive && this.#state === 'held') return;
+    if (this.remainingMs > 0) return;
     this.#hearOfLoss();
+    if (this.#state === 'held' && this.parts.lease.isLive) {
+      throw new SessionLostError(
+        `${this.parts.name} may be lost: the system was suspended or its clock jumped, and the session is not yet confirmed`,
+        { retry: 'safe', details: { lease: this.parts.lease.id, reason: 'unconfirmed' } },
+      );
+    }
     throw this.#whyEnded();
   }
 

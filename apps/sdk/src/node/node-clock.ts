@@ -1,10 +1,17 @@
+import * as timers from 'node:timers';
 import type { Clock } from '../ports/clock.js';
 
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
+// Captured at load: the cluster runs in real time, whatever fake timers the application's tests install.
+const { setTimeout, clearTimeout, setImmediate } = timers;
+const { hrtime } = process;
+const SystemDate = Date;
+
 /** Monotonic time with the same zero in every thread of the process, which `performance.now()` has not. */
 export const nodeClock: Clock = {
-  nowMs: () => Number(process.hrtime.bigint()) / 1e6,
+  nowMs: () => Number(hrtime.bigint()) / 1e6,
+  wallMs: () => SystemDate.now(),
   setTimer: (delayMs, callback) => {
     // Rounded up: a timer that fires a fraction too early would find its deadline not yet reached, and be set again.
     const timer = setTimeout(callback, Math.min(Math.ceil(delayMs), MAX_TIMER_MS));

@@ -2,6 +2,7 @@ import { SessionLostError } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { RenewalClock } from '../ports/heartbeat.js';
 import { JEOPARDY_FRACTION, leaseDeadlineMs } from './lease-deadline.js';
+import { RECONFIRM_MS, type SuspendDetector } from './suspend-detector.js';
 
 export type KeptLeaseParts = {
   readonly id: string;
@@ -10,6 +11,7 @@ export type KeptLeaseParts = {
   readonly grantedAtMs: number;
   readonly renewals: RenewalClock;
   readonly clock: Clock;
+  readonly suspends: SuspendDetector;
   readonly inJeopardy: (lease: KeptLease) => void;
 };
 
@@ -23,6 +25,7 @@ export class KeptLease {
   #state: 'live' | 'lost' | 'ended' = 'live';
   #timer: Timer | null = null;
   #jeopardyReported = false;
+  #confirmedAtMs: number;
   #loss: SessionLostError | null = null;
   #whenLost: ((error: SessionLostError) => void)[] = [];
   #whenEnded: () => void = () => undefined;
@@ -30,19 +33,32 @@ export class KeptLease {
   constructor(private readonly parts: KeptLeaseParts) {
     this.id = parts.id;
     this.ttlMs = parts.ttlMs;
+    this.#confirmedAtMs = parts.grantedAtMs;
     this.#arm();
   }
 
-  /** Evaluated now, by the clock: true only while no node can have given the lease up. */
+  /** Evaluated now, by the clock: not lost or ended. While it is re-confirmed after a suspend, it is live but `remainingMs` may be 0. */
   get isLive(): boolean {
-    if (this.#state === 'live' && this.remainingMs <= 0) this.lose('it was not renewed in time');
+    if (this.#state === 'live' && this.#lossMs() <= this.parts.clock.nowMs()) this.lose('it was not renewed in time');
     return this.#state === 'live';
   }
 
   /** How long it can still be relied on without another renewal. */
   get remainingMs(): number {
     if (this.#state !== 'live') return 0;
-    return Math.max(0, leaseDeadlineMs(this.#lastRenewalMs(), this.ttlMs) - this.parts.clock.nowMs());
+    const renewedAtMs = this.#lastRenewalMs();
+    const suspendedMs = this.parts.suspends.since(renewedAtMs)?.gapMs ?? 0;
+    return Math.max(0, leaseDeadlineMs(renewedAtMs, this.ttlMs) - suspendedMs - this.parts.clock.nowMs());
+  }
+
+  /** Renews at once, and sets the timer again: a suspend brings the deadline forward. */
+  async reconfirm(renew: () => Promise<unknown>): Promise<void> {
+    if (!this.isLive) return;
+    this.#timer?.cancel();
+    this.#arm();
+    const sentAtMs = this.parts.clock.nowMs();
+    await renew();
+    this.#confirmedAtMs = Math.max(this.#confirmedAtMs, sentAtMs);
   }
 
   /** What everybody is told who relied on it; null unless it is lost. */
@@ -81,11 +97,21 @@ export class KeptLease {
   }
 
   #lastRenewalMs(): number {
-    return Math.max(this.parts.grantedAtMs, this.parts.renewals.lastSentAtMs());
+    return Math.max(this.#confirmedAtMs, this.parts.renewals.lastSentAtMs());
+  }
+
+  /** When it counts as lost, unless it is renewed. */
+  #lossMs(): number {
+    const renewedAtMs = this.#lastRenewalMs();
+    const deadlineMs = leaseDeadlineMs(renewedAtMs, this.ttlMs);
+    const jump = this.parts.suspends.since(renewedAtMs);
+    if (jump === null) return deadlineMs;
+    const wallDeadlineMs = deadlineMs - jump.gapMs;
+    return wallDeadlineMs > jump.atMs ? wallDeadlineMs : Math.min(deadlineMs, jump.atMs + RECONFIRM_MS);
   }
 
   #arm(): void {
-    const deadlineMs = leaseDeadlineMs(this.#lastRenewalMs(), this.ttlMs);
+    const deadlineMs = this.#lossMs();
     const wakeMs = this.#jeopardyReported ? deadlineMs : Math.min(deadlineMs, this.#jeopardyMs());
     this.#timer = this.parts.clock.setTimer(Math.max(0, wakeMs - this.parts.clock.nowMs()), () => this.#check());
   }

@@ -3,6 +3,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Heartbeat } from '../ports/heartbeat.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { KeptLease } from './kept-lease.js';
+import { SuspendDetector } from './suspend-detector.js';
 
 export type LeaseGranterParts = {
   readonly requests: RequestPort;
@@ -15,10 +16,12 @@ export type LeaseGranterParts = {
 /** Makes leases and keeps them alive. Knows every live one by id. */
 export class LeaseGranter {
   readonly #leases = new Map<string, KeptLease>();
+  readonly #suspends: SuspendDetector;
   #closed = false;
 
   constructor(private readonly parts: LeaseGranterParts) {
     parts.heartbeat.onGone = (leaseId) => this.gone(leaseId);
+    this.#suspends = new SuspendDetector(parts.clock, () => this.reconfirm());
   }
 
   /**
@@ -26,6 +29,7 @@ export class LeaseGranter {
    * @throws ClientClosedError
    */
   async grant(ttlMs: number, deadlineMs: number, inJeopardy: (lease: KeptLease) => void): Promise<KeptLease> {
+    this.#suspends.start();
     for (;;) {
       const id = this.parts.newLeaseId();
       const grantedAtMs = this.parts.clock.nowMs();
@@ -34,7 +38,15 @@ export class LeaseGranter {
       if (this.#closed) throw new ClientClosedError();
       const renewals = this.parts.heartbeat.keep(id, grantedTtlMs);
       const { clock } = this.parts;
-      const lease = new KeptLease({ id, ttlMs: grantedTtlMs, grantedAtMs, renewals, clock, inJeopardy });
+      const lease = new KeptLease({
+        id,
+        ttlMs: grantedTtlMs,
+        grantedAtMs,
+        renewals,
+        clock,
+        suspends: this.#suspends,
+        inJeopardy,
+      });
       // The answer took longer than the lease can be trusted, e.g. because no node was there to ask.
       if (!lease.isLive) {
         this.parts.heartbeat.drop(id);
@@ -64,6 +76,7 @@ export class LeaseGranter {
   /** Keeps nothing alive any longer. */
   close(): void {
     this.#closed = true;
+    this.#suspends.stop();
     for (const lease of this.live) lease.end();
     this.#leases.clear();
   }
@@ -74,6 +87,19 @@ export class LeaseGranter {
 
   get live(): readonly KeptLease[] {
     return [...this.#leases.values()];
+  }
+
+  /** Asks the cluster now whether it still knows each lease. */
+  reconfirm(): void {
+    for (const lease of this.live) {
+      const { id } = lease;
+      lease
+        .reconfirm(() => this.parts.requests.call({ op: 'leaseKeepAlive', id }))
+        .catch((error: unknown) => {
+          // After any other failure, the heartbeat and the deadline decide.
+          if (hasCode(error, 'LEASE_NOT_FOUND')) this.gone(id);
+        });
+    }
   }
 
   #forget(id: string): void {
