@@ -22,6 +22,7 @@ export const CLOSE_TIMEOUT_MS = 2_000;
 export type ClientEvents = {
   sessionJeopardy: { readonly remainingMs: number };
   sessionLost: { readonly error: Error };
+  historyChanged: { readonly reason: string };
   connected: { readonly endpoint: string };
   disconnected: { readonly endpoint: string; readonly reason: string };
 };
@@ -64,6 +65,7 @@ export class ClientCore {
       listener: {
         connected: (endpoint) => this.#connected(endpoint),
         disconnected: (endpoint, reason) => this.#disconnected(endpoint, reason),
+        history: (historyId) => this.watches.history.announced(historyId),
         connectFailed: (endpoint, end) => this.#connectFailed(endpoint, end),
         responses: (frame) => {
           this.#heard();
@@ -83,7 +85,7 @@ export class ClientCore {
       sessionRefused: (session) => this.#sessions.refused(session),
       nodeUseless: (reason) => this.#connection.failOver(reason),
     });
-    this.watches = new WatchHub(this.requests, clock);
+    this.watches = new WatchHub(this.requests, clock, (reason) => this.#historyChanged(reason));
     this.#probe = new LivenessProbe({
       clock,
       traffic: () => (this.requests.awaitsAnswers ? 'requests' : this.watches.size > 0 ? 'watches' : 'none'),
@@ -104,8 +106,9 @@ export class ClientCore {
       lost: (lease, error) => {
         this.requests.endSession(lease.id, error);
         // After the signals of all that was held under it.
-        queueMicrotask(() => this.events.emit('sessionLost', { error }));
+        void Promise.resolve().then(() => this.events.emit('sessionLost', { error }));
       },
+      limitReached: (error) => this.requests.refuseWaitingWrites(error),
       failed: (error) => this.#rejectOpening(error),
     });
     const { requests, watches } = this;
@@ -187,6 +190,12 @@ export class ClientCore {
     this.#connection.preferLeader();
   }
 
+  /** The heartbeat has its own connection, and may not notice for a third of the TTL. */
+  #historyChanged(reason: string): void {
+    this.granter.reconfirm();
+    this.events.emit('historyChanged', { reason });
+  }
+
   #heard(): void {
     this.#probe.heard();
     this.#connection.trust();
@@ -220,7 +229,7 @@ export class ClientCore {
   }
 }
 
-/** A refusal that would come again. */
+/** A refusal that would come again, or a limit that the caller should hear of at once. */
 function isFinal(error: ErrorBody | null): boolean {
-  return error?.code === 'PROTOCOL_VERSION' || error?.code === 'UNAUTHENTICATED';
+  return error?.code === 'OVERLOADED' || error?.code === 'PROTOCOL_VERSION' || error?.code === 'UNAUTHENTICATED';
 }

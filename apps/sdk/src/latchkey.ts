@@ -5,6 +5,9 @@ import { ElectionHandle } from './elections/election-handle.js';
 import { KvClient } from './kv/kv-client.js';
 import { Lease } from './leases/lease.js';
 import { LockHandle } from './locks/lock-handle.js';
+import { optionCheck } from './option-warnings.js';
+
+const checkLease = optionCheck<{ readonly ttlMs: number }>('lease', { ttlMs: true });
 
 export type ClientStatus = {
   /** As the connected node answers; null when none answers in time. */
@@ -47,6 +50,7 @@ export class Latchkey implements AsyncDisposable {
 
   /** A lease of its own, renewed by the same heartbeat as the session. */
   async lease(options: { readonly ttlMs: number }): Promise<Lease> {
+    checkLease(options);
     const lease = await this.core.granter.grant(options.ttlMs, this.core.deadlineMs(), () => undefined);
     return new Lease(lease, this.core.granter);
   }
@@ -65,6 +69,7 @@ export class Latchkey implements AsyncDisposable {
   /**
    * - `sessionJeopardy`: no renewal has come through for half of the TTL; the locks are still held.
    * - `sessionLost`: all locks of this client are lost, and their signals have aborted. A new session is being made.
+   * - `historyChanged`: the cluster was recreated or restored. Discard the revisions that you have kept.
    * - `connected`, `disconnected`: of the main connection; calls go on by themselves.
    *
    * The answer takes the listener back.

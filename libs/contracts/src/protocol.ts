@@ -50,8 +50,9 @@ export type WatchFrame = readonly (readonly [watchId: number, message: WatchMess
 /**
  * Node → client, event `node`: who it is and whom it follows (itself when it leads, null when it knows of no leader). Sent when
  * the connection opens, and whenever it changes. Where the nodes are is not said: the client knows endpoints of its own.
+ * `historyId` differs between clusters whose revisions are unrelated; it is absent until the node has applied cluster version 5.
  */
-export type NodeAnnouncement = readonly [nodeId: string, leaderId: string | null];
+export type NodeAnnouncement = readonly [nodeId: string, leaderId: string | null, historyId?: string];
 
 /** Limits of one connection; a frame beyond them is refused as a whole (TOO_LARGE, INVALID_ARGUMENT). */
 export const MAX_FRAME_BYTES = 4 * 1024 * 1024;

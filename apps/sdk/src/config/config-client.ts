@@ -3,6 +3,7 @@ import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { readSnapshot } from '../kv/range-reader.js';
 import { toJsonBytes } from '../kv/text-codec.js';
+import { optionCheck } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchStream } from '../watch/watch-stream.js';
@@ -10,13 +11,19 @@ import type { ConfigEntry, ConfigVersion } from './config-entry.js';
 import { configEntry } from './config-entry.js';
 import type { ConfigChange, ConfigWatchOptions } from './config-watch.js';
 import { watchConfig } from './config-watch.js';
-import type { LiveConfig } from './live-config.js';
+import type { LiveConfig, LiveConfigParts } from './live-config.js';
 import { openLiveConfig } from './live-config.js';
 
 export type ConfigWriteOptions = {
   /** The entry's revision that must be current; 0 = it must not exist. */
   readonly ifRevision?: number;
 };
+
+type RollbackOptions = { readonly toRevision: number };
+
+const checkRollback = optionCheck<RollbackOptions>('config.rollback', { toRevision: true });
+const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', { fromRevision: true, signal: true });
+const checkLive = optionCheck<LiveConfigParts['options']>('config.live', { signal: true });
 
 /** One namespace of settings: JSON values under text keys. A view of the keys `config/<namespace>/…`. */
 export class ConfigClient {
@@ -27,14 +34,16 @@ export class ConfigClient {
     private readonly requests: RequestPort,
     private readonly watches: WatchHub,
   ) {
-    if (namespace === '' || namespace.includes('/')) {
-      throw new InvalidArgumentError('a namespace is text without a slash', { details: { field: 'namespace' } });
+    if (typeof namespace !== 'string' || namespace === '' || namespace.includes('/')) {
+      throw new InvalidArgumentError('namespace must be non-empty text without a slash', {
+        details: { field: 'namespace' },
+      });
     }
     this.#keyPrefix = `config/${namespace}/`;
   }
 
   async get<Value = unknown>(key: string): Promise<ConfigEntry<Value> | null> {
-    const { record } = await this.requests.call({ op: 'get', key: this.#keyPrefix + key });
+    const { record } = await this.requests.call({ op: 'get', key: this.#fullKey(key) });
     return record === null ? null : configEntry<Value>(record, this.#keyPrefix);
   }
 
@@ -47,7 +56,7 @@ export class ConfigClient {
   /** @throws RevisionMismatchError when `ifRevision` is not the current one */
   async set(key: string, value: unknown, options: ConfigWriteOptions = {}): Promise<{ readonly revision: number }> {
     checkConditions(options);
-    const request = { op: 'put', key: this.#keyPrefix + key, value: toJsonBytes(value), ...options } as const;
+    const request = { op: 'put', key: this.#fullKey(key), value: toJsonBytes(value), ...options } as const;
     const { revision } = await this.requests.call(request);
     return { revision };
   }
@@ -57,14 +66,14 @@ export class ConfigClient {
     options: ConfigWriteOptions = {},
   ): Promise<{ readonly revision: number; readonly deleted: boolean }> {
     checkConditions(options);
-    const request = { op: 'delete', range: { key: this.#keyPrefix + key }, ...options } as const;
+    const request = { op: 'delete', range: { key: this.#fullKey(key) }, ...options } as const;
     const { revision, deleted } = await this.requests.call(request);
     return { revision, deleted: deleted > 0 };
   }
 
   /** Every version that is still kept, oldest first. */
   async history<Value = unknown>(key: string): Promise<readonly ConfigVersion<Value>[]> {
-    const versions = await this.#versions(this.#keyPrefix + key);
+    const versions = await this.#versions(this.#fullKey(key));
     return versions.map(({ revision, record }) => {
       if (record === null) return { revision, deleted: true, value: undefined, version: 0, updatedAt: null };
       const { value, version, updatedAt } = configEntry<Value>(record, this.#keyPrefix);
@@ -76,8 +85,9 @@ export class ConfigClient {
    * Makes the value as of `toRevision` current again, as a new revision; deletes the entry if it did not exist then.
    * @throws CompactedError when that revision is gone; RevisionMismatchError when the entry changes meanwhile
    */
-  async rollback(key: string, options: { readonly toRevision: number }): Promise<{ readonly revision: number }> {
-    const fullKey = this.#keyPrefix + key;
+  async rollback(key: string, options: RollbackOptions): Promise<{ readonly revision: number }> {
+    checkRollback(options);
+    const fullKey = this.#fullKey(key);
     const [then, now] = await Promise.all([
       this.#recordAt(fullKey, options.toRevision),
       this.requests.call({ op: 'get', key: fullKey }),
@@ -96,17 +106,25 @@ export class ConfigClient {
 
   /** Every change below `prefix`, once, in order, without a gap; see `ConfigChange` for `reset`. */
   watch<Value = unknown>(prefix = '', options: ConfigWatchOptions = {}): WatchStream<ConfigChange<Value>> {
+    checkWatch(options);
     const { requests, watches } = this;
     return watchConfig<Value>({ requests, watches, keyPrefix: this.#keyPrefix, prefix, options });
   }
 
-  /** The settings below `path/`, or all for '', as one object that keeps itself up to date. Resolves when it has its first value. */
-  live<Value extends object>(
-    path: string,
-    options: { readonly signal?: AbortSignal } = {},
-  ): Promise<LiveConfig<Value>> {
+  /**
+   * The value at `path`, overlaid with the settings below `path/`, as one object that keeps itself up to date. A path that ends with a slash
+   * takes only the settings below it, and '' the whole namespace. Resolves when it has its first value.
+   */
+  live<Value extends object>(path: string, options: LiveConfigParts['options'] = {}): Promise<LiveConfig<Value>> {
+    checkLive(options);
     const { requests, watches } = this;
     return openLiveConfig<Value>({ requests, watches, keyPrefix: this.#keyPrefix, path, options });
+  }
+
+  /** Concatenation alone would turn a missing key into one named "undefined". */
+  #fullKey(key: string): string {
+    if (typeof key === 'string' || Number.isFinite(key)) return this.#keyPrefix + key;
+    throw new InvalidArgumentError(`key must be a string, not ${typeof key}`, { details: { field: 'key' } });
   }
 
   /** Reaches further back than a read: a compaction keeps the version that is current then, however old it is. */

@@ -1,4 +1,4 @@
-import type { WireEvent } from '@latchkey/contracts';
+import type { WireEvent, WireRange } from '@latchkey/contracts';
 import { ClientClosedError, CompactedError, UnavailableError } from '../errors/latchkey-error.js';
 import { readSnapshot } from '../kv/range-reader.js';
 import type { RequestPort } from '../requests/request-port.js';
@@ -27,7 +27,8 @@ export type ConfigChange<Value = unknown> =
       readonly revision: number;
     }
   /**
-   * What lies between was compacted away: forget everything below `key` (the watched prefix) and take `entries`, which is all there was at
+   * What lies between was compacted away, or the cluster has another history (then `revision` may be lower than before):
+   * forget everything below `key` (the watched prefix) and take `entries`, which is all there was at
    * `revision`. Changes from the next revision on follow.
    */
   | {
@@ -54,6 +55,10 @@ export type ConfigWatchParts = {
   readonly keyPrefix: string;
   /** Of the keys inside the namespace. */
   readonly prefix: string;
+  /** The keys to watch, if not all that begin with `prefix`. */
+  readonly range?: WireRange;
+  /** The history that `options.fromRevision` belongs to; default: the current one. */
+  readonly historyEpoch?: number;
   readonly options: ConfigWatchOptions;
 };
 
@@ -66,10 +71,12 @@ export const watchConfig = <Value>(parts: ConfigWatchParts): WatchStream<ConfigC
 /** The same, for who takes all that comes at once. */
 export function configSource<Value>(parts: ConfigWatchParts): WatchSource<ConfigPart<Value>, ConfigChange<Value>> {
   const { requests, watches, keyPrefix, prefix, options } = parts;
-  const range = { prefix: keyPrefix + prefix };
+  const range = parts.range ?? { prefix: keyPrefix + prefix };
+  let historyEpoch = parts.historyEpoch ?? watches.history.epoch;
   const subscribe = (fromRevision?: number): Subscription =>
     watches.subscribe({
       range,
+      historyEpoch,
       previous: true,
       ...(options.signal === undefined ? {} : { signal: options.signal }),
       ...(fromRevision === undefined ? {} : { fromRevision }),
@@ -79,6 +86,7 @@ export function configSource<Value>(parts: ConfigWatchParts): WatchSource<Config
 
   const reset = async (): Promise<readonly ConfigReset<Value>[] | null> => {
     const { receivedThrough } = subscription;
+    const snapshotEpoch = watches.history.epoch;
     const snapshot = await readSnapshot(requests, range).catch((error: unknown) => {
       if (error instanceof ClientClosedError) return 'closed';
       if (error instanceof UnavailableError || error instanceof CompactedError) return null;
@@ -86,11 +94,14 @@ export function configSource<Value>(parts: ConfigWatchParts): WatchSource<Config
     });
     if (snapshot === 'closed') return null;
     if (snapshot === null) {
+      // A watch of an old history fails without a round trip, which must not become a busy loop.
+      if (historyEpoch !== watches.history.epoch) await watches.pause();
       // Opened where it was, it leads back to here as soon as a node can say again that this is gone.
       if (!stopped) subscription = subscribe((receivedThrough ?? 0) + 1);
       return [];
     }
     const { revision, records } = snapshot;
+    historyEpoch = snapshotEpoch;
     if (!stopped) subscription = subscribe(revision + 1);
     const entries = records.map((record) => configEntry<Value>(record, keyPrefix));
     return [{ type: 'reset', key: prefix, value: null, previous: null, revision, entries }];

@@ -1,5 +1,7 @@
+import type { WireRange } from '@latchkey/contracts';
 import { EventHub } from '../client-events.js';
 import { hasCode } from '../errors/latchkey-error.js';
+import { prefixEnd } from '../kv/key-range.js';
 import { readSnapshot } from '../kv/range-reader.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
@@ -19,21 +21,31 @@ type Folder = Record<string, unknown>;
 type ConfigSource = ReturnType<typeof configSource>;
 type LiveEvents<Value> = { change: { readonly value: Value; readonly revision: number }; error: unknown };
 
-/** Settings below `<path>/` as one object: `limits/max` is `value.max`, `limits/http/rate` is `value.http.rate`. A new object whenever they change. */
+/**
+ * The value at `<path>` and the settings below `<path>/` as one object:
+ * `limits/max` is `value.max`, `limits/http/rate` is `value.http.rate`. A new object whenever they change.
+ */
 export class LiveConfig<Value extends object> implements Disposable {
   readonly #events = new EventHub<LiveEvents<Value>>();
   readonly #byKey = new Map<string, unknown>();
   #value: Value;
   #revision: number;
+  /** Of the first snapshot. A watch that is reopened in another history begins with a reset. */
+  readonly #historyEpoch: number;
   #changes: ConfigSource;
   #closed = false;
 
   constructor(
     private readonly parts: LiveConfigParts,
-    snapshot: { readonly revision: number; readonly values: ReadonlyMap<string, unknown> },
+    snapshot: {
+      readonly revision: number;
+      readonly historyEpoch: number;
+      readonly values: ReadonlyMap<string, unknown>;
+    },
   ) {
     this.#byKey = new Map(snapshot.values);
     this.#revision = snapshot.revision;
+    this.#historyEpoch = snapshot.historyEpoch;
     this.#value = this.#build();
     this.#changes = this.#watch();
     void this.#follow();
@@ -70,7 +82,10 @@ export class LiveConfig<Value extends object> implements Disposable {
     while (!this.#closed) {
       try {
         for (let parts = await this.#changes.pull(); parts !== null; parts = await this.#changes.pull()) {
-          const changes = parts.map((part) => this.#changes.itemOf(part)).filter((change) => change !== null);
+          const changes = parts
+            .map((part) => this.#changes.itemOf(part))
+            .filter((change) => change !== null)
+            .filter(({ key }) => isWithin(this.parts.path, key));
           if (changes.length > 0) this.#apply(changes);
         }
         return;
@@ -86,7 +101,13 @@ export class LiveConfig<Value extends object> implements Disposable {
   /** What follows on the present value. */
   #watch(): ConfigSource {
     const { path, options, ...rest } = this.parts;
-    return configSource({ ...rest, prefix: folderOf(path), options: { ...options, fromRevision: this.#revision + 1 } });
+    return configSource({
+      ...rest,
+      prefix: path,
+      range: rangeOf(this.parts),
+      historyEpoch: this.#historyEpoch,
+      options: { ...options, fromRevision: this.#revision + 1 },
+    });
   }
 
   /**
@@ -109,25 +130,38 @@ export class LiveConfig<Value extends object> implements Disposable {
   }
 
   #build(): Value {
-    const root: Folder = {};
+    const { path } = this.parts;
+    // The value is built as a member of `root`, so that the key at `path` merges like a key at any other level.
+    const root: Folder = { value: {} };
     const folders = new Set([root]);
+    const folder = folderOf(path);
     for (const [key, value] of [...this.#byKey].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      setPath({ root, folders }, key.slice(folderOf(this.parts.path).length).split('/'), value);
+      if (key.startsWith(folder)) setPath({ root, folders }, ['value', ...key.slice(folder.length).split('/')], value);
+      else if (key === path) root['value'] = value;
     }
     // The caller names the shape; what does not fit it is the writer's mistake, which only a schema can refuse.
-    return root as Value;
+    return root['value'] as Value;
   }
 }
 
 export async function openLiveConfig<Value extends object>(parts: LiveConfigParts): Promise<LiveConfig<Value>> {
-  const { requests, keyPrefix, path } = parts;
-  const { revision, records } = await readSnapshot(requests, { prefix: keyPrefix + folderOf(path) });
+  const { requests, keyPrefix, watches } = parts;
+  const historyEpoch = watches.history.epoch;
+  const { revision, records } = await readSnapshot(requests, rangeOf(parts));
   const values = new Map(records.map((record) => [record.key.slice(keyPrefix.length), configValue(record.value)]));
-  return new LiveConfig<Value>(parts, { revision, values });
+  return new LiveConfig<Value>(parts, { revision, historyEpoch, values });
 }
 
 /** Of the whole namespace for ''. */
 const folderOf = (path: string): string => (path === '' || path.endsWith('/') ? path : `${path}/`);
+
+const isWithin = (path: string, key: string): boolean => key === path || key.startsWith(folderOf(path));
+
+/** One range for the key and its folder keeps transactions whole. It also covers siblings such as `limits-old`, which are skipped. */
+function rangeOf({ keyPrefix, path }: LiveConfigParts): WireRange {
+  const prefix = keyPrefix + folderOf(path);
+  return path === folderOf(path) ? { prefix } : { from: keyPrefix + path, to: prefixEnd(prefix) };
+}
 
 /** @param folders those made for this object; everything else belongs to whoever wrote or reads the settings */
 function setPath(

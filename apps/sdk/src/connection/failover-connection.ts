@@ -16,6 +16,8 @@ export interface FailoverListener {
   disconnected(endpoint: string, reason: string): void;
   /** One endpoint could not be reached; the next is tried without further notice. */
   connectFailed(endpoint: string, end: ConnectionEnd): void;
+  /** The history that the node serves, before any of its responses; null if it does not say. */
+  history?(historyId: string | null): void;
   responses(frame: ResponseFrame): void;
   watch(frame: WatchFrame): void;
 }
@@ -111,6 +113,7 @@ export class FailoverConnection {
     return {
       opened: () => listener.connected(endpoint),
       announced: (announcement) => {
+        listener.history?.(announcement[2] ?? null);
         this.#heardOfLeader(announcement[1]);
         this.#leader.heard(endpoint, announcement);
       },
@@ -172,6 +175,7 @@ export class FailoverConnection {
     this.#heardNothing();
     this.#index = this.parts.endpoints.indexOf(endpoint);
     if (left !== null) this.parts.listener.disconnected(left.endpoint, reason);
+    this.parts.listener.history?.(connection.historyId);
     this.parts.listener.connected(endpoint);
   }
 }

@@ -17,6 +17,8 @@ export class NodeConnection {
   readonly endpoint: string;
   isOpen = false;
   hasOpened = false;
+  /** As last announced by the node. */
+  historyId: string | null = null;
   #connection: Connection | null = null;
   #timer: Timer | null = null;
   #isOver = false;
@@ -37,6 +39,7 @@ export class NodeConnection {
     const connection = connector.open(endpoint, {
       opened: () => this.#opened(),
       announced: (announcement) => {
+        this.historyId = announcement[2] ?? null;
         if (!this.#isOver) this.listener.announced(announcement);
       },
       responses: (frame) => this.listener.responses(frame),

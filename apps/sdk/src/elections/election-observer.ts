@@ -54,7 +54,7 @@ export class ElectionView<Value> {
   /** The leader if it, or what it proclaims, is another than at the last call. */
   takeChange(): Leader<Value> | null {
     const { leader } = this;
-    const state = leader === null ? '' : `${leader.fencingToken}/${leader.revision}`;
+    const state = leader === null ? '' : `${leader.lease}/${leader.fencingToken}/${leader.revision}`;
     if (state === this.#seen) return null;
     this.#seen = state;
     return leader;
@@ -109,15 +109,17 @@ export function observeElection<Value>(parts: {
       return [];
     }
   };
+  // Nothing is requested until the stream is read or `opened` is awaited; both share the first pull.
+  let firstPull: ReturnType<typeof pull> | null = null;
+  let pulls = 0;
   return streamFrom({
-    pull,
+    pull: () => (pulls++ === 0 ? (firstPull ??= pull()) : pull()),
     // One by one: a reader who is slow sees every leader, too.
     itemOf: (events) => {
       view.apply(events);
       return view.takeChange();
     },
-    // It begins with a snapshot when it is read, so it misses nothing.
-    opened: () => Promise.resolve(),
+    opened: () => (firstPull ??= pull()).then(() => subscription?.opened()),
     stop: () => {
       stopped = true;
       subscription?.end(null);

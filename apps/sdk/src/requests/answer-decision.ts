@@ -26,7 +26,8 @@ export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): Answe
       return 'retry';
     case 'TOO_MANY':
       // Of watches: one of them has to end first, and whoever waits for that holds up the window for all others.
-      return pending.kind === 'connection' ? 'fail' : 'retry';
+      // Of leases: the same. Only a session's full window of writes clears by itself.
+      return isWrite(pending) ? 'retry' : 'fail';
     case 'OUTCOME_UNKNOWN':
       return pending.kind === 'connection' || body.retry === 'never' ? 'fail' : 'retry';
     case 'INTERNAL':

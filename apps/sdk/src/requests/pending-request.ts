@@ -1,5 +1,5 @@
 import type { ClientRequest, ClientResult, ErrorBody } from '@latchkey/contracts';
-import { OutcomeUnknownError, UnavailableError, errorFromBody } from '../errors/latchkey-error.js';
+import { LatchkeyError, OutcomeUnknownError, UnavailableError, errorFromBody } from '../errors/latchkey-error.js';
 import type { OperationKind } from './operation-traits.js';
 
 /** A request that its caller still waits for. */
@@ -43,4 +43,12 @@ export function abandonmentError(pending: PendingRequest, why: string): Error {
   if (cause !== undefined && cause.code === 'TOO_MANY') return cause;
   const lastAnswer = pending.lastError === null ? 'no node answered' : `last answer: ${pending.lastError.message}`;
   return new UnavailableError(`${op}: ${why} (${lastAnswer}); nothing was done`, { cause });
+}
+
+export function byId(a: PendingRequest, b: PendingRequest): number {
+  return a.id - b.id;
+}
+
+export function cancelledError(): LatchkeyError {
+  return new LatchkeyError('CANCELLED', 'the request was cancelled by its caller', { retry: 'safe' });
 }

@@ -1,7 +1,7 @@
 import type { ClientRequest, ErrorBody, RequestFrame, ResponseFrame, ResultOf } from '@latchkey/contracts';
 import {
   ClientClosedError,
-  LatchkeyError,
+  type LatchkeyError,
   OutcomeUnknownError,
   SessionLostError,
   UnavailableError,
@@ -15,7 +15,7 @@ import { FollowUps } from './follow-ups.js';
 import { buildFrames } from './frame-builder.js';
 import { OPERATION_KINDS, isOutsideWindow, mayUseReserve } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
-import { abandonmentError, isWrite } from './pending-request.js';
+import { abandonmentError, byId, cancelledError, isWrite } from './pending-request.js';
 import type { Call, CallOptions, RequestPort } from './request-port.js';
 import { requestSize } from './request-size.js';
 import { UnansweredRequests } from './unanswered-requests.js';
@@ -134,6 +134,12 @@ export class RequestPipeline implements RequestPort {
       if (pending.kind === 'leaseWrite' && pending.session === session) this.#fail(pending, error);
     }
     for (const pending of this.#followUps.takeOfSession(session)) pending.reject(error);
+  }
+
+  /** No session can be had for now: fails the writes that wait for one. */
+  refuseWaitingWrites(error: LatchkeyError): void {
+    for (const pending of this.#pending.all())
+      if (isWrite(pending) && pending.session === null) this.#fail(pending, error);
   }
 
   responses(frame: ResponseFrame): void {
@@ -385,12 +391,4 @@ export class RequestPipeline implements RequestPort {
     this.#scheduleFlush();
     return earliestMs;
   }
-}
-
-function byId(a: PendingRequest, b: PendingRequest): number {
-  return a.id - b.id;
-}
-
-function cancelledError(): LatchkeyError {
-  return new LatchkeyError('CANCELLED', 'the request was cancelled by its caller', { retry: 'safe' });
 }

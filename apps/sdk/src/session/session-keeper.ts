@@ -15,6 +15,8 @@ export type SessionKeeperParts = {
   readonly sessionChanged: (lease: KeptLease | null) => void;
   readonly inJeopardy: (lease: KeptLease) => void;
   readonly lost: (lease: KeptLease, error: SessionLostError) => void;
+  /** The cluster is at its lease limit. The keeper goes on trying. */
+  readonly limitReached: (error: LatchkeyError) => void;
   /** No session can ever be had, e.g. its TTL is refused. */
   readonly failed: (error: unknown) => void;
 };
@@ -78,7 +80,11 @@ export class SessionKeeper {
     this.#closedBy ??= error;
     this.#reopening?.cancel();
     this.#current = null;
-    for (const waiter of this.#waiters) waiter.reject(this.#closedBy);
+    this.#rejectWaiters(this.#closedBy);
+  }
+
+  #rejectWaiters(error: unknown): void {
+    for (const waiter of this.#waiters) waiter.reject(error);
     this.#waiters.clear();
   }
 
@@ -95,6 +101,10 @@ export class SessionKeeper {
       if (this.#closedBy !== null) return;
       if (error instanceof LatchkeyError && error.retry !== 'never') {
         this.#reopening = this.parts.clock.setTimer(REOPEN_SESSION_MS, () => void this.#open());
+        if (error.code === 'TOO_MANY') {
+          this.#rejectWaiters(error);
+          this.parts.limitReached(error);
+        }
         return;
       }
       this.close(error);

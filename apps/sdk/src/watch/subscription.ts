@@ -1,12 +1,14 @@
 import type { WatchMessage, WatchRequest, WireEvent, WireRange } from '@latchkey/contracts';
 import type { LatchkeyError } from '../errors/latchkey-error.js';
-import { errorFromBody } from '../errors/latchkey-error.js';
+import { errorFromBody, hasCode } from '../errors/latchkey-error.js';
 import { WATCH_BUFFER_HIGH, WatchBuffer, eventRevision } from './watch-buffer.js';
 
 export type SubscriptionOptions = {
   readonly range: WireRange;
   /** Inclusive; absent = from now on. */
   readonly fromRevision?: number;
+  /** The history that `fromRevision` belongs to (`HistoryGuard.epoch`); default: the current one. */
+  readonly historyEpoch?: number;
   readonly previous?: boolean;
   readonly signal?: AbortSignal;
   /** Ends with TOO_MANY when the client has all the watches that it may have, and wants another one that does not give way. */
@@ -37,6 +39,7 @@ export class Subscription {
   readonly #buffer = new WatchBuffer();
   /** null = from now on, not yet told by a node when that is. */
   #nextRevision: number | null;
+  #created = false;
   #resumed = false;
   #paused = false;
   #readers: Reader[] = [];
@@ -63,10 +66,10 @@ export class Subscription {
     return this.#nextRevision === null ? null : this.#nextRevision - 1;
   }
 
-  /** Resolves when it is certain from which revision on events will come, or when it is over. */
-  opened(): Promise<void> {
-    if (this.#nextRevision !== null || this.#ended) return Promise.resolve();
-    return new Promise((resolve) => this.#whenOpened.push(resolve));
+  /** Resolves when a node has accepted the watch, or its reader has ended it. Rejects when it was refused. */
+  async opened(): Promise<void> {
+    if (!this.#created && !this.#ended) await new Promise<void>((resolve) => this.#whenOpened.push(resolve));
+    if (!this.#created && this.#error !== null && !hasCode(this.#error, 'COMPACTED')) throw this.#error;
   }
 
   request(): WatchRequest {
@@ -94,6 +97,7 @@ export class Subscription {
     if (!this.wantsEvents) return;
     switch (message.type) {
       case 'created':
+        this.#created = true;
         this.#nextRevision ??= message.revision + 1;
         this.#tellOpened();
         return;

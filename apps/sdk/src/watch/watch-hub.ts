@@ -1,7 +1,8 @@
-import type { MAX_WATCHES_PER_CONNECTION, WatchFrame } from '@latchkey/contracts';
+import type { MAX_WATCHES_PER_CONNECTION, WatchFrame, WireRange } from '@latchkey/contracts';
 import { ClientClosedError, LatchkeyError } from '../errors/latchkey-error.js';
 import type { Clock } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
+import { HistoryGuard, historyChangedError } from './history-guard.js';
 import type { SubscriptionOptions } from './subscription.js';
 import { Subscription } from './subscription.js';
 
@@ -14,6 +15,7 @@ export const TOO_MANY_WATCHES_PAUSE_MS = 1_000;
 
 /** All watches of a client over its one connection: opens them on every new connection where they were, and sorts what arrives. */
 export class WatchHub {
+  readonly history: HistoryGuard;
   /** Those whose reader is slow are closed on the node, and keep their places here: it must be possible to open them again. */
   readonly #subscriptions = new Set<Subscription>();
   /** Those of them that end when somebody else needs a place. */
@@ -27,7 +29,13 @@ export class WatchHub {
   constructor(
     private readonly requests: RequestPort,
     private readonly clock: Clock,
-  ) {}
+    historyChanged: (reason: string) => void = () => undefined,
+  ) {
+    this.history = new HistoryGuard(requests, clock, (reason) => {
+      for (const each of this.#subscriptions) if (each.receivedThrough !== null) each.end(historyChangedError());
+      historyChanged(reason);
+    });
+  }
 
   get size(): number {
     return this.#open.size;
@@ -54,6 +62,10 @@ export class WatchHub {
     if (!subscription.wantsEvents) return subscription;
     if (this.#closed) {
       subscription.end(new ClientClosedError());
+      return subscription;
+    }
+    if (options.historyEpoch !== undefined && options.historyEpoch !== this.history.epoch) {
+      subscription.end(historyChangedError());
       return subscription;
     }
     const givesWay = options.givesWay === true;
@@ -85,7 +97,15 @@ export class WatchHub {
   }
 
   frame(frame: WatchFrame): void {
-    for (const [watchId, message] of frame) this.#open.get(watchId)?.receive(message);
+    for (const [watchId, message] of frame) {
+      const subscription = this.#open.get(watchId);
+      if (subscription === undefined) continue;
+      if (message.type === 'created')
+        this.history.watchCreated(message.revision, firstKey(subscription.request().range));
+      // Not `progress`, which may repeat a future revision that the caller asked for.
+      if (message.type === 'created' || message.type === 'events') this.history.saw(message.revision);
+      subscription.receive(message);
+    }
   }
 
   close(): void {
@@ -126,5 +146,13 @@ export class WatchHub {
 }
 
 function tooManyWatches(): LatchkeyError {
-  return new LatchkeyError('TOO_MANY', `a client has at most ${MAX_WATCHES} watches`, { retry: 'safe' });
+  return new LatchkeyError('TOO_MANY', `a client has at most ${MAX_WATCHES} watches`, {
+    retry: 'safe',
+    details: { limit: 'watches', max: MAX_WATCHES },
+  });
+}
+
+function firstKey(range: WireRange): string {
+  if ('key' in range) return range.key;
+  return ('prefix' in range ? range.prefix : range.from) || '\u0000';
 }

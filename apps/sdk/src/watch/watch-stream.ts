@@ -2,7 +2,7 @@
 export interface WatchStream<Item> extends AsyncIterableIterator<Item>, AsyncDisposable {
   /**
    * Resolves when the watch is in place: whatever is written afterwards will be seen. Without it, a write made right after the watch
-   * may count as part of the past.
+   * may count as part of the past. Rejects when the watch is refused, as with TOO_MANY; a compaction is reported by the loop only.
    */
   readonly opened: Promise<void>;
   next(): Promise<IteratorResult<Item, undefined>>;
@@ -41,7 +41,10 @@ class PartStream<Part, Item> implements WatchStream<Item> {
   constructor(private readonly source: WatchSource<Part, Item>) {}
 
   get opened(): Promise<void> {
-    return this.source.opened();
+    const opened = this.source.opened();
+    // The loop throws the same error, so a caller need not await this.
+    opened.catch(() => undefined);
+    return opened;
   }
 
   next(): Promise<Result<Item>> {

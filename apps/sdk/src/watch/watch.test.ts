@@ -163,7 +163,7 @@ describe('a watch more than a node serves on one connection', () => {
     world.cluster.node(NODE_1).refuse = ({ op }) => (op === 'watch' ? refusal('TOO_MANY') : null);
     const stream = client.kv.watch({ prefix: 'k' });
     const seen = collect(stream);
-    await world.finish(stream.opened);
+    await expect(world.finish(stream.opened)).rejects.toMatchObject({ code: 'TOO_MANY' });
     expect(seen).toMatchObject({ over: true, error: { code: 'TOO_MANY' } });
   });
 
