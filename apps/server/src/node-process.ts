@@ -1,5 +1,5 @@
 import 'reflect-metadata';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
@@ -9,22 +9,12 @@ import { ClusterNode, NodeEvents, type Loggers } from '@latchkey/node-service';
 import { AppModule } from './app.module.js';
 import { ApiDocs } from './docs/api-docs.js';
 import { ClientGateway } from './gateway/client.gateway.js';
-import { checkBody } from './http/checked-body.js';
-import { ErrorFilter } from './http/error-filter.js';
+import { configureHttp } from './http/configure-http.js';
 import { LocksController } from './http/locks.controller.js';
-import { SameOriginGuard } from './http/same-origin.guard.js';
-import { UnaskedFieldsGuard } from './http/unasked-fields.guard.js';
-import { UnreadAnswers } from './http/unread-answers.js';
 import { NestLogger } from './logging/nest-logger.js';
 import { Metrics } from './metrics/metrics.js';
 import type { NodeSettings } from './settings/settings.js';
 
-/** Base64 of the largest values that one transaction can carry, and the JSON around them. */
-const MAX_BODY_BYTES = 3 * 1024 * 1024;
-const HEADERS_TIMEOUT_MS = 10_000;
-const REQUEST_TIMEOUT_MS = 30_000;
-/** An acquire over HTTP may wait, but never longer in the answer than a proxy would. */
-const KEEP_ALIVE_TIMEOUT_MS = 65_000;
 /** Answers that are on their way may finish. */
 const DRAIN_MS = 200;
 const DRAIN_STEP_MS = 10;
@@ -83,19 +73,8 @@ async function createApp(
     bodyParser: false,
     abortOnError: false,
   });
-  app.disable('x-powered-by');
-  app.disable('etag');
-  const unread = app.get(UnreadAnswers);
-  app.use((_request: IncomingMessage, response: ServerResponse, next: () => void) => unread.follow(response, next));
-  // JSON whatever its content type says: curl's default is that of a form.
-  app.useBodyParser('json', { limit: MAX_BODY_BYTES, strict: false, type: () => true, verify: checkBody });
-  app.useGlobalFilters(new ErrorFilter(loggers.part('http'), onBug));
-  app.useGlobalGuards(new SameOriginGuard(), new UnaskedFieldsGuard());
+  configureHttp(app, loggers.part('http'), onBug);
   app.useWebSocketAdapter(new IoAdapter(app));
-  const server: Server = app.getHttpServer();
-  server.headersTimeout = HEADERS_TIMEOUT_MS;
-  server.requestTimeout = REQUEST_TIMEOUT_MS;
-  server.keepAliveTimeout = KEEP_ALIVE_TIMEOUT_MS;
   return app;
 }
 

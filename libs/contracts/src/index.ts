@@ -69,7 +69,7 @@ export type {
 } from './requests.js';
 export type { WatchMessage, WatchRequest, WireEvent } from './watch.js';
 export { isLeaseIdText, isWellFormedText } from './validation/field-checks.js';
-export { isNestedTooDeep } from './validation/json-depth.js';
+export { isNestedTooDeep, MAX_JSON_DEPTH } from './validation/json-depth.js';
 export { InvalidRequest } from './validation/invalid-request.js';
 export type { ParsedFrame } from './validation/parse-frame.js';
 export { parseFrame } from './validation/parse-frame.js';

@@ -18,7 +18,11 @@ export class BackupController {
   async backup(@Req() request: IncomingMessage, @Res() response: ServerResponse): Promise<void> {
     // It only reads, but it costs as much as a write: no page of another site shall start one.
     if (isForeignOrigin(request))
-      throw wireError('UNAUTHENTICATED', 'a page of another site may not make a backup', { field: 'Origin' });
+      throw wireError('UNAUTHENTICATED', 'cross-origin backup requests are not allowed', { field: 'Origin' });
+    if (request.method === 'HEAD') {
+      response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' }).end();
+      return;
+    }
     const backup = await this.backups.open();
     const { revision, appliedIndex } = backup.header;
     const { byteCount, brokenBy } = await sendBackup(backup, response);

@@ -5,12 +5,14 @@ import { ModulesContainer } from '@nestjs/core';
 import { ApiHeader } from '@nestjs/swagger';
 
 /** What a route asks for that takes all headers: it writes, and may do so on a condition. */
-const OF_CONDITIONAL_WRITES = ['if-match', 'idempotency-key'];
+const OF_CONDITIONAL_WRITES = ['if-match', 'if-none-match', 'idempotency-key'];
 
 const DESCRIPTIONS: Readonly<Record<string, string>> = {
-  'if-match': 'Only if the key is at this modRevision; 0: only if it does not exist.',
+  'if-match':
+    'Only if the key has this modRevision, or the lock this fencing token. *: if it exists. 0: if it does not.',
+  'if-none-match': '*: only if the key does not exist. With entity tags: only if none of them matches.',
   'idempotency-key': 'Takes effect once, however often it is sent with this key and to whichever node.',
-  'last-event-id': 'Goes on after this revision. Wins over fromRevision.',
+  'last-event-id': 'Resumes after this revision. Overrides fromRevision.',
 };
 
 /** Tells the documentation about the headers that routes ask for. By itself it knows no parameter that may be absent. */

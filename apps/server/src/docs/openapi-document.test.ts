@@ -11,7 +11,7 @@ type Document = {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 };
 
-const CONDITIONAL = ['if-match', 'idempotency-key'];
+const CONDITIONAL = ['if-match', 'if-none-match', 'idempotency-key'];
 const ANY_JSON = {
   anyOf: ['string', 'number', 'boolean', 'array', 'object'].map((type) => expect.objectContaining({ type })),
 };

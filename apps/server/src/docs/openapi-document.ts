@@ -15,7 +15,7 @@ export function buildOpenApiDocument(app: INestApplication): object {
     .setTitle('Latchkey')
     .setDescription(
       'Locks with fencing tokens, leases and live configuration. Errors are {code, message, retry, details}. ' +
-        'A slash in a key or a lock name travels as %2F.',
+        'Keys and lock names may contain slashes. To pass any name unambiguously, put - in the path and the name in ?key= (locks: ?name=).',
     )
     .setVersion(VERSION)
     .build();

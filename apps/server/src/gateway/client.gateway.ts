@@ -17,6 +17,7 @@ import {
   type PartLogger,
 } from '@latchkey/node-service';
 import { NODE_SERVICE } from '../cluster/tokens.js';
+import { ConnectionLimit } from '../http/limits/connection-limit.js';
 import { LOGGERS } from '../logging/part-logger.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import * as parser from './client-packet-parser.js';
@@ -59,6 +60,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     @Inject(NODE_SERVICE) private readonly service: NodeService,
     @Inject(SETTINGS) private readonly settings: NodeSettings,
     @Inject(ClusterNode) private readonly node: ClusterNode,
+    @Inject(ConnectionLimit) private readonly limit: ConnectionLimit,
     @Inject(LOGGERS) loggers: Loggers,
   ) {
     this.logger = loggers.part('gateway');
@@ -81,7 +83,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   afterInit(server: Server): void {
     this.server = server;
     server.use((socket, next) => {
-      const refusal = refusalOfHandshake(socket.handshake.auth);
+      const refusal = this.limit.admit(socket.request.socket) ?? refusalOfHandshake(socket.handshake.auth);
       if (refusal === null) return next();
       next(Object.assign(new Error(refusal.message), { data: refusal }));
     });

@@ -3,6 +3,8 @@ import { isIP } from 'node:net';
 import { errorBody, PROTOCOL_VERSION, type ErrorBody } from '@latchkey/contracts';
 
 const MAX_CLIENT_NAME_CHARACTERS = 128;
+/** Programs whose user agent also starts with `Mozilla/`: PowerShell, and the "compatible" form of WinHTTP and monitoring agents. */
+const NOT_A_BROWSER = /PowerShell\/|\(compatible;(?! MSIE| Konqueror)/;
 const HANDSHAKE_FIELDS = new Set(['protocolVersion', 'clientName']);
 
 /** Why a client's handshake is refused; null when it is not. */
@@ -40,7 +42,8 @@ export function isForeignOrigin(request: IncomingMessage): boolean {
 
 /** Browsers name no `Origin` when a page reads from where it came from, nor say anything else of it to `http://` and a name. */
 export function isBrowserUnderName({ headers }: IncomingMessage): boolean {
-  if (headers['user-agent']?.startsWith('Mozilla/') !== true) return false;
+  const agent = headers['user-agent'] ?? '';
+  if (!agent.startsWith('Mozilla/') || NOT_A_BROWSER.test(agent)) return false;
   const url = `http://${headers.host ?? ''}`;
   return !URL.canParse(url) || !isAddress(new URL(url).hostname);
 }

@@ -1,27 +1,34 @@
-import { isUtf8 } from 'node:buffer';
+import { errorBody, type ErrorBody } from '@latchkey/contracts';
+import { findInexactNumber } from './exact-numbers.js';
 
-/** Only where one of these is can a number be one that JavaScript changes. */
-const LONG_NUMBER = /\d{16}|\d[eE]\+?\d{3}/;
-/** A text need not end: one that does not match would be gone through again from each quote in it, for minutes. */
-const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/gs;
-const LONG_INTEGER = /^-?\d{16,}$/;
+/** Base64 of the largest values that one transaction can carry, and the JSON around them. */
+export const MAX_BODY_BYTES = 3 * 1024 * 1024;
+export const BODY_TOO_LARGE: ErrorBody = errorBody(
+  'TOO_LARGE',
+  `body: must not be larger than ${MAX_BODY_BYTES} bytes`,
+  { field: 'body' },
+);
+
 const MAX_SHOWN_CHARACTERS = 64;
 
 /**
- * Refuses a body that would be stored as something else than was sent: a parser puts other characters for bytes that are no UTF-8, and
- * other digits into a number like 1234567890123456789, as other languages write their ids.
- * @throws Error of which the body parser makes a refusal, as of a body that is no JSON
+ * Refuses a body that parsing would change: invalid bytes become U+FFFD, and an id like 1234567890123456789 is rounded.
+ * @throws Error that the body parser reports like invalid JSON
  */
 export function checkBody(_request: unknown, _response: unknown, body: Buffer, charset: string): void {
-  if (charset !== 'utf-8') return;
-  if (!isUtf8(body)) throw new Error('must be UTF-8');
-  const text = body.toString('latin1');
-  if (!LONG_NUMBER.test(text)) return;
-  for (const [token] of text.matchAll(TEXT_OR_NUMBER)) {
-    if (!token.startsWith('"') && isChanged(token))
-      throw new Error(`${token.slice(0, MAX_SHOWN_CHARACTERS)} is no number that can be kept; send it as text`);
-  }
+  const inexact = findInexactNumber(decode(body, charset));
+  if (inexact !== null)
+    throw new Error(
+      `the number ${inexact.slice(0, MAX_SHOWN_CHARACTERS)} cannot be stored exactly; send it as a string`,
+    );
 }
 
-const isChanged = (digits: string): boolean =>
-  LONG_INTEGER.test(digits) ? String(Number(digits)) !== digits : Math.abs(Number(digits)) === Infinity;
+function decode(body: Buffer, charset: string): string {
+  // JSON starts with a byte order mark or an ASCII character, so the first byte gives the order.
+  const isBigEndian = charset === 'utf-16' && (body[0] === 0xfe || body[0] === 0);
+  try {
+    return new TextDecoder(isBigEndian ? 'utf-16be' : charset, { fatal: true }).decode(body);
+  } catch {
+    throw new Error('must be valid UTF-8, or UTF-16 if Content-Type names that charset');
+  }
+}

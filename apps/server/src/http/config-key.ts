@@ -1,34 +1,47 @@
-import { MAX_KEY_BYTES, isNestedTooDeep, type WireRecord } from '@latchkey/contracts';
+import { isUtf8 } from 'node:buffer';
+import { MAX_JSON_DEPTH, MAX_KEY_BYTES, isNestedTooDeep, type WireRecord } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
+import { findInexactNumber } from './exact-numbers.js';
+
+/** Leaves room for a key of one byte. */
+const MAX_NAMESPACE_BYTES = MAX_KEY_BYTES - 'config//k'.length;
+
+type ConfigValue = { readonly value: unknown; readonly raw?: true; readonly valueBase64?: string };
 
 /** Configuration is a view of the key space: `config/<namespace>/<key>`, each value a JSON text. */
 export const configPrefix = (namespace: string): string => `config/${checkedNamespace(namespace)}/`;
 
 export const configKey = (namespace: string, key: string): string => configPrefix(namespace) + key;
 
-/** The whole of a JSON value fits where its key does. @throws WireError */
+/** The SDK has the same rule. @throws WireError */
 function checkedNamespace(namespace: string): string {
-  if (!/^[\w.-]{1,64}$/.test(namespace))
-    throw wireError('INVALID_ARGUMENT', 'namespace: must be 1 to 64 letters, digits, dots, dashes or underscores', {
+  if (namespace === '' || namespace.includes('/') || Buffer.byteLength(namespace) > MAX_NAMESPACE_BYTES)
+    throw wireError('INVALID_ARGUMENT', `namespace: must be 1 to ${MAX_NAMESPACE_BYTES} bytes without a slash`, {
       field: 'namespace',
     });
   return namespace;
 }
 
-export function jsonOfConfig(value: Uint8Array): unknown {
-  const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('utf8');
-  // Written past the configuration API, if it is not JSON or nothing that could be sent as such: shown as the text that it is.
+/** The key-value API can store any bytes under `config/`. Those that cannot be returned unchanged as JSON are returned as raw text. */
+export function configValue(bytes: Uint8Array): ConfigValue {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const text = buffer.toString('utf8');
+  const raw = { value: text, raw: true } as const;
+  if (!isUtf8(buffer)) return { ...raw, valueBase64: buffer.toString('base64') };
   try {
-    const parsed: unknown = JSON.parse(text);
-    return isNestedTooDeep(parsed) ? text : parsed;
+    const value: unknown = JSON.parse(text);
+    return isNestedTooDeep(value) || findInexactNumber(text) !== null ? raw : { value };
   } catch {
-    return text;
+    return raw;
   }
 }
 
 /** @throws WireError */
 export function configBytes(value: unknown): Uint8Array {
-  if (isNestedTooDeep(value)) throw wireError('INVALID_ARGUMENT', 'value: is nested too deep', { field: 'value' });
+  if (isNestedTooDeep(value))
+    throw wireError('INVALID_ARGUMENT', `value: must not be nested more than ${MAX_JSON_DEPTH} levels deep`, {
+      field: 'value',
+    });
   return Buffer.from(JSON.stringify(value), 'utf8');
 }
 
@@ -37,7 +50,7 @@ export function configEntry(record: WireRecord, prefix: string): Readonly<Record
   const { createRevision, modRevision, version, lease, updatedAtMs } = record;
   return {
     key: record.key.slice(prefix.length),
-    value: jsonOfConfig(record.value),
+    ...configValue(record.value),
     revision: modRevision,
     createRevision,
     modRevision,

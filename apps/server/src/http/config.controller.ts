@@ -8,12 +8,13 @@ import {
   type WireRecord,
 } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
-import { checkedConfigKey, configBytes, configEntry, configKey, configPrefix, jsonOfConfig } from './config-key.js';
+import { checkedConfigKey, configBytes, configEntry, configKey, configPrefix, configValue } from './config-key.js';
 import { HttpRequests } from './http-requests.js';
-import { optionalNumber, revisionOfIfMatch } from './if-match.js';
+import { optionalNumber } from './optional-number.js';
+import { writeKey } from './preconditions/conditional-write.js';
+import type { WriteHeaders } from './preconditions/entity-tags.js';
+import { ConditionalWrite, EntityTag } from './preconditions/preconditions.interceptor.js';
 import { validated } from './validated.js';
-
-type WriteHeaders = { readonly 'if-match'?: string; readonly 'idempotency-key'?: string };
 
 const MAX_LISTED_RECORDS = 10_000;
 
@@ -36,6 +37,7 @@ export class ConfigController {
   }
 
   @Get(':key')
+  @EntityTag(({ modRevision }) => modRevision)
   async get(
     @Param('namespace') namespace: string,
     @Param('key') key: string,
@@ -57,37 +59,26 @@ export class ConfigController {
   }
 
   @Put(':key')
+  @ConditionalWrite()
   async set(
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Body(validated(PutConfigBody)) { value }: PutConfigBody,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
-    return this.requests.ask(
-      'put',
-      {
-        key: configKey(namespace, checkedConfigKey(key)),
-        value: configBytes(value),
-        ifRevision: revisionOfIfMatch(headers['if-match']),
-      },
-      { idempotencyKey: headers['idempotency-key'] },
-    );
+    const fullKey = configKey(namespace, checkedConfigKey(key));
+    return writeKey(this.requests, { op: 'put', key: fullKey, value: configBytes(value) }, headers);
   }
 
   @Delete(':key')
+  @ConditionalWrite()
   async delete(
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
-    return this.requests.ask(
-      'delete',
-      {
-        range: { key: configKey(namespace, checkedConfigKey(key)) },
-        ifRevision: revisionOfIfMatch(headers['if-match']),
-      },
-      { idempotencyKey: headers['idempotency-key'] },
-    );
+    const fullKey = configKey(namespace, checkedConfigKey(key));
+    return writeKey(this.requests, { op: 'delete', range: { key: fullKey } }, headers);
   }
 
   @Get(':key/history')
@@ -111,7 +102,7 @@ export class ConfigController {
           : {
               type: 'set',
               revision: version.revision,
-              value: jsonOfConfig(version.record.value),
+              ...configValue(version.record.value),
               version: version.record.version,
               updatedAt: new Date(version.record.updatedAtMs).toISOString(),
             },
@@ -121,6 +112,7 @@ export class ConfigController {
 
   /** Sets the key to what it was at `revision`, as a new version: what came between stays in the history. */
   @Post(':key/rollback')
+  @ConditionalWrite()
   @HttpCode(200)
   async rollback(
     @Param('namespace') namespace: string,
@@ -131,11 +123,7 @@ export class ConfigController {
     const fullKey = configKey(namespace, checkedConfigKey(key));
     const record = await this.recordAt(fullKey, revision);
     if (record === null) throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${revision}`);
-    return this.requests.ask(
-      'put',
-      { key: fullKey, value: record.value, ifRevision: revisionOfIfMatch(headers['if-match']) },
-      { idempotencyKey: headers['idempotency-key'] },
-    );
+    return writeKey(this.requests, { op: 'put', key: fullKey, value: record.value }, headers);
   }
 
   /** Reaches further back than a read: a compaction keeps the version that is current then, however old it is. */

@@ -2,6 +2,8 @@ import type { ServerResponse } from 'node:http';
 import { Catch, HttpException, type ArgumentsHost, type ExceptionFilter } from '@nestjs/common';
 import { ERROR_TRAITS, errorBody, type ErrorBody } from '@latchkey/contracts';
 import { errorBodyOfReplica, type PartLogger } from '@latchkey/node-service';
+import { BODY_TOO_LARGE } from './checked-body.js';
+import { isEventSource, sendReconnect } from './event-stream.js';
 
 const NOT_FOUND_STATUS = 404;
 const TOO_LARGE_STATUS = 413;
@@ -21,7 +23,7 @@ export class ErrorFilter implements ExceptionFilter {
     const response: ServerResponse = host.switchToHttp().getResponse();
     const body = errorBodyOfReplica(error) ?? bodyOfHttpError(error);
     if (body === null) this.logger.error('a request failed unexpectedly', { error });
-    this.answer(response, body ?? errorBody('INTERNAL', 'an unexpected error; see the log of the node'));
+    this.answer(response, body ?? errorBody('INTERNAL', 'internal error; see the node log'));
     if (isInvariantViolation(error)) this.onBug(error);
   }
 
@@ -30,6 +32,7 @@ export class ErrorFilter implements ExceptionFilter {
       response.end();
       return;
     }
+    if (body.retry === 'safe' && isEventSource(response.req)) return sendReconnect(response, body);
     response
       .writeHead(ERROR_TRAITS[body.code].httpStatus, { 'content-type': 'application/json; charset=utf-8' })
       .end(JSON.stringify(body));
@@ -41,8 +44,8 @@ const isInvariantViolation = (error: unknown): boolean => error instanceof Error
 /** Errors of Nest's router and of the body parser; null for anything else. */
 function bodyOfHttpError(error: unknown): ErrorBody | null {
   const status = statusOf(error);
-  if (status === NOT_FOUND_STATUS) return errorBody('NOT_FOUND', 'no such route');
-  if (status === TOO_LARGE_STATUS) return errorBody('TOO_LARGE', 'the body is too large', { field: 'body' });
+  if (status === NOT_FOUND_STATUS) return errorBody('NOT_FOUND', 'no such route; see /docs');
+  if (status === TOO_LARGE_STATUS) return BODY_TOO_LARGE;
   if (status === null || status < CLIENT_ERROR_STATUSES.from || status > CLIENT_ERROR_STATUSES.to) return null;
   const message = error instanceof Error ? error.message : 'is malformed';
   // Nest makes one kind of exception of both; the router's own words are the only difference.

@@ -1,4 +1,4 @@
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ErrorBody, WatchMessage } from '@latchkey/contracts';
 import type { SharedMessage, Watch, WatchSink } from '@latchkey/node-service';
 import type { Clock, Timer } from '@latchkey/replica';
@@ -7,6 +7,11 @@ import type { Clock, Timer } from '@latchkey/replica';
 const KEEP_ALIVE_INTERVAL_MS = 15_000;
 /** A client has so long to read the rest of a stream that has ended; then its connection is cut. */
 const MAX_FAREWELL_MS = 15_000;
+const STREAM_HEADERS = {
+  'content-type': 'text/event-stream; charset=utf-8',
+  'cache-control': 'no-store',
+  'x-accel-buffering': 'no',
+};
 
 export type EventStreamOptions = {
   readonly clock: Clock;
@@ -27,11 +32,7 @@ export class EventStream implements WatchSink {
 
   constructor(private readonly options: EventStreamOptions) {
     const { response } = options;
-    response.writeHead(200, {
-      'content-type': 'text/event-stream; charset=utf-8',
-      'cache-control': 'no-store',
-      'x-accel-buffering': 'no',
-    });
+    response.writeHead(200, STREAM_HEADERS);
     response.flushHeaders();
     response.on('drain', options.onWritable);
     // An `error` event without a listener would end the process.
@@ -78,6 +79,15 @@ export class EventStream implements WatchSink {
       this.keepAlive();
     });
   }
+}
+
+/** Whether the client accepts nothing but an event stream, as `EventSource` does. */
+export const isEventSource = ({ method, url = '', headers }: IncomingMessage): boolean =>
+  method === 'GET' && headers.accept === 'text/event-stream' && /^[^?]*\/watch\/?(\?|$)/.test(url);
+
+/** Reports a temporary error inside a stream: `EventSource` reconnects after a stream ends, but never after a status other than 200. */
+export function sendReconnect(response: ServerResponse, error: ErrorBody): void {
+  response.writeHead(200, STREAM_HEADERS).end(eventText({ ...error }, null, 'ended'));
 }
 
 /** An id without data: a browser whose connection breaks goes on from there, and not from when it is back. */

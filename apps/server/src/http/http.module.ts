@@ -3,6 +3,7 @@ import { ClusterNode } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
 import { CLOCK } from '../cluster/tokens.js';
 import { MetricsModule } from '../metrics/metrics.module.js';
+import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { ConfigController } from './config.controller.js';
 import { HttpRequests } from './http-requests.js';
 import { KvController } from './kv.controller.js';
@@ -31,8 +32,9 @@ import { WatchController } from './watch.controller.js';
     { provide: UnreadAnswers, useFactory: () => new UnreadAnswers() },
     {
       provide: OpenStreams,
-      inject: [ClusterNode, CLOCK],
-      useFactory: (node: ClusterNode, clock: Clock) => new OpenStreams({ node, clock }),
+      inject: [ClusterNode, CLOCK, SETTINGS],
+      useFactory: (node: ClusterNode, clock: Clock, settings: NodeSettings) =>
+        new OpenStreams({ node, clock, maxStreams: settings.maxEventStreams }),
     },
   ],
 })

@@ -2,7 +2,10 @@ import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, 
 import { CompactBody, GetKeyQuery, ListKeysQuery, PutKeyBody, PutKeyQuery, TxnBody } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import { HttpRequests } from './http-requests.js';
-import { optionalNumber, revisionOfIfMatch } from './if-match.js';
+import { optionalNumber } from './optional-number.js';
+import { writeKey } from './preconditions/conditional-write.js';
+import type { WriteHeaders } from './preconditions/entity-tags.js';
+import { ConditionalWrite, EntityTag } from './preconditions/preconditions.interceptor.js';
 import { bytesOfJson, jsonRecord, jsonTxnResult } from './json-shapes.js';
 import { txnOfJson } from './txn-body.js';
 import { validated } from './validated.js';
@@ -25,6 +28,7 @@ export class KvController {
   }
 
   @Get('kv/:key')
+  @EntityTag(({ modRevision }) => modRevision)
   async get(@Param('key') key: string, @Query(validated(GetKeyQuery)) query: GetKeyQuery): Promise<object> {
     const { revision, record } = await this.requests.ask('get', {
       key,
@@ -36,26 +40,21 @@ export class KvController {
   }
 
   @Put('kv/:key')
+  @ConditionalWrite()
   async put(
     @Param('key') key: string,
     @Query(validated(PutKeyQuery)) { lease }: PutKeyQuery,
     @Body(validated(PutKeyBody)) body: PutKeyBody,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
-    return this.requests.ask(
-      'put',
-      { key, value: bytesOfJson(body), lease, ifRevision: revisionOfIfMatch(headers['if-match']) },
-      { idempotencyKey: headers['idempotency-key'] },
-    );
+    const put = { key, value: bytesOfJson(body), ...(lease === undefined ? {} : { lease }) };
+    return writeKey(this.requests, { op: 'put', ...put }, headers);
   }
 
   @Delete('kv/:key')
+  @ConditionalWrite()
   async delete(@Param('key') key: string, @Headers() headers: WriteHeaders): Promise<object> {
-    return this.requests.ask(
-      'delete',
-      { range: { key }, ifRevision: revisionOfIfMatch(headers['if-match']) },
-      { idempotencyKey: headers['idempotency-key'] },
-    );
+    return writeKey(this.requests, { op: 'delete', range: { key } }, headers);
   }
 
   @Post('txn')
@@ -73,5 +72,3 @@ export class KvController {
     return this.requests.ask('compact', { revision });
   }
 }
-
-type WriteHeaders = { readonly 'if-match'?: string; readonly 'idempotency-key'?: string };

@@ -3,6 +3,9 @@ import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, 
 import { AcquireLockBody, ListLocksQuery, ReleaseLockBody, type WireLock } from '@latchkey/contracts';
 import { wireError, type Acquisition } from '@latchkey/node-service';
 import { HttpRequests } from './http-requests.js';
+import { forceRelease } from './preconditions/conditional-release.js';
+import { ABSENT, type WriteHeaders } from './preconditions/entity-tags.js';
+import { ConditionalWrite, EntityTag } from './preconditions/preconditions.interceptor.js';
 import { validated } from './validated.js';
 
 const SPACE = 'locks';
@@ -30,6 +33,7 @@ export class LocksController {
   }
 
   @Get(':name')
+  @EntityTag(({ holders }: WireLock) => holders[0]?.fencingToken ?? ABSENT)
   async inspect(@Param('name') name: string): Promise<object> {
     return this.requests.ask('lockInspect', { space: SPACE, name });
   }
@@ -44,7 +48,7 @@ export class LocksController {
     @Res({ passthrough: true }) response: ServerResponse,
   ): Promise<object> {
     // It may have hung up while its body was unpacked: nothing would end its wait any more.
-    if (response.destroyed) throw wireError('CANCELLED', 'the client has gone; nothing was done');
+    if (response.destroyed) throw wireError('CANCELLED', 'the client disconnected; request not executed');
     return this.requests.ask(
       'acquire',
       { space: SPACE, name, lease, waitMs: waitMs ?? 0, owner: owner ?? undefined },
@@ -62,13 +66,11 @@ export class LocksController {
     return this.requests.ask('release', { space: SPACE, name, lease }, { idempotencyKey });
   }
 
-  /** Takes the lock away from its holder, whoever that is. */
+  /** Takes the lock from its holder; with `If-Match`, only from the holder with that fencing token. */
   @Delete(':name')
-  async forceRelease(
-    @Param('name') name: string,
-    @Headers('idempotency-key') idempotencyKey: string | undefined,
-  ): Promise<object> {
-    return this.requests.ask('forceRelease', { space: SPACE, name }, { idempotencyKey });
+  @ConditionalWrite()
+  async forceRelease(@Param('name') name: string, @Headers() headers: WriteHeaders): Promise<object> {
+    return forceRelease(this.requests, name, headers);
   }
 
   private waitFor(acquisition: Acquisition, response: ServerResponse): void {

@@ -17,7 +17,7 @@ import { peerUrlOfText } from '../settings/list-settings.js';
 import { validated } from './validated.js';
 
 /** Everything in it is optional: `curl -X POST` is enough. */
-const EMPTY_IF_ABSENT: PipeTransform = { transform: (body: unknown) => body ?? {} };
+const EMPTY_IF_ABSENT: PipeTransform = { transform: (body: unknown) => (body === undefined ? {} : body) };
 
 const NODE_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { errorBody } from '@latchkey/contracts';
-import type { ClusterNode } from '@latchkey/node-service';
+import { wireError, type ClusterNode } from '@latchkey/node-service';
 import type { Clock, Timer } from '@latchkey/replica';
 import type { EventStream } from './event-stream.js';
 
@@ -9,6 +9,7 @@ const LEADERLESS_MS = 3_000;
 
 export type OpenStreamsOptions = {
   readonly clock: Clock;
+  readonly maxStreams: number;
   readonly node: Pick<ClusterNode, 'leaderId' | 'onLeaderChanged'>;
 };
 
@@ -22,6 +23,14 @@ export class OpenStreams {
 
   constructor(private readonly options: OpenStreamsOptions) {
     options.node.onLeaderChanged(() => this.look());
+  }
+
+  /** Call before sending a stream's headers, in the same turn as `add`. @throws WireError if the node is at its limit */
+  checkRoom(): void {
+    const max = this.options.maxStreams;
+    if (this.streams.size < max) return;
+    const message = `this node is at its limit of ${max} event streams (LATCHKEY_MAX_EVENT_STREAMS)`;
+    throw wireError('TOO_MANY', message, { limit: 'eventStreams', max });
   }
 
   add(stream: EventStream, response: ServerResponse): void {
@@ -39,7 +48,7 @@ export class OpenStreams {
     }
     this.timer ??= clock.setTimer(LEADERLESS_MS, () => {
       this.timer = null;
-      const error = errorBody('UNAVAILABLE', 'this node knows no leader and may be behind; go on at another');
+      const error = errorBody('UNAVAILABLE', 'this node has no leader and may be stale; resume on another node');
       for (const stream of this.streams) stream.endWith(error);
       this.streams.clear();
     });

@@ -8,7 +8,9 @@ import { bytesOfJson } from './json-shapes.js';
  */
 export function txnOfJson(body: Fields, depth = 0): Fields {
   if (depth > MAX_TXN_DEPTH)
-    throw wireError('INVALID_ARGUMENT', 'transactions are nested too deep', { field: 'success' });
+    throw wireError('INVALID_ARGUMENT', `transactions are nested more than ${MAX_TXN_DEPTH} deep`, {
+      field: 'success',
+    });
   const { compare = [], success = [], failure = [], ...others } = body;
   return {
     ...others,

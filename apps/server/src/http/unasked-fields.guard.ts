@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import { ROUTE_ARGS_METADATA } from '@nestjs/common/constants.js';
 import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
+import { wireError } from '@latchkey/node-service';
 import { unknownField } from './validated.js';
 
 const READING_METHODS: ReadonlySet<string | undefined> = new Set(['GET', 'HEAD']);
@@ -17,14 +18,23 @@ export class UnaskedFieldsGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
     const request: ParsedRequest = context.switchToHttp().getRequest();
     if (READING_METHODS.has(request.method)) return true;
-    // Nest keeps the parameters of a route by their kind and place: `4:1`.
-    const parameters: unknown = Reflect.getMetadata(ROUTE_ARGS_METADATA, context.getClass(), context.getHandler().name);
-    const kinds = new Set(Object.keys(parameters ?? {}).map((place) => Number.parseInt(place, 10)));
+    const kinds = parameterKinds(context);
+    // Some HTTP libraries send `null` for "no body". Routes that take a body refuse it in `validated`.
+    const body = request.body ?? {};
+    if (typeof body !== 'object' || Array.isArray(body))
+      throw wireError('INVALID_ARGUMENT', 'body: must be a JSON object', { field: 'body' });
     const unasked = [
       ...(kinds.has(RouteParamtypes.QUERY) ? [] : Object.keys(request.query ?? {})),
-      ...(kinds.has(RouteParamtypes.BODY) ? [] : Object.keys(request.body ?? {})),
+      ...(kinds.has(RouteParamtypes.BODY) ? [] : Object.keys(body)),
     ];
     for (const name of unasked) throw unknownField(name);
     return true;
   }
+}
+
+/** The `RouteParamtypes` that the route's handler declares. */
+export function parameterKinds(context: ExecutionContext): ReadonlySet<number> {
+  // Nest keys the parameters of a route by kind and position: `4:1`.
+  const parameters: unknown = Reflect.getMetadata(ROUTE_ARGS_METADATA, context.getClass(), context.getHandler().name);
+  return new Set(Object.keys(parameters ?? {}).map((key) => Number.parseInt(key, 10)));
 }

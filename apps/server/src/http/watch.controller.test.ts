@@ -66,7 +66,13 @@ function world() {
     leaderId = id;
     tellLeader(id);
   };
-  const controller = new WatchController(opener, hub, node, clock, new OpenStreams({ clock, node: leadership }));
+  const controller = new WatchController(
+    opener,
+    hub,
+    node,
+    clock,
+    new OpenStreams({ clock, node: leadership, maxStreams: 1 }),
+  );
   const put = (name: string) => log.apply([putCommand(name)]);
 
   /** A client that has sent its request, and the response that the node has for it. */

@@ -14,7 +14,7 @@ import type { Clock } from '@latchkey/replica';
 import { CLOCK } from '../cluster/tokens.js';
 import { configEntry, configPrefix } from './config-key.js';
 import { EventStream, eventText, idText } from './event-stream.js';
-import { optionalNumber } from './if-match.js';
+import { optionalNumber } from './optional-number.js';
 import { OpenStreams } from './open-streams.js';
 import { validated } from './validated.js';
 import { configWatchText, kvWatchText } from './watch-texts.js';
@@ -44,11 +44,12 @@ export class WatchController {
     const fromRevision = firstRevision(query, lastEventId);
     const { compactRevision } = this.node.state.reader;
     if (fromRevision !== undefined && fromRevision <= compactRevision)
-      throw wireError('COMPACTED', 'that revision has been compacted away', { compactRevision });
+      throw wireError('COMPACTED', 'the requested revision has been compacted', { compactRevision });
     const prepared = await this.watches.prepare(withRevision({ prefix: query.prefix ?? '' }, fromRevision));
     if ('error' in prepared) throw new WireError(prepared.error);
     // The client may have gone while a leader was asked: nothing would end its watch any more.
     if (response.destroyed) return;
+    this.streams.checkRoom();
     const stream = new EventStream({
       clock: this.clock,
       response,
@@ -77,6 +78,7 @@ export class WatchController {
     if ('error' in prepared) throw new WireError(prepared.error);
     // The client may have gone while a leader was asked: nothing would end its watch any more.
     if (response.destroyed) return;
+    this.streams.checkRoom();
     const stream: EventStream = new EventStream({
       clock: this.clock,
       response,
@@ -112,7 +114,9 @@ export class WatchController {
     const { records } = reader.range({ range: rangeOfWire(range), limit: 0, revision: null, keysOnly: false });
     const byteCount = records.reduce((sum, { key, value }) => sum + key.length + value.byteLength, 0);
     if (byteCount > MAX_RESET_BYTES)
-      return stream.endWith(errorBody('TOO_LARGE', `the configuration has more than ${MAX_RESET_BYTES} bytes`));
+      return stream.endWith(
+        errorBody('TOO_LARGE', `the namespace exceeds the limit of ${MAX_RESET_BYTES} bytes for a reset event`),
+      );
     const entries = records.map((record) => configEntry(wireRecord(record), prefix));
     stream.write(eventText({ type: 'reset', revision: reader.revision, entries }, reader.revision));
     const watch = prepared.open(NO_ID, stream);

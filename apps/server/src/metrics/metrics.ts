@@ -144,10 +144,16 @@ export class Metrics {
   private addProcess(prometheus: typeof import('prom-client'), registry: Registry): void {
     const { rss, heapUsed } = process.memoryUsage();
     const { user, system } = process.cpuUsage();
+    const cpuSeconds = (user + system) / 1e6;
+    new prometheus.Counter({
+      name: 'process_cpu_seconds_total',
+      help: 'Total user and system CPU time in seconds',
+      registers: [registry],
+    }).inc(cpuSeconds);
     const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
       ['process_resident_memory_bytes', 'Resident memory', rss],
       ['process_heap_used_bytes', 'Heap in use', heapUsed],
-      ['process_cpu_seconds', 'Processor time since the start', (user + system) / 1e6],
+      ['process_cpu_seconds', 'Deprecated: use process_cpu_seconds_total', cpuSeconds],
       ['process_uptime_seconds', 'Since the start', performance.now() / 1_000],
       [
         'latchkey_event_loop_delay_p50_seconds',

@@ -106,6 +106,14 @@ export class Environment {
   @Max(MAX_VALUE_BYTES, { message: `must be between 1 and ${MAX_VALUE_BYTES} bytes` })
   LATCHKEY_MAX_VALUE_BYTES = MAX_VALUE_BYTES;
 
+  @IsInt({ message: 'must be an integer' })
+  @Min(1, { message: 'must be 1 or more' })
+  LATCHKEY_MAX_CONNECTIONS = 10_000;
+
+  @IsInt({ message: 'must be an integer' })
+  @Min(1, { message: 'must be 1 or more' })
+  LATCHKEY_MAX_EVENT_STREAMS = 5_000;
+
   @IsString()
   LATCHKEY_LOG_LEVEL = 'info';
 }

@@ -74,6 +74,8 @@ function checkTogether(environment: Environment): NodeSettings {
     join,
     clientHost: environment.LATCHKEY_CLIENT_HOST,
     clientPort: environment.LATCHKEY_CLIENT_PORT,
+    maxConnections: environment.LATCHKEY_MAX_CONNECTIONS,
+    maxEventStreams: environment.LATCHKEY_MAX_EVENT_STREAMS,
     peerHost: environment.LATCHKEY_PEER_HOST,
     peerPort: environment.LATCHKEY_PEER_PORT,
     storage,

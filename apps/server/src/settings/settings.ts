@@ -14,6 +14,8 @@ export type LogLevels = { readonly general: LogLevel; readonly byPart: ReadonlyM
 export type NodeSettings = Omit<NodeOptions, 'canHavePeers'> & {
   readonly clientHost: string;
   readonly clientPort: number;
+  readonly maxConnections: number;
+  readonly maxEventStreams: number;
   readonly peerHost: string;
   readonly peerPort: number;
   readonly storage: StorageKind;

@@ -27,14 +27,18 @@ export const IsPeerUrlText = (): PropertyDecorator =>
 
 /** A number in a query, where everything is text. */
 export const IsNaturalText = (): PropertyDecorator =>
-  Matches(NATURAL_NUMBER, { message: 'must be an integer from 0 on' });
+  Matches(NATURAL_NUMBER, { message: 'must be a non-negative integer of at most 15 digits' });
 
 export const IsBooleanText = (): PropertyDecorator => Matches(/^(true|false)$/, { message: 'must be true or false' });
 
 export const IsBase64Text = (): PropertyDecorator => Matches(BASE64, { message: 'must be base64' });
 
 export const IsPrefixText = (): PropertyDecorator =>
-  all(IsOptional(), IsString({ message: 'must be text' }), MaxLength(MAX_KEY_BYTES, { message: 'is too long' }));
+  all(
+    IsOptional(),
+    IsString({ message: 'must be text' }),
+    MaxLength(MAX_KEY_BYTES, { message: `must not be longer than ${MAX_KEY_BYTES} bytes` }),
+  );
 
 /** Any JSON, but there has to be something. */
 export const IsGiven = (options: ValidationOptions = {}): PropertyDecorator =>

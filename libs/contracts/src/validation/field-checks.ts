@@ -1,6 +1,6 @@
 import { MAX_KEY_BYTES, MAX_OWNER_CHARACTERS, MAX_QUEUE_NAME_BYTES } from '../limits.js';
 import { refuse, refuseTooLarge } from './invalid-request.js';
-import { isNestedTooDeep } from './json-depth.js';
+import { isNestedTooDeep, MAX_JSON_DEPTH } from './json-depth.js';
 
 /** Something that came off the wire and is an object with named fields, nothing more. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -93,7 +93,7 @@ export function checkOwner(value: unknown, field: string): void {
   if (text === undefined) refuse(field, 'must be JSON');
   if (text.length > MAX_OWNER_CHARACTERS)
     refuseTooLarge(field, `must not be longer than ${MAX_OWNER_CHARACTERS} characters as JSON`);
-  if (isNestedTooDeep(value)) refuse(field, 'is nested too deep');
+  if (isNestedTooDeep(value)) refuse(field, `must not be nested more than ${MAX_JSON_DEPTH} levels deep`);
 }
 
 /** Stops counting soon after `limit`: a megabyte of text is not worth reading to its end to be refused. */

@@ -1,0 +1,42 @@
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { NestExpressApplication } from '@nestjs/platform-express';
+import { WireError, type PartLogger } from '@latchkey/node-service';
+import { BODY_TOO_LARGE, checkBody, MAX_BODY_BYTES } from './checked-body.js';
+import { ErrorFilter } from './error-filter.js';
+import { ConnectionLimit } from './limits/connection-limit.js';
+import { IncompleteRequests } from './limits/incomplete-requests.js';
+import { canonicalUrl } from './name-routing.js';
+import { PreconditionsInterceptor } from './preconditions/preconditions.interceptor.js';
+import { SameOriginGuard } from './same-origin.guard.js';
+import { UnaskedFieldsGuard } from './unasked-fields.guard.js';
+import { UnreadAnswers } from './unread-answers.js';
+
+/** Longer than the 60 s after which common proxies drop an idle connection, so that the proxy closes it first. */
+const KEEP_ALIVE_TIMEOUT_MS = 65_000;
+
+/** Installs everything that a request passes before it reaches a controller. Call it before the application listens. */
+export function configureHttp(app: NestExpressApplication, logger: PartLogger, onBug: (error: unknown) => void): void {
+  const server: Server = app.getHttpServer();
+  server.keepAliveTimeout = KEEP_ALIVE_TIMEOUT_MS;
+  const incomplete = new IncompleteRequests(server);
+  const unread = app.get(UnreadAnswers);
+  const connections = app.get(ConnectionLimit);
+  connections.attach(server);
+
+  app.disable('x-powered-by');
+  app.disable('etag');
+  app.use((_request: IncomingMessage, response: ServerResponse, next: () => void) => unread.follow(response, next));
+  app.use((request: IncomingMessage, response: ServerResponse, next: () => void) => {
+    incomplete.follow(request, response);
+    connections.check(request, response);
+    // The body parser would read the whole body before refusing it.
+    if (Number(request.headers['content-length']) > MAX_BODY_BYTES) throw new WireError(BODY_TOO_LARGE);
+    request.url = canonicalUrl(request.url ?? '/');
+    next();
+  });
+  // JSON whatever its content type says: curl's default is that of a form.
+  app.useBodyParser('json', { limit: MAX_BODY_BYTES, strict: false, type: () => true, verify: checkBody });
+  app.useGlobalFilters(new ErrorFilter(logger, onBug));
+  app.useGlobalGuards(new SameOriginGuard(), new UnaskedFieldsGuard());
+  app.useGlobalInterceptors(new PreconditionsInterceptor());
+}

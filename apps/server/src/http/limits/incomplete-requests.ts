@@ -1,0 +1,75 @@
+import { maxHeaderSize, STATUS_CODES, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { errorBody, type ErrorBody } from '@latchkey/contracts';
+
+const MAX_STALL_MS = 10_000;
+const MAX_REQUEST_MS = 30_000;
+const CHECKS_PER_STALL = 20;
+
+type Refusal = readonly [status: number, body: ErrorBody];
+
+/** Closes connections whose request stalls or cannot be parsed, with an error that names the cause. */
+export class IncompleteRequests {
+  private readonly responses = new WeakMap<Duplex, ServerResponse>();
+
+  /** Must be created before the server listens. */
+  constructor(
+    server: Server,
+    private readonly maxStallMs = MAX_STALL_MS,
+  ) {
+    server.headersTimeout = maxStallMs;
+    server.requestTimeout = MAX_REQUEST_MS;
+    // Node checks both only every 30 s by default. This is an option of `createServer`, which Nest calls without options.
+    Object.assign(server, { connectionsCheckingInterval: maxStallMs / CHECKS_PER_STALL });
+    server.on('clientError', (error, socket) => this.close(socket, this.refusalOf(error)));
+  }
+
+  /** Watches the request until its body has arrived. A complete request may wait for a lock for as long as it likes. */
+  follow(request: IncomingMessage, response: ServerResponse): void {
+    const { socket, headers } = request;
+    this.responses.set(socket, response);
+    if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return;
+    let { bytesRead } = socket;
+    let idleChecks = 0;
+    const timer = setInterval(() => {
+      idleChecks = socket.bytesRead === bytesRead ? idleChecks + 1 : 0;
+      bytesRead = socket.bytesRead;
+      if (request.complete || socket.destroyed) clearInterval(timer);
+      else if (idleChecks >= CHECKS_PER_STALL) this.close(socket, this.timeout());
+    }, this.maxStallMs / CHECKS_PER_STALL).unref();
+    request.once('end', () => clearInterval(timer));
+  }
+
+  private refusalOf({ code, message }: NodeJS.ErrnoException): Refusal {
+    if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return this.timeout();
+    if (code === 'HPE_HEADER_OVERFLOW')
+      return [
+        431,
+        errorBody('TOO_LARGE', `headers: must not be larger than ${maxHeaderSize} bytes`, { field: 'headers' }),
+      ];
+    return [400, errorBody('INVALID_ARGUMENT', `malformed HTTP request: ${message}`, { field: 'request' })];
+  }
+
+  private timeout(): Refusal {
+    const limits = `${this.maxStallMs} ms for the headers or a pause in the body, ${MAX_REQUEST_MS} ms in total`;
+    return [408, errorBody('UNAVAILABLE', `timed out receiving the request (limits: ${limits})`)];
+  }
+
+  private close(socket: Duplex, [status, body]: Refusal): void {
+    if (socket.writable && this.canRespond(socket)) {
+      const text = JSON.stringify(body);
+      socket.write(
+        `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n` +
+          `Content-Type: application/json; charset=utf-8\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
+      );
+    }
+    socket.destroy();
+  }
+
+  /** False if the client would take the refusal for the response to an earlier request, which may have been executed. */
+  private canRespond(socket: Duplex): boolean {
+    const latest = this.responses.get(socket);
+    if (latest === undefined) return true;
+    return latest.req.complete ? latest.writableFinished : !latest.headersSent;
+  }
+}

@@ -1,0 +1,83 @@
+import type { ResultOf, TxnRequest, TxnResult, WireHolder } from '@latchkey/contracts';
+import { WireError, wireError } from '@latchkey/node-service';
+import type { HttpRequests } from '../http-requests.js';
+import { ABSENT, allows, onlyRevision, preconditionOf, type WriteHeaders } from './entity-tags.js';
+
+type Holder = Pick<WireHolder, 'lease' | 'fencingToken'>;
+
+const SPACE = 'locks';
+
+/**
+ * Force-releases a lock if its holder's fencing token satisfies the request's preconditions. A holder holds for as long as its queue
+ * key exists, and the token is that key's `createRevision`. A transaction on the key therefore never evicts a successor.
+ * @throws WireError
+ */
+export async function forceRelease(
+  requests: HttpRequests,
+  name: string,
+  headers: WriteHeaders,
+): Promise<ResultOf<'forceRelease'>> {
+  const options = { idempotencyKey: headers['idempotency-key'] };
+  const lock = { space: SPACE, name };
+  const precondition = preconditionOf(headers);
+  if (precondition === null) return requests.ask('forceRelease', lock, options);
+  if (precondition.type === 'noneOf' && precondition.revisions.every((token) => token === ABSENT)) {
+    const result = await requests.ask('forceRelease', lock, options);
+    if (result.released || allows(precondition, ABSENT)) return result;
+    throw mismatch([]);
+  }
+
+  const { holders } = await requests.ask('lockInspect', lock);
+  if (holders.length === 0 && allows(precondition, ABSENT))
+    return { revision: (await requests.ask('status', {})).revision, released: false };
+  let holder: Holder | undefined = holders.find(({ fencingToken }) => allows(precondition, fencingToken));
+  // A retry gets the remembered response only if it proposes the same command as the first attempt.
+  if (options.idempotencyKey !== undefined) holder ??= await formerHolder(requests, name, onlyRevision(precondition));
+  if (holder === undefined) throw mismatch(holders);
+  const result = await requests.ask('txn', eviction(name, holder), options);
+  if (hasEvicted(result)) return { revision: result.revision, released: true };
+  throw mismatch((await requests.ask('lockInspect', lock)).holders);
+}
+
+/** A queue key spells its lease id with or without leading zeros; a lease leaves the queue with both. */
+function eviction(name: string, { lease, fencingToken }: Holder): TxnRequest {
+  const padded = `${SPACE}/${name}/${lease}`;
+  const unpadded = `${SPACE}/${name}/${lease.replace(/^0+/, '')}`;
+  const ifHeldBy = (key: string): TxnRequest => ({
+    compare: [
+      { range: { key }, target: 'createRevision', result: 'equal', operand: fencingToken },
+      { range: { key }, target: 'lease', result: 'equal', operand: lease },
+    ],
+    success: [...new Set([padded, unpadded])].map((each) => ({ op: 'delete', range: { key: each } })),
+    failure: [],
+  });
+  return { ...ifHeldBy(padded), failure: [{ op: 'txn', ...ifHeldBy(unpadded) }] };
+}
+
+const hasEvicted = ({ succeeded, responses: [nested] }: TxnResult): boolean =>
+  succeeded || (nested?.op === 'txn' && nested.succeeded);
+
+/** Finds the queue entry that had this token, provided that it is gone and still in the history. */
+async function formerHolder(requests: HttpRequests, name: string, fencingToken = ABSENT): Promise<Holder | undefined> {
+  if (fencingToken === ABSENT) return undefined;
+  try {
+    const range = { prefix: `${SPACE}/${name}/` };
+    const { records } = await requests.ask('range', { range, revision: fencingToken, keysOnly: true });
+    const entry = records.find(
+      ({ key, createRevision }) => createRevision === fencingToken && !key.includes('/', range.prefix.length),
+    );
+    if (entry === undefined || entry.lease === null) return undefined;
+    const { record } = await requests.ask('get', { key: entry.key });
+    return record?.createRevision === fencingToken ? undefined : { lease: entry.lease, fencingToken };
+  } catch (error) {
+    if (error instanceof WireError && ['COMPACTED', 'FUTURE_REVISION'].includes(error.body.code)) return undefined;
+    throw error;
+  }
+}
+
+function mismatch([holder]: readonly Holder[]): Error {
+  const state = holder === undefined ? 'is not held' : `is held with fencing token ${holder.fencingToken}`;
+  return wireError('REVISION_MISMATCH', `precondition failed: the lock ${state}`, {
+    fencingToken: holder?.fencingToken ?? ABSENT,
+  });
+}
