@@ -67,9 +67,10 @@ async function restoreInto(
   { node, startDatabase, restoreNode }: DirectoryRestore & { readonly node: NodeDescription },
 ): Promise<RestoredNode> {
   makeDirectory(nodeDirectory(data, node.id));
+  const peers = nodes.map(({ id, peerUrl }) => `${id}=${peerUrl}`).join(',');
+  if (node.dataDir !== undefined) return restoreNode({ nodeId: node.id, clusterId, peers, dataDir: node.dataDir });
   const database = await startDatabase({ dataDirectory: postgresDirectory(data, node.id), log: () => undefined });
   try {
-    const peers = nodes.map(({ id, peerUrl }) => `${id}=${peerUrl}`).join(',');
     return await restoreNode({ nodeId: node.id, clusterId, peers, databaseUrl: database.url });
   } finally {
     await database.stop();

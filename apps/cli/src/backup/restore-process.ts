@@ -14,8 +14,7 @@ export type RestoreTarget = {
   readonly clusterId: string;
   /** `n1=http://host:7401,n2=…` */
   readonly peers: string;
-  readonly databaseUrl: string;
-};
+} & ({ readonly databaseUrl: string } | { readonly dataDir: string });
 
 /** As the server's process prints it. */
 export type RestoredNode = {
@@ -33,7 +32,7 @@ export type RestoredNode = {
  */
 export async function restoreOneNode(
   file: string,
-  { nodeId, clusterId, peers, databaseUrl }: RestoreTarget,
+  { nodeId, clusterId, peers, ...store }: RestoreTarget,
   { serverEntry, signal }: { readonly serverEntry: string; readonly signal: AbortSignal },
 ): Promise<RestoredNode> {
   const entry = fileURLToPath(new URL(RESTORE_ENTRY, pathToFileURL(serverEntry)));
@@ -41,11 +40,14 @@ export async function restoreOneNode(
   const { code, stdout, stderr } = await runToEnd(entry, [file], {
     signal,
     environment: {
-      PATH: process.env['PATH'],
+      // PGPASSWORD, ~/.pgpass and NODE_EXTRA_CA_CERTS complete a database address, as they do for the node.
+      ...process.env,
       LATCHKEY_NODE_ID: nodeId,
       LATCHKEY_CLUSTER_ID: clusterId,
       LATCHKEY_PEERS: peers,
-      LATCHKEY_DATABASE_URL: databaseUrl,
+      ...('dataDir' in store
+        ? { LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: store.dataDir, LATCHKEY_DATABASE_URL: '' }
+        : { LATCHKEY_STORAGE: 'postgres', LATCHKEY_DATABASE_URL: store.databaseUrl }),
     },
   });
   if (signal.aborted) throw failure('interrupted; nothing was restored');

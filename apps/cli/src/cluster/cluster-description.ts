@@ -1,7 +1,10 @@
 /** Extra settings of a node, by their name in the cluster file: `heartbeatMs` becomes `LATCHKEY_HEARTBEAT_MS`. */
 export type NodeSettings = Readonly<Record<string, string>>;
 
-export type StorageKind = 'postgres' | 'memory';
+export const DURABLE_STORAGE_KINDS = ['postgres', 'embedded'] as const;
+export const STORAGE_KINDS = [...DURABLE_STORAGE_KINDS, 'memory'] as const;
+export type DurableStorageKind = (typeof DURABLE_STORAGE_KINDS)[number];
+export type StorageKind = (typeof STORAGE_KINDS)[number];
 
 export type HostAndPort = { readonly host: string; readonly port: number };
 
@@ -20,6 +23,8 @@ export type NodeDescription = {
   readonly peerListen: HostAndPort;
   readonly client: HostAndPort;
   readonly databaseUrl: string | null;
+  /** The absolute path of the node's embedded store. */
+  readonly dataDir?: string;
   /** Not one of the first members: it waits to be added to the cluster (`member add`). */
   readonly join: boolean;
   readonly settings: NodeSettings;

@@ -84,7 +84,11 @@ describe('cluster file', () => {
     ['no nodes', 'clusterId: a', 'nodes: must be a list'],
     ['an empty list of nodes', 'clusterId: a\nnodes: []', 'nodes: must name at least one node'],
     ['a misspelled field', `clusterId: a\nstorge: memory\n${ONE_NODE}`, 'storge: unknown field'],
-    ['another storage', `clusterId: a\nstorage: sqlite\n${ONE_NODE}`, 'storage: must be one of postgres, memory'],
+    [
+      'another storage',
+      `clusterId: a\nstorage: sqlite\n${ONE_NODE}`,
+      'storage: must be one of postgres, embedded, memory',
+    ],
     ['two secrets', `clusterId: a\nsecret: b\nsecretFile: c\n${ONE_NODE}`, 'give either secret or secretFile'],
     [
       'a setting that has its own field',

@@ -4,6 +4,7 @@ import { stringify } from 'yaml';
 import { messageOf, systemErrorCode, usageError } from '../cli-error.js';
 import {
   MAX_NODES,
+  STORAGE_KINDS,
   type ClusterDescription,
   type NodeDescription,
   type NodeSettings,
@@ -17,7 +18,9 @@ import { assertSettingNames } from './setting-names.js';
 const NODE_ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
 const DEFAULT_CLIENT = { host: '127.0.0.1', port: 7301 };
 /** In a database URL: another server on each machine. Without a host it is a Unix socket. */
-const LOCAL_HOSTS: ReadonlySet<string> = new Set(['', 'localhost', '127.0.0.1', '[::1]']);
+const LOCAL_HOSTS: ReadonlySet<string> = new Set(['', 'localhost', '127.0.0.1', '[::1]', '::1']);
+const HOST_PARAMETER = /(?:^|[?&\s])host(?:addr)?\s*=\s*'?([^&\s']*)/;
+const URL_HOST = /:\/\/(?:[^/]*@)?(\[[^\]]*\]|[^:/?]*)/;
 
 /** @throws CliError (usage) when the file is missing or says something wrong, naming the field. */
 export function readClusterFile(path: string, warn?: (message: string) => void): ClusterDescription {
@@ -31,20 +34,20 @@ export function readClusterFile(path: string, warn?: (message: string) => void):
   return parseClusterFile(text, path, warn);
 }
 
-/** `path` names the file in messages; its folder is where a relative `secretFile` starts from. */
+/** `path` names the file in messages; its folder is where a relative `secretFile` or `dataDir` starts from. */
 export function parseClusterFile(
   text: string,
   path: string,
   warn: (message: string) => void = () => undefined,
 ): ClusterDescription {
   const file = new FieldReader(path, '', parseYaml(text, path, warn));
-  const storage = file.oneOf('storage', ['postgres', 'memory'], 'postgres');
+  const storage = file.oneOf('storage', STORAGE_KINDS, 'postgres');
   const description: ClusterDescription = {
     clusterId: file.text('clusterId'),
     secret: readSecret(file, path),
     storage,
     settings: readSettings(file),
-    nodes: file.list('nodes').map(readNode),
+    nodes: file.list('nodes').map((node) => readNode(node, path)),
   };
   file.end();
   if (description.nodes.length === 0) throw file.error('nodes', 'must name at least one node');
@@ -71,17 +74,19 @@ function readSettings(fields: FieldReader): NodeSettings {
   return texts;
 }
 
-function readNode(fields: FieldReader): NodeDescription {
+function readNode(fields: FieldReader, path: string): NodeDescription {
   const id = fields.text('id');
   if (!NODE_ID.test(id)) throw fields.error('id', `"${id}" must be 1 to 64 letters, digits, ".", "_" or "-"`);
   const peerUrl = readPeerUrl(fields);
   const databaseUrl = fields.optionalText('databaseUrl');
+  const dataDir = fields.optionalText('dataDir');
   const node: NodeDescription = {
     id,
     peerUrl,
     peerListen: readListener(fields, 'peerListen', listenerOf(peerUrl)),
     client: readListener(fields, 'client', DEFAULT_CLIENT),
     databaseUrl,
+    ...(dataDir === null ? {} : { dataDir: resolve(dirname(path), dataDir) }),
     join: fields.flag('join'),
     settings: readSettings(fields),
   };
@@ -101,6 +106,7 @@ function refuseDuplicates(file: FieldReader, nodes: readonly NodeDescription[]):
     ['peerUrl', (node) => node.peerUrl],
     ['client', (node) => `${machineOf(node)} ${node.client.host}:${node.client.port}`],
     ['databaseUrl', databaseOf],
+    ['dataDir', (node) => `${machineOf(node)} ${node.dataDir ?? node.id}`],
   ];
   for (const [field, claim] of claims) {
     const seen = new Map<string, string>();
@@ -120,7 +126,8 @@ function machineOf({ peerUrl }: NodeDescription): string {
 function databaseOf(node: NodeDescription): string {
   const { id, databaseUrl } = node;
   if (databaseUrl === null) return `none of ${id}`;
-  const isLocal = URL.canParse(databaseUrl) && LOCAL_HOSTS.has(new URL(databaseUrl).hostname);
+  const host = (HOST_PARAMETER.exec(databaseUrl) ?? URL_HOST.exec(databaseUrl))?.[1] ?? '';
+  const isLocal = LOCAL_HOSTS.has(host) || /^(\/|%2f)/i.test(host);
   return isLocal ? `${machineOf(node)} ${databaseUrl}` : databaseUrl;
 }
 
@@ -139,6 +146,7 @@ export function renderClusterFile(description: ClusterDescription, path: string)
       ...(peerListenIsImplied(node) ? {} : { peerListen: node.peerListen }),
       client: node.client,
       ...(node.databaseUrl === null ? {} : { databaseUrl: node.databaseUrl }),
+      ...(node.dataDir === undefined ? {} : { dataDir: relative(dirname(path), node.dataDir) }),
       ...(node.join ? { join: true } : {}),
       ...(Object.keys(node.settings).length === 0 ? {} : { settings: node.settings }),
     })),

@@ -30,6 +30,7 @@ const OF_ONE_NODE: ReadonlySet<string> = new Set([
   'LATCHKEY_PEER_PORT',
   'LATCHKEY_DATABASE_URL',
   'LATCHKEY_DATABASE_URL_FILE',
+  'LATCHKEY_DATA_DIR',
 ]);
 
 /** And these say what the cluster is: `up` owns them. */
@@ -74,6 +75,7 @@ export function nodeSettings(description: ClusterDescription, node: NodeDescript
   if (description.storage === 'postgres' && node.databaseUrl !== null) {
     settings['LATCHKEY_DATABASE_URL'] = node.databaseUrl;
   }
+  if (node.dataDir !== undefined) settings['LATCHKEY_DATA_DIR'] = node.dataDir;
   if (description.secret.kind === 'inline') settings['LATCHKEY_PEER_SECRET'] = description.secret.value;
   if (description.secret.kind === 'file') settings['LATCHKEY_PEER_SECRET_FILE'] = description.secret.path;
   return settings;
@@ -98,6 +100,11 @@ export function environmentOfOneNode(
     delete settings[`${name}_FILE`];
   }
   const environment = { ...settings, ...inherited(caller, CLIENT_SETTINGS) };
+  if (environment['LATCHKEY_STORAGE'] === 'embedded' && environment['LATCHKEY_DATA_DIR'] === undefined) {
+    throw usageError(
+      `node ${node.id} has no data directory: give it a dataDir in the cluster file, or set LATCHKEY_DATA_DIR`,
+    );
+  }
   const hasDatabase = environment['LATCHKEY_DATABASE_URL'] ?? environment['LATCHKEY_DATABASE_URL_FILE'];
   if (environment['LATCHKEY_STORAGE'] === 'postgres' && hasDatabase === undefined) {
     throw usageError(

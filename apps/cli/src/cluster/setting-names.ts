@@ -15,6 +15,7 @@ const OWN_FIELD: Readonly<Record<string, string>> = {
   join: 'join of a node',
   storage: 'storage',
   databaseUrl: 'databaseUrl',
+  dataDir: 'dataDir of a node',
   peerSecret: 'secret',
   peerSecretFile: 'secretFile',
 };

@@ -4,10 +4,12 @@ import { restoreDataDirectory } from '../backup/restore-data-directory.js';
 import { restoreOneNode, type RestoredNode, type RestoreTarget } from '../backup/restore-process.js';
 import { failure, usageError } from '../cli-error.js';
 import { listenForInterrupt } from '../client/interrupt.js';
-import { MAX_NODES } from '../cluster/cluster-description.js';
+import { DURABLE_STORAGE_KINDS, MAX_NODES, type DurableStorageKind } from '../cluster/cluster-description.js';
 import type { Output } from '../output/output.js';
 import { startEmbeddedPostgres } from '../postgres/embedded-postgres.js';
+import { dataDirectory } from '../supervisor/data-directory.js';
 import { serverEntry } from '../supervisor/server-process.js';
+import { chooseStorage } from '../supervisor/storage-choice.js';
 import { checkFile } from './backup.js';
 import { globalOptions } from './global-options.js';
 import { DEFAULT_CLIENT_PORT, DEFAULT_NODES, DEFAULT_PEER_PORT, integerBetween } from './up.js';
@@ -18,6 +20,7 @@ type RestoreFlags = {
   readonly peers?: string;
   readonly databaseUrl?: string;
   readonly dataDir?: string;
+  readonly storage?: DurableStorageKind;
   readonly nodes: number;
   readonly dryRun: boolean;
   readonly serverEntry?: string;
@@ -35,7 +38,15 @@ export function addRestoreCommand(program: Command, output: Output): void {
     .option('--cluster-id <id>', 'of the new cluster; not that of the old one')
     .option('--peers <list>', 'all first members: n1=http://host:7401,n2=…')
     .addOption(new Option('--database-url <url>', 'postgres://… of an empty database').env('LATCHKEY_DATABASE_URL'))
-    .option('--data-dir <directory>', 'instead: a new data directory for "latchkey up --data <directory>"')
+    .option(
+      '--data-dir <directory>',
+      'instead: a new data directory for "latchkey up --data <directory>"; with --storage embedded and --node-id, the LATCHKEY_DATA_DIR of that node',
+    )
+    .addOption(
+      new Option('--storage <kind>', 'of the new cluster; for a data directory, the default is that of "up"').choices(
+        DURABLE_STORAGE_KINDS,
+      ),
+    )
     .addOption(
       new Option('--nodes <count>', 'how many nodes the data directory gets')
         .default(DEFAULT_NODES)
@@ -52,7 +63,8 @@ export function addRestoreCommand(program: Command, output: Output): void {
 type Surroundings = { readonly command: Command; readonly output: Output };
 
 async function restore(file: string, flags: RestoreFlags, { command, output }: Surroundings): Promise<void> {
-  const target = flags.dataDir === undefined ? targetOf(flags) : null;
+  const isOneEmbeddedNode = flags.storage === 'embedded' && flags.nodeId !== undefined;
+  const target = flags.dataDir === undefined || isOneEmbeddedNode ? targetOf(flags) : null;
   if (target === null) refuseSingleNodeFlags(flags);
   const { json } = globalOptions(command);
   const startedAt = performance.now();
@@ -65,7 +77,7 @@ async function restore(file: string, flags: RestoreFlags, { command, output }: S
       restoreOneNode(file, each, { serverEntry: entry, signal: interrupt.signal });
     const restored = target === null ? await intoDirectory(flags, restoreNode, output) : [await restoreNode(target)];
     const durationMs = Math.round(performance.now() - startedAt);
-    tell(restored, { backup, durationMs, dataDir: flags.dataDir ?? null }, { json, output });
+    tell(restored, { backup, durationMs, dataDir: target === null ? (flags.dataDir ?? null) : null }, { json, output });
   } catch (error) {
     const exitCode = interrupt.exitCode();
     if (exitCode === null) throw error;
@@ -76,25 +88,30 @@ async function restore(file: string, flags: RestoreFlags, { command, output }: S
   }
 }
 
-function intoDirectory(
-  { dataDir = '', nodes, clusterId }: RestoreFlags,
+async function intoDirectory(
+  { dataDir = '', nodes, clusterId, storage: requested }: RestoreFlags,
   restoreNode: (target: RestoreTarget) => Promise<RestoredNode>,
   output: Output,
 ): Promise<readonly RestoredNode[]> {
+  const storage = requested ?? (await chooseStorage(dataDirectory(dataDir), null, output.note));
   return restoreDataDirectory({
     dataPath: dataDir,
-    plan: { nodeCount: nodes, storage: 'postgres', clientPort: DEFAULT_CLIENT_PORT, peerPort: DEFAULT_PEER_PORT },
+    plan: { nodeCount: nodes, storage, clientPort: DEFAULT_CLIENT_PORT, peerPort: DEFAULT_PEER_PORT },
     clusterId: clusterId ?? null,
     startDatabase: (options) => startEmbeddedPostgres({ ...options, onInstall: output.note }),
     restoreNode,
   });
 }
 
-function targetOf({ nodeId, clusterId, peers, databaseUrl }: RestoreFlags): RestoreTarget {
+function targetOf({ nodeId, clusterId, peers, databaseUrl, storage, dataDir }: RestoreFlags): RestoreTarget {
   const missing = (option: string): Error => usageError(`${option} is missing (or --data-dir for a local cluster)`);
   if (nodeId === undefined) throw missing('--node-id');
   if (clusterId === undefined) throw missing('--cluster-id');
   if (peers === undefined) throw missing('--peers');
+  if (storage === 'embedded') {
+    if (dataDir === undefined) throw usageError('--data-dir is missing: the embedded store needs a directory');
+    return { nodeId, clusterId, peers, dataDir };
+  }
   if (databaseUrl === undefined) throw missing('--database-url (or LATCHKEY_DATABASE_URL)');
   return { nodeId, clusterId, peers, databaseUrl };
 }
@@ -102,7 +119,9 @@ function targetOf({ nodeId, clusterId, peers, databaseUrl }: RestoreFlags): Rest
 /** A database URL may well be in the environment for other reasons. */
 function refuseSingleNodeFlags({ nodeId, peers }: RestoreFlags): void {
   if (nodeId !== undefined || peers !== undefined)
-    throw usageError('--data-dir makes all nodes of a local cluster: leave --node-id and --peers out');
+    throw usageError(
+      '--data-dir makes all nodes of a local cluster: leave --node-id and --peers out, or add --storage embedded to restore one node',
+    );
 }
 
 /** Before anything is made. The restore itself looks again. */

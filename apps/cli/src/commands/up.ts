@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { Output } from '../output/output.js';
-import { MAX_NODES, type StorageKind } from '../cluster/cluster-description.js';
+import { MAX_NODES, STORAGE_KINDS, type StorageKind } from '../cluster/cluster-description.js';
 import { startEmbeddedPostgres } from '../postgres/embedded-postgres.js';
 import { runUp } from '../supervisor/run-up.js';
 import { stopWithStdin } from '../supervisor/stop-signals.js';
@@ -30,14 +30,16 @@ export function addUpCommand(program: Command, output: Output): void {
     .command('up')
     .summary('run a cluster on this machine')
     .description(
-      'Runs a cluster on this machine: every node a process on a Postgres of its own. Ctrl-C stops all; the data stays.',
+      'Runs a cluster on this machine: every node a process with a store of its own. Ctrl-C stops all; the data stays.',
     )
     .addOption(
       new Option('--nodes <count>', 'how many nodes').default(DEFAULT_NODES).argParser(integerBetween(1, MAX_NODES)),
     )
     .option('--data <directory>', 'where data, logs and cluster.json are', DEFAULT_DATA)
     .addOption(
-      new Option('--storage <kind>', 'memory: nothing survives').choices(['postgres', 'memory']).default('postgres'),
+      new Option('--storage <kind>', 'postgres and embedded are durable; memory keeps nothing')
+        .choices(STORAGE_KINDS)
+        .default('postgres', 'what --data holds, else postgres if installed, else embedded'),
     )
     .addOption(portOption('--client-port <port>', 'of the first node; the others follow', DEFAULT_CLIENT_PORT))
     .addOption(portOption('--peer-port <port>', 'of the first node; the others follow', DEFAULT_PEER_PORT))
@@ -51,7 +53,7 @@ export function addUpCommand(program: Command, output: Output): void {
         {
           dataPath: flags.data,
           nodeCount: flags.nodes,
-          storage: flags.storage,
+          storage: command.getOptionValueSource('storage') === 'default' ? null : flags.storage,
           clientPort: flags.clientPort,
           peerPort: flags.peerPort,
           fresh: flags.fresh ?? false,

@@ -60,6 +60,15 @@ export async function postgresBinaries(
   return own;
 }
 
+/** Whether new data can get a server without a download. */
+export async function hasPostgresPrograms(account: PostgresAccount | null): Promise<boolean> {
+  // With an empty search path there is no tool to install with, so this finds only an earlier installation.
+  const conda = await condaPostgres({ account, dataVersion: null, log: () => undefined }, '');
+  const onPath = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
+  const found = await runnable(conda === null ? onPath : [...onPath, join(conda, 'bin')], account);
+  return found.length > 0 || (await installedIn(VERSIONS_FOLDERS, account)).length > 0;
+}
+
 async function installedIn(
   folders: readonly VersionsFolder[],
   account: PostgresAccount | null,

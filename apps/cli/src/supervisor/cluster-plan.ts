@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { failure } from '../cli-error.js';
 import {
+  DURABLE_STORAGE_KINDS,
   MAX_NODES,
   type ClusterDescription,
   type NodeDescription,
@@ -11,7 +12,7 @@ import { readClusterFile, renderClusterFile } from '../cluster/cluster-file.js';
 import {
   ensurePeerSecret,
   nodeDirectory,
-  postgresDirectory,
+  storeDirectory,
   writeFileWhole,
   type DataDirectory,
 } from './data-directory.js';
@@ -35,18 +36,23 @@ export type PlanOptions = {
  */
 export function planCluster(data: DataDirectory, options: PlanOptions): ClusterDescription {
   const existing = existsSync(data.clusterFile) ? readClusterFile(data.clusterFile) : null;
-  if (options.storage === 'postgres') refuseOtherSize(data, existing, options.nodeCount);
+  if (options.storage !== 'memory') refuseOtherSize(data, existing, options.nodeCount);
   ensurePeerSecret(data);
   return {
     clusterId: existing?.clusterId ?? `local-${randomBytes(CLUSTER_ID_BYTES).toString('hex')}`,
     secret: { kind: 'file', path: data.secretFile },
     storage: options.storage,
     settings: existing?.settings ?? {},
-    nodes: Array.from({ length: options.nodeCount }, (_, at) => planNode(at, options, existing)),
+    nodes: Array.from({ length: options.nodeCount }, (_, at) => planNode(data, at, options, existing)),
   };
 }
 
-function planNode(at: number, options: PlanOptions, existing: ClusterDescription | null): NodeDescription {
+function planNode(
+  data: DataDirectory,
+  at: number,
+  options: PlanOptions,
+  existing: ClusterDescription | null,
+): NodeDescription {
   const id = nodeId(at);
   const peer = { host: HOST, port: options.peerPort + at };
   return {
@@ -55,6 +61,7 @@ function planNode(at: number, options: PlanOptions, existing: ClusterDescription
     peerListen: peer,
     client: { host: HOST, port: options.clientPort + at },
     databaseUrl: null,
+    ...(options.storage === 'embedded' ? { dataDir: storeDirectory(data, id, 'embedded') } : {}),
     join: false,
     settings: existing?.nodes.find((node) => node.id === id)?.settings ?? {},
   };
@@ -72,7 +79,7 @@ function refuseOtherSize(data: DataDirectory, existing: ClusterDescription | nul
   const databases = databasesUpToLast(data);
   if (existing === null || databases === 0) return;
   // A node may have lost its database, or not have got it yet. The file knows of it, unless a run without storage wrote it.
-  const size = existing.storage === 'postgres' ? Math.max(existing.nodes.length, databases) : databases;
+  const size = existing.storage === 'memory' ? databases : Math.max(existing.nodes.length, databases);
   if (size === nodeCount) return;
   throw failure(
     `${data.root} holds a cluster of ${size} nodes, not ${nodeCount}: start it with --nodes ${size}, or use another --data`,
@@ -81,7 +88,9 @@ function refuseOtherSize(data: DataDirectory, existing: ClusterDescription | nul
 
 /** 3 when n3 is the last node with a database, whether those before it have theirs or not. */
 function databasesUpToLast(data: DataDirectory): number {
-  return NODE_IDS.findLastIndex((id) => existsSync(postgresDirectory(data, id))) + 1;
+  return (
+    NODE_IDS.findLastIndex((id) => DURABLE_STORAGE_KINDS.some((kind) => existsSync(storeDirectory(data, id, kind)))) + 1
+  );
 }
 
 /** A run without storage leaves the file of a cluster with databases alone: they belong together. */

@@ -15,6 +15,7 @@ import {
 import { platform } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { failure, messageOf, systemErrorCode } from '../cli-error.js';
+import type { DurableStorageKind } from '../cluster/cluster-description.js';
 
 const SECRET_BYTES = 32;
 const OWNER_ONLY = 0o600;
@@ -46,8 +47,12 @@ export function nodeDirectory(data: DataDirectory, id: string): string {
   return join(data.root, id);
 }
 
+export function storeDirectory(data: DataDirectory, id: string, kind: DurableStorageKind): string {
+  return join(nodeDirectory(data, id), kind);
+}
+
 export function postgresDirectory(data: DataDirectory, id: string): string {
-  return join(nodeDirectory(data, id), 'postgres');
+  return storeDirectory(data, id, 'postgres');
 }
 
 /** There when the cluster has removed the node: it is not started any more. */

@@ -1,5 +1,5 @@
 import { CliError, failure, messageOf } from '../cli-error.js';
-import type { ClusterDescription } from '../cluster/cluster-description.js';
+import type { ClusterDescription, StorageKind } from '../cluster/cluster-description.js';
 import type { Environment } from '../cluster/node-environment.js';
 import { EXIT_CODE, type ExitCode } from '../exit-code.js';
 import { neededPorts, planCluster, removeCluster, writeClusterFile, type PlanOptions } from './cluster-plan.js';
@@ -12,6 +12,7 @@ import { assertPortsFree } from './free-ports.js';
 import { acquireInstanceLock } from './instance-lock.js';
 import { stopLeftovers } from './leftover-processes.js';
 import { aborted, listenForStop, type StopSignals } from './stop-signals.js';
+import { chooseStorage } from './storage-choice.js';
 import type { UpReport } from './up-report.js';
 
 /** The last node may take so long after the others; then it is named, and comes when it can. */
@@ -19,7 +20,9 @@ const STRAGGLER_PATIENCE_MS = 10_000;
 /** After the second Ctrl-C: what is not gone by then is left to the next `up`. */
 const FORCED_EXIT_MS = 3_000;
 
-export type UpOptions = PlanOptions & {
+export type UpOptions = Omit<PlanOptions, 'storage'> & {
+  /** Null: see `chooseStorage`. */
+  readonly storage: StorageKind | null;
   readonly dataPath: string;
   /** Delete what is there first. */
   readonly fresh: boolean;
@@ -63,7 +66,8 @@ async function prepare(data: DataDirectory, options: UpOptions, report: UpReport
   const leftovers = await stopLeftovers(data);
   if (leftovers > 0) report.progress(`stopped ${leftovers} processes that an earlier run had left behind`);
   if (options.fresh) removeCluster(data);
-  const description = planCluster(data, options);
+  const storage = await chooseStorage(data, options.storage, (line) => report.progress(line));
+  const description = planCluster(data, { ...options, storage });
   await assertPortsFree(neededPorts(description));
   writeClusterFile(data, description);
   return description;
@@ -99,9 +103,9 @@ async function runUntilStopped({ supervisor, description, data, options, signals
   const { storage, clusterId } = description;
   const count = description.nodes.length;
   report.progress(
-    storage === 'postgres'
-      ? `starting ${count} nodes, each on its own Postgres under ${data.root}`
-      : `starting ${count} nodes without storage: nothing will survive`,
+    storage === 'memory'
+      ? `starting ${count} nodes without storage: nothing will survive`
+      : `starting ${count} nodes, each on its own ${storage === 'postgres' ? 'Postgres' : 'embedded store'} under ${data.root}`,
   );
   const stop = aborted(signals.requested);
   await Promise.race([startAll(supervisor), supervisor.startFailure, stop]);

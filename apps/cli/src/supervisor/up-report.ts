@@ -23,7 +23,7 @@ export type UpReport = {
   ready(cluster: ReadyCluster): void;
   notice(id: string, notice: LogNotice): void;
   died(death: NodeDeath): void;
-  stopped(storage: StorageKind): void;
+  stopped(storage: StorageKind | null): void;
 };
 
 type Write = (line: string) => void;
@@ -94,8 +94,8 @@ export function jsonReport(write: Write): UpReport {
     write(JSON.stringify({ event: name, ...fields }));
   return {
     progress: (message) => event('progress', { message }),
-    ready: ({ nodes, view, tookMs, dataRoot }) =>
-      event('ready', { leaderId: view.leaderId, tookMs: Math.round(tookMs), data: dataRoot, nodes }),
+    ready: ({ nodes, view, tookMs, dataRoot, storage }) =>
+      event('ready', { leaderId: view.leaderId, tookMs: Math.round(tookMs), data: dataRoot, storage, nodes }),
     notice: (id, notice) => event('notice', { node: id, ...notice }),
     died: ({ id, exit, reason, restartInMs, removed }) =>
       event('died', { node: id, ...exit, reason, restartInMs, removed }),
