@@ -22,12 +22,19 @@ export class BenchCluster implements AsyncDisposable {
   ) {}
 
   /** @param options.cliEntry the built program of the checkout that is measured */
-  static async start({ cliEntry }: { readonly cliEntry: string }): Promise<BenchCluster> {
+  static async start({
+    cliEntry,
+    storage,
+  }: {
+    readonly cliEntry: string;
+    readonly storage: string;
+  }): Promise<BenchCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'latchkey-bench-'));
     const clientPort = await freePortRange(2 * MEMBER_COUNT);
     const peerPort = clientPort + MEMBER_COUNT;
     const arguments_ = [
       'up',
+      `--storage=${storage}`,
       '--data',
       directory,
       '--client-port',

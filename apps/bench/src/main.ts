@@ -4,6 +4,7 @@ import { measureBarePath } from './bare-path/measure-bare-path.js';
 import { serveEcho } from './budget/floor.js';
 import { measureBudget } from './budget/measure-budget.js';
 import { buildsCommand } from './builds/builds-command.js';
+import { storesCommand } from './builds/stores-command.js';
 import { compareCommand } from './comparison/compare-command.js';
 import { stageCommand } from './comparison/stage-command.js';
 import { durabilityCommands } from './durability/durability-commands.js';
@@ -37,6 +38,7 @@ program
 program.command('echo', { hidden: true }).action(serveEcho);
 program.command('bare-member', { hidden: true }).action(serveBareMember);
 program.addCommand(buildsCommand());
+program.addCommand(storesCommand());
 program.addCommand(stageCommand(), { hidden: true });
 
 await program.parseAsync();

@@ -1,6 +1,6 @@
 import { summarize } from '../statistics.js';
 import { linearizableGet, lockedRun, lockPair, loop, put } from '../workloads.js';
-import { BuildUnderTest } from './build-under-test.js';
+import { BuildUnderTest, type Build } from './build-under-test.js';
 
 const LOADS = { put, get: linearizableGet, lock: lockPair, run: lockedRun };
 type LoadName = keyof typeof LOADS;
@@ -20,19 +20,19 @@ export type BuildsOptions = {
 /**
  * The same load for clusters of several builds in short turns, because a build is up to twice as slow in another hour,
  * and a fifth slower some minutes later. The clusters that wait cost what idling costs, each of them the same.
- * @param folders checkouts that were built; the others are compared with the first
+ * @param wanted the others are compared with the first
  */
-export async function measureBuilds(folders: readonly string[], options: BuildsOptions): Promise<void> {
+export async function measureBuilds(wanted: readonly Build[], options: BuildsOptions): Promise<void> {
   const builds: BuildUnderTest[] = [];
   try {
     // One after the other: nodes that start at the same time would take the processors from each other.
-    for (const folder of folders) builds.push(await BuildUnderTest.start(folder));
+    for (const build of wanted) builds.push(await BuildUnderTest.start(build));
     console.log(`operations per second, median of ${options.rounds} turns of ${options.seconds} s`);
     for (const name of options.only) {
       for (const inFlight of options.inFlight) {
         console.log(`\n${name}, ${inFlight} in flight`);
         const rates = await ratesInTurns(builds, { ...options, name, inFlight });
-        for (const [at, { folder }] of builds.entries()) console.log(`  ${described(rates, at)}  ${folder}`);
+        for (const [at, build] of builds.entries()) console.log(`  ${described(rates, at)}  ${build.name}`);
       }
     }
   } finally {

@@ -57,8 +57,9 @@ export class ClusterMember {
     return this.knownDatabaseUrl;
   }
 
-  /** @throws Error when it does not start in time, or the member has ended */
+  /** Does nothing for a node on the embedded store. @throws Error when it does not start in time, or the member has ended */
   async startPostgres(): Promise<void> {
+    if (this.isEmbedded) return;
     // Somebody's outgoing connection may have the port for a moment.
     const start = poll(`the Postgres of ${this.place.id}`, POSTGRES_START_LIMIT_MS, async () =>
       this.ending === null ? this.startedPostgres() : 'ended',
@@ -83,9 +84,12 @@ export class ClusterMember {
     if (this.ending !== null) return;
     this.shallRun = true;
     const log = openSync(join(this.place.directory, 'node.log'), 'a');
+    const store = this.isEmbedded
+      ? { LATCHKEY_DATA_DIR: this.storeDirectory }
+      : { LATCHKEY_DATABASE_URL: this.databaseUrl };
     const node = fork(builtFile(SERVER_ENTRY), {
       execArgv: ['--enable-source-maps', '--import', builtFile(PROBE), ...this.nodeFlags],
-      env: { PATH: process.env['PATH'], ...this.settings, LATCHKEY_DATABASE_URL: this.databaseUrl },
+      env: { PATH: process.env['PATH'], ...this.settings, ...store },
       stdio: ['ignore', log, log, 'ipc'],
     });
     closeSync(log);
@@ -116,7 +120,7 @@ export class ClusterMember {
     await this.endNode('SIGTERM');
     await this.postgres?.stop();
     this.postgres = null;
-    rmSync(join(this.place.directory, 'postgres'), { recursive: true, force: true });
+    rmSync(this.storeDirectory, { recursive: true, force: true });
   }
 
   beginWindow(): void {
@@ -142,6 +146,14 @@ export class ClusterMember {
     return this.ending;
   }
 
+  private get isEmbedded(): boolean {
+    return this.settings['LATCHKEY_STORAGE'] === 'embedded';
+  }
+
+  private get storeDirectory(): string {
+    return join(this.place.directory, this.isEmbedded ? 'embedded' : 'postgres');
+  }
+
   private async endAll(): Promise<void> {
     await this.endNode('SIGKILL');
     // One that is only half there cannot be killed, and would stay.
@@ -150,7 +162,7 @@ export class ClusterMember {
   }
 
   private async startedPostgres(): Promise<'started'> {
-    const dataDirectory = join(this.place.directory, 'postgres');
+    const dataDirectory = this.storeDirectory;
     const postgres = await startEmbeddedPostgres({ dataDirectory, port: this.postgresPort, log: () => undefined });
     this.postgres = postgres;
     this.postgresPort = postgres.port;

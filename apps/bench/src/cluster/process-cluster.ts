@@ -27,7 +27,11 @@ export type NodeStatus = {
   readonly stateHash: string;
 };
 
+export const STORAGE_KINDS = ['postgres', 'embedded'] as const;
+export type StorageKind = (typeof STORAGE_KINDS)[number];
+
 export type ClusterOptions = {
+  readonly storage?: StorageKind;
   /** LATCHKEY_… variables for all nodes. */
   readonly settings?: Readonly<Record<string, string>>;
 };
@@ -48,7 +52,7 @@ export class ProcessCluster implements AsyncDisposable {
   ) {}
 
   /** On fresh data; resolves when all nodes are ready. */
-  static async start({ settings = {} }: ClusterOptions = {}): Promise<ProcessCluster> {
+  static async start({ storage = 'postgres', settings = {} }: ClusterOptions = {}): Promise<ProcessCluster> {
     if (ProcessCluster.isOver) throw new Error('no cluster is started any more');
     const ports = await freePorts(2 * NODES);
     // Nothing is waited for between here and `running`: who is stopped in between would leave it behind.
@@ -62,7 +66,7 @@ export class ProcessCluster implements AsyncDisposable {
       LATCHKEY_CLUSTER_ID: 'bench',
       LATCHKEY_PEERS: places.map(({ id, peerPort }) => `${id}=http://127.0.0.1:${peerPort}`).join(','),
       LATCHKEY_PEER_SECRET: randomBytes(SECRET_BYTES).toString('hex'),
-      LATCHKEY_STORAGE: 'postgres',
+      LATCHKEY_STORAGE: storage,
       ...settings,
     };
     const nodeFlags = process.env['BENCH_NODE_FLAGS']?.split(' ').filter((flag) => flag !== '') ?? [];

@@ -1,6 +1,7 @@
 import { accessSync, constants } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { STORAGE_KINDS } from '../cluster/process-cluster.js';
 import { positiveInteger } from '../option-parsers.js';
 import { measureRounds, type MeasureRoundsOptions } from '../rounds/measure-rounds.js';
 import { measureCatchUp, type CatchUpOptions } from './catch-up.js';
@@ -26,6 +27,7 @@ function roundsCommand(): Command {
   return command
     .description('kills nodes and databases under load and looks for acknowledged writes that are lost')
     .option('--rounds <count>', 'how many kills', positiveInteger, 200)
+    .addOption(new Option('--storage <kind>', 'of the nodes').choices(STORAGE_KINDS).default('postgres'))
     .option('--seed <number>', 'which kills', positiveInteger, 1)
     .addHelpText('after', '\nShort form: --rounds 6. Data and logs of the nodes are kept when a problem is found.');
 }

@@ -83,7 +83,15 @@ class LatchkeyCluster implements Cluster {
       const ports = ['--client-port', String(this.clientPort), '--peer-port', String(this.peerPort)];
       this.#up = new MemberProcess({
         command: process.execPath,
-        arguments: [CLI_ENTRY, 'up', '--stop-with-stdin', '--data', join(this.directory, 'data'), ...ports],
+        arguments: [
+          CLI_ENTRY,
+          'up',
+          '--storage=postgres',
+          '--stop-with-stdin',
+          '--data',
+          join(this.directory, 'data'),
+          ...ports,
+        ],
         logFile: join(this.directory, 'up.log'),
         stopSignal: 'SIGINT',
       });

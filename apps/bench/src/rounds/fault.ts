@@ -1,4 +1,4 @@
-import type { ProcessCluster } from '../cluster/process-cluster.js';
+import type { ProcessCluster, StorageKind } from '../cluster/process-cluster.js';
 import { pause } from '../cluster/poll.js';
 import type { SeededRandom } from './seeded-random.js';
 
@@ -7,17 +7,25 @@ export type Fault =
   | { readonly kind: 'node' | 'postgres'; readonly id: string; readonly afterMs: number; readonly downMs: number }
   | { readonly kind: 'everything'; readonly afterMs: number };
 
-const KINDS = ['node', 'postgres', 'everything'] as const;
+const KINDS: Readonly<Record<StorageKind, readonly Fault['kind'][]>> = {
+  postgres: ['node', 'postgres', 'everything'],
+  embedded: ['node', 'everything'],
+};
 /** Into the load, so that a kill meets it at any point of a group commit or a checkpoint. */
 const AFTER_MS_MAX = 500;
 /** Short outages are caught up from the log, and long ones meet an election and a full reconnect. */
 const DOWN_MS_MAX = 2_000;
 
-/** Every three rounds have one of each kind, in an order by chance. */
-export function planFaults(rounds: number, ids: readonly string[], random: SeededRandom): readonly Fault[] {
+/** Each kind of fault occurs once, in random order, before any is repeated. */
+export function planFaults(
+  rounds: number,
+  ids: readonly string[],
+  random: SeededRandom,
+  storage: StorageKind = 'postgres',
+): readonly Fault[] {
   const faults: Fault[] = [];
   while (faults.length < rounds) {
-    for (const kind of random.shuffled(KINDS)) {
+    for (const kind of random.shuffled(KINDS[storage])) {
       const [id, afterMs, downMs] = [random.pick(ids), random.below(AFTER_MS_MAX), random.below(DOWN_MS_MAX)];
       faults.push(kind === 'everything' ? { kind, afterMs } : { kind, id, afterMs, downMs });
     }

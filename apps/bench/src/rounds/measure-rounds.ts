@@ -1,8 +1,14 @@
+import type { StorageKind } from '../cluster/process-cluster.js';
 import type { NodeSettings } from '../durability/node-settings.js';
 import type { ResultSheet } from '../durability/result-sheet.js';
 import { runRounds } from './rounds.js';
 
-export type MeasureRoundsOptions = { readonly rounds: number; readonly seed: number; readonly settings: NodeSettings };
+export type MeasureRoundsOptions = {
+  readonly rounds: number;
+  readonly seed: number;
+  readonly storage: StorageKind;
+  readonly settings: NodeSettings;
+};
 
 const MS_PER_SECOND = 1_000;
 

@@ -1,6 +1,6 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { poll } from '../cluster/poll.js';
-import { ProcessCluster } from '../cluster/process-cluster.js';
+import { ProcessCluster, type StorageKind } from '../cluster/process-cluster.js';
 import { KEY_PREFIX } from './chapter.js';
 import { problemsOfChapter } from './chapter-check.js';
 import { describeFault, planFaults, strike, type Fault } from './fault.js';
@@ -12,6 +12,7 @@ import { problemsOfStates } from './state-agreement.js';
 export type RoundsOptions = {
   readonly rounds: number;
   readonly seed: number;
+  readonly storage?: StorageKind;
   /** A line for a person. */
   readonly log: (line: string) => void;
   /** LATCHKEY_… variables for all nodes. */
@@ -49,14 +50,14 @@ const WATCH_LIMIT_MS = 600_000;
  * is there. Stops at the first round with a problem, so that its data can be looked at.
  */
 export async function runRounds(options: RoundsOptions): Promise<RoundsSummary> {
-  const { rounds, seed, log, settings = {} } = options;
+  const { rounds, seed, log, storage = 'postgres', settings = {} } = options;
   const random = new SeededRandom(seed);
-  await using cluster = await ProcessCluster.start({ settings });
+  await using cluster = await ProcessCluster.start({ storage, settings });
   await using watcher = await connect({ endpoints: cluster.endpoints, requestTimeoutMs: RECOVERY_LIMIT_MS });
   await using load = await RoundLoad.connect(cluster.endpoints, random);
   const run = new RoundsRun({ cluster, watcher, load, log });
   try {
-    for (const [at, fault] of planFaults(rounds, cluster.ids, random).entries()) {
+    for (const [at, fault] of planFaults(rounds, cluster.ids, random, storage).entries()) {
       await run.round(at + 1, fault);
       if ((at + 1) % ROUNDS_PER_CHAPTER === 0 || at + 1 === rounds) await run.endChapter();
       if (run.problems.length > 0) break;
