@@ -56,17 +56,21 @@ export class DemoCluster {
   readonly #program: CliProgram;
   readonly endpoints: readonly string[];
   readonly tookMs: number;
+  readonly storage: string;
 
-  private constructor(program: CliProgram, endpoints: readonly string[], tookMs: number) {
+  private constructor(program: CliProgram, endpoints: readonly string[], tookMs: number, storage: string) {
     this.#program = program;
     this.endpoints = endpoints;
     this.tookMs = tookMs;
+    this.storage = storage;
   }
 
-  static async start(onNote: (note: string) => void): Promise<DemoCluster> {
+  /** @param storage undefined leaves the choice to `up` */
+  static async start(storage: string | undefined, onNote: (note: string) => void): Promise<DemoCluster> {
     const firstPort = await freePortRange(DEMO.nodes * 2, DEMO.firstPort);
     const place = ['--data', DEMO.dataDirectory, '--nodes', String(DEMO.nodes)];
     const ports = ['--client-port', String(firstPort), '--peer-port', String(firstPort + DEMO.nodes)];
+    if (storage !== undefined) place.push('--storage', storage);
     const program = new CliProgram(['up', '--fresh', '--stop-with-stdin', ...place, ...ports]);
     for (;;) {
       const event = await program.nextLine();
@@ -76,7 +80,7 @@ export class DemoCluster {
           onNote(`"latchkey up" noticed that ${String(later['node'])} died, and starts it again`);
       });
       const endpoints = Array.from({ length: DEMO.nodes }, (_, at) => `http://127.0.0.1:${firstPort + at}`);
-      return new DemoCluster(program, endpoints, Number(event['tookMs']));
+      return new DemoCluster(program, endpoints, Number(event['tookMs']), String(event['storage']));
     }
   }
 

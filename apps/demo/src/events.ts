@@ -3,7 +3,7 @@ import type { Latchkey } from '@latchkey/sdk';
 import type { DemoCluster } from './child-programs.js';
 import { CONFIG_KEY, CONFIG_NAMESPACE, DEMO } from './config.js';
 import type { Expectation } from './check.js';
-import type { OrdersTable } from './orders-table.js';
+import type { OrdersStore } from './orders-store.js';
 import type { ProbeWriter } from './probe-writer.js';
 import type { DemoReport } from './report.js';
 import type { WorkerProcess } from './worker-process.js';
@@ -13,7 +13,7 @@ const POLL_MS = 20;
 export type Stage = {
   readonly cluster: DemoCluster;
   readonly latchkey: Latchkey;
-  readonly table: OrdersTable;
+  readonly table: OrdersStore;
   readonly probe: ProbeWriter;
   readonly workers: readonly WorkerProcess[];
   readonly report: DemoReport;

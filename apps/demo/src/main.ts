@@ -1,6 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
 import { connect } from '@latchkey/sdk';
-import { checkTables, type Claim, type Expectation } from './check.js';
+import { checkRecord, type Claim, type Expectation } from './check.js';
 import { DemoCluster, OrdersDatabase } from './child-programs.js';
 import { CONFIG_KEY, CONFIG_NAMESPACE, DEMO } from './config.js';
 import {
@@ -12,7 +14,7 @@ import {
   type Stage,
 } from './events.js';
 import { readOrders } from './order-file.js';
-import { OrdersTable } from './orders-table.js';
+import { openOrders } from './open-orders.js';
 import { ProbeWriter } from './probe-writer.js';
 import { DemoReport } from './report.js';
 import type { WorkerSummary } from './worker-messages.js';
@@ -31,20 +33,33 @@ function atTheEnd(ending: Ending): void {
   endings.unshift(ending);
 }
 
+function requestedStorage(): string | undefined {
+  const { storage } = parseArgs({ options: { storage: { type: 'string' } } }).values;
+  if (storage === undefined || storage === 'postgres' || storage === 'embedded') return storage;
+  throw new Error('--storage must be postgres or embedded');
+}
+
+/** Returns the URL of the orders store. It needs Postgres only if the cluster does. */
+async function startOrders({ storage }: DemoCluster, report: DemoReport): Promise<string> {
+  if (storage !== 'postgres') {
+    const path = `${DEMO.dataDirectory}-orders.jsonl`;
+    report.step(`the nodes use the embedded store; the orders are in ${path}`);
+    return pathToFileURL(path).href;
+  }
+  report.step('the nodes use Postgres; starting one more for the orders');
+  const database = await OrdersDatabase.start();
+  atTheEnd(() => database.stop());
+  return database.url;
+}
+
 async function prepare(report: DemoReport, signal: AbortSignal): Promise<Stage> {
   const orders = readOrders();
-  report.step(`starting a cluster of ${DEMO.nodes} nodes, and one more Postgres for the orders`);
-  const [cluster, database] = await Promise.all([
-    DemoCluster.start((note) => report.step(note)).then((started) => {
-      atTheEnd(() => started.stop());
-      return started;
-    }),
-    OrdersDatabase.start().then((started) => {
-      atTheEnd(() => started.stop());
-      return started;
-    }),
-  ]);
-  const table = new OrdersTable(database.url, OWN_CONNECTIONS);
+  const storage = requestedStorage();
+  report.step(`starting a cluster of ${DEMO.nodes} nodes`);
+  const cluster = await DemoCluster.start(storage, (note) => report.step(note));
+  atTheEnd(() => cluster.stop());
+  const ordersUrl = await startOrders(cluster, report);
+  const table = openOrders(ordersUrl, OWN_CONNECTIONS);
   atTheEnd(() => table.close());
   await table.create(orders);
   const latchkey = await connect({ endpoints: [...cluster.endpoints], sessionTtlMs: DEMO.sessionTtlMs });
@@ -52,7 +67,7 @@ async function prepare(report: DemoReport, signal: AbortSignal): Promise<Stage> 
   await latchkey.config(CONFIG_NAMESPACE).set(CONFIG_KEY, DEMO.firstBatchSize);
   const leaderId = await knownLeader(latchkey);
   report.step(`the cluster is ready after ${(cluster.tookMs / 1_000).toFixed(1)} s, led by ${leaderId ?? 'nobody'}`);
-  const environment = { DEMO_ENDPOINTS: cluster.endpoints.join(','), DEMO_DATABASE_URL: database.url };
+  const environment = { DEMO_ENDPOINTS: cluster.endpoints.join(','), DEMO_ORDERS_URL: ordersUrl };
   const workers = Array.from({ length: DEMO.workers }, (_, at) => new WorkerProcess(`w${at + 1}`, environment));
   for (const worker of workers) atTheEnd(() => worker.kill());
   await Promise.all(workers.map((worker) => worker.next('ready')));
@@ -85,13 +100,13 @@ async function prove({ table, probe, report }: Stage, outcome: Outcome): Promise
   const { failoverMs, summaries } = outcome;
   const sum = (name: keyof WorkerSummary): number => summaries.reduce((total, summary) => total + summary[name], 0);
   const claims: readonly Claim[] = [
-    ...(await checkTables(table.pool, outcome)),
+    ...checkRecord(await table.readRecord(), outcome),
     {
       holds: failoverMs > 0 && probe.failedCount === 0,
       text: `failover took ${Math.round(failoverMs)} ms from the kill to the next acknowledged write; ${probe.failedCount} of ${probe.acknowledgedCount + probe.failedCount} probe writes failed`,
     },
   ];
-  report.heading('What the tables prove');
+  report.heading('What the records prove');
   report.claims(claims);
   report.heading('By the way');
   const shares = summaries.map((summary, at) => `w${at + 1} ${summary.processed}`).join(', ');

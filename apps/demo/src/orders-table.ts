@@ -1,5 +1,14 @@
 import { Pool } from 'pg';
 import type { Order } from './order-file.js';
+import type {
+  Attempt,
+  Batch,
+  ClaimOutcome,
+  OrdersRecord,
+  OrdersStore,
+  RecordedAttempt,
+  WriteOutcome,
+} from './orders-store.js';
 
 /**
  * The table that the workers write to, in a Postgres that knows nothing of Latchkey. Each row keeps the newest fencing
@@ -59,28 +68,12 @@ begin
 end $$;
 `;
 
-export type ClaimOutcome = 'claimed' | 'done before' | 'refused';
-export type WriteOutcome = 'written' | 'refused';
-
-export type Attempt = { readonly orderId: string; readonly worker: string; readonly fencingToken: number };
-
-export type Batch = {
-  readonly worker: string;
-  readonly configRevision: number;
-  readonly batchSize: number;
-  readonly taken: number;
-};
-
-export class OrdersTable {
+export class OrdersTable implements OrdersStore {
   readonly #pool: Pool;
 
   constructor(databaseUrl: string, connections: number) {
     this.#pool = new Pool({ connectionString: databaseUrl, max: connections });
     this.#pool.on('error', () => undefined);
-  }
-
-  get pool(): Pool {
-    return this.#pool;
   }
 
   async create(orders: readonly Order[]): Promise<void> {
@@ -129,6 +122,21 @@ export class OrdersTable {
       text: 'insert into demo.batches (worker, config_revision, batch_size, taken) values ($1, $2, $3, $4)',
       values: [worker, configRevision, batchSize, taken],
     });
+  }
+
+  async readRecord(): Promise<OrdersRecord> {
+    const orders = await this.#pool.query<{ timesProcessed: number }>(
+      'select times_processed as "timesProcessed" from demo.orders',
+    );
+    // The attempts on one order are numbered under its row lock.
+    const attempts = await this.#pool.query<RecordedAttempt>(
+      `select order_id as "orderId", worker, token::float8 as "fencingToken", newest_token::float8 as "newestToken", outcome
+       from demo.attempts order by seq`,
+    );
+    const batches = await this.#pool.query<Batch>(
+      'select worker, config_revision::float8 as "configRevision", batch_size as "batchSize", taken from demo.batches',
+    );
+    return { orders: orders.rows, attempts: attempts.rows, batches: batches.rows };
   }
 
   async close(): Promise<void> {

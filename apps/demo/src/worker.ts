@@ -3,7 +3,8 @@ import { connect, LatchkeyError, type Latchkey, type Lock } from '@latchkey/sdk'
 import { LiveBatchSize } from './batch-size.js';
 import { DEMO, ORDERS } from './config.js';
 import { readOrders } from './order-file.js';
-import { OrdersTable } from './orders-table.js';
+import { openOrders } from './open-orders.js';
+import type { OrdersStore } from './orders-store.js';
 import { pick, seededRandom } from './random.js';
 import type { FromWorker, ToWorker, WorkerSummary } from './worker-messages.js';
 
@@ -21,14 +22,14 @@ type Counts = { -readonly [Name in keyof WorkerSummary]: WorkerSummary[Name] };
 class Worker {
   readonly #name: string;
   readonly #latchkey: Latchkey;
-  readonly #table: OrdersTable;
+  readonly #table: OrdersStore;
   readonly #batchSize = new LiveBatchSize();
   readonly #handlingMs = new Map(readOrders().map((order) => [order.id, order.handlingMs]));
   readonly #random: () => number;
   readonly #counts: Counts = { processed: 0, heldByOthers: 0, doneBefore: 0, refused: 0, interrupted: 0 };
   #stallNext = false;
 
-  constructor(name: string, latchkey: Latchkey, table: OrdersTable) {
+  constructor(name: string, latchkey: Latchkey, table: OrdersStore) {
     this.#name = name;
     this.#latchkey = latchkey;
     this.#table = table;
@@ -133,7 +134,7 @@ async function main(): Promise<void> {
   // The demo has gone without saying goodbye.
   process.on('disconnect', () => process.exit(1));
   const latchkey = await connect({ endpoints, sessionTtlMs: DEMO.sessionTtlMs });
-  const table = new OrdersTable(process.env['DEMO_DATABASE_URL'] ?? '', CONNECTIONS);
+  const table = openOrders(process.env['DEMO_ORDERS_URL'] ?? '', CONNECTIONS);
   const summary = await new Worker(name, latchkey, table).run();
   tell({ type: 'finished', summary });
   await latchkey.close();
