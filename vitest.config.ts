@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { defaultExclude, defineConfig } from 'vitest/config';
+import { defaultExclude, defineConfig, type TestUserConfig, type ViteUserConfig } from 'vitest/config';
 import { checkRequirements } from './test/support/requirements.js';
 import { SkipReporter } from './test/support/skip-reporter.js';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
@@ -12,47 +12,59 @@ const requirements = await checkRequirements();
 
 /** The slow suites run only when the command line names them or one of their files. */
 const isNamed = (part: string): boolean => process.argv.slice(2).some((argument) => argument.includes(part));
-const DEEP = isNamed('.deep') ? [] : ['**/*.deep.test.ts'];
-const UPGRADE = isNamed('test/upgrade') ? ['test/upgrade/**/*.test.ts'] : [];
+const isMutationRun = process.env['LATCHKEY_MUTANT'] !== undefined;
+const DEEP = '**/*.deep.test.ts';
+const UPGRADE = 'test/upgrade/**/*.test.ts';
+
+/** These do no I/O and mock no modules, so their files share a process and import the sources once. */
+const PURE_FOLDERS = ['libs/{lessor,linearizability,raft,replica,simulator,state-machine}', 'test/{paper,scenarios}'];
+const PURE = PURE_FOLDERS.map((folder) => `${folder}/**/*.test.ts`);
+const ALL = ['apps/*/src/**/*.test.ts', 'libs/**/*.test.ts', 'test/**/*.test.ts'];
+
+function project({ exclude = [], ...options }: TestUserConfig): ViteUserConfig {
+  return {
+    plugins: [mutationPlugin()],
+    resolve: {
+      alias: [
+        ...LIBS.map((name) => ({ find: `@latchkey/${name}`, replacement: source(`./libs/${name}/src/index.ts`) })),
+        { find: '@latchkey/sdk-core', replacement: source('./apps/sdk/src/core.ts') },
+        { find: '@latchkey/sdk', replacement: source('./apps/sdk/src/index.ts') },
+      ],
+    },
+    test: {
+      exclude: [...defaultExclude, ...exclude],
+      setupFiles: ['test/support/property-seed.ts'],
+      tags: requirements,
+      provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
+      // A test that starts nodes waits for them for up to a minute on a busy machine.
+      testTimeout: 120_000,
+      hookTimeout: 120_000,
+      ...options,
+    },
+  };
+}
 
 export default defineConfig({
-  plugins: [mutationPlugin()],
-  resolve: {
-    alias: [
-      ...LIBS.map((name) => ({ find: `@latchkey/${name}`, replacement: source(`./libs/${name}/src/index.ts`) })),
-      { find: '@latchkey/sdk-core', replacement: source('./apps/sdk/src/core.ts') },
-      { find: '@latchkey/sdk', replacement: source('./apps/sdk/src/index.ts') },
-    ],
-  },
   test: {
     projects: [
-      {
-        extends: true,
-        test: {
-          name: 'isolated',
-          include: ['apps/*/src/**/*.test.ts', 'libs/**/*.test.ts', 'test/**/*.test.ts'],
-          exclude: [...defaultExclude, ...DEEP, 'test/upgrade/**'],
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'upgrade',
-          include: UPGRADE,
-          globalSetup: 'test/upgrade/released-build.ts',
-          server: { deps: { external: [/\/dist\//] } },
-        },
-      },
+      project({ name: 'pure', include: PURE, exclude: [DEEP], isolate: false }),
+      project({ name: 'isolated', include: ALL, exclude: [...PURE, DEEP, UPGRADE] }),
+      project({
+        name: 'deep',
+        include: isNamed('.deep') || isMutationRun ? [`{apps,libs,test}/${DEEP}`] : [],
+        exclude: [UPGRADE],
+      }),
+      project({
+        name: 'upgrade',
+        include: isNamed('test/upgrade') ? [UPGRADE] : [],
+        globalSetup: 'test/upgrade/released-build.ts',
+        // Node loads the released SDK as it is, without Vite.
+        server: { deps: { external: [/\/dist\//] } },
+      }),
     ],
-    setupFiles: ['test/support/property-seed.ts'],
-    tags: requirements,
-    provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
     reporters: ['default', new SkipReporter()],
     // Two cores: more files at once only make the real clusters of the integration tests wait for each other.
     maxWorkers: 2,
-    // A test that starts nodes waits for them for up to a minute on a busy machine.
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
     coverage: {
       provider: 'v8',
       include: ['libs/raft/src/**', 'libs/state-machine/src/**'],
