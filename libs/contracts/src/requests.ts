@@ -107,6 +107,20 @@ export type StatusResult = {
   readonly stateHash: string;
   readonly members: readonly Member[];
   readonly version: string;
+  /** The replicated version that decides which features are on. This and the fields below are absent on Latchkey 0.1. */
+  readonly clusterVersion?: number;
+  /** The newest cluster version that this node's build supports. */
+  readonly supportedClusterVersion?: number;
+  /** Members that keep the cluster from reaching it: older builds, held back, or not connected. */
+  readonly laggingMembers?: readonly string[];
+  readonly quota?: {
+    /** `warning` from 80 % of the quota on. */
+    readonly state: 'ok' | 'warning' | 'exceeded';
+    /** 0: unlimited. */
+    readonly quotaBytes: number;
+    readonly dataBytes: number;
+    readonly keyCount: number;
+  };
 };
 
 export type Member = {

@@ -151,6 +151,7 @@ function attachCompactor({ node, clock, events, proposer, options }: Core): void
     propose: (commands) => proposer.propose(commands),
   });
   node.state.onApply((result) => compactor.applied(result));
+  node.state.onReplaced(() => compactor.replaced());
   events.onLeadershipReady(() => compactor.start());
   events.onRoleChanged(() => compactor.stop());
 }

@@ -10,13 +10,14 @@ export { createNodeService, type NodeService, type NodeServiceParts } from './cr
 export { valueAtHand } from './history/past-values.js';
 export { Acquisition } from './locks/acquisition.js';
 export { Waiters } from './locks/waiters.js';
-export type { NodeOptions } from './node-options.js';
+export { DEFAULT_QUOTA_BYTES, type NodeOptions } from './node-options.js';
 export type { LogDetails, Loggers, PartLogger } from './ports/loggers.js';
 export type { RandomSource } from './ports/random.js';
 export type { Stores } from './ports/stores.js';
 export { answerBytes } from './requests/answer-bytes.js';
 export { ClientConnection, type ClientLink } from './requests/client-connection.js';
 export { RequestExecutor, type RequestOrigin } from './requests/request-executor.js';
+export { fenceStores } from './upgrade/fence-stores.js';
 export { SharedMessage } from './watch/shared-message.js';
 export { MAX_BEHIND_MS, WatchHub } from './watch/watch-hub.js';
 export { WatchOpener } from './watch/watch-opener.js';

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { BackupDamaged, readBackup, type BackupHeader } from '@latchkey/backup';
-import type { Stores } from '@latchkey/node-service';
+import { fenceStores, type Stores } from '@latchkey/node-service';
 import { logIndex, MAX_VOTERS, term, type SnapshotMeta } from '@latchkey/raft';
 import type { DurableState, SnapshotStaging } from '@latchkey/replica';
 import {
@@ -64,7 +64,7 @@ export async function restoreNode(
     // In the same order on all nodes, whatever order each was told.
     membership: { voters: [...peers.keys()].sort(), votersOutgoing: [], learners: [] },
   };
-  const stores = await openStores();
+  const stores = fenceStores(await openStores());
   try {
     refuseUnlessEmpty(await stores.logStore.load());
     const staging = await stores.checkpoints.stageSnapshot(snapshot);

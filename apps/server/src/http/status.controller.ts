@@ -21,7 +21,10 @@ export class StatusController {
   @Get('readyz')
   ready(): object {
     if (!this.node.isReady) throw wireError('UNAVAILABLE', this.nodeStatus.whyNotReady());
-    return { status: 'ready' };
+    const { clusterVersion, supportedClusterVersion, laggingMembers } = this.nodeStatus.status();
+    if (laggingMembers.length === 0) return { status: 'ready' };
+    // Still ready: an orchestrator must go on to the next node of a rolling upgrade.
+    return { status: 'ready', versionSkew: { clusterVersion, supportedClusterVersion, laggingMembers } };
   }
 
   @Get('metrics')

@@ -33,6 +33,8 @@ import { ClusterUpdater } from '../upgrade/cluster-updater.js';
 import { ClusterVersion } from '../upgrade/cluster-version.js';
 import { fenceStores } from '../upgrade/fence-stores.js';
 import { PeerVersions } from '../upgrade/peer-versions.js';
+import { HistoryReclaimer } from '../history/history-reclaimer.js';
+import { QuotaAlarm } from '../quota/quota-alarm.js';
 
 export type ReplicaFactory = (options: ReplicaOptions<ApplyResult>) => Replica<ApplyResult>;
 
@@ -56,6 +58,7 @@ export class ClusterNode {
   readonly state: AppliedState;
   readonly replica: Replica<ApplyResult>;
   readonly clusterVersion: ClusterVersion;
+  private readonly reclaimer: HistoryReclaimer;
   private readonly updater: ClusterUpdater;
   private readonly desks = new LeaderDesks();
   private readonly commitAwaiters: (() => boolean)[] = [];
@@ -105,6 +108,10 @@ export class ClusterNode {
     transport.onAnnounced(() => this.updater.check());
     events.onLeadershipReady(() => this.updater.start());
     events.onRoleChanged(() => this.updater.stop());
+    const quotaAlarm = new QuotaAlarm(machine, logger, () => clock.nowMs());
+    this.state.onApply(() => quotaAlarm.check());
+    this.state.onReplaced(() => quotaAlarm.check());
+    this.reclaimer = new HistoryReclaimer({ clock, machine, replica: this.replica });
     this.periodicCheckpoints = new PeriodicCheckpoints({
       clock,
       replica: this.replica,
@@ -168,6 +175,7 @@ export class ClusterNode {
     await this.replica.start();
     this.periodicCheckpoints.start();
     this.scrubber?.start();
+    this.reclaimer.start();
     void this.catchUp();
     this.parts.events.onRoleChanged(({ leaderId }) => {
       if (leaderId !== null) return;
@@ -197,6 +205,7 @@ export class ClusterNode {
     this.stopping = true;
     this.periodicCheckpoints.stop();
     this.scrubber?.stop();
+    this.reclaimer.stop();
     await this.handOverLeadership();
     await this.replica.stop();
     this.updater.stop();

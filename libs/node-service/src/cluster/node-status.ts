@@ -5,9 +5,13 @@ import type { NodeOptions } from '../node-options.js';
 import { whyNotAdmitted } from './admission-wait.js';
 import type { ClusterNode } from './cluster-node.js';
 import { VERSION } from './version.js';
+import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
+import { quotaStateOf } from '../quota/quota-alarm.js';
 
 /** For those who look at one node: whether it takes part, and why not. */
-export type NodeStatusResult = StatusResult & Pick<ReplicaStatus, 'phase' | 'rejoining' | 'storeTrouble'>;
+export type NodeStatusResult = StatusResult &
+  Required<Pick<StatusResult, 'clusterVersion' | 'supportedClusterVersion' | 'laggingMembers' | 'quota'>> &
+  Pick<ReplicaStatus, 'phase' | 'rejoining' | 'storeTrouble'>;
 
 const REJOIN_REASONS: Readonly<Record<RejoinReason, string>> = {
   replaced: 'its database is another one than the cluster knows',
@@ -26,6 +30,7 @@ export class NodeStatus {
   status(): NodeStatusResult {
     const { state, replica } = this.node;
     const raft = replica.status();
+    const { quotaBytes, dataBytes, keyCount } = state.reader;
     return {
       clusterId: this.settings.clusterId,
       nodeId: this.settings.nodeId,
@@ -41,6 +46,10 @@ export class NodeStatus {
       stateHash: state.reader.stateHash,
       members: this.members(),
       version: VERSION,
+      clusterVersion: this.node.clusterVersion.current,
+      supportedClusterVersion: CURRENT_BEHAVIOUR,
+      laggingMembers: this.node.clusterVersion.laggingMembers(),
+      quota: { state: quotaStateOf(state.reader), quotaBytes, dataBytes, keyCount },
       phase: raft.phase,
       rejoining: raft.rejoining,
       storeTrouble: storeTroubleOf(raft),

@@ -42,6 +42,25 @@ describe('the history that a leader keeps', () => {
     expect(log.proposed.length).toBeLessThan(1_000 / (KEPT / 10));
   });
 
+  it('counts the values of deleted keys', async () => {
+    const { log, compactor, write } = world(KEPT, 0, 10_000);
+    compactor.start();
+    await write(1, 20_000);
+    log.apply([{ type: 'delete', range: { start: '', end: null }, expectedModRevision: null, wantPrevious: false }]);
+    await expect.poll(() => log.machine.compactRevision).toBe(log.machine.revision);
+  });
+
+  it('counts what was written before a restart', async () => {
+    const { log, clock, write } = world(0);
+    await write(600, 749);
+    const limits = { keptRevisions: 1_000, maxAgeMs: 0, maxBytes: 10_000 };
+    const restarted = new HistoryCompactor({ clock, reader: log.machine, propose: log.propose, ...limits });
+    restarted.replaced();
+    restarted.start();
+    await clock.advance(1);
+    expect(log.machine.revision - log.machine.compactRevision).toBe(10);
+  });
+
   it('is left to the leader', async () => {
     const { log, compactor, write } = world(KEPT);
     compactor.start();

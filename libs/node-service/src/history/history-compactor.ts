@@ -5,7 +5,7 @@ import { RevisionSizes } from './revision-sizes.js';
 
 export type HistoryCompactorOptions = {
   readonly clock: Clock;
-  readonly reader: Pick<StateReader, 'revision' | 'compactRevision'>;
+  readonly reader: Pick<StateReader, 'revision' | 'compactRevision' | 'eventsFrom'>;
   /** Revisions to keep; 0 = all. */
   readonly keptRevisions: number;
   /** Keys and values of the revisions to keep; what is beyond goes, unless all revisions are to be kept. */
@@ -18,6 +18,7 @@ export type HistoryCompactorOptions = {
 
 /** So that not every write makes one. */
 const SLACK = 1.1;
+const MEASURED_REVISIONS_PER_TURN = 256;
 
 /**
  * Keeps the history from growing for ever, and from outliving its use: on the leader, which proposes a compaction when there
@@ -29,7 +30,9 @@ export class HistoryCompactor {
   private isProposing = false;
   private timer: Timer | null = null;
   private readonly ages: RevisionAges | null;
-  private readonly sizes: RevisionSizes;
+  private sizes: RevisionSizes;
+  /** The next revision of a restored history to measure; null once `sizes` follows the applied entries. */
+  private unmeasuredFrom: number | null = null;
 
   constructor(private readonly options: HistoryCompactorOptions) {
     this.sizes = new RevisionSizes(options.maxBytes);
@@ -53,8 +56,29 @@ export class HistoryCompactor {
 
   /** To be called with every applied entry. */
   applied(result: Pick<ApplyResult, 'revisions'>): void {
-    this.sizes.note(result);
+    if (this.unmeasuredFrom === null) this.sizes.note(result);
     this.look();
+  }
+
+  /** To be called when the state was restored: its history counts too, or every restart would allow as much again. */
+  replaced(): void {
+    const { clock, keptRevisions, maxBytes } = this.options;
+    if (keptRevisions === 0) return;
+    if (this.unmeasuredFrom === null) clock.defer(() => this.measureRestored());
+    this.sizes = new RevisionSizes(maxBytes);
+    this.unmeasuredFrom = 0;
+  }
+
+  private measureRestored(): void {
+    const { clock, reader } = this.options;
+    const from = Math.max(this.unmeasuredFrom ?? 0, reader.compactRevision + 1);
+    const page = reader.eventsFrom(revision(from), MEASURED_REVISIONS_PER_TURN);
+    const revisions = 'code' in page ? [] : page;
+    for (const each of revisions) this.sizes.note({ revisions: [each] });
+    const last = revisions.at(-1)?.revision ?? reader.revision;
+    this.unmeasuredFrom = last < reader.revision ? last + 1 : null;
+    if (this.unmeasuredFrom === null) this.look();
+    else clock.defer(() => this.measureRestored());
   }
 
   private look(): void {
@@ -86,6 +110,8 @@ export class HistoryCompactor {
   private async propose(commands: readonly Command[]): Promise<void> {
     try {
       await this.options.propose(commands);
+      // More may have become due meanwhile, and no further entry may follow.
+      this.options.clock.defer(() => this.look());
     } catch (error) {
       // The next write tries again, or the next leader.
       if (!(error instanceof ReplicaError)) throw error;

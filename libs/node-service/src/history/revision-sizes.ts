@@ -1,30 +1,36 @@
-import type { ApplyResult, Revision } from '@latchkey/state-machine';
+import { pastValueBytes, type PastRevisionEvents, type Revision } from '@latchkey/state-machine';
 
 /** How exactly a size is known: to so many parts of it. */
 const STEPS_PER_SIZE = 10;
 /** What a version costs in memory beside its key and value, a deletion too. One revision may have a thousand of them. */
 const VERSION_BYTES = 250;
 
-/**
- * How far back the last so many bytes of history reach, by what this process has seen since it began. After a restart up to as
- * much again is kept.
- */
+/** How far back the last so many bytes of history reach. */
 export class RevisionSizes {
   private readonly samples: { readonly revision: Revision; readonly byteCount: number }[] = [];
   /** Written since the beginning. */
   private byteCount = 0;
+  /** The latest revision that by itself turned more than the limit into history, as deleting a large range does. */
+  private oversized: Revision | null = null;
 
   constructor(private readonly maxBytes: number) {}
 
   /** To be called with every applied entry. */
-  note({ revisions }: Pick<ApplyResult, 'revisions'>): void {
+  note({ revisions }: { readonly revisions: readonly PastRevisionEvents[] }): void {
     const last = revisions.at(-1);
     if (last === undefined) return;
-    for (const { events } of revisions)
-      for (const event of events)
-        this.byteCount +=
-          VERSION_BYTES +
-          (event.type === 'put' ? event.record.key.length + event.record.value.length : event.key.length);
+    for (const { revision, events } of revisions) {
+      let supersededBytes = 0;
+      for (const event of events) {
+        // History holds on to the value that was deleted or overwritten.
+        const previousBytes = event.previous === null ? 0 : pastValueBytes(event.previous);
+        const writtenBytes = event.type === 'put' ? pastValueBytes(event.record) : 0;
+        const { key } = event.type === 'put' ? event.record : event;
+        this.byteCount += VERSION_BYTES + key.length + Math.max(previousBytes, writtenBytes);
+        supersededBytes += previousBytes;
+      }
+      if (supersededBytes > this.maxBytes) this.oversized = revision;
+    }
     const stepBytes = this.maxBytes / STEPS_PER_SIZE;
     if (this.byteCount - (this.samples.at(-1)?.byteCount ?? 0) < stepBytes) return;
     this.samples.push({ revision: last.revision, byteCount: this.byteCount });
@@ -35,6 +41,7 @@ export class RevisionSizes {
   /** The latest revision up to which there is too much, a step at least; null when there is not. */
   latestExcess(): Revision | null {
     const [oldest] = this.samples;
-    return oldest !== undefined && this.byteCount - oldest.byteCount >= this.maxBytes ? oldest.revision : null;
+    if (oldest === undefined || this.byteCount - oldest.byteCount < this.maxBytes) return this.oversized;
+    return this.oversized !== null && this.oversized > oldest.revision ? this.oversized : oldest.revision;
   }
 }

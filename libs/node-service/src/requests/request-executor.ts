@@ -25,6 +25,7 @@ import { batchWeight, commandOf } from '../wire/to-command.js';
 import { answerOf } from '../wire/write-answer.js';
 import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
 import { isRead, isWrite, type ReadRequest, type WriteRequest } from '../wire/write-request.js';
+import { quotaExceeded } from '../quota/quota-alarm.js';
 
 /** One log entry holds about this much of a frame; the rest of the frame goes into the next. */
 const MAX_BATCH_BYTES = 1024 * 1024;
@@ -119,6 +120,12 @@ export class RequestExecutor {
         const outcome = outcomes[index] ?? outcomes[0];
         if (write === undefined || outcome === undefined) continue;
         const { id, request, command, acquisition } = write;
+        if (outcome.type === 'refused' && outcome.code === 'QUOTA_EXCEEDED') {
+          const error = quotaExceeded(this.parts.acquisitions.reader);
+          if (acquisition === null) sink.fail(id, error);
+          else acquisition.fail(error);
+          continue;
+        }
         if (request.op === 'acquire') {
           if (origin.type === 'idempotencyKey') acquisition?.enteredWithKey(outcome, command);
           else acquisition?.entered(outcome);

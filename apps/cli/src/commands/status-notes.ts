@@ -1,0 +1,25 @@
+import type { StatusResult } from '@latchkey/contracts';
+
+/** What needs an operator's attention: version skew and the quota. Empty for a healthy cluster. */
+export function statusNotes(statuses: readonly StatusResult[]): string[] {
+  // Nodes of Latchkey 0.1 report neither.
+  const informed = statuses.filter(({ clusterVersion }) => clusterVersion !== undefined);
+  const status = informed.find(({ role }) => role === 'leader') ?? informed[0];
+  if (status === undefined) return [];
+  const { clusterVersion, supportedClusterVersion, laggingMembers = [], quota } = status;
+  const notes: string[] = [];
+  if (new Set(statuses.map(({ version }) => version)).size > 1) {
+    notes.push(`Builds differ: ${statuses.map(({ nodeId, version }) => `${nodeId} runs ${version}`).join(', ')}.`);
+  }
+  if (laggingMembers.length > 0) {
+    notes.push(
+      `Version skew: the cluster version is ${clusterVersion}; ${supportedClusterVersion} waits for ${laggingMembers.join(', ')} ` +
+        '(not upgraded, not connected, or held back by LATCHKEY_MAX_CLUSTER_VERSION).',
+    );
+  }
+  if (quota !== undefined && quota.state !== 'ok') {
+    const used = `${quota.dataBytes} of ${quota.quotaBytes} bytes used (${Math.floor((100 * quota.dataBytes) / quota.quotaBytes)}%)`;
+    notes.push(`Quota ${quota.state}: ${used}. Delete keys or raise LATCHKEY_QUOTA_BYTES.`);
+  }
+  return notes;
+}

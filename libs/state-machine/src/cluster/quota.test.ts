@@ -1,0 +1,78 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import type { Command } from '../commands.js';
+import { RECORD_OVERHEAD_BYTES } from '../limits.js';
+import { compact, del, delPrefix, enter, grant, lease, leave, put, revoke, txn } from '../test-support/commands.js';
+import { restored, rowsOf } from '../test-support/row-store.js';
+import { TestMachine } from '../test-support/test-machine.js';
+
+const VALUE = 'v'.repeat(500);
+const setQuota = (quotaBytes: number): Command => ({ type: 'clusterUpdate', version: CURRENT_BEHAVIOUR, quotaBytes });
+
+/** Its data was above the quota before the quota was set. */
+function fullMachine(): TestMachine {
+  const machine = new TestMachine();
+  machine.run(grant(1), enter('held', 1), put('a', VALUE), put('b', VALUE), setQuota(1_000));
+  return machine;
+}
+
+describe('a state above its quota', () => {
+  it.each<[string, Command]>([
+    ['a new key', put('c', '')],
+    ['a longer value', put('a', `${VALUE}v`)],
+    ['a new lock', enter('other', 1)],
+    ['a nested transaction that grows', txn([], [del('a'), txn([], [put('c', `${VALUE}v`)])])],
+    ['a transaction that deletes one key twice', txn([], [del('a'), delPrefix('a'), put('c', `${VALUE}v`)])],
+  ])('refuses %s and changes nothing', (_name, command) => {
+    const machine = fullMachine();
+    const { revision, dataBytes } = machine.state;
+    expect(machine.do(command)).toMatchObject({ code: 'QUOTA_EXCEEDED' });
+    expect(machine.state).toMatchObject({ revision, dataBytes });
+  });
+
+  it.each<[string, Command]>([
+    ['a value of the same size', put('a', VALUE)],
+    ['a delete', del('a')],
+    ['a rename', txn([], [put('c', VALUE), del('a')])],
+    ['a put in the branch not taken', txn([], [], [put('c', VALUE)])],
+    ['a new session', grant(2)],
+    ['a renewal', { type: 'leaseRenew', leaseId: lease(1) }],
+    ['a repeated acquire', enter('held', 1)],
+    ['a release', leave('held', 1)],
+    ['a revocation', revoke(1)],
+    ['a compaction', compact(2)],
+  ])('accepts %s', (_name, command) => {
+    expect(fullMachine().do(command).type).not.toBe('refused');
+  });
+
+  it.each([del('a'), setQuota(2_000), setQuota(0)])('accepts new keys again after $type', (command) => {
+    expect(fullMachine().run(command, put('c', VALUE)).outcomes[1]?.type).toBe('put');
+  });
+});
+
+describe('the size of the data', () => {
+  it('is that of the current keys, also after a restore', () => {
+    const name = fc.constantFrom('a', 'ab', 'b');
+    const command = fc.oneof(
+      fc.tuple(name, fc.nat(300)).map(([key, length]) => put(key, 'v'.repeat(length))),
+      name.map((prefix) => delPrefix(prefix)),
+      fc.nat(10).map(compact),
+      fc.constantFrom(enter('x', 1), leave('x', 1), revoke(1)),
+    );
+    const holds = fc.property(fc.array(command, { maxLength: 30, size: 'max' }), (commands) => {
+      const machine = new TestMachine();
+      for (const each of [setQuota(600), grant(1), ...commands]) machine.run(each);
+      const { state } = machine;
+      const { records } = state.range({ range: { start: '', end: null }, limit: 0, revision: null, keysOnly: false });
+      const dataBytes = records.reduce(
+        (sum, { key, value }) => sum + RECORD_OVERHEAD_BYTES + key.length + value.length,
+        0,
+      );
+      const expected = { dataBytes, keyCount: records.length, quotaBytes: 600, clusterVersion: CURRENT_BEHAVIOUR };
+      expect(state).toMatchObject(expected);
+      expect(restored(rowsOf(state), { index: state.lastApplied, term: 1 })).toMatchObject(expected);
+    });
+    fc.assert(holds);
+  });
+});
