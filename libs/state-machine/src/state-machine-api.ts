@@ -60,6 +60,8 @@ export interface StateReader {
   readonly hotHistoryBytes: number;
   /** The behaviour that every member supports, and under which nodes propose. */
   readonly clusterVersion: Behaviour;
+  /** Revisions are comparable only under one history id. Null before cluster version 5, and briefly after a restore. */
+  readonly historyId: string | null;
   /** 0: unlimited. */
   readonly quotaBytes: number;
   /** The size that the quota limits. */

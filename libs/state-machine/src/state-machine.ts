@@ -173,6 +173,10 @@ export class StateMachine implements StateReader {
     return this.#state.keySpace.hotHistory.hotBytes;
   }
 
+  get historyId(): string | null {
+    return this.#state.cluster.historyId;
+  }
+
   get clusterVersion(): Behaviour {
     return this.#state.cluster.version;
   }

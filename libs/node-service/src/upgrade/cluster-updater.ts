@@ -14,7 +14,7 @@ const RETRY_MS = 250;
 
 export type ClusterUpdaterParts = {
   readonly replica: Pick<Replica<unknown>, 'propose'>;
-  readonly reader: Pick<StateReader, 'clusterVersion' | 'quotaBytes'>;
+  readonly reader: Pick<StateReader, 'clusterVersion' | 'quotaBytes' | 'historyId'>;
   readonly clusterVersion: Pick<ClusterVersion, 'laggingMembers'>;
   readonly quotaBytes: number;
   /** Disconnects builds that do not support the version. */
@@ -44,7 +44,8 @@ export class ClusterUpdater {
   check(): void {
     const { reader, quotaBytes, clock, clusterVersion } = this.parts;
     this.timer?.cancel();
-    if (!this.leads || (reader.clusterVersion === CURRENT_BEHAVIOUR && reader.quotaBytes === quotaBytes)) return;
+    const isCurrent = reader.clusterVersion === CURRENT_BEHAVIOUR && reader.quotaBytes === quotaBytes;
+    if (!this.leads || (isCurrent && reader.historyId !== null)) return;
     this.timer = clock.setTimer(RETRY_MS, () => this.check());
     if (!this.isProposing && clusterVersion.laggingMembers().length === 0) void this.propose();
   }

@@ -2,7 +2,7 @@ import type { ErrorBody, WatchRequest } from '@latchkey/contracts';
 import type { Replica } from '@latchkey/replica';
 import type { ApplyResult, StateReader } from '@latchkey/state-machine';
 import { rangeOfWire } from '../wire/key-text.js';
-import { errorBodyOfReplica } from '../wire/wire-error.js';
+import { errorBodyOfReplica, WireError } from '../wire/wire-error.js';
 import type { Watch, WatchSink } from './watch.js';
 import type { WatchHub } from './watch-hub.js';
 
@@ -25,13 +25,8 @@ export class WatchOpener {
     const { fromRevision } = request;
     if (fromRevision === undefined) {
       // "From now on" must not mean this node's past: what was acknowledged before the call is not an event after it.
-      try {
-        await this.replica().readBarrier();
-      } catch (error) {
-        const body = errorBodyOfReplica(error);
-        if (body === null) throw error;
-        return { error: body };
-      }
+      const error = await this.catchUp();
+      if (error !== null) return { error };
     }
     const range = rangeOfWire(request.range);
     const withPrevious = request.previous === true;
@@ -41,7 +36,33 @@ export class WatchOpener {
     };
   }
 
+  /**
+   * Whether what a resuming client has seen belongs to this cluster's history.
+   * @throws WireError when that takes a leader and there is none
+   */
+  async continues(seen: { readonly revision: number; readonly historyId: string | undefined }): Promise<boolean> {
+    const { reader } = this;
+    const matches = (): boolean =>
+      seen.revision <= reader.revision && (seen.historyId === undefined || seen.historyId === reader.historyId);
+    if (matches()) return true;
+    // This node may only be lagging.
+    const error = await this.catchUp();
+    if (error !== null) throw new WireError(error);
+    return matches();
+  }
+
   close(watch: Watch): void {
     this.hub.remove(watch);
+  }
+
+  private async catchUp(): Promise<ErrorBody | null> {
+    try {
+      await this.replica().readBarrier();
+      return null;
+    } catch (error) {
+      const body = errorBodyOfReplica(error);
+      if (body === null) throw error;
+      return body;
+    }
   }
 }

@@ -1,3 +1,4 @@
+import { withoutHistoryId } from '../cluster/cluster-settings.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import type { LeaseId } from '../ids.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
@@ -86,8 +87,10 @@ export class NewClusterRows {
         if (!this.#attached.has(attachmentOf(row).key)) taken.push(row);
         return;
       case SECTIONS.idempotencyKeys:
-      case SECTIONS.cluster:
         taken.push(row);
+        return;
+      case SECTIONS.cluster:
+        taken.push(withoutHistoryId(row));
         return;
       case SECTIONS.sessions:
       case SECTIONS.sessionOutcomes:

@@ -4,12 +4,14 @@ import { checkRows } from '../rows/corrupt-state-rows.js';
 import { decodeWhole } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 
-const ROW_BYTES = 9;
+const HISTORY_OFFSET = 9;
+const ROW_BYTES = 17;
 
 /** The replicated settings. They have no row at the base version, so that Latchkey 0.1 can still read the checkpoint. */
 export class ClusterSettings {
   #version: Behaviour = BASE_CLUSTER_VERSION;
   #quotaBytes = 0;
+  #history = 0;
   #isChanged = false;
 
   get version(): Behaviour {
@@ -21,6 +23,10 @@ export class ClusterSettings {
     return this.#quotaBytes;
   }
 
+  get historyId(): string | null {
+    return this.#history === 0 ? null : this.#history.toString(16);
+  }
+
   /**
    * The behaviour that applies to an entry. A node that has not yet applied a version raise still proposes under the old
    * number; its entries must obey the new rules all the same.
@@ -29,7 +35,9 @@ export class ClusterSettings {
     return this.#version > BASE_CLUSTER_VERSION && this.#version > proposed ? this.#version : proposed;
   }
 
-  update(version: Behaviour, quotaBytes: number): void {
+  /** The time of the first update identifies the history: a cluster that replaces this one is founded at another. */
+  update(version: Behaviour, quotaBytes: number, proposedAtMs: number): void {
+    this.#history ||= Math.max(1, Math.floor(proposedAtMs));
     if (version > this.#version) this.#version = version;
     this.#quotaBytes = quotaBytes;
     this.#isChanged = true;
@@ -42,6 +50,7 @@ export class ClusterSettings {
     const writer = new ByteWriter(ROW_BYTES);
     writer.byte(this.#version);
     writer.uint64(this.#quotaBytes);
+    writer.uint64(this.#history);
     return [{ key: Uint8Array.of(SECTIONS.cluster), value: writer.finish() }];
   }
 
@@ -53,8 +62,14 @@ export class ClusterSettings {
       checkRows(isBehaviour(version) && version > BASE_CLUSTER_VERSION, unsupportedVersion(version));
       this.#version = version;
       this.#quotaBytes = source.uint64();
+      this.#history = source.uint64();
     });
   }
+}
+
+/** The cluster row for a restored cluster, whose first leader then assigns a new history id. */
+export function withoutHistoryId({ key, value }: StateRow): StateRow {
+  return { key, value: Uint8Array.from(value).fill(0, HISTORY_OFFSET, ROW_BYTES) };
 }
 
 export const unsupportedVersion = (version: number): string =>

@@ -8,14 +8,15 @@ import { unsupportedVersion } from './cluster-settings.js';
 
 /** @throws StateInvariantViolation for a version that this build does not know: applying further entries would diverge */
 export function executeClusterUpdate(
-  { state }: ApplyContext,
+  { state, proposedAtMs }: ApplyContext,
   { version, quotaBytes }: Extract<Command, { readonly type: 'clusterUpdate' }>,
 ): Outcome {
   if (version < BEHAVIOURS.clusterVersion) return refusal('MALFORMED');
   invariant(isBehaviour(version), unsupportedVersion(version));
-  state.cluster.update(version, quotaBytes);
+  state.cluster.update(version, quotaBytes, proposedAtMs);
   state.hash.mixText('clusterUpdated');
   state.hash.mixNumber(state.cluster.version);
   state.hash.mixNumber(quotaBytes);
+  state.hash.mixText(state.cluster.historyId ?? '');
   return { type: 'clusterUpdated', revision: state.keySpace.revision };
 }

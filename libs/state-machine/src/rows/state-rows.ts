@@ -14,7 +14,7 @@
  * | 5 session          | lease id (8)                     | 0 acknowledged through (8); no row while that is 0               |
  * | 6 session outcome  | lease id (8), sequence (8), part (2) | part of an outcome, for the program only                     |
  * | 7 idempotency key  | number (8), oldest lowest; part (2) | part of: hash of the command, key, outcome; for the program only |
- * | 8 cluster          | nothing: one row, from cluster version 5 on | 0 cluster version (1 byte), 1 quota in bytes (8)      |
+ * | 8 cluster          | nothing: one row, from cluster version 5 on | 0 cluster version (1 byte), 1 quota in bytes (8), 9 history id (8, zeros for none) |
  *
  * Bytes that may be many (6, 7) begin with their length and are cut into parts of at most `MAX_PART_BYTES`.
  *
