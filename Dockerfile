@@ -17,6 +17,7 @@ COPY --from=build /app/package.json ./
 COPY --from=build /app/node_modules ./node_modules
 COPY --from=build /app/dist/server ./dist/server
 COPY --from=build /app/dist/cli ./dist/cli
+COPY --from=build /app/tools/idle-if-removed.sh ./tools/
 RUN printf '#!/bin/sh\nexec node /app/dist/cli/apps/cli/src/main.js "$@"\n' > /usr/local/bin/latchkey && chmod 755 /usr/local/bin/latchkey
 USER node
 EXPOSE 7301 7401

@@ -11,6 +11,8 @@ x-node: &node
     context: .
     network: ${BUILD_NETWORK:-default}
   restart: unless-stopped
+  # A node removed from the cluster (exit code 5) idles as "unhealthy" instead of restarting for ever.
+  command: ['sh', 'tools/idle-if-removed.sh', 'node', '--enable-source-maps', 'dist/server/bundle/main.js']
   read_only: true
   tmpfs:
     - /tmp
