@@ -36,7 +36,7 @@ describe('latchkey on a cluster', () => {
     expect(await latchkey('kv', 'get', 'cli/a')).toEqual({
       code: 4,
       stdout: '',
-      stderr: 'latchkey: there is no key cli/a\n',
+      stderr: 'latchkey: key not found: cli/a\n',
     });
   });
 
@@ -133,7 +133,7 @@ describe('latchkey on a cluster', () => {
   it('answers errors as JSON when asked for JSON', async () => {
     const { code, stderr } = await latchkey('kv', 'get', 'nothing', '--json');
     expect(code).toBe(4);
-    expect(JSON.parse(stderr)).toMatchObject({ error: { message: 'there is no key nothing' } });
+    expect(JSON.parse(stderr)).toMatchObject({ error: { message: 'key not found: nothing' } });
   });
 });
 

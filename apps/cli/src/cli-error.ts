@@ -7,6 +7,8 @@ export class CliError extends Error {
   constructor(
     readonly exitCode: ExitCode,
     message: string,
+    /** The `code` in `--json` output, if the exit code does not imply it. */
+    readonly code?: string,
   ) {
     super(message);
   }
@@ -15,6 +17,10 @@ export class CliError extends Error {
 /** What the user wrote cannot be meant: wrong arguments, a wrong setting, a wrong file. */
 export function usageError(message: string): CliError {
   return new CliError(EXIT_CODE.usage, message);
+}
+
+export function keyNotFound(key: string): CliError {
+  return new CliError(EXIT_CODE.notFoundOrHeld, `key not found: ${key}`, 'KEY_NOT_FOUND');
 }
 
 export function failure(message: string): CliError {

@@ -28,8 +28,8 @@ export const SIGNAL_EXIT_BASE = 128;
 
 export const EXIT_CODE_HELP = `
 Exit codes:
-  0  done                         4  not found, or the lock is held
-  1  failure                      5  a revision condition did not hold
-  2  wrong arguments or settings  6  the lock or leadership was lost
-  3  no node or leader answers    7  outcome unknown: the write may have happened
+  0  success                      4  not found, or the lock is held
+  1  failure                      5  revision mismatch
+  2  invalid argument or setting  6  the lock or leadership was lost
+  3  cluster unavailable          7  outcome unknown: the write may have happened
   "lock" exits with the status of its command (128+n after signal n, 126/127 when it cannot be run).`;

@@ -33,7 +33,7 @@ describe('a command line that cannot be meant', () => {
     ['a duration without a unit', ['kv', 'get', 'a', '--timeout', '5'], 'duration "5" has no unit: write 5s or 5ms'],
   ])('is answered as JSON when asked for JSON: %s', async (_situation, words, message) => {
     const { stderr, exitCode } = await run('--json', ...words);
-    expect(JSON.parse(stderr)).toEqual({ error: { code: null, message, details: {} } });
+    expect(JSON.parse(stderr)).toEqual({ error: { code: 'INVALID_ARGUMENT', message, details: {} } });
     expect(exitCode).toBe(2);
   });
 

@@ -14,9 +14,11 @@ import { addRestoreCommand } from './commands/restore.js';
 import { addStatusCommand } from './commands/status.js';
 import { addTransferLeaderCommand } from './commands/transfer-leader.js';
 import { addUpCommand } from './commands/up.js';
+import { assertUtf8Arguments } from './argument-encoding.js';
 import { messageOf } from './cli-error.js';
 import { EXIT_CODE, EXIT_CODE_HELP } from './exit-code.js';
 import { processOutput, type Output } from './output/output.js';
+import { printable, printableJson } from './output/printable.js';
 import { reportOf, type FailureReport } from './report-error.js';
 
 const NAME = 'latchkey';
@@ -25,6 +27,7 @@ const NAME = 'latchkey';
 export async function runProgram(argv: readonly string[], output: Output = processOutput): Promise<void> {
   const json = asksForJson(argv);
   try {
+    assertUtf8Arguments(argv);
     await createProgram(output, json).parseAsync(argv);
   } catch (error) {
     if (error instanceof CommanderError) {
@@ -71,11 +74,11 @@ function asksForJson(argv: readonly string[]): boolean {
 }
 
 function failureLine({ code, message, details }: Omit<FailureReport, 'exitCode'>, json: boolean): string {
-  return json ? JSON.stringify({ error: { code, message, details } }) : `${NAME}: ${message}`;
+  return json ? printableJson({ error: { code, message, details } }) : `${NAME}: ${printable(message)}`;
 }
 
 /** Commander's words as one of our lines, its suggestion included. */
 function usageLine(text: string, json: boolean): string {
   const message = messageOf(text).replace(/^error: /, '');
-  return failureLine({ code: null, message, details: {} }, json);
+  return failureLine({ code: 'INVALID_ARGUMENT', message, details: {} }, json);
 }

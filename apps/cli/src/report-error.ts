@@ -9,8 +9,8 @@ export type FailureReport = {
   readonly exitCode: ExitCode;
   /** One line, without `latchkey:`. */
   readonly message: string;
-  /** For `--json`: the service's code, or null for a failure that is ours. */
-  readonly code: string | null;
+  /** For `--json`. */
+  readonly code: string;
   readonly details: Readonly<Record<string, unknown>>;
 };
 
@@ -31,12 +31,29 @@ const EXIT_BY_CODE: Readonly<Partial<Record<LatchkeyErrorCode, ExitCode>>> = {
   OUTCOME_UNKNOWN: EXIT_CODE.outcomeUnknown,
 };
 
+/** For failures that the CLI detects itself. */
+const CODE_BY_EXIT: Readonly<Partial<Record<ExitCode, string>>> = {
+  [EXIT_CODE.usage]: 'INVALID_ARGUMENT',
+  [EXIT_CODE.unavailable]: 'UNAVAILABLE',
+  [EXIT_CODE.notFoundOrHeld]: 'NOT_FOUND',
+  [EXIT_CODE.conditionFailed]: 'REVISION_MISMATCH',
+  [EXIT_CODE.lost]: 'LOCK_NOT_HELD',
+  [EXIT_CODE.outcomeUnknown]: 'OUTCOME_UNKNOWN',
+  [EXIT_CODE.notExecutable]: 'COMMAND_NOT_EXECUTABLE',
+  [EXIT_CODE.commandNotFound]: 'COMMAND_NOT_FOUND',
+};
+
 export function reportOf(error: unknown): FailureReport {
   if (error instanceof CliError)
-    return { exitCode: error.exitCode, message: messageOf(error), code: null, details: {} };
+    return {
+      exitCode: error.exitCode,
+      message: messageOf(error),
+      code: error.code ?? CODE_BY_EXIT[error.exitCode] ?? 'FAILED',
+      details: {},
+    };
   if (error instanceof LatchkeyError || error instanceof ServiceError) {
     const exitCode = EXIT_BY_CODE[error.code] ?? EXIT_CODE.failure;
     return { exitCode, message: messageOf(error), code: error.code, details: error.details };
   }
-  return { exitCode: EXIT_CODE.failure, message: messageOf(error), code: null, details: {} };
+  return { exitCode: EXIT_CODE.failure, message: messageOf(error), code: 'FAILED', details: {} };
 }

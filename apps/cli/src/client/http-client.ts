@@ -52,13 +52,18 @@ async function requestOne(
   }).catch((error: unknown) => {
     throw method === 'GET' || wasRefused(error) ? unavailable(endpoint, error) : outcomeUnknown(endpoint, error);
   });
-  const answer: unknown = await response.json().catch((error: unknown) => {
+  const answer: unknown = await response.json().catch((cause: unknown) => {
+    // Typically a proxy's error page.
+    const error =
+      cause instanceof SyntaxError
+        ? `HTTP status ${response.status} without a JSON body; check the endpoint URL`
+        : cause;
     throw method === 'GET' ? unavailable(endpoint, error) : outcomeUnknown(endpoint, error);
   });
-  if (typeof answer !== 'object' || answer === null) throw unavailable(endpoint, 'its answer is not JSON');
+  if (typeof answer !== 'object' || answer === null) throw unavailable(endpoint, 'the response is not JSON');
   // The node's own error body; a proxy's would lack the code.
   if (!response.ok && 'code' in answer) throw new ServiceError(answer as ErrorBody);
-  if (!response.ok) throw unavailable(endpoint, `it answered ${response.status}`);
+  if (!response.ok) throw unavailable(endpoint, `HTTP status ${response.status}`);
   return answer as Readonly<Record<string, unknown>>;
 }
 
@@ -78,10 +83,10 @@ const NO_CONNECTION: ReadonlySet<unknown> = new Set([
 const wasRefused = (reason: unknown): boolean => NO_CONNECTION.has(systemErrorCode(causeOf(reason)));
 
 const noAnswer = (endpoint: string, reason: unknown): string =>
-  `no answer from ${endpoint}: ${messageOf(causeOf(reason))}`;
+  `request to ${endpoint} failed: ${messageOf(causeOf(reason))}`;
 
 const unavailable = (endpoint: string, reason: unknown): ServiceError =>
   new ServiceError(errorBody('UNAVAILABLE', noAnswer(endpoint, reason)));
 
 const outcomeUnknown = (endpoint: string, reason: unknown): ServiceError =>
-  new ServiceError(errorBody('OUTCOME_UNKNOWN', `${noAnswer(endpoint, reason)}; it may have been done`));
+  new ServiceError(errorBody('OUTCOME_UNKNOWN', `${noAnswer(endpoint, reason)}; the write may have been applied`));

@@ -10,13 +10,13 @@ type BackupFlags = { readonly verify: boolean; readonly force: boolean };
 export function addBackupCommand(program: Command, output: Output): void {
   program
     .command('backup')
-    .summary('write everything the cluster holds to a file')
+    .summary('save a snapshot of the cluster to a file')
     .description(
-      'Writes everything that the cluster holds to a file, while it goes on: all that was acknowledged before, at one revision. The file appears only once it is whole and was read again.',
+      'Saves a consistent snapshot of a running cluster, including every acknowledged write. The file appears only once it is complete and verified.',
     )
     .argument('<file>')
-    .addOption(new Option('--verify', 'check a file instead of writing one; no cluster is asked').default(false))
-    .addOption(new Option('--force', 'replace a file that is there').default(false).conflicts('verify'))
+    .addOption(new Option('--verify', 'verify an existing backup file offline').default(false))
+    .addOption(new Option('--force', 'overwrite an existing file').default(false).conflicts('verify'))
     .action(async (file: string, { verify, force }: BackupFlags, command: Command) => {
       if (verify) await checkFile(file, command, output);
       else await makeBackup(file, force, { command, output });
@@ -47,7 +47,7 @@ async function makeBackup(
   } catch (error) {
     const exitCode = interrupt.exitCode();
     if (exitCode === null) throw error;
-    output.note('latchkey: interrupted; there is no backup');
+    output.note('latchkey: interrupted; no backup was written');
     output.exitWith(exitCode);
   } finally {
     interrupt.stopListening();

@@ -3,7 +3,7 @@ import type { ConfigChange } from '@latchkey/sdk';
 import { listenForInterrupt } from '../client/interrupt.js';
 import { withClient } from '../client/with-client.js';
 import type { Output } from '../output/output.js';
-import { printable } from '../output/table.js';
+import { printable } from '../output/printable.js';
 import { parseConfigPrefix } from './config-path.js';
 import { globalOptions } from './global-options.js';
 import { showValue } from './json-value.js';
@@ -14,9 +14,9 @@ type WatchFlags = { readonly fromRevision?: number };
 export function addConfigWatchCommand(config: Command, output: Output): void {
   config
     .command('watch')
-    .description('Prints every change until Ctrl-C, without a gap, also across lost nodes.')
-    .argument('<prefix>', 'namespace, or namespace and the beginning of the keys: payments/limits/')
-    .addOption(new Option('--from-revision <revision>', 'the first revision wanted').argParser(parseRevision))
+    .description('Prints every change until Ctrl-C. Resumes after a failover without missing events.')
+    .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
+    .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision))
     .action(async (path: string, { fromRevision }: WatchFlags, command: Command) => {
       const options = globalOptions(command);
       const { namespace, prefix } = parseConfigPrefix(path);

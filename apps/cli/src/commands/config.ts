@@ -1,8 +1,7 @@
 import { Option, type Command } from 'commander';
 import type { ConfigEntry, ConfigVersion } from '@latchkey/sdk';
 import { withClient } from '../client/with-client.js';
-import { CliError } from '../cli-error.js';
-import { EXIT_CODE } from '../exit-code.js';
+import { keyNotFound } from '../cli-error.js';
 import type { Output } from '../output/output.js';
 import { formatTable } from '../output/table.js';
 import { parseConfigKey, parseConfigPrefix } from './config-path.js';
@@ -32,24 +31,20 @@ export function addConfigCommands(program: Command, output: Output): void {
 function ifRevisionOption(): Option {
   return new Option(
     '--if-revision <revision>',
-    'only if this is its current revision; 0 = only if there is none',
+    'only if the key is at this revision (0: only if it does not exist)',
   ).argParser(parseRevision);
-}
-
-function notFound(path: string): CliError {
-  return new CliError(EXIT_CODE.notFoundOrHeld, `there is no ${path}`);
 }
 
 function addGet(config: Command, output: Output): void {
   config
     .command('get')
-    .description('Prints a value: text as it is, everything else as JSON.')
+    .description('Prints a value: a string unquoted, anything else as JSON.')
     .argument('<key>', KEY_HELP)
     .action(async (path: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
       const entry = await withClient(options, (latchkey) => latchkey.config(namespace).get(key));
-      if (entry === null) throw notFound(path);
+      if (entry === null) throw keyNotFound(path);
       if (options.json) output.json(entry);
       else output.line(showValue(entry.value));
     });
@@ -58,15 +53,15 @@ function addGet(config: Command, output: Output): void {
 function addSet(config: Command, output: Output): void {
   config
     .command('set')
-    .description('Sets a value. It is stored as JSON if it is JSON (100, true, {"a":1}), else as text.')
+    .description('Sets a value. Valid JSON (100, true, {"a":1}) is stored as JSON, anything else as a string.')
     .argument('<key>', KEY_HELP)
     .argument('<value>')
-    .option('--string', 'store it as text even if it is JSON', false)
+    .option('--string', 'store the value as text even if it is valid JSON', false)
     .addOption(ifRevisionOption())
     .action(async (path: string, text: string, flags: RevisionCondition & { string: boolean }, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
-      const value = parseValue(text, flags.string);
+      const value = parseValue(text, flags.string, output.note);
       const { revision } = await withClient(options, (latchkey) =>
         latchkey.config(namespace).set(key, value, condition(flags)),
       );
@@ -82,14 +77,14 @@ function condition({ ifRevision }: RevisionCondition): RevisionCondition {
 function addDelete(config: Command, output: Output): void {
   config
     .command('delete')
-    .description('Deletes a key. Its history stays.')
+    .description('Deletes a key. Its history is retained.')
     .argument('<key>', KEY_HELP)
     .addOption(ifRevisionOption())
     .action(async (path: string, flags: RevisionCondition, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
       const result = await withClient(options, (latchkey) => latchkey.config(namespace).delete(key, condition(flags)));
-      if (!result.deleted) throw notFound(path);
+      if (!result.deleted) throw keyNotFound(path);
       if (options.json) output.json({ key, revision: result.revision });
       else output.line(`deleted ${path} (revision ${result.revision})`);
     });
@@ -98,8 +93,8 @@ function addDelete(config: Command, output: Output): void {
 function addList(config: Command, output: Output): void {
   config
     .command('list')
-    .description('Lists the keys of a namespace, or those that begin so.')
-    .argument('<prefix>', 'namespace, or namespace and the beginning of the keys: payments/limits/')
+    .description('Lists the keys and values under a namespace or prefix.')
+    .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
     .action(async (path: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
       const { namespace, prefix } = parseConfigPrefix(path);
@@ -124,13 +119,13 @@ function entryTable(entries: readonly ConfigEntry[]): string {
 function addHistory(config: Command, output: Output): void {
   config
     .command('history')
-    .description('Shows every version of a key that is still kept, newest first.')
+    .description('Shows the retained versions of a key, newest first.')
     .argument('<key>', KEY_HELP)
     .action(async (path: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
       const versions = await withClient(options, (latchkey) => latchkey.config(namespace).history(key));
-      if (versions.length === 0) throw notFound(path);
+      if (versions.length === 0) throw keyNotFound(path);
       if (options.json) output.json({ key, versions });
       else output.line(historyTable(versions));
     });
@@ -150,7 +145,7 @@ function historyTable(versions: readonly ConfigVersion[]): string {
 function addRollback(config: Command, output: Output): void {
   config
     .command('rollback')
-    .description('Makes the value as of an older revision current again, as a new revision.')
+    .description('Restores the value of an earlier revision, as a new revision.')
     .argument('<key>', KEY_HELP)
     .addOption(
       new Option('--to <revision>', 'a revision from "config history"').makeOptionMandatory().argParser(parseRevision),

@@ -15,12 +15,12 @@ const DEFAULT_ENDPOINTS = 'http://127.0.0.1:7301,7302,7303';
 export function addGlobalOptions(program: Command): void {
   program
     .addOption(
-      new Option('--endpoints <urls>', 'nodes of the cluster; a bare port repeats the host before it')
+      new Option('--endpoints <urls>', 'comma-separated node URLs; a bare port reuses the previous host')
         .env('LATCHKEY_ENDPOINTS')
         .default(DEFAULT_ENDPOINTS),
     )
-    .option('--timeout <duration>', 'how long a call may take, fail-over included', DEFAULT_TIMEOUT)
-    .option('--json', 'print JSON for machines', false);
+    .option('--timeout <duration>', 'request timeout, including failover', DEFAULT_TIMEOUT)
+    .option('--json', 'print machine-readable JSON', false);
 }
 
 type GlobalFlags = { readonly endpoints: string; readonly json: boolean; readonly timeout: string };

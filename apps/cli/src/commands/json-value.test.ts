@@ -19,6 +19,29 @@ describe('values on the command line', () => {
     expect(parseValue(text, true)).toBe(text);
   });
 
+  it.each(['1234567890123456789', '12e3456', '1e-999', '0.12345678901234567890', '{"id":[9007199254740993]}'])(
+    'refuses %s, which a double cannot hold',
+    (text) => {
+      expect(() => parseValue(text, false)).toThrow(/cannot be stored exactly.*--string/);
+    },
+  );
+
+  it.each([
+    ['1.10', 1],
+    ['1e3', 1],
+    ['[2.0]', 1],
+    ['1.1', 0],
+    ['"1.10"', 0],
+  ])('notes a respelled number in %s: %i', (text, count) => {
+    const notes: string[] = [];
+    expect(parseValue(text, false, (line) => notes.push(line))).toEqual(JSON.parse(text));
+    expect(notes.filter((line) => line.includes('--string'))).toHaveLength(count);
+  });
+
+  it('refuses a duplicate key within one object', () => {
+    expect(() => parseValue('{"a":{"b":1},"b":1,"a":2}', false)).toThrow('duplicate key "a"');
+  });
+
   it('takes everything as text when told so', () => {
     expect(parseValue('100', true)).toBe('100');
   });

@@ -3,7 +3,7 @@ import type { KvEvent } from '@latchkey/sdk';
 import { listenForInterrupt } from '../client/interrupt.js';
 import { withClient } from '../client/with-client.js';
 import type { Output } from '../output/output.js';
-import { printable } from '../output/table.js';
+import { printable } from '../output/printable.js';
 import { globalOptions } from './global-options.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
 import { parseRevision } from './revision.js';
@@ -12,10 +12,10 @@ type WatchFlags = { readonly fromRevision?: number; readonly key: boolean };
 
 export function addKvWatchCommand(kv: Command, output: Output): void {
   kv.command('watch')
-    .description('Prints every change of the keys that begin so, until Ctrl-C.')
+    .description('Prints every change under a key prefix until Ctrl-C.')
     .argument('<prefix>')
-    .option('--key', 'this one key only', false)
-    .addOption(new Option('--from-revision <revision>', 'the first revision wanted').argParser(parseRevision))
+    .option('--key', 'watch one exact key instead of a prefix', false)
+    .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision))
     .action(async (prefix: string, flags: WatchFlags, command: Command) => {
       const options = globalOptions(command);
       const { signal, stopListening } = listenForInterrupt();

@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
 import { Option, type Command } from 'commander';
 import type { KvEntry, PutOptions } from '@latchkey/sdk';
 import { withClient } from '../client/with-client.js';
-import { CliError } from '../cli-error.js';
-import { EXIT_CODE } from '../exit-code.js';
+import { keyNotFound, usageError } from '../cli-error.js';
 import type { Output } from '../output/output.js';
 import { formatTable } from '../output/table.js';
 import { globalOptions } from './global-options.js';
@@ -11,13 +10,11 @@ import { entryJson, textOrNull } from './kv-entry-json.js';
 import { addKvWatchCommand } from './kv-watch.js';
 import { parseRevision } from './revision.js';
 
-const STDIN = 0;
-
 export function addKvCommands(program: Command, output: Output): void {
   const kv = program
     .command('kv')
     .summary('read, write and watch raw keys')
-    .description('The key space under everything: keys are text, values are bytes.');
+    .description('The underlying key-value store: keys are strings, values are bytes.');
   addGet(kv, output);
   addPut(kv, output);
   addDelete(kv, output);
@@ -26,7 +23,7 @@ export function addKvCommands(program: Command, output: Output): void {
 }
 
 function consistencyOption(): Option {
-  return new Option('--serializable', 'do not ask the leader; may be behind').default(false);
+  return new Option('--serializable', 'read from the connected node alone; may be stale').default(false);
 }
 
 type ReadFlags = { readonly revision?: number; readonly serializable: boolean };
@@ -40,19 +37,22 @@ function readOptions({ revision, serializable }: ReadFlags): { revision?: number
 
 function addGet(kv: Command, output: Output): void {
   kv.command('get')
-    .description('Prints a value as it is.')
+    .description('Prints a value.')
+    .option('--raw', 'write the exact bytes: no added newline, no escaping', false)
     .argument('<key>')
-    .addOption(new Option('--revision <revision>', 'as of this revision').argParser(parseRevision))
+    .addOption(new Option('--revision <revision>', 'read at this revision').argParser(parseRevision))
     .addOption(consistencyOption())
-    .action(async (key: string, flags: ReadFlags, command: Command) => {
+    .action(async (key: string, flags: ReadFlags & { readonly raw: boolean }, command: Command) => {
       const options = globalOptions(command);
+      if (flags.raw && options.json) throw usageError('--raw cannot be combined with --json');
       const entry = await withClient(options, (latchkey) => latchkey.kv.get(key, readOptions(flags)));
-      if (entry === null) throw new CliError(EXIT_CODE.notFoundOrHeld, `there is no key ${key}`);
+      if (entry === null) throw keyNotFound(key);
       if (options.json) return output.json(entryJson(entry));
       const text = textOrNull(entry.value);
-      // Text gets a line end, as every command's output; bytes are left alone.
-      if (text === null || text.endsWith('\n')) output.bytes(entry.value);
-      else output.line(text);
+      if (flags.raw || (text === null && !process.stdout.isTTY)) output.bytes(entry.value);
+      else if (text === null)
+        output.line(`(${entry.value.length} bytes of binary data; use --raw or redirect to a file)`);
+      else output.line(text.replace(/\n$/, ''));
     });
 }
 
@@ -63,13 +63,16 @@ function addPut(kv: Command, output: Output): void {
     .description('Writes a key.')
     .argument('<key>')
     .argument('<value>', '"-" reads it from stdin')
-    .option('--lease <id>', 'the key vanishes with this lease')
+    .option('--lease <id>', 'attach the key to this lease')
     .addOption(
-      new Option('--if-revision <revision>', 'only if this is its revision; 0 = only if new').argParser(parseRevision),
+      new Option(
+        '--if-revision <revision>',
+        'only if the key is at this revision (0: only if it does not exist)',
+      ).argParser(parseRevision),
     )
     .action(async (key: string, value: string, flags: PutFlags, command: Command) => {
       const options = globalOptions(command);
-      const bytes = value === '-' ? readFileSync(STDIN) : value;
+      const bytes = value === '-' ? await buffer(process.stdin) : value;
       const conditions: PutOptions = flags;
       const { revision } = await withClient(options, (latchkey) => latchkey.kv.put(key, bytes, conditions));
       if (options.json) output.json({ key, revision });
@@ -79,14 +82,14 @@ function addPut(kv: Command, output: Output): void {
 
 function addDelete(kv: Command, output: Output): void {
   kv.command('delete')
-    .description('Deletes a key, or with --prefix every key that begins so, as one revision.')
+    .description('Deletes a key, or all keys with a prefix, in one revision.')
     .argument('<key>')
-    .option('--prefix', 'everything that begins with <key>', false)
+    .option('--prefix', 'treat <key> as a prefix', false)
     .action(async (key: string, { prefix }: { readonly prefix: boolean }, command: Command) => {
       const options = globalOptions(command);
       const range = prefix ? { prefix: key } : { key };
       const { revision, deleted } = await withClient(options, (latchkey) => latchkey.kv.delete(range));
-      if (deleted === 0) throw new CliError(EXIT_CODE.notFoundOrHeld, `there is no key ${key}`);
+      if (deleted === 0) throw keyNotFound(key);
       if (options.json) output.json({ revision, deleted });
       else output.line(`deleted ${deleted} (revision ${revision})`);
     });
@@ -96,12 +99,12 @@ type RangeFlags = ReadFlags & { readonly limit?: number; readonly to?: string; r
 
 function addRange(kv: Command, output: Output): void {
   kv.command('range')
-    .description('Lists the keys that begin so; with --to, those from <prefix> up to and without another.')
+    .description('Lists the keys with a prefix or, with --to, in the range from <prefix> to that key.')
     .argument('<prefix>')
-    .option('--to <key>', 'end of the range')
-    .addOption(new Option('--limit <count>', 'at most so many').argParser(parseRevision))
-    .option('--keys-only', 'without values', false)
-    .addOption(new Option('--revision <revision>', 'as of this revision').argParser(parseRevision))
+    .option('--to <key>', 'end of the range (exclusive)')
+    .addOption(new Option('--limit <count>', 'maximum number of keys').argParser(parseRevision))
+    .option('--keys-only', 'omit values', false)
+    .addOption(new Option('--revision <revision>', 'read at this revision').argParser(parseRevision))
     .addOption(consistencyOption())
     .action(async (prefix: string, flags: RangeFlags, command: Command) => {
       const options = globalOptions(command);
@@ -116,7 +119,7 @@ function addRange(kv: Command, output: Output): void {
       const { entries, revision, count, more } = result;
       if (options.json) return output.json({ revision, count, more, entries: entries.map(entryJson) });
       output.line(entries.length === 0 ? 'no keys' : rangeTable(entries, flags.keysOnly));
-      if (more) output.note(`${entries.length} of ${count} keys; --limit shows more`);
+      if (more) output.note(`${entries.length} of ${count} keys; raise --limit to see more`);
     });
 }
 

@@ -48,7 +48,7 @@ describe('lease keepalive', () => {
     });
     expect(lines).toHaveLength(2 + 3);
     expect(notes).toEqual([
-      expect.stringMatching(/^latchkey: no answer from .*; trying on until Ctrl-C$/),
+      expect.stringMatching(/^latchkey: request to .* failed.*; retrying until Ctrl-C$/),
       'latchkey: it has ended',
     ]);
     expect(exitCodes).toEqual([4]);

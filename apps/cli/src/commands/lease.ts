@@ -23,7 +23,7 @@ export function addLeaseCommands(program: Command, output: Output): void {
   const lease = program
     .command('lease')
     .summary('grant, renew and revoke leases')
-    .description('Leases of their own. A key written with a lease vanishes when the lease ends.');
+    .description('Manages leases. Keys attached to a lease are deleted when it expires or is revoked.');
   addGrant(lease, output);
   addRevoke(lease, output);
   addKeepAlive(lease, output);
@@ -33,7 +33,7 @@ export function addLeaseCommands(program: Command, output: Output): void {
 function addGrant(lease: Command, output: Output): void {
   lease
     .command('grant')
-    .description('Makes a lease and prints its id. Nobody renews it: see "lease keepalive".')
+    .description('Grants a lease and prints its id. Renew it with "lease keepalive".')
     .argument('<ttl>', 'for example 30s')
     .action(async (ttl: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
@@ -47,7 +47,7 @@ function addGrant(lease: Command, output: Output): void {
 function addRevoke(lease: Command, output: Output): void {
   lease
     .command('revoke')
-    .description('Ends a lease now, and with it every key that was written with it.')
+    .description('Revokes a lease and deletes its keys.')
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
@@ -60,9 +60,9 @@ function addRevoke(lease: Command, output: Output): void {
 function addKeepAlive(lease: Command, output: Output): void {
   lease
     .command('keepalive')
-    .description('Renews a lease until Ctrl-C, also after an outage; then it lives on for its TTL.')
+    .description('Renews a lease until Ctrl-C, retrying through outages. It then expires after its TTL.')
     .argument('<id>')
-    .option('--once', 'renew it one time', false)
+    .option('--once', 'renew once and exit', false)
     .action(async (id: string, { once }: { readonly once: boolean }, command: Command) => {
       const options = globalOptions(command);
       const renew = async (): Promise<LeaseAnswer> => {
@@ -91,7 +91,7 @@ async function renewUntil(signal: AbortSignal, renew: () => Promise<LeaseAnswer>
       isOutageTold = false;
     } catch (error) {
       if (!(error instanceof ServiceError) || error.retry === 'never') throw error;
-      if (!isOutageTold) output.note(`latchkey: ${messageOf(error)}; trying on until Ctrl-C`);
+      if (!isOutageTold) output.note(`latchkey: ${messageOf(error)}; retrying until Ctrl-C`);
       isOutageTold = true;
     }
     await delay(pauseMs, undefined, { signal }).catch(() => undefined);
@@ -101,7 +101,7 @@ async function renewUntil(signal: AbortSignal, renew: () => Promise<LeaseAnswer>
 function addList(lease: Command, output: Output): void {
   lease
     .command('list')
-    .description('Lists all leases; the sessions of connected clients are leases, too.')
+    .description('Lists all leases, including client sessions.')
     .action(async (_flags: unknown, command: Command) => {
       const options = globalOptions(command);
       const answer = await requestJson(options, { method: 'GET', path: '/v1/leases' });

@@ -18,10 +18,10 @@ type Line = {
 export function addLocksCommand(program: Command, output: Output): void {
   program
     .command('locks')
-    .argument('[name]', 'one lock; without it, all that are held or waited for')
-    .option('--prefix <prefix>', 'only locks whose name begins so', '')
-    .summary('show who holds and who waits')
-    .description('Shows who holds which lock and who waits for it.')
+    .argument('[name]', 'lock name (default: all locks in use)')
+    .option('--prefix <prefix>', 'only locks with this name prefix', '')
+    .summary('list lock holders and waiters')
+    .description('Lists the holders and waiters of locks.')
     .action(async (name: string | undefined, { prefix }: { readonly prefix: string }, command: Command) => {
       const options = globalOptions(command);
       const locks = await withClient(options, async (latchkey) =>

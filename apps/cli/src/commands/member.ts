@@ -14,7 +14,7 @@ export function addMemberCommands(program: Command, output: Output): void {
     .command('member')
     .summary('list, add, promote and remove nodes')
     .description(
-      'The nodes of the cluster. A new one is added as a learner, which has no vote, and promoted when it has caught up.',
+      'Manages cluster membership. A new node joins as a non-voting learner and is promoted when it has caught up.',
     );
   addList(member, output);
   addAdd(member, output);
@@ -25,12 +25,12 @@ export function addMemberCommands(program: Command, output: Output): void {
 function addList(member: Command, output: Output): void {
   member
     .command('list')
-    .description('Lists the members and how far each of them is.')
+    .description('Lists the members and their replication lag.')
     .action(async (_flags: unknown, command: Command) => {
       const result = await askForMembers(command, { method: 'GET', path: MEMBERS_PATH });
       if (globalOptions(command).json) return output.json(result);
       output.line(membersTable(result));
-      if (result.leaderId === null) output.note('latchkey: no leader answers; this is what one node knows by itself');
+      if (result.leaderId === null) output.note('latchkey: no leader is reachable; showing the local view of one node');
     });
 }
 
@@ -40,8 +40,8 @@ function addAdd(member: Command, output: Output): void {
     .description(
       'Adds a node as a learner. Start it with LATCHKEY_JOIN=true ("latchkey node --join"), before or after.',
     )
-    .argument('<id>', 'its node id')
-    .argument('<peerUrl>', 'where the other nodes reach it, such as http://10.0.0.4:7401')
+    .argument('<id>', 'node id')
+    .argument('<peerUrl>', 'advertised peer URL, such as http://10.0.0.4:7401')
     .action(async (id: string, peerUrl: string, _flags: unknown, command: Command) => {
       const result = await askForMembers(command, { method: 'POST', path: MEMBERS_PATH, body: { id, peerUrl } });
       tell(command, output, result, `added ${id} as a learner; when it has caught up: latchkey member promote ${id}`);
@@ -51,7 +51,7 @@ function addAdd(member: Command, output: Output): void {
 function addPromote(member: Command, output: Output): void {
   member
     .command('promote')
-    .description('Gives a learner its vote. Refused while it is too far behind.')
+    .description('Promotes a learner to voter. Fails if it has not caught up.')
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => {
       const result = await askForMembers(command, { method: 'POST', path: `${memberPath(id)}/promote` });
@@ -62,7 +62,7 @@ function addPromote(member: Command, output: Output): void {
 function addRemove(member: Command, output: Output): void {
   member
     .command('remove')
-    .description('Removes a node, also the leader itself. Its process ends by itself (exit code 5).')
+    .description('Removes a member, which may be the leader. Its process exits with code 5.')
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => {
       const result = await askForMembers(command, { method: 'DELETE', path: memberPath(id) }).catch(

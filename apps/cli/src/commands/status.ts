@@ -19,7 +19,7 @@ export function addStatusCommand(program: Command, output: Output): void {
   program
     .command('status')
     .summary('show every node and the leader')
-    .description('Asks every endpoint what it knows. Exits with 3 when none answers or no node knows a leader.')
+    .description('Shows the status of each endpoint. Exits with 3 if none is reachable or there is no leader.')
     .action(async (_flags: unknown, command: Command) => {
       const options = globalOptions(command);
       const statuses = await Promise.all(options.endpoints.map((endpoint) => statusOf(endpoint, options)));
@@ -51,8 +51,9 @@ function newestLeader(statuses: readonly EndpointStatus[]): string | null {
 }
 
 function noLeaderMessage(statuses: readonly EndpointStatus[]): string {
-  if (statuses.some(({ status }) => status !== null)) return 'no leader: too few nodes can reach each other';
-  return statuses[0]?.error ?? 'no node answers';
+  if (statuses.some(({ status }) => status !== null))
+    return 'no leader: the cluster has no quorum or an election is in progress';
+  return statuses[0]?.error ?? 'no endpoint is reachable';
 }
 
 function statusText(statuses: readonly EndpointStatus[]): string {

@@ -7,9 +7,9 @@ import { globalOptions } from './global-options.js';
 export function addTransferLeaderCommand(program: Command, output: Output): void {
   program
     .command('transfer-leader')
-    .summary('hand leadership to another node')
-    .description('Hands leadership to another voter without an outage, such as before maintenance of the leader.')
-    .option('--to <id>', 'to this node; otherwise to the voter that is furthest')
+    .summary('transfer leadership to another node')
+    .description('Transfers leadership to another voter without an outage, such as before maintenance of the leader.')
+    .option('--to <id>', 'target node (default: the most up-to-date voter)')
     .action(async ({ to }: { readonly to?: string }, command: Command) => {
       const options = globalOptions(command);
       const body = to === undefined ? {} : { to };

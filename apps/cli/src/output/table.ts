@@ -1,3 +1,7 @@
+import { printable } from './printable.js';
+
+export { printable };
+
 /** One column: its heading, and how a row shows there. */
 export type Column<Row> = {
   readonly heading: string;
@@ -10,14 +14,6 @@ export type Column<Row> = {
 const MAX_CELL_CHARACTERS = 96;
 const GAP = '  ';
 
-/** Control characters would let a stored value rewrite the reader's terminal. */
-export function printable(text: string): string {
-  // eslint-disable-next-line no-control-regex -- the control characters are what is meant
-  return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (character) => {
-    return `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  });
-}
-
 function shortened(text: string): string {
   const clean = printable(text);
   return clean.length > MAX_CELL_CHARACTERS ? `${clean.slice(0, MAX_CELL_CHARACTERS - 1)}…` : clean;
@@ -27,7 +23,7 @@ function shortened(text: string): string {
 export function formatTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string {
   const cells = rows.map((row) => columns.map((column) => shortened(column.cell(row))));
   const widths = columns.map((column, at) =>
-    Math.max(column.heading.length, ...cells.map((line) => line[at]?.length ?? 0)),
+    cells.reduce((width, line) => Math.max(width, line[at]?.length ?? 0), column.heading.length),
   );
   const line = (texts: readonly string[]): string =>
     texts
