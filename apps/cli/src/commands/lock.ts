@@ -1,36 +1,42 @@
 import { hostname, userInfo } from 'node:os';
 import { basename } from 'node:path';
 import type { Command } from 'commander';
-import type { Latchkey, Lock } from '@latchkey/sdk';
+import type { Lock } from '@latchkey/sdk';
 import { listenForInterrupt } from '../client/interrupt.js';
 import { withClient } from '../client/with-client.js';
 import { CliError, messageOf } from '../cli-error.js';
-import { formatDuration, parseDurationMs } from '../duration.js';
+import { runGuarded, type GuardedCommand } from '../command-runner/guarded-command.js';
+import { parseDurationMs } from '../duration.js';
 import { EXIT_CODE } from '../exit-code.js';
 import type { Output } from '../output/output.js';
 import { globalOptions } from './global-options.js';
-import { runGuarded } from './guarded-command.js';
 import { lockEnd } from './lock-end.js';
+import { noteHolderLater, rethrowWithHolder } from './lock-holder.js';
 
-/** Whoever waits longer than this is told for whom. */
-const SAY_WHO_HOLDS_IT_MS = 1_000;
 const MAX_COMMAND_NAME_CHARACTERS = 200;
 
-type LockFlags = { readonly ttl: string; readonly wait?: string; readonly killAfter: string };
+type LockFlags = {
+  readonly ttl: string;
+  readonly wait?: string;
+  readonly killAfter: string;
+  readonly waitChildren: boolean;
+};
 
 export function addLockCommand(program: Command, output: Output): void {
   program
     .command('lock')
-    .argument('<name>', 'of the lock')
-    .argument('<command...>', 'what to run while it is held, after "--"')
-    .option('--ttl <duration>', 'how long the lock outlives this process at most', '10s')
-    .option('--wait <duration>', 'how long to wait for it (0s: not at all); without it, as long as it takes')
-    .option('--kill-after <duration>', 'when the lock is lost: from SIGTERM to SIGKILL', '1s')
+    .argument('<name>', 'lock name')
+    .argument('<command...>', 'command to run, after "--"')
+    .option('--ttl <duration>', 'lease TTL: the lock expires this long after the last renewal', '10s')
+    .option('--wait <duration>', 'maximum wait for the lock; 0s fails at once (default: no limit)')
+    .option('--kill-after <duration>', 'grace period between SIGTERM and SIGKILL when the lock is lost', '1s')
+    .option('--no-wait-children', 'release when the command exits, even if it leaves background processes')
     .summary('run a command while holding a lock')
     .description(
-      'Runs a command while holding a lock, and exits with its status. The command finds LATCHKEY_FENCING_TOKEN and ' +
+      'Runs a command while holding a lock, and exits with its status. The lock is held until all of its processes have exited. ' +
+        'The command gets LATCHKEY_FENCING_TOKEN and ' +
         'LATCHKEY_LOCK_NAME in its environment, and is stopped when the lock is lost (exit code 6). ' +
-        'Exits with 4 when the lock is not free in time.',
+        'Exits with 4 if the lock is not acquired in time.',
     )
     .usage('<name> [options] -- <command...>')
     .action(async (name: string, words: readonly string[], flags: LockFlags, command: Command) => {
@@ -43,11 +49,22 @@ export function addLockCommand(program: Command, output: Output): void {
         const status = await withClient(
           options,
           async (latchkey) => {
-            const told = tellWhoHoldsIt(latchkey, name, output);
+            const cancelNote = noteHolderLater(latchkey, name, output);
             const owner = { host: hostname(), user: userName(), pid: process.pid, command: commandName(words) };
             const handle = latchkey.lock(name);
-            const lock = await handle.acquire({ ...wait, owner, signal: interrupt.signal }).finally(told.stop);
-            const running = runHolding(lock, words, { ttlMs: sessionTtlMs, killAfterMs });
+            const lock = await handle
+              .acquire({ ...wait, owner, signal: interrupt.signal })
+              .finally(cancelNote)
+              .catch((error: unknown) => rethrowWithHolder(error, latchkey, name));
+            const running = runHolding(lock, words, {
+              ttlMs: sessionTtlMs,
+              killAfterMs,
+              waitForChildren: flags.waitChildren,
+              onWaiting: (pids) =>
+                output.note(
+                  `latchkey: holding ${name} until the command's remaining processes exit (pid ${pids.join(', ')})`,
+                ),
+            });
             // From here on signals are the command's business. Not earlier: there must always be somebody who listens.
             interrupt.stopListening();
             return running;
@@ -68,7 +85,7 @@ export function addLockCommand(program: Command, output: Output): void {
 async function runHolding(
   lock: Lock,
   words: readonly string[],
-  times: { readonly ttlMs: number; readonly killAfterMs: number },
+  options: { readonly ttlMs: number } & Pick<GuardedCommand, 'killAfterMs' | 'waitForChildren' | 'onWaiting'>,
 ): Promise<number> {
   const [command = '', ...args] = words;
   const environment = {
@@ -76,9 +93,9 @@ async function runHolding(
     LATCHKEY_FENCING_TOKEN: String(lock.fencingToken),
     LATCHKEY_LOCK_NAME: lock.name,
   };
-  const { signal: lost, stopWatching } = lockEnd(lock, times);
+  const { signal: lost, stopWatching } = lockEnd(lock, options);
   try {
-    const status = await runGuarded({ command, args, environment, lost, killAfterMs: times.killAfterMs });
+    const status = await runGuarded({ ...options, command, args, environment, stop: lost });
     if (lost.aborted) {
       throw new CliError(EXIT_CODE.lost, `lost the lock ${lock.name}, stopped the command: ${messageOf(lost.reason)}`);
     }
@@ -88,23 +105,6 @@ async function runHolding(
     // Its status must not be hidden by a release that cannot be confirmed: the session ends with this process anyway.
     await lock[Symbol.asyncDispose]();
   }
-}
-
-function tellWhoHoldsIt(latchkey: Latchkey, name: string, output: Output): { readonly stop: () => void } {
-  let over = false;
-  const tell = async (): Promise<void> => {
-    const holder = (await latchkey.lock(name).inspect()).holders[0];
-    if (over || holder === undefined) return;
-    const who = holder.owner === null ? `lease ${holder.lease}` : JSON.stringify(holder.owner);
-    output.note(`latchkey: waiting for ${name}, held by ${who} for ${formatDuration(holder.sinceMs)}`);
-  };
-  const timer = setTimeout(() => void tell().catch(() => undefined), SAY_WHO_HOLDS_IT_MS);
-  return {
-    stop: () => {
-      over = true;
-      clearTimeout(timer);
-    },
-  };
 }
 
 /** Everybody may read who holds a lock, and arguments may be passwords, or thousands of files. */

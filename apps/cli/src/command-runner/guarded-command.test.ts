@@ -11,7 +11,7 @@ const run = (command: string, ...args: string[]): Promise<number> =>
     command,
     args,
     environment: process.env,
-    lost: new AbortController().signal,
+    stop: new AbortController().signal,
     killAfterMs: KILL_AFTER_MS,
   });
 

@@ -1,0 +1,49 @@
+import type { WireLock } from '@latchkey/contracts';
+import { LockHeldError, type Latchkey } from '@latchkey/sdk';
+import { formatDuration } from '../duration.js';
+import type { Output } from '../output/output.js';
+import { printable } from '../output/printable.js';
+
+const REPORT_HOLDER_AFTER_MS = 1_000;
+
+type Holder = WireLock['holders'][number];
+
+/** Prints who holds the lock if the wait for it lasts. @returns cancels the note */
+export function noteHolderLater(latchkey: Latchkey, name: string, output: Output): () => void {
+  let isCancelled = false;
+  const note = async (): Promise<void> => {
+    const holder = await currentHolder(latchkey, name);
+    if (!isCancelled && holder !== null) output.note(printable(`latchkey: waiting for ${name}, ${heldBy(holder)}`));
+  };
+  const timer = setTimeout(() => void note(), REPORT_HOLDER_AFTER_MS);
+  return () => {
+    isCancelled = true;
+    clearTimeout(timer);
+  };
+}
+
+/** Rethrows a failed acquisition, adding the lock's name and holder to a refusal. */
+export async function rethrowWithHolder(error: unknown, latchkey: Latchkey, name: string): Promise<never> {
+  if (!(error instanceof LockHeldError)) throw error;
+  // The wire contract of LOCK_HELD. A timeout carries no holder.
+  const holder = (error.holder as Holder | null) ?? (await currentHolder(latchkey, name));
+  const code = error.code === 'LOCK_HELD' ? 'LOCK_HELD' : 'LOCK_WAIT_TIMEOUT';
+  const subject = code === 'LOCK_HELD' ? `lock ${name} is` : `timed out waiting for lock ${name},`;
+  throw new LockHeldError(`${subject} ${heldBy(holder)}`, { code, details: { ...error.details, name, holder } });
+}
+
+function currentHolder(latchkey: Latchkey, name: string): Promise<Holder | null> {
+  return latchkey
+    .lock(name)
+    .inspect()
+    .then(
+      ({ holders }) => holders[0] ?? null,
+      () => null,
+    );
+}
+
+function heldBy(holder: Holder | null): string {
+  if (holder === null) return 'held by another client';
+  const who = holder.owner === null ? `lease ${holder.lease}` : JSON.stringify(holder.owner);
+  return `held by ${who} for ${formatDuration(holder.sinceMs)}`;
+}
