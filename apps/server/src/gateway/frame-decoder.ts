@@ -40,7 +40,7 @@ class FrameReader {
   }
 
   read(depth: number): unknown {
-    if (depth > MAX_DEPTH) throw new MalformedFrame('nested too deep');
+    if (depth > MAX_DEPTH) throw new MalformedFrame(`nested more than ${MAX_DEPTH} levels deep`);
     const tag = this.unsigned(1);
     if (tag <= 0x7f) return tag;
     if (tag <= 0x8f) return this.fields(tag & 0x0f, depth);

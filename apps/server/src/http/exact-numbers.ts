@@ -1,3 +1,5 @@
+import { isExactNumber } from '@latchkey/contracts';
+
 /** A number with fewer digits and a smaller exponent always survives conversion to a double. */
 const LONG_NUMBER = /[\d.]{16}|\d[eE][+-]?\d{3}/;
 /** The closing quote is optional: an unterminated string would otherwise be rescanned from each quote in it. */
@@ -14,14 +16,6 @@ export function findInexactNumber(json: string): string | null {
 }
 
 function isExact(token: string): boolean {
-  const number = Number(token);
   // An integer must come back as one: many languages read 1e+21 as a float.
-  if (INTEGER.test(token)) return String(number) === token;
-  // Rounding never moves a number by a power of ten, so equal digits mean equal values.
-  return Number.isFinite(number) && significantDigits(String(number)) === significantDigits(token);
-}
-
-function significantDigits(token: string): string {
-  const [mantissa = ''] = token.split(/e/i, 1);
-  return /[1-9](?:\d*[1-9])?/.exec(mantissa.replace('.', ''))?.[0] ?? '';
+  return INTEGER.test(token) ? String(Number(token)) === token : isExactNumber(token);
 }

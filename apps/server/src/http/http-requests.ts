@@ -56,6 +56,7 @@ export class HttpRequests {
     const { unread } = this;
     return new Promise((resolve, reject) => {
       this.executor.execute([{ id: ONLY_ID, request }], origin, {
+        maxUnreadBytes: unread.maxUnreadBytes,
         get isOverloaded() {
           return unread.areTooMany;
         },

@@ -12,7 +12,7 @@ export type UnreadAnswersOptions = {
 
 /** What was answered over HTTP lies in memory until the clients read it, of all connections together (FAILURE-MODES 48). */
 export class UnreadAnswers {
-  private readonly maxUnreadBytes: number;
+  readonly maxUnreadBytes: number;
   private readonly maxSilenceMs: number;
   private readonly written = new Set<ServerResponse>();
   /** On their way from the state to a response, which they reach in the same turn. */

@@ -1,4 +1,4 @@
-import { IsOptional } from 'class-validator';
+import { ValidateIf } from 'class-validator';
 import { IsNodeIdText, IsPeerUrlText } from './text-rules.js';
 
 /** `POST /v1/members` */
@@ -14,7 +14,7 @@ export class AddMemberBody {
 /** `POST /v1/leadership/transfer` */
 export class TransferLeadershipBody {
   /** Absent = the voter that is furthest. */
-  @IsOptional()
+  @ValidateIf(({ to }: TransferLeadershipBody) => to !== undefined)
   @IsNodeIdText()
   to?: string;
 }

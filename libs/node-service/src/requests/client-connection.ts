@@ -73,6 +73,10 @@ export class ClientConnection implements AnswerSink, WatchSink {
     return this.gatheredWatchBytes + this.link.unsentBytes < MAX_UNSENT_WATCH_BYTES;
   }
 
+  get maxUnreadBytes(): number {
+    return MAX_UNSENT_ANSWER_BYTES;
+  }
+
   get isOverloaded(): boolean {
     return this.gatheredAnswerBytes + this.link.unsentBytes > MAX_UNSENT_ANSWER_BYTES;
   }
@@ -105,7 +109,10 @@ export class ClientConnection implements AnswerSink, WatchSink {
   succeed(id: number, result: ClientResult): void {
     const byteCount = answerBytes(result);
     if (byteCount > MAX_ANSWER_BYTES)
-      return this.fail(id, errorBody('OUTCOME_UNKNOWN', 'the answer is too large to be sent; ask for less'));
+      return this.fail(
+        id,
+        errorBody('OUTCOME_UNKNOWN', `the response exceeds the limit of ${MAX_ANSWER_BYTES} bytes; request less data`),
+      );
     this.respond([id, 1, result], byteCount);
   }
 

@@ -89,7 +89,9 @@ describe('a grant of a lease', () => {
       leaseId((number + 1).toString(16).padStart(16, '0')),
     );
     log.apply(others.map((id) => ({ type: 'leaseGrant', leaseId: id, ttlMs: TTL_MS })));
-    expect(await grant()).toMatchObject([{ code: 'TOO_MANY', retry: 'safe' }]);
+    expect(await grant()).toMatchObject([
+      { code: 'TOO_MANY', retry: 'safe', message: expect.stringContaining('100000 leases') },
+    ]);
     log.apply(others.slice(0, 2).map((id) => ({ type: 'leaseRevoke', leaseId: id })));
     expect(await grant()).toMatchObject([{ id: LEASE, remainingMs: TTL_MS }]);
     await clock.advance(1);

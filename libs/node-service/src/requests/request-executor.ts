@@ -41,6 +41,8 @@ export type RequestOrigin =
 export interface AnswerSink {
   /** The client leaves so much unread that no read is to be begun for it. Absent: never. */
   readonly isOverloaded?: boolean;
+  /** The limit behind `isOverloaded`, for the error message. */
+  readonly maxUnreadBytes?: number;
   succeed(id: number, result: ClientResult): void;
   fail(id: number, error: ErrorBody): void;
   /** This request waits for a lock; who may cancel it keeps the handle until its answer. */
@@ -201,7 +203,10 @@ export class RequestExecutor {
 
   private read({ id, request }: Identified<ReadRequest>, sink: AnswerSink): void {
     if (sink.isOverloaded === true)
-      return sink.fail(id, errorBody('OVERLOADED', 'too much waits to be read by clients; nothing was done'));
+      return sink.fail(
+        id,
+        errorBody('OVERLOADED', `response buffer full (limit: ${sink.maxUnreadBytes} bytes); retry later`),
+      );
     try {
       const answer = this.parts.reads.read(request);
       if (answer instanceof Promise) answerWith(answer, id, sink, bodyOf);

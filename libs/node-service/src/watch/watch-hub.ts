@@ -276,7 +276,14 @@ export class WatchHub {
     const isTooFar = this.options.reader.revision - watch.cursor > MAX_BEHIND_REVISIONS;
     if (!isTooLong && !isTooFar) return;
     const resumeFromRevision = watch.cursor + 1;
-    this.end(watch, errorBody('OVERLOADED', 'the watch was read too slowly; resume it', { resumeFromRevision }));
+    this.end(
+      watch,
+      errorBody(
+        'OVERLOADED',
+        `the watch fell more than ${MAX_BEHIND_MS} ms or ${MAX_BEHIND_REVISIONS} revisions behind; resume it`,
+        { resumeFromRevision },
+      ),
+    );
   }
 
   private end(watch: Watch, error: ErrorBody): void {

@@ -1,6 +1,14 @@
 import { errorBody, type ErrorBody, type ErrorCode } from '@latchkey/contracts';
 import { ReplicaError } from '@latchkey/replica';
-import type { Refusal, RefusalCode } from '@latchkey/state-machine';
+import {
+  MAX_LEASES,
+  MAX_READ_BYTES,
+  MAX_READ_RECORDS,
+  MAX_SESSION_OUTCOME_BYTES,
+  MAX_SESSION_OUTCOMES,
+  type Refusal,
+  type RefusalCode,
+} from '@latchkey/state-machine';
 
 /** An answer that is not a result, on its way to the edge where it becomes a frame or a status code. */
 export class WireError extends Error {
@@ -32,7 +40,7 @@ export function errorBodyOfReplica(error: unknown): ErrorBody | null {
     case 'SHUTTING_DOWN':
       return errorBody('UNAVAILABLE', 'this node is stopping; nothing was done');
     case 'OVERLOADED':
-      return errorBody('OVERLOADED', 'too much is waiting; nothing was done');
+      return errorBody('OVERLOADED', error.message);
     case 'TOO_LARGE':
       return errorBody('TOO_LARGE', error.message);
     case 'OUTCOME_UNKNOWN':
@@ -49,8 +57,8 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   COMPACTED: 'that revision has been compacted away',
   FUTURE_REVISION: 'that revision does not exist yet',
   DUPLICATE_KEY: 'a transaction may write a key once only',
-  TOO_LARGE: 'too large: a value, or what the request reads (too many records or bytes of them)',
-  TOO_MANY: 'too many',
+  TOO_LARGE: `the request reads more than the limit of ${MAX_READ_RECORDS} records or ${MAX_READ_BYTES} bytes`,
+  TOO_MANY: `the session is at its limit of ${MAX_SESSION_OUTCOMES} unacknowledged writes or ${MAX_SESSION_OUTCOME_BYTES} bytes of responses`,
   QUOTA_EXCEEDED: 'storage quota exceeded: delete keys or raise LATCHKEY_QUOTA_BYTES',
   SESSION_NOT_FOUND: 'the session has ended; whether an earlier attempt took effect is not known',
   SEQUENCE_ACKNOWLEDGED: 'this request was acknowledged as answered before',
@@ -60,6 +68,13 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   QUEUE_PLACE_LOST: 'the key of this place was detached from its lease: delete it and enter again',
   MALFORMED: 'the command contradicts itself or could not be read back from the log',
 };
+
+/** The state machine has one code for this limit and for that of a session. */
+export const TOO_MANY_LEASES: ErrorBody = errorBody(
+  'TOO_MANY',
+  `the cluster is at its limit of ${MAX_LEASES} leases (sessions included); revoke some or let them expire`,
+  { limit: 'leases', max: MAX_LEASES },
+);
 
 /** Refusals that the wire calls by another name. */
 const WIRE_CODES: Readonly<Partial<Record<RefusalCode, ErrorCode>>> = {
@@ -80,6 +95,7 @@ export function errorBodyOfRefusal(refusal: Refusal): ErrorBody {
 }
 
 function detailsOf({ code, revisionDetail }: Refusal): Readonly<Record<string, unknown>> {
+  if (code === 'TOO_MANY') return { limit: 'sessionWrites', max: MAX_SESSION_OUTCOMES };
   if (code === 'INVALID_TTL') return { field: 'ttlMs' };
   if (revisionDetail === null) return {};
   return code === 'COMPACTED' ? { compactRevision: revisionDetail } : { currentRevision: revisionDetail };

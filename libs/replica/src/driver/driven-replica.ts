@@ -192,7 +192,8 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
   private whenApplied(waiter: AppliedWaiter): void {
     const { appliedWaiters } = this.driver.parts;
     if (waiter.index <= this.driver.parts.applier.appliedIndex) waiter.resolve(this.driver.parts.applier.appliedIndex);
-    else if (appliedWaiters.size >= MAX_APPLIED_WAITERS) waiter.reject(overloaded());
+    else if (appliedWaiters.size >= MAX_APPLIED_WAITERS)
+      waiter.reject(overloaded(`${MAX_APPLIED_WAITERS} reads waiting for entries to be applied`));
     else appliedWaiters.add(waiter);
   }
 

@@ -96,7 +96,12 @@ export class OwnProposals<Outcome> {
     if (command.byteLength > MAX_COMMAND_BYTES) return Promise.reject(tooLarge(command.byteLength));
     const { size, byteCount } = this.pending;
     const isFull = size >= this.options.maxPending || byteCount + command.byteLength > MAX_PENDING_BYTES;
-    if (isFull || this.unrouted.length >= this.options.maxUnrouted) return Promise.reject(overloaded());
+    if (isFull)
+      return Promise.reject(
+        overloaded(`${this.options.maxPending} pending proposals or ${MAX_PENDING_BYTES} bytes of them`),
+      );
+    if (this.unrouted.length >= this.options.maxUnrouted)
+      return Promise.reject(overloaded(`${this.options.maxUnrouted} proposals waiting for a leader`));
     this.lastSequence += 1;
     const sequence = this.lastSequence;
     return new Promise<Outcome>((resolve, reject) => {
@@ -178,7 +183,7 @@ export class OwnProposals<Outcome> {
     if (proposal.settled) return;
     switch (reason) {
       case 'overloaded':
-        return this.pending.reject(proposal, overloaded());
+        return this.pending.reject(proposal, overloaded('uncommitted log entries on the leader'));
       case 'tooLarge':
         return this.pending.reject(proposal, tooLarge(proposal.envelope.byteLength));
       case 'notLeader':
@@ -248,7 +253,10 @@ export class OwnProposals<Outcome> {
     for (const proposal of this.unrouted) {
       if (proposal.waitingSinceMs > overdueSinceMs) break;
       overdue += 1;
-      this.pending.reject(proposal, this.mayForward ? noLeader() : overloaded());
+      this.pending.reject(
+        proposal,
+        this.mayForward ? noLeader() : overloaded(`${MAX_FORWARDED_BYTES} bytes in flight to the leader`),
+      );
     }
     if (overdue > 0) this.unrouted.splice(0, overdue);
   }
@@ -286,5 +294,9 @@ export class OwnProposals<Outcome> {
 }
 
 function tooLarge(byteCount: number): ReplicaError {
-  return new ReplicaError('TOO_LARGE', 'never', `a command of ${byteCount} bytes is too large`);
+  return new ReplicaError(
+    'TOO_LARGE',
+    'never',
+    `a command of ${byteCount} bytes exceeds the limit of ${MAX_COMMAND_BYTES} bytes`,
+  );
 }

@@ -160,8 +160,9 @@ export function noLeader(): ReplicaError {
   return new ReplicaError('NO_LEADER', 'safe', 'no leader is known; nothing was done');
 }
 
-export function overloaded(): ReplicaError {
-  return new ReplicaError('OVERLOADED', 'safe', 'too much waits already; nothing was done');
+/** @param limit the value and name of the limit that was reached, such as "16 pending membership changes" */
+export function overloaded(limit: string): ReplicaError {
+  return new ReplicaError('OVERLOADED', 'safe', `reached the limit of ${limit}; request not executed, retry later`);
 }
 
 export function outcomeUnknown(reason: string): ReplicaError {

@@ -52,7 +52,8 @@ export class LeaderRequests {
 
   /** @throws ReplicaError (as a rejection) NO_LEADER, OVERLOADED, OUTCOME_UNKNOWN */
   ask(body: Uint8Array, nowMs: number): Promise<Uint8Array> {
-    if (this.asked.size >= MAX_LEADER_REQUESTS) return Promise.reject(overloaded());
+    if (this.asked.size >= MAX_LEADER_REQUESTS)
+      return Promise.reject(overloaded(`${MAX_LEADER_REQUESTS} pending requests to the leader`));
     this.lastRequestId += 1;
     const requestId = this.lastRequestId;
     const leaderDeadlineMs = nowMs + this.options.leaderWaitMs;

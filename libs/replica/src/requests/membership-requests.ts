@@ -1,4 +1,6 @@
 import {
+  MAX_LEARNERS,
+  MAX_VOTERS,
   proposalId,
   type LogIndex,
   type Membership,
@@ -37,7 +39,7 @@ const REFUSALS: Readonly<Record<Exclude<MembershipRefusal, 'notLeader'>, Refusal
   notMember: { text: 'the node is no member of the cluster', retry: 'never' },
   notLearner: { text: 'only a learner can be given a vote; add the node as a learner first', retry: 'never' },
   notVoter: { text: 'the node has no vote', retry: 'never' },
-  tooManyMembers: { text: 'the cluster has as many members as it may have', retry: 'never' },
+  tooManyMembers: { text: `a cluster has at most ${MAX_VOTERS} voters and ${MAX_LEARNERS} learners`, retry: 'never' },
   noVoterLeft: { text: 'nobody would be left to vote', retry: 'never' },
 };
 
@@ -53,7 +55,8 @@ export class MembershipRequests {
   /** @throws ReplicaError (as a rejection) NOT_LEADER, MEMBERSHIP_REFUSED, OVERLOADED, OUTCOME_UNKNOWN */
   request(change: MembershipChange, view: LeaderView | null, nowMs: number): Promise<Membership> {
     if (view?.role !== 'leader') return Promise.reject(notLeader());
-    if (this.waiting.size >= MAX_MEMBERSHIP_REQUESTS) return Promise.reject(overloaded());
+    if (this.waiting.size >= MAX_MEMBERSHIP_REQUESTS)
+      return Promise.reject(overloaded(`${MAX_MEMBERSHIP_REQUESTS} pending membership changes`));
     this.lastId += 1;
     const id = proposalId(this.lastId);
     return new Promise((resolve, reject) => {

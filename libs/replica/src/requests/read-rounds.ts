@@ -43,7 +43,7 @@ export class ReadRounds {
 
   join(waiter: ReadWaiter): void {
     if (this.waiting.length >= this.options.maxWaiting) {
-      waiter.reject(overloaded());
+      waiter.reject(overloaded(`${this.options.maxWaiting} pending linearizable reads`));
       return;
     }
     this.deadlineBoundMs = Math.min(this.deadlineBoundMs, waiter.deadlineMs);

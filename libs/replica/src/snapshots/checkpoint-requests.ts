@@ -36,7 +36,8 @@ export class CheckpointRequests {
 
   /** @throws ReplicaError (as a rejection) OVERLOADED, also when none was saved in time; nothing was done then */
   add(index: LogIndex, urgency: CheckpointUrgency): Promise<LogIndex> {
-    if (this.waiters.size >= MAX_CHECKPOINT_REQUESTS) return Promise.reject(overloaded());
+    if (this.waiters.size >= MAX_CHECKPOINT_REQUESTS)
+      return Promise.reject(overloaded(`${MAX_CHECKPOINT_REQUESTS} pending checkpoint requests`));
     return new Promise((resolve, reject) => {
       const timer = this.clock.setTimer(CHECKPOINT_REQUEST_TIMEOUT_MS, () => {
         this.waiters.delete(waiter);
