@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -5,12 +6,14 @@ import {
   checkpointStoreChecks,
   damagedIdentityStoreChecks,
   identityStoreChecks,
+  interruptedCheckpointChecks,
+  interruptedPersistChecks,
   logStoreChecks,
   registerConformance,
 } from '@latchkey/conformance';
 import { nodeId } from '@latchkey/raft';
 import { createLmdbStores } from '@latchkey/storage-lmdb';
-import { describe, it } from 'vitest';
+import { describe, it, vi } from 'vitest';
 
 type Place = {
   readonly directory: string;
@@ -51,3 +54,40 @@ for (const [what, [written, damaged]] of Object.entries(DAMAGES)) {
     return { ...place, damage };
   });
 }
+
+/** Makes the operating system refuse this process's file writes during `call`, as a full disk does. */
+async function withFailingWrites(call: () => Promise<void>): Promise<void> {
+  execFileSync('prlimit', [`--pid=${process.pid}`, '--fsize=0:']);
+  try {
+    await call();
+  } finally {
+    execFileSync('prlimit', [`--pid=${process.pid}`, '--fsize=unlimited:']);
+  }
+}
+
+describe('LMDB with failing writes', { tags: ['prlimit'] }, () => {
+  registerConformance(runner, 'log store contract', interruptedPersistChecks, async () => {
+    const place = await newPlace();
+    return {
+      ...place,
+      open: async () => (await place.open()).logStore,
+      interruptNextPersist: async (store) => {
+        vi.spyOn(store, 'persist').mockImplementationOnce((batch) => withFailingWrites(() => store.persist(batch)));
+      },
+    };
+  });
+  registerConformance(runner, 'checkpoint store contract', interruptedCheckpointChecks, async () => ({
+    ...(await newPlace()),
+    interruptNext: async (method, { checkpoints }) => {
+      if (method === 'save') {
+        vi.spyOn(checkpoints, method).mockImplementationOnce((checkpoint) =>
+          withFailingWrites(() => checkpoints.save(checkpoint)),
+        );
+      } else {
+        vi.spyOn(checkpoints, 'installSnapshot').mockImplementationOnce((staged) =>
+          withFailingWrites(() => checkpoints.installSnapshot(staged)),
+        );
+      }
+    },
+  }));
+});

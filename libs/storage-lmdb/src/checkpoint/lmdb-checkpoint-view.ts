@@ -1,8 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { SnapshotMeta } from '@latchkey/raft';
 import { LogStoreError, type CheckpointView, type StateRow } from '@latchkey/replica';
-import type { Transaction } from 'lmdb';
-import type { RecordFile } from '../file/record-file.js';
+import type { RecordFile, Snapshot } from '../file/record-file.js';
 import type { StoredCheckpoint } from './checkpoint-record.js';
 import { RowCursor } from './state-rows.js';
 
@@ -11,7 +10,7 @@ export const MAX_VIEW_IDLE_MS = 60_000;
 export const MAX_OPEN_VIEWS = 4;
 
 export class LmdbCheckpointView implements CheckpointView {
-  private readonly snapshot: Transaction;
+  private readonly snapshot: Snapshot;
   private readonly cursor: RowCursor;
   private readonly idleTimer: NodeJS.Timeout;
   private isClosed = false;
@@ -26,7 +25,7 @@ export class LmdbCheckpointView implements CheckpointView {
       throw new LogStoreError('unavailable', `${MAX_OPEN_VIEWS} views are open already`);
     }
     this.snapshot = file.takeSnapshot();
-    this.cursor = new RowCursor(file, checkpoint.generation, { transaction: this.snapshot });
+    this.cursor = new RowCursor(file, checkpoint.generation, this.snapshot);
     this.idleTimer = setTimeout(() => void this.close(), MAX_VIEW_IDLE_MS).unref();
   }
 

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { StateRow } from '@latchkey/replica';
-import type { Transaction } from 'lmdb';
-import type { RecordFile } from '../file/record-file.js';
+import type { RecordFile, Snapshot } from '../file/record-file.js';
 import { bytesFrom, record, type KeyRange, type StoredRecord } from '../file/records.js';
 import { corruption } from '../file/store-errors.js';
 import { emptyTotals, tally, type RowTotals } from './checkpoint-record.js';
@@ -50,7 +49,7 @@ export class RowCursor {
   constructor(
     private readonly file: RecordFile,
     generation: Generation,
-    private readonly source: { readonly transaction?: Transaction } = {},
+    private readonly source: Partial<Snapshot> = {},
   ) {
     this.codec = new RowCodec(generation);
     this.next = this.codec.range.start;

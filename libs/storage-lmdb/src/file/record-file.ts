@@ -15,11 +15,14 @@ const SHOWN_KEY_BYTES = 32;
 /** MDB_PAGE_NOTFOUND and MDB_CORRUPTED. */
 const CORRUPTION_CODES: ReadonlySet<unknown> = new Set([-30797, -30796]);
 
+/** A handle per reader: lmdb-js gives readers of the same commit one reference-counted transaction. */
+export type Snapshot = { readonly transaction: Transaction };
+
 /** One LMDB file of checksummed records, writable only by the process that claimed it last. */
 export class RecordFile {
   private readonly environment: Environment;
   private readonly token = randomInt(1, TOKEN_COUNT);
-  private readonly snapshots = new Set<Transaction>();
+  private readonly snapshots = new Set<Snapshot>();
   private queue: Promise<unknown> = Promise.resolve();
   private hasClaimed = false;
   private isClosed = false;
@@ -60,7 +63,7 @@ export class RecordFile {
   }
 
   /** Visits records in key order until `visit` returns false. */
-  scan(range: KeyRange & { readonly transaction?: Transaction }, visit: (found: StoredRecord) => boolean): void {
+  scan(range: KeyRange & Partial<Snapshot>, visit: (found: StoredRecord) => boolean): void {
     this.reading(() => {
       for (const entry of this.environment.getRange({ ...range, versions: true })) {
         if (!visit(this.verified(entry.key, entry))) return;
@@ -73,15 +76,15 @@ export class RecordFile {
   }
 
   /** Pins the current contents. LMDB reuses no page that is freed before `releaseSnapshot`. */
-  takeSnapshot(): Transaction {
-    const snapshot = this.reading(() => this.environment.useReadTransaction());
+  takeSnapshot(): Snapshot {
+    const snapshot = { transaction: this.reading(() => this.environment.useReadTransaction()) };
     this.environment.resetReadTxn();
     this.snapshots.add(snapshot);
     return snapshot;
   }
 
-  releaseSnapshot(snapshot: Transaction): void {
-    if (this.snapshots.delete(snapshot)) snapshot.done();
+  releaseSnapshot(snapshot: Snapshot): void {
+    if (this.snapshots.delete(snapshot)) snapshot.transaction.done();
   }
 
   /** Runs read-modify-write sequences one at a time. Every `commit` belongs inside one. */
