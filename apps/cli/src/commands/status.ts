@@ -7,6 +7,7 @@ import { EXIT_CODE } from '../exit-code.js';
 import type { Output } from '../output/output.js';
 import { formatTable } from '../output/table.js';
 import { globalOptions, type GlobalOptions } from './global-options.js';
+import { statusNotes } from './status-notes.js';
 
 /** One endpoint's answer. */
 type EndpointStatus = {
@@ -26,6 +27,8 @@ export function addStatusCommand(program: Command, output: Output): void {
       const leaderId = newestLeader(statuses);
       if (options.json) output.json({ leaderId, endpoints: statuses });
       else output.line(statusText(statuses));
+      if (!options.json)
+        for (const note of statusNotes(statuses.flatMap(({ status }) => status ?? []))) output.note(note);
       if (leaderId === null) throw new CliError(EXIT_CODE.unavailable, noLeaderMessage(statuses));
     });
 }

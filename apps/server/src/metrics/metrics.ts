@@ -14,6 +14,8 @@ export type Observed = {
   readonly revision: number;
   readonly compactRevision: number;
   readonly historyMemoryBytes: number;
+  readonly clusterVersion: number;
+  readonly quota: { readonly quotaBytes: number; readonly dataBytes: number; readonly keyCount: number };
   readonly connectedPeers: number;
   readonly leases: number;
   readonly watches: number;
@@ -116,6 +118,10 @@ export class Metrics {
       ['latchkey_revision', 'Revision of the store', seen.revision],
       ['latchkey_compact_revision', 'History up to here is gone', seen.compactRevision],
       ['latchkey_history_memory_bytes', 'Values of old versions that are in memory', seen.historyMemoryBytes],
+      ['latchkey_data_bytes', 'Size of the data that counts against the quota', seen.quota.dataBytes],
+      ['latchkey_quota_bytes', 'Storage quota of the cluster; 0 = unlimited', seen.quota.quotaBytes],
+      ['latchkey_keys', 'Current keys, including those of locks and configuration', seen.quota.keyCount],
+      ['latchkey_cluster_version', 'Replicated cluster version', seen.clusterVersion],
       ['latchkey_connected_peers', 'Peers connected to this node', seen.connectedPeers],
       ['latchkey_leases', 'Leases alive', seen.leases],
       ['latchkey_watches', 'Watches of this node’s clients', seen.watches],
