@@ -13,7 +13,7 @@ let client: Latchkey;
 
 beforeAll(async () => {
   node = await startMemoryNode();
-  client = await connect({ endpoints: node.url });
+  client = await connect({ endpoints: [node.url] });
 });
 
 afterAll(async () => {
@@ -88,7 +88,7 @@ describe('connections', () => {
   });
 
   it('reject `opened` of every kind of watch past the limit', async () => {
-    const full = await connect({ endpoints: node.url });
+    const full = await connect({ endpoints: [node.url] });
     onTestFinished(() => full.close());
     await Promise.all(Array.from({ length: MAX_WATCHES_PER_CONNECTION }, () => full.kv.watch('k').opened));
     for (const watch of [

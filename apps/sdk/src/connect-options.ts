@@ -11,8 +11,8 @@ const MAX_SESSION_TTL_MS = 24 * 60 * 60 * 1000;
 export const MAX_CLIENT_NAME_CHARACTERS = 128;
 
 export type ConnectOptions = {
-  /** One or more nodes, as a list or separated by commas: `http://host:7301`, `host:7301`, `https://proxy/path`. Any of them will do. */
-  readonly endpoints: string | URL | readonly (string | URL)[];
+  /** One or more nodes: `http://host:7301`, `host:7301`, `https://proxy/path`. Any of them will do. */
+  readonly endpoints: readonly string[];
   /** How long locks outlive this process at most. Default 10,000. */
   readonly sessionTtlMs?: number;
   /** Told to each node when connecting. At most 128 characters. */
