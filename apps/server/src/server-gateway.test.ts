@@ -44,7 +44,7 @@ async function lease(ttlMs = NEVER_HELD_LONGER_MS): Promise<string> {
 describe('a new connection', () => {
   it('is told who the node is, and whom it follows', async () => {
     await client.ask([{ op: 'status' }]);
-    expect(client.announcements).toEqual([['n1', 'n1']]);
+    expect(client.announcements).toEqual([['n1', 'n1', expect.any(String)]]);
   });
 });
 

@@ -92,6 +92,8 @@ export type AcquireResult = { readonly revision: number; readonly fencingToken: 
 
 export type StatusResult = {
   readonly clusterId: string;
+  /** Changes when the cluster is recreated or restored. Null or absent before cluster version 5. */
+  readonly historyId?: string | null;
   readonly nodeId: string;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner';
   readonly term: number;

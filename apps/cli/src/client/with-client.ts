@@ -1,5 +1,6 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import type { GlobalOptions } from '../commands/global-options.js';
+import { processOutput } from '../output/output.js';
 
 export type ClientOptions = { readonly sessionTtlMs?: number; readonly signal?: AbortSignal };
 
@@ -10,6 +11,9 @@ export async function withClient<Result>(
   options: ClientOptions = {},
 ): Promise<Result> {
   const latchkey = await connect({ endpoints, requestTimeoutMs: timeoutMs, clientName: 'cli', ...options });
+  latchkey.on('historyChanged', ({ reason }) =>
+    processOutput.note(`latchkey: the cluster has a new history: ${reason}`),
+  );
   try {
     return await work(latchkey);
   } finally {

@@ -1,6 +1,6 @@
 import type { StatusResult } from '@latchkey/contracts';
 
-/** What needs an operator's attention: version skew and the quota. Empty for a healthy cluster. */
+/** What needs an operator's attention: mixed clusters, version skew and the quota. Empty for a healthy cluster. */
 export function statusNotes(statuses: readonly StatusResult[]): string[] {
   // Nodes of Latchkey 0.1 report neither.
   const informed = statuses.filter(({ clusterVersion }) => clusterVersion !== undefined);
@@ -8,6 +8,12 @@ export function statusNotes(statuses: readonly StatusResult[]): string[] {
   if (status === undefined) return [];
   const { clusterVersion, supportedClusterVersion, laggingMembers = [], quota } = status;
   const notes: string[] = [];
+  const histories = new Set(statuses.flatMap(({ historyId }) => historyId ?? []));
+  if (histories.size > 1) {
+    notes.push(
+      `The endpoints belong to different clusters (histories ${[...histories].join(', ')}). Check --endpoints.`,
+    );
+  }
   if (new Set(statuses.map(({ version }) => version)).size > 1) {
     notes.push(`Builds differ: ${statuses.map(({ nodeId, version }) => `${nodeId} runs ${version}`).join(', ')}.`);
   }

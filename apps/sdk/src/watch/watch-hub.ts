@@ -102,8 +102,7 @@ export class WatchHub {
       if (subscription === undefined) continue;
       if (message.type === 'created')
         this.history.watchCreated(message.revision, firstKey(subscription.request().range));
-      // Not `progress`, which may repeat a future revision that the caller asked for.
-      if (message.type === 'created' || message.type === 'events') this.history.saw(message.revision);
+      if (message.type !== 'ended') this.history.saw(message.revision);
       subscription.receive(message);
     }
   }

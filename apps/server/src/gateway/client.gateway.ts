@@ -8,6 +8,7 @@ import {
   MAX_FRAME_BYTES,
   parseFrame,
   REQUESTS_EVENT,
+  type NodeAnnouncement,
 } from '@latchkey/contracts';
 import {
   ClusterNode,
@@ -64,9 +65,11 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     @Inject(LOGGERS) loggers: Loggers,
   ) {
     this.logger = loggers.part('gateway');
-    node.onLeaderChanged((leaderId) => {
-      for (const link of this.connections.values()) link.announce([settings.nodeId, leaderId]);
-    });
+    const announce = (leaderId: string | null): void => {
+      for (const link of this.connections.values()) link.announce(this.announcement(leaderId));
+    };
+    node.onLeaderChanged(announce);
+    onHistoryAssigned(node.state, () => announce(node.leaderId));
   }
 
   get connectionCount(): number {
@@ -96,7 +99,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     const link = new SocketLink(socket, () => this.service.watchHub.writable());
     const connection = this.service.connect(link);
     this.connections.set(connection, link);
-    link.announce([this.settings.nodeId, this.node.leaderId]);
+    link.announce(this.announcement(this.node.leaderId));
     link.onMessage((message) => this.receive(socket, connection, link, message));
     socket.on('disconnect', () => {
       this.connections.delete(connection);
@@ -110,6 +113,12 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   disconnectAll(): void {
     this.server?.disconnectSockets(true);
     this.connections.clear();
+  }
+
+  private announcement(leaderId: string | null): NodeAnnouncement {
+    const { nodeId } = this.settings;
+    const { historyId } = this.node.state.reader;
+    return historyId === null ? [nodeId, leaderId] : [nodeId, leaderId, historyId];
   }
 
   private receive(socket: Socket, connection: ClientConnection, link: SocketLink, message: Buffer): void {
@@ -133,4 +142,17 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
       throw error;
     }
   }
+}
+
+/** Clients may connect before the node has applied the entry, or installed the snapshot, that carries the history id. */
+function onHistoryAssigned(state: ClusterNode['state'], listener: () => void): void {
+  let isAssigned = false;
+  const check = (): void => {
+    if (isAssigned || state.reader.historyId === null) return;
+    isAssigned = true;
+    listener();
+  };
+  check();
+  state.onApply(check);
+  state.onReplaced(check);
 }

@@ -21,6 +21,8 @@ import { configWatchText, kvWatchText } from './watch-texts.js';
 
 const KV_TEXT = Symbol('kv events');
 const NO_ID = 0;
+const HISTORY_CHANGED =
+  'the cluster was recreated or restored and has a different history; read the current state and watch from there';
 /** Keys and values that are sent as one event: it is one text in memory. */
 const MAX_RESET_BYTES = 64 * 1024 * 1024;
 
@@ -42,7 +44,9 @@ export class WatchController {
     @Res() response: ServerResponse,
   ): Promise<void> {
     const fromRevision = firstRevision(query, lastEventId);
+    const isSameHistory = await this.continues(query, lastEventId);
     const { compactRevision } = this.node.state.reader;
+    if (!isSameHistory) throw wireError('COMPACTED', HISTORY_CHANGED, { compactRevision, reason: 'historyChanged' });
     if (fromRevision !== undefined && fromRevision <= compactRevision)
       throw wireError('COMPACTED', 'the requested revision has been compacted', { compactRevision });
     const prepared = await this.watches.prepare(withRevision({ prefix: query.prefix ?? '' }, fromRevision));
@@ -74,6 +78,7 @@ export class WatchController {
     const prefix = configPrefix(namespace);
     const range = { prefix: prefix + (query.prefix ?? '') };
     const fromRevision = firstRevision(query, lastEventId);
+    const isSameHistory = await this.continues(query, lastEventId);
     const prepared = await this.watches.prepare({ ...withRevision(range, fromRevision), previous: true });
     if ('error' in prepared) throw new WireError(prepared.error);
     // The client may have gone while a leader was asked: nothing would end its watch any more.
@@ -91,10 +96,16 @@ export class WatchController {
       },
       onWritable: () => this.hub.writable(),
     });
-    if (fromRevision === undefined) stream.write(idText(prepared.revision));
     this.streams.add(stream, response);
+    if (!isSameHistory) return this.reset({ prefix, range, response, stream });
+    if (fromRevision === undefined) stream.write(idText(prepared.revision));
     const watch = prepared.open(NO_ID, stream);
     response.once('close', () => this.watches.close(watch));
+  }
+
+  /** `Last-Event-ID` is a revision that the client has seen, whereas `fromRevision` may lie in the future. */
+  private continues({ historyId }: WatchQuery, lastEventId: string | undefined): Promise<boolean> {
+    return this.watches.continues({ revision: Number(lastEventId ?? 0), historyId });
   }
 
   /** The history is gone, so the whole of what is there now is sent, and the watch goes on from there without a gap. */

@@ -1,4 +1,4 @@
-import { IsInt, IsOptional, Min } from 'class-validator';
+import { IsInt, IsOptional, Matches, Min } from 'class-validator';
 import { IsGiven, IsNaturalText, IsPrefixText } from './text-rules.js';
 
 /** `PUT /v1/config/{namespace}/{key}` */
@@ -36,4 +36,9 @@ export class WatchQuery {
   @IsOptional()
   @IsNaturalText()
   fromRevision?: string;
+
+  /** From `/v1/status`. Under another history a key watch gets COMPACTED, and a configuration watch a `reset`. */
+  @IsOptional()
+  @Matches(/^[0-9a-f]{1,16}$/, { message: 'must be the historyId of /v1/status' })
+  historyId?: string;
 }

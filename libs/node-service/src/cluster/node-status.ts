@@ -33,6 +33,7 @@ export class NodeStatus {
     const { quotaBytes, dataBytes, keyCount } = state.reader;
     return {
       clusterId: this.settings.clusterId,
+      historyId: state.reader.historyId,
       nodeId: this.settings.nodeId,
       role: roleOf(raft),
       term: raft.currentTerm,

@@ -72,6 +72,17 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     );
   });
 
+  it('drops the history id, which a restart keeps', () => {
+    const old = new TestMachine();
+    old.run({ type: 'clusterUpdate', version: 5, quotaBytes: 7 });
+    const { historyId } = old.state;
+    const rows = rowsOf(old.state);
+    expect(historyId).not.toBeNull();
+    expect(newMachine(rows).state.historyId).toBe(historyId);
+    const { state } = newMachine(newRowsOf(rows));
+    expect([state.historyId, state.clusterVersion, state.quotaBytes]).toEqual([null, 5, 7]);
+  });
+
   it('is the same on every node, whatever comes afterwards', () => {
     fc.assert(
       fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), (before, after) => {
