@@ -134,8 +134,7 @@ export type SimulationPlan = {
   readonly nodeCount: number;
   /** Machines that may become members later. */
   readonly spareCount: number;
-  /** Null: the log is kept for ever. */
-  readonly checkpoints: CheckpointPlan | null;
+  readonly checkpoints: CheckpointPlan;
   /** Virtual length of the phase with faults. */
   readonly safetyMs: number;
   readonly electionTimeoutMs: number;
@@ -169,6 +168,8 @@ export type PlanOptions = {
 
 export const DEFAULT_SECONDS = 30;
 const MAX_TRAILING_ENTRIES = 100;
+/** A run rarely gets this far: it has only the periodic checkpoints, and keeps its whole log. */
+const PRODUCTION_CHECKPOINTS: CheckpointPlan = { everyEntries: 10_000, trailingEntries: 10_000 };
 const BENCHMARK_OPERATIONS_PER_SECOND = 50;
 const BENCHMARK_CLIENTS = 10;
 
@@ -211,13 +212,13 @@ export function planFor({
   return profile === 'benchmark' ? { ...plan, ...benchmark() } : plan;
 }
 
-function checkpointsFor(seed: number, { smallCheckpoints }: SimulationPlan['faults']): CheckpointPlan | null {
+function checkpointsFor(seed: number, { smallCheckpoints }: SimulationPlan['faults']): CheckpointPlan {
   const random = new Random(seed, 'checkpoints');
   if (smallCheckpoints !== undefined) {
     const trailingEntries = random.chance(0.7) ? random.integer(0, 3) : random.integer(0, MAX_TRAILING_ENTRIES);
     return { everyEntries: logUniform(random, 3, 100), trailingEntries };
   }
-  if (random.chance(0.15)) return null;
+  if (random.chance(0.15)) return PRODUCTION_CHECKPOINTS;
   return { everyEntries: logUniform(random, 100, 1_000), trailingEntries: random.integer(0, MAX_TRAILING_ENTRIES) };
 }
 

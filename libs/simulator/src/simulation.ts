@@ -4,6 +4,7 @@ import { Nemesis } from './faults/nemesis.js';
 import type { Violation } from './invariants/all-invariants.js';
 import { checkLiveness } from './liveness.js';
 import { planFor, type PlanOptions, type SimulationPlan } from './plan.js';
+import type { OperationCounts } from './scenarios/scenario-run.js';
 import type { TraceLine } from './world/trace.js';
 import { World } from './world/world.js';
 
@@ -20,6 +21,8 @@ export type SimulationResult = {
   readonly operationCount: number;
   readonly acknowledgedCount: number;
   readonly lockGrantCount: number;
+  /** Successful responses that scenarios have checked. */
+  readonly checkedOperations: OperationCounts;
   readonly committedIndex: number;
   /** The last things that happened. */
   readonly lastLines: readonly TraceLine[];
@@ -58,6 +61,7 @@ export async function simulate(
     operationCount: workload.history.operationCount,
     acknowledgedCount: workload.history.acknowledgedCount,
     lockGrantCount: workload.grantCount,
+    checkedOperations: workload.checkedOperations,
     committedIndex: world.committed.committedIndex,
     lastLines: world.trace.lastLines,
   };

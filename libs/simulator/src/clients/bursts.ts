@@ -35,7 +35,7 @@ export class Bursts {
     const { history } = this;
     const end = history.begin({ type: 'write', client: 'burst', key: KEY, value, invokedAtMs: world.nowMs });
     life.replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands: [putOf(value)] })).then(
-      ({ result: { outcomes } }) => {
+      ({ outcomes }) => {
         const [outcome] = outcomes;
         if (!life.process.isAlive || outcome?.type !== 'put') return;
         end({ type: 'ok', returnedAtMs: world.nowMs, result: { revision: outcome.revision } });

@@ -1,7 +1,7 @@
-import type { Connection, ConnectionListener, Connector, NodeAnnouncement, RequestFrame } from '@latchkey/sdk-core';
-import type { GatewayConnection } from '../gateway/gateway-connection.js';
-import type { GatewayLink } from '../gateway/node-gateway.js';
-import type { Life, SimulatedNode } from '../node/simulated-node.js';
+import { parseFrame, type NodeAnnouncement, type RequestFrame, type ResponseFrame } from '@latchkey/contracts';
+import type { ClientConnection, ClientLink, SharedMessage } from '@latchkey/node-service';
+import type { Connection, ConnectionListener, Connector } from '@latchkey/sdk-core';
+import type { ConnectedClient, Life, SimulatedNode } from '../node/simulated-node.js';
 import type { EventQueue } from '../world/event-queue.js';
 import type { Random } from '../world/random.js';
 import type { ClientMachine } from './client-machine.js';
@@ -29,6 +29,8 @@ const ANNOUNCING_SHARE = 0.5;
 const OUT_OF_REACH = 'out of reach';
 /** When a node gives up a client that it hears nothing from. */
 const SERVER_PING_TIMEOUT_MS = 10_000;
+/** Messages are not encoded here; this stands for the size of one watch event. */
+const EVENT_BYTES = 200;
 
 /** The wires between clients and nodes: as TCP, in order and whole until a connection dies, which can be at any moment. */
 export class ClientNetwork {
@@ -39,7 +41,7 @@ export class ClientNetwork {
       open: (endpoint, listener) => {
         const node = this.world.nodes.find(({ id }) => endpointOf(id) === endpoint);
         if (node === undefined) throw new RangeError(`no node at ${endpoint}`);
-        return new ClientConnection(this.world, { client, machine, listener, node });
+        return new SimulatedConnection(this.world, { client, machine, listener, node });
       },
     };
   }
@@ -54,10 +56,11 @@ type Ends = {
   readonly node: SimulatedNode;
 };
 
-class ClientConnection implements Connection, GatewayLink {
-  readonly client: string;
+class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
+  /** The simulated wire has no send buffer. */
+  readonly unsentBytes = 0;
   private life: Life | null = null;
-  private server: GatewayConnection | null = null;
+  private server: ClientConnection | null = null;
   private isClosedByClient = false;
   /** Nothing gets through any more, in either direction. */
   private isDead = false;
@@ -68,7 +71,6 @@ class ClientConnection implements Connection, GatewayLink {
     private readonly world: ClientNetworkWorld,
     private readonly ends: Ends,
   ) {
-    this.client = ends.client;
     this.isAnnouncing = world.random.chance(ANNOUNCING_SHARE);
     this.arrive('atNode', () => this.reachNode());
   }
@@ -96,12 +98,22 @@ class ClientConnection implements Connection, GatewayLink {
     this.toClient(() => this.ends.listener.announced([nodeId, told]));
   }
 
-  sendResponses(responses: Parameters<ConnectionListener['responses']>[0]): void {
+  scheduleFlush(flush: () => void): void {
+    this.world.queue.schedule(this.world.queue.nowMs, () => this.life?.process.run(flush));
+  }
+
+  sizeOf({ content }: SharedMessage): number {
+    return EVENT_BYTES * (content.type === 'events' ? content.events.length : 1);
+  }
+
+  sendResponses(responses: ResponseFrame): void {
+    if (responses.some(([, ok]) => ok === 1)) this.ends.node.responded(this.ends.client);
     this.toClient(() => this.ends.listener.responses(responses));
   }
 
-  sendWatch(watchId: number, message: Parameters<ConnectionListener['watch']>[0][number][1]): void {
-    this.toClient(() => this.ends.listener.watch([[watchId, message]]));
+  sendWatch(entries: Parameters<ClientLink['sendWatch']>[0]): void {
+    this.toClient(() => this.ends.listener.watch(entries.map(([watchId, { content }]) => [watchId, content])));
+    this.life?.service.watchHub.writable();
   }
 
   nodeGone(peersLearn: boolean): void {
@@ -118,7 +130,9 @@ class ClientConnection implements Connection, GatewayLink {
       if (this.isClosedByClient) return;
       this.life = life;
       this.toClient(() => this.ends.listener.opened());
-      this.server = life.gateway.connect(this);
+      this.server = life.service.connect(this);
+      life.clients.add(this);
+      this.announce([node.id, life.service.node.leaderId]);
     });
   }
 
@@ -126,7 +140,9 @@ class ClientConnection implements Connection, GatewayLink {
     const { life } = this;
     if (this.isDead || life === null) return;
     if (!life.process.isAlive) return this.tellClosed('reset by the node');
-    life.process.run(() => this.server?.receive(frame));
+    const parsed = parseFrame(frame);
+    if (typeof parsed === 'string') throw new TypeError(`the SDK sent a malformed frame: ${parsed}`);
+    life.process.run(() => this.server?.receive(parsed));
   }
 
   private toClient(deliver: () => void): void {
@@ -166,7 +182,7 @@ class ClientConnection implements Connection, GatewayLink {
     if (server === null || life === null) return;
     life.process.run(() => {
       this.server = null;
-      life.gateway.disconnected(this);
+      life.clients.delete(this);
       server.close();
     });
   }

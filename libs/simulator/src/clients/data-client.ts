@@ -88,7 +88,7 @@ export class DataClient {
     if (seen !== null) await this.write(core, seen.key, this.options.history.nextValue(), seen.modRevision);
   }
 
-  /** The revision it was done at; null when there was nothing to delete. */
+  /** The revision it was done at; null when there was nothing to delete, or a transaction's comparison failed. */
   private async send(
     core: ClientCore,
     name: string,
@@ -98,6 +98,15 @@ export class DataClient {
     if (value === null) {
       const { revision, deleted } = await core.requests.call({ op: 'delete', range: { key: name } });
       return deleted > 0 ? revision : null;
+    }
+    if (ifRevision !== null && this.context.random.chance(0.5)) {
+      const { revision, succeeded } = await core.requests.call({
+        op: 'txn',
+        compare: [{ range: { key: name }, target: 'modRevision', result: 'equal', operand: ifRevision }],
+        success: [{ op: 'put', key: name, value: bytesOf(value) }],
+        failure: [],
+      });
+      return succeeded ? revision : null;
     }
     const condition = ifRevision === null ? {} : { ifRevision };
     return (await core.requests.call({ op: 'put', key: name, value: bytesOf(value), ...condition })).revision;

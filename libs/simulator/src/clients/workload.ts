@@ -1,6 +1,9 @@
 import { encodeCommandBatch, revision } from '@latchkey/state-machine';
 import type { ClientBeliefs, LockBelief, SessionBelief } from '../invariants/client-beliefs.js';
 import { UNIQUE_VALUES_PREFIX } from '../invariants/effect-once.js';
+import { CommittedState } from '../scenarios/committed-state.js';
+import { ScenarioClient } from '../scenarios/scenario-client.js';
+import type { OperationCounts } from '../scenarios/scenario-run.js';
 import { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import { Bursts } from './bursts.js';
@@ -29,12 +32,14 @@ const CALM = { loss: 0, late: 0 };
 /** All clients of a run. */
 export class Workload implements ClientBeliefs {
   readonly history = new HistoryRecorder();
+  readonly checkedOperations: OperationCounts = {};
   grantCount = 0;
   /** Clients that have not ended yet. */
   runningCount = 0;
   private readonly lockClients: readonly LockClient[];
   private readonly dataClients: readonly DataClient[];
   private readonly watchers: readonly Watcher[];
+  private readonly scenarioClients: readonly ScenarioClient[];
   private readonly context: ClientWorld;
   private readonly rates: Random;
   private isOver = false;
@@ -51,7 +56,21 @@ export class Workload implements ClientBeliefs {
       rates: () => (world.areFaultsOver ? CALM : rates),
     });
     this.context = { world, network, random: new Random(plan.seed, 'clients') };
-    world.onCommitted = (result) => this.history.applied(result.revisions);
+    const state = new CommittedState();
+    world.onCommitted = (result) => {
+      this.history.applied(result.revisions);
+      state.applied(result);
+    };
+    const scenarios = {
+      world,
+      network,
+      random: new Random(plan.seed, 'scenarios'),
+      state,
+      counts: this.checkedOperations,
+    };
+    // The benchmark profile has a fixed load.
+    const scenarioNames = plan.profile === 'benchmark' ? [] : ['s1', 's2'];
+    this.scenarioClients = scenarioNames.map((name) => new ScenarioClient(scenarios, name));
     world.beliefs = this;
     const numbers = (count: number, first: number) => Array.from({ length: count }, (_, position) => first + position);
     this.dataClients = numbers(plan.clientCount, 1).map((number) => this.dataClient(number));
@@ -65,7 +84,13 @@ export class Workload implements ClientBeliefs {
   begin(): void {
     const isOver = (): boolean => this.isOver;
     const reader = new FreshReader(this.context);
-    for (const client of [...this.dataClients, ...this.lockClients, ...this.watchers, reader]) {
+    for (const client of [
+      ...this.dataClients,
+      ...this.lockClients,
+      ...this.watchers,
+      ...this.scenarioClients,
+      reader,
+    ]) {
       this.runningCount += 1;
       void client.run(isOver).then(() => {
         this.runningCount -= 1;

@@ -1,9 +1,6 @@
 import type { LogIndex, LogPosition, Term } from '@latchkey/raft';
 import type { CheckpointedStateMachine, CommittedCommand, StateChanges, StateRestore } from '@latchkey/replica';
-import { StateMachine, type ApplyResult } from '@latchkey/state-machine';
-
-/** What a proposal comes to, with the place where it was applied. */
-export type AppliedOutcome = { readonly index: LogIndex; readonly result: ApplyResult };
+import type { ApplyResult } from '@latchkey/state-machine';
 
 export type AppliedEntry = {
   readonly index: LogIndex;
@@ -13,21 +10,19 @@ export type AppliedEntry = {
   readonly result: ApplyResult | null;
 };
 
-/** The state machine port of one process: the real one, and everybody who must know what was applied. */
-export class ObservedStateMachine implements CheckpointedStateMachine<AppliedOutcome> {
-  /** Values leave memory as soon as they may: whoever reads old ones needs the disk. */
-  readonly machine = new StateMachine({ maxHotHistoryBytes: 0 });
-
+/** Wraps the node service's state machine and reports every applied entry and restored checkpoint. */
+export class ObservedStateMachine implements CheckpointedStateMachine<ApplyResult> {
   constructor(
+    private readonly machine: CheckpointedStateMachine<ApplyResult>,
     private readonly onApplied: (entry: AppliedEntry) => void,
     private readonly onRestored: (position: LogPosition) => void,
   ) {}
 
-  apply(entry: CommittedCommand): AppliedOutcome {
+  apply(entry: CommittedCommand): ApplyResult {
     const { index, term, command } = entry;
     const result = this.machine.apply(entry);
     this.onApplied({ index, term, command, result });
-    return { index, result };
+    return result;
   }
 
   advance(index: LogIndex, term: Term): void {
@@ -36,7 +31,7 @@ export class ObservedStateMachine implements CheckpointedStateMachine<AppliedOut
   }
 
   tidy(): void {
-    this.machine.tidy();
+    this.machine.tidy?.();
   }
 
   takeChanges(): StateChanges {

@@ -1,29 +1,30 @@
-import type { LogIndex, LogPosition, Membership, NodeId, Role, Term } from '@latchkey/raft';
 import {
-  createReplica,
-  type CheckpointOptions,
-  type CheckpointPatience,
-  HistoryLostError,
-  LogStoreError,
-  type Replica,
-  type ReplicaObserver,
-  type ReplicaOptions,
-} from '@latchkey/replica';
-import { answerQuestion, Lessor } from '@latchkey/lessor';
-import { encodeCommandBatch, type ColdKeyRecord, type StateMachine, type StateReader } from '@latchkey/state-machine';
+  logIndex,
+  type LogIndex,
+  type LogPosition,
+  type Membership,
+  type NodeId,
+  type Role,
+  type Term,
+} from '@latchkey/raft';
+import type { NodeAnnouncement } from '@latchkey/contracts';
+import { createNodeService, type NodeService } from '@latchkey/node-service';
+import { createReplica, HistoryLostError, LogStoreError, type Replica, type ReplicaOptions } from '@latchkey/replica';
+import type { ApplyResult, StateReader } from '@latchkey/state-machine';
 import { DiskAccess, type SimulatedDisk } from '../disk/disk-access.js';
 import { DiskImage, NOBODY, type CheckpointWrite, type DiskWrite } from '../disk/disk-image.js';
 import type { EntryChains } from '../disk/entry-chain.js';
-import { SimulatedCheckpointStore } from '../disk/simulated-checkpoint-store.js';
 import { SimulatedIdentityStore } from '../disk/simulated-identity-store.js';
 import { SimulatedLogStore } from '../disk/simulated-log-store.js';
-import { NodeGateway } from '../gateway/node-gateway.js';
 import type { SimulatedNetwork } from '../network/simulated-network.js';
 import type { EventQueue } from '../world/event-queue.js';
-import type { Random } from '../world/random.js';
+import type { NodeSettings } from '../world/node-settings.js';
+import { Random } from '../world/random.js';
 import { SimulatedProcess } from '../world/simulated-process.js';
 import { NodeClock, type MachineTime } from './node-clock.js';
-import { ObservedStateMachine, type AppliedEntry, type AppliedOutcome } from './observed-state-machine.js';
+import { ObservedCheckpointStore, type VersionId } from './observed-checkpoint-store.js';
+import { ObservedStateMachine, type AppliedEntry } from './observed-state-machine.js';
+import { nodeOptions, randomSourceOf, traceLoggers, variedOptions } from './service-parts.js';
 
 /** What the world must be told of a node. */
 export interface NodeWatcher {
@@ -37,34 +38,21 @@ export interface NodeWatcher {
   /** It gives up the history on its disk; told before it is gone. */
   begunAnew(node: SimulatedNode): void;
   failed(node: SimulatedNode, error: Error): void;
-  /** A client was told of a write that was applied at `index`. */
+  /** A client got a response from the state at `index`. */
   acknowledged(client: string, index: LogIndex): void;
   /** A value that is not in memory is in no row of its disk. */
-  valueMissing(node: SimulatedNode, record: ColdKeyRecord, state: StateMachine): void;
+  valueMissing(node: SimulatedNode, record: VersionId, state: StateReader): void;
   note(node: SimulatedNode, what: string, detail?: string): void;
 }
 
-export type NodeSettings = Pick<
-  ReplicaOptions<AppliedOutcome>,
-  'maxQueuedInputs' | 'maxPendingProposals' | 'proposalTimeoutMs' | 'readTimeoutMs'
-> & {
-  readonly raft: Omit<ReplicaOptions<AppliedOutcome>['raft'], 'nodeId'>;
-  /** Null: no checkpoints. */
-  readonly checkpointEveryEntries: number | null;
-  /** Whether the nodes look at who the stores of the others are. */
-  readonly knowsStores: boolean;
-};
+/** A client connection, as its node sees it. */
+export interface ConnectedClient {
+  announce(announcement: NodeAnnouncement): void;
+  /** @param peersLearn whether the client notices at once */
+  nodeGone(peersLearn: boolean): void;
+}
 
-/** So short that it matters to a life of some seconds. */
-const PATIENCE: CheckpointPatience = { passingRows: 8, maxDelayMs: 3_000, maxDelayBytes: Infinity };
 const SOON_MS = { min: 20, max: 400 };
-
-/** Half of the processes let compaction go on in what they are about to save. */
-const paceOf = (incarnation: number): Pick<CheckpointOptions<AppliedOutcome>, 'everyBytes' | 'patience'> =>
-  incarnation % 2 === 0 ? { everyBytes: Infinity, patience: PATIENCE } : { everyBytes: Infinity };
-
-/** The first membership of who joins a cluster that is there: it waits to be told of another one. */
-const JOINING: Membership = { voters: [], votersOutgoing: [], learners: [] };
 
 export type NodeWorld = {
   readonly queue: EventQueue;
@@ -79,15 +67,15 @@ export type NodeWorld = {
   readonly committedChainAt: (index: number) => number | null;
 };
 
-/** One life of a node: the real replica on simulated ports. */
+/** One process of a node: the production node service on simulated ports. */
 export type Life = {
   readonly incarnation: number;
   readonly process: SimulatedProcess;
-  readonly replica: Replica<AppliedOutcome>;
+  readonly service: NodeService;
+  readonly replica: Replica<ApplyResult>;
   readonly reader: StateReader;
   readonly access: DiskAccess;
-  readonly lessor: Lessor;
-  readonly gateway: NodeGateway;
+  readonly clients: Set<ConnectedClient>;
   /** As last told. */
   term: Term | 0;
   isLeader: boolean;
@@ -134,7 +122,7 @@ export class SimulatedNode {
     const life = this.newLife();
     this.life = life;
     this.world.watcher.note(this, 'start');
-    life.replica.start().catch((error: unknown) => {
+    life.service.start().catch((error: unknown) => {
       if (!life.process.isAlive || this.life !== life) return;
       // A store that cannot be read at the start ends the process; its supervisor starts it again.
       this.world.watcher.note(this, 'startFailed', String(error));
@@ -155,9 +143,8 @@ export class SimulatedNode {
     this.world.watcher.note(this, 'crash');
     life.process.crash();
     life.access.crashed();
-    life.lessor.stop();
     this.life = null;
-    life.gateway.crashed(peersLearn);
+    for (const client of life.clients) client.nodeGone(peersLearn);
     this.world.network.leave(this.id, life.process, peersLearn);
   }
 
@@ -171,7 +158,7 @@ export class SimulatedNode {
       this.crash({ peersLearn: true });
       onStopped();
     };
-    life.replica.stop().then(ended, ended);
+    life.service.stop().then(ended, ended);
   }
 
   /** A new machine under the old name. Only while no process runs. */
@@ -197,8 +184,14 @@ export class SimulatedNode {
     return [...(base === undefined ? [] : [base]), ...this.disk.image.membershipsAfter(0)];
   }
 
+  /** To be called when a successful response leaves: the state that it reveals must be durable. */
+  responded(client: string): void {
+    const index = this.life?.reader.lastApplied ?? 0;
+    if (index > 0) this.world.watcher.acknowledged(client, logIndex(index));
+  }
+
   private newLife(): Life {
-    const { queue, network, random, settings, watcher } = this.world;
+    const { queue, network, settings, watcher } = this.world;
     const incarnation = this.world.nextIncarnation();
     const schedule = (run: () => void): unknown => queue.schedule(queue.nowMs, run);
     const process = new SimulatedProcess(
@@ -209,57 +202,52 @@ export class SimulatedNode {
       if (process.isAlive) watcher.turnEnded(this);
     });
     const access = this.newAccess(process);
+    const service = createNodeService({
+      options: nodeOptions(this, settings),
+      stores: {
+        logStore: new SimulatedLogStore(access),
+        checkpoints: new ObservedCheckpointStore(access, (version) => {
+          if (process.isAlive) watcher.valueMissing(this, version, reader);
+        }),
+        identity: new SimulatedIdentityStore(access),
+        verifier: null,
+      },
+      transport: network.transport(this.id, process),
+      clock,
+      random: randomSourceOf(new Random(incarnation, 'node service')),
+      loggers: traceLoggers((level, message) => {
+        if (process.isAlive) watcher.note(this, level, message);
+      }),
+      createReplica: (options) => this.newReplica(options, process, () => reader),
+    });
+    const { replica } = service.node;
+    const reader: StateReader = service.node.state.reader;
+    const initial = { term: 0, isLeader: false, touchCount: 0, isAstray: false } as const;
+    const life: Life = { incarnation, process, service, replica, reader, access, clients: new Set(), ...initial };
+    this.observe(life);
+    return life;
+  }
+
+  private newReplica(
+    options: ReplicaOptions<ApplyResult>,
+    process: SimulatedProcess,
+    reader: () => StateReader,
+  ): Replica<ApplyResult> {
+    const { settings, watcher } = this.world;
+    if (options.checkpoints === null) throw new TypeError('the node service must configure checkpoints');
     const stateMachine = new ObservedStateMachine(
+      options.checkpoints.stateMachine,
       (entry) => {
-        if (!process.portCalled()) return;
-        watcher.applied(this, entry, stateMachine.machine);
-        if (entry.result === null) return;
-        lessor.applied(entry.result.leaseChanges);
-        gateway.applied(entry.result);
+        if (process.portCalled()) watcher.applied(this, entry, reader());
       },
       (position) => {
-        if (process.portCalled()) watcher.restored(this, position, stateMachine.machine);
+        if (process.portCalled()) watcher.restored(this, position, reader());
       },
     );
-    const { checkpointEveryEntries: everyEntries, knowsStores, ...replicaSettings } = settings;
-    let storeCount = 0;
-    const newStoreId = (): string => `${this.id}!${incarnation}.${(storeCount += 1)}`;
-    const initialMembership = this.joins ? JOINING : settings.raft.initialMembership;
-    const reader = stateMachine.machine;
-    const checkpoints = new SimulatedCheckpointStore(access);
-    const replica: Replica<AppliedOutcome> = createReplica({
-      ...replicaSettings,
-      raft: { ...settings.raft, initialMembership, nodeId: this.id, seed: random.integer(0, 2 ** 31) },
-      logStore: new SimulatedLogStore(access),
-      identity: knowsStores ? { store: new SimulatedIdentityStore(access), newStoreId } : null,
-      transport: network.transport(this.id, process),
-      configuredPeers: this.configuredPeers,
-      stateMachine,
-      stateHash: () => (this.life?.isAstray === true ? `${this.id} is astray` : reader.stateHash),
-      checkpoints:
-        everyEntries === null ? null : { store: checkpoints, stateMachine, everyEntries, ...paceOf(incarnation) },
-      clock,
-      observer: this.observer(process, { lessor: () => lessor, gateway: () => gateway }),
-      onLeaderRequest: (_from, body) => answerQuestion(lessor, body),
-      awaitsCommits: () => gateway.awaitsCommits,
-      incarnation,
+    return createReplica({
+      ...variedOptions(options, settings, stateMachine),
+      stateHash: () => (this.life?.isAstray === true ? `${this.id} is astray` : reader().stateHash),
     });
-    const lessor = lessorOf(replica, { clock, reader });
-    const gateway = new NodeGateway({
-      nodeId: this.id,
-      clock,
-      reader,
-      readRows: (keys) => checkpoints.readRows(keys),
-      valueMissing: (record) => {
-        if (process.isAlive) watcher.valueMissing(this, record, reader);
-      },
-      replica: () => replica,
-      acknowledged: (client, index) => {
-        if (process.isAlive) watcher.acknowledged(client, index);
-      },
-    });
-    const beginning = { touchCount: 0, isAstray: false };
-    return { incarnation, process, replica, reader, access, lessor, gateway, term: 0, isLeader: false, ...beginning };
   }
 
   private newAccess(process: SimulatedProcess): DiskAccess {
@@ -275,71 +263,47 @@ export class SimulatedNode {
     });
   }
 
-  private observer(
-    process: SimulatedProcess,
-    { lessor, gateway }: { readonly lessor: () => Lessor; readonly gateway: () => NodeGateway },
-  ): ReplicaObserver {
+  private observe(life: Life): void {
     const { watcher } = this.world;
-    return {
-      roleChanged: ({ role, term, leaderId }) => {
-        lessor().stop();
-        if (!process.isAlive) return;
-        if (this.life !== null) Object.assign(this.life, { term, isLeader: role === 'leader' });
-        watcher.roleChanged(this, role, term);
-        gateway().leaderChanged(leaderId);
-      },
-      leadershipReady: (term) => {
-        if (process.isAlive) lessor().start(term);
-      },
-      snapshotInstalled: () => {
-        if (process.isAlive) gateway().jumped();
-      },
-      snapshotTransfer: ({ peer, direction, state }) => {
-        if (process.isAlive) watcher.note(this, `snapshot ${direction} ${state}`, peer);
-      },
-      rejoining: (reason) => {
-        if (process.isAlive) watcher.note(this, 'rejoining', reason ?? 'done');
-      },
-      warning: (message) => {
-        if (process.isAlive) watcher.note(this, 'warning', message);
-      },
-      removed: () => {
-        if (!process.isAlive) return;
-        watcher.note(this, 'removed');
-        // A process that ends for good is started again by some supervisors, and not by others.
-        this.isSupervised = this.world.random.chance(0.5);
-        this.crash({ peersLearn: true });
-      },
-      failed: (error) => {
-        if (!process.isAlive) return;
-        if (error instanceof HistoryLostError) {
-          watcher.note(this, 'historyLost', error.message);
-          this.crash({ peersLearn: true });
-          this.startSoon();
-          return;
-        }
-        const isDamaged = this.disk.image.damage !== null && error instanceof LogStoreError;
-        if (!isDamaged || error.code !== 'corrupt') return watcher.failed(this, error);
-        watcher.note(this, 'corrupt', error.message);
-        this.crash({ peersLearn: true });
-      },
-    };
+    const { process } = life;
+    const { events } = life.service;
+    events.onRoleChanged(({ role, term, leaderId }) => {
+      if (!process.isAlive) return;
+      Object.assign(life, { term, isLeader: role === 'leader' });
+      watcher.roleChanged(this, role, term);
+      for (const client of life.clients) client.announce([this.id, leaderId]);
+    });
+    events.onSnapshotTransfer(({ peer, direction, state }) => {
+      if (process.isAlive) watcher.note(this, `snapshot ${direction} ${state}`, peer);
+    });
+    events.onRemoved(() => {
+      if (!process.isAlive) return;
+      watcher.note(this, 'removed');
+      // A process that ends for good is started again by some supervisors, and not by others.
+      this.isSupervised = this.world.random.chance(0.5);
+      this.crash({ peersLearn: true });
+    });
+    events.onFailed((error) => {
+      if (process.isAlive) this.failed(error);
+    });
+  }
+
+  private failed(error: Error): void {
+    const { watcher } = this.world;
+    if (error instanceof HistoryLostError) {
+      watcher.note(this, 'historyLost', error.message);
+      this.crash({ peersLearn: true });
+      this.startSoon();
+      return;
+    }
+    const isDamaged = this.disk.image.damage !== null && error instanceof LogStoreError;
+    if (!isDamaged || error.code !== 'corrupt') return watcher.failed(this, error);
+    watcher.note(this, 'corrupt', error.message);
+    this.crash({ peersLearn: true });
   }
 
   /** Applied by the present process. */
   get appliedIndex(): LogIndex | 0 {
     return this.life?.replica.status().appliedIndex ?? 0;
   }
-}
-
-function lessorOf(
-  replica: Replica<AppliedOutcome>,
-  parts: { readonly clock: NodeClock; readonly reader: StateReader },
-): Lessor {
-  return new Lessor({
-    ...parts,
-    propose: async (commands) =>
-      (await replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands }))).result,
-    confirmLeadership: () => replica.confirmLeadership(),
-  });
 }

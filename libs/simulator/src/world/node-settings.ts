@@ -1,9 +1,21 @@
-import type { NodeId } from '@latchkey/raft';
-import type { NodeSettings } from '../node/simulated-node.js';
+import type { NodeOptions } from '@latchkey/node-service';
+import type { NodeId, RaftConfig } from '@latchkey/raft';
+import type { ReplicaOptions } from '@latchkey/replica';
 import { nodesBeginAnew, type SimulationPlan } from '../plan.js';
 import { Random } from './random.js';
 
-const HURRIED_RETRY_MS = 30;
+export type NodeSettings = {
+  readonly raft: Omit<RaftConfig, 'nodeId' | 'seed' | 'hurriedRetryMs'>;
+  readonly limits: Pick<
+    ReplicaOptions<unknown>,
+    'maxQueuedInputs' | 'maxPendingProposals' | 'proposalTimeoutMs' | 'readTimeoutMs'
+  >;
+  readonly history: Pick<NodeOptions, 'historyRevisions' | 'historyMaxAgeMs'>;
+  readonly checkpointEveryEntries: number;
+  /** Whether nodes check the identity of each other's stores. */
+  readonly knowsStores: boolean;
+};
+
 const USUAL = {
   maxInFlightAppends: 256,
   maxInFlightBytes: 8 * 1024 * 1024,
@@ -31,17 +43,21 @@ export function nodeSettings(plan: SimulationPlan, ids: readonly NodeId[]): Node
       initialMembership: { voters: ids, votersOutgoing: [], learners: [] },
       heartbeatIntervalMs: plan.heartbeatIntervalMs,
       electionTimeoutMs: plan.electionTimeoutMs,
-      hurriedRetryMs: Math.min(HURRIED_RETRY_MS, plan.electionTimeoutMs),
-      seed: plan.seed,
-      trailingEntries: plan.checkpoints?.trailingEntries ?? 0,
+      trailingEntries: plan.checkpoints.trailingEntries,
       diskStallTimeoutMs: 2 * plan.electionTimeoutMs,
       ...limits,
     },
     knowsStores: nodesBeginAnew(plan),
-    checkpointEveryEntries: plan.checkpoints?.everyEntries ?? null,
-    maxQueuedInputs: plan.faults.tinyBatches === undefined ? 65_536 : random.integer(16, 64),
-    maxPendingProposals: plan.faults.tinyBatches === undefined ? 65_536 : random.integer(8, 64),
-    proposalTimeoutMs: plan.faults.shortTimeout === undefined ? 10_000 : random.integer(20, 500),
-    readTimeoutMs: plan.faults.shortTimeout === undefined ? 5_000 : random.integer(20, 500),
+    checkpointEveryEntries: plan.checkpoints.everyEntries,
+    limits: {
+      maxQueuedInputs: plan.faults.tinyBatches === undefined ? 65_536 : random.integer(16, 64),
+      maxPendingProposals: plan.faults.tinyBatches === undefined ? 65_536 : random.integer(8, 64),
+      proposalTimeoutMs: plan.faults.shortTimeout === undefined ? 10_000 : random.integer(20, 500),
+      readTimeoutMs: plan.faults.shortTimeout === undefined ? 5_000 : random.integer(20, 500),
+    },
+    history:
+      plan.faults.compaction === undefined
+        ? { historyRevisions: 0, historyMaxAgeMs: 0 }
+        : { historyRevisions: random.integer(50, 500), historyMaxAgeMs: random.pick([0, 5_000]) },
   };
 }

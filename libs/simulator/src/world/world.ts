@@ -1,5 +1,5 @@
 import { logIndex, nodeId, type LogIndex, type LogPosition, type NodeId, type Role, type Term } from '@latchkey/raft';
-import type { ApplyResult, ColdKeyRecord, StateMachine, StateReader } from '@latchkey/state-machine';
+import type { ApplyResult, StateReader } from '@latchkey/state-machine';
 import type { CheckpointWrite, DiskWrite } from '../disk/disk-image.js';
 import { EntryChains } from '../disk/entry-chain.js';
 import { AllInvariants, type Violation } from '../invariants/all-invariants.js';
@@ -7,6 +7,7 @@ import { NO_BELIEFS, type ClientBeliefs } from '../invariants/client-beliefs.js'
 import { CommittedLog } from '../invariants/committed-log.js';
 import { voterSetsOf } from '../invariants/quorum.js';
 import { SimulatedNetwork, type NetworkBehaviour } from '../network/simulated-network.js';
+import type { VersionId } from '../node/observed-checkpoint-store.js';
 import type { AppliedEntry } from '../node/observed-state-machine.js';
 import { SimulatedNode, type NodeWatcher } from '../node/simulated-node.js';
 import type { SimulationPlan } from '../plan.js';
@@ -172,7 +173,7 @@ export class World implements NodeWatcher {
     this.invariants.applied(fact);
   }
 
-  valueMissing(node: SimulatedNode, record: ColdKeyRecord, state: StateMachine): void {
+  valueMissing(node: SimulatedNode, record: VersionId, state: StateReader): void {
     this.note(node, 'value missing', `${record.modRevision}`);
     if (node.disk.health.lieRate > 0) return;
     const [isReadable, appliedIndex] = [state.isReadable(record), logIndex(state.lastApplied)];

@@ -1,0 +1,62 @@
+import { contend, repeatAcquire } from './lock-scenarios.js';
+import { compact, readHistory, readPast, readRange, readStatus } from './read-scenarios.js';
+import { Interrupted, ScenarioRun, WrongResult, type Scenario, type ScenarioWorld } from './scenario-run.js';
+import { WireClient } from './wire-client.js';
+import { repeatWrite, transact, useLease, watchKey } from './write-scenarios.js';
+
+/** Together they use every operation of the client wire (test/simulation/operations.test.ts). */
+const SCENARIOS: readonly Scenario[] = [
+  readRange,
+  readPast,
+  readHistory,
+  readStatus,
+  compact,
+  transact,
+  repeatWrite,
+  useLease,
+  watchKey,
+  contend,
+  repeatAcquire,
+];
+
+const MEAN_THINK_MS = 200;
+
+/** Runs all scenarios again and again, in random order, each on a new connection to a random node. */
+export class ScenarioClient {
+  private runCount = 0;
+
+  constructor(
+    private readonly context: ScenarioWorld,
+    private readonly name: string,
+  ) {}
+
+  async run(isOver: () => boolean): Promise<void> {
+    const { world, random } = this.context;
+    for (;;) {
+      for (const scenario of random.shuffled(SCENARIOS)) {
+        await world.sleep(random.exponential(MEAN_THINK_MS));
+        if (isOver()) return;
+        await this.play(scenario);
+      }
+    }
+  }
+
+  private async play(scenario: Scenario): Promise<void> {
+    const { world, random } = this.context;
+    const running = world.nodes.filter(({ isUp }) => isUp);
+    if (running.length === 0) return;
+    const name = `${this.name}-${(this.runCount += 1)}`;
+    const node = random.pick(running);
+    const wire = new WireClient(this.context, name, node.id);
+    world.note(node, 'scenario', `${name} ${scenario.name}`);
+    try {
+      await scenario(new ScenarioRun(this.context, wire, name));
+    } catch (error) {
+      if (error instanceof Interrupted) return;
+      if (!(error instanceof WrongResult)) throw error;
+      world.violate({ invariant: `scenario/${scenario.name}`, message: `${name} at ${node.id}: ${error.message}` });
+    } finally {
+      wire.close();
+    }
+  }
+}
