@@ -39,7 +39,8 @@ const full: RenewAnswer = { ttlMs: TTL_MS, remainingMs: TTL_MS };
 
 describe('what a node knows of a lease', () => {
   it('asks for all renewals of one turn together', async () => {
-    const { clock, client, questions } = world((ids) => ids.map((id) => (id === LEASE ? full : 'gone')));
+    const { clock, client, questions, applied } = world((ids) => ids.map((id) => (id === LEASE ? full : 'gone')));
+    applied.add(LEASE);
     const renewals = Promise.all([client.renew(LEASE), client.renew(OTHER)]);
     await clock.advance(JOURNEY_MS);
     expect(await renewals).toEqual([{ ttlMs: TTL_MS, remainingMs: TTL_MS - JOURNEY_MS }, null]);
@@ -47,7 +48,8 @@ describe('what a node knows of a lease', () => {
   });
 
   it('counts what the leader said from when it was asked, so that it never claims too much', async () => {
-    const { clock, client } = world(() => [full]);
+    const { clock, client, backlog } = world(() => [full]);
+    backlog.add(LEASE);
     const renewal = client.renew(LEASE);
     await clock.advance(JOURNEY_MS);
     await renewal;
@@ -63,6 +65,13 @@ describe('what a node knows of a lease', () => {
     const leaseChanges = [{ type: 'ended', leaseId: LEASE, reason: 'expired' }] as const;
     client.applied({ outcomes: [], revisions: [], grants: [], leaseChanges });
     expect(client.knownRemainingMs(LEASE)).toBeNull();
+  });
+
+  it('reports a lease as gone once it has applied its end, even if the leader has not', async () => {
+    const { clock, client } = world(() => [full]);
+    const responses = Promise.all([client.renew(LEASE), client.askRemaining(LEASE)]);
+    await clock.advance(JOURNEY_MS);
+    expect(await responses).toEqual([null, null]);
   });
 
   it('asks again while an expiry decides', async () => {

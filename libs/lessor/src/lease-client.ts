@@ -72,7 +72,8 @@ export class LeaseClient {
   private async settled(leaseId: LeaseId, ask: () => Promise<RenewAnswer>): Promise<Remaining | null> {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await ask();
-      if (answer === 'gone' && !(await this.lives(leaseId))) return null;
+      // A leader with a slow disk also applies a revocation later than this node, and renews the lease until then.
+      if (answer !== 'ending' && !(await this.lives(leaseId))) return null;
       if (typeof answer !== 'string') return answer;
       if (attempt === MAX_ATTEMPTS)
         throw new ReplicaError('NO_LEADER', 'safe', 'the fate of the lease is not known yet');
