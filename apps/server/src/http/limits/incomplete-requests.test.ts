@@ -1,0 +1,45 @@
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import { connect, type AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { IncompleteRequests } from './incomplete-requests.js';
+
+const STALL_MS = 400;
+const HEAD = 'PUT / HTTP/1.1\r\nHost: node\r\n';
+
+const server = createServer();
+beforeAll(async () => {
+  const incomplete = new IncompleteRequests(server, STALL_MS);
+  server.on('request', (request, response) => incomplete.follow(request.resume(), response));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+});
+afterAll(() => void server.close());
+
+function responseTo(sent: string): Promise<string> {
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  socket.write(sent);
+  return text(socket);
+}
+
+describe('incomplete requests', () => {
+  it('are closed with 408 wherever they stall, while a complete one keeps waiting', async () => {
+    const complete = responseTo(`${HEAD}Connection: close\r\nContent-Length: 2\r\n\r\n{}`);
+    const [, waiting] = (await once(server, 'request')) as [unknown, ServerResponse];
+    const stalled = [
+      '',
+      'PU',
+      HEAD,
+      `${HEAD}Content-Length: 9\r\n\r\n{`,
+      `${HEAD}Transfer-Encoding: chunked\r\n\r\n1\r\n{\r\n`,
+    ];
+    for (const response of await Promise.all(stalled.map(responseTo))) expect(response).toMatch(/ 408 .*400 ms/s);
+    waiting.end();
+    expect(await complete).toContain('200 OK');
+  });
+
+  it('get no error that could be taken for the response to an earlier request', async () => {
+    expect(await responseTo('junk\r\n')).toContain('INVALID_ARGUMENT');
+    expect(await responseTo(`${HEAD}\r\njunk\r\n`)).toBe('');
+  });
+});
