@@ -30,7 +30,7 @@ describe('a leader that is told to stop (ARCHITECTURE §4.9)', () => {
       // begun with a pre-vote.
       expect((await cluster.status(after)).term).toBe(term + 1);
       expect(linesOf(cluster.output(before))).toContainEqual(
-        expect.objectContaining({ msg: 'leadership handed over before the stop', to: after }),
+        expect.objectContaining({ msg: 'leadership transferred before shutdown', to: after }),
       );
       const roles = cluster.ids.flatMap((id) => rolesIn(cluster.output(id)).map((role) => `${id} ${role}`));
       expect(roles.filter((line) => line.includes('andidate'))).toEqual([`${after} candidate`]);
@@ -71,7 +71,7 @@ describe('a leader that is told to stop (ARCHITECTURE §4.9)', () => {
       await using cluster = await TestCluster.start();
       expect(await Promise.all(cluster.ids.map((id) => cluster.stop(id)))).toEqual([0, 0, 0]);
       // Nobody waits for a successor that cannot come.
-      for (const id of cluster.ids) expect(cluster.output(id)).not.toContain('nobody took over within');
+      for (const id of cluster.ids) expect(cluster.output(id)).not.toContain('no voter took over within');
     },
     LIMIT_MS,
   );

@@ -120,7 +120,7 @@ describe('a node whose database, FAILURE-MODES 29, 32,', () => {
       );
       await load.stop();
       expect(cluster.output(harmed)).toContain(reason);
-      expect(cluster.output(harmed)).toContain('this node takes part no more with what its database holds');
+      expect(cluster.output(harmed)).toContain('discarding local state');
       expect(load.failures).toEqual([]);
       expect(load.acknowledged.size).toBeGreaterThan(0);
 

@@ -145,9 +145,7 @@ describe('history that nodes keep in their databases only', () => {
         if (answers.at(-1) !== 200) break;
       }
       expect([0, 503]).toContain(answers.at(-1));
-      await waitFor(`${id} to end`, () =>
-        cluster.output(id).includes('the database holds what was never written') ? true : null,
-      );
+      await waitFor(`${id} to end`, () => (cluster.output(id).includes('database corruption detected') ? true : null));
     },
   );
 });

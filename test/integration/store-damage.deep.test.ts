@@ -64,7 +64,7 @@ describe('a running node with a flipped bit in its database, FAILURE-MODES 29, 3
         const { members } = await standingOf(leader);
         const { phase, rejoining } = await standingOf(id);
         const isVoter = members.some((member) => member.id === id && member.role === 'voter');
-        const hasBegunAnew = cluster.output(id).includes('this node has all that it had again');
+        const hasBegunAnew = cluster.output(id).includes('rejoin complete');
         return isVoter && hasBegunAnew && phase === 'running' && rejoining === null ? true : null;
       },
       REJOIN_TIMEOUT_MS,
@@ -92,7 +92,7 @@ describe('a running node with a flipped bit in its database, FAILURE-MODES 29, 3
       await queryOnce(cluster.databaseUrl(harmed), harm);
       expect(await cluster.ended(harmed)).toBe(HISTORY_LOST_EXIT);
       expect(performance.now() - harmedAtMs).toBeLessThan(ALARM_MS);
-      expect(cluster.output(harmed)).toContain('the database holds what was never written');
+      expect(cluster.output(harmed)).toContain('database corruption detected');
       cluster.startNode(harmed);
       await isVoterAgain(harmed);
       await load.stop();

@@ -60,7 +60,7 @@ export class BackupDecoder {
     if (prefix === null) return;
     checkBackup(
       MAGIC.every((byte, index) => prefix[index] === byte),
-      'this is no backup of Latchkey',
+      'not a Latchkey backup',
     );
     const version = viewOf(prefix).getUint32(MAGIC.byteLength);
     checkBackup(version === BACKUP_VERSION, `version ${version} of the format; this program reads ${BACKUP_VERSION}`);
@@ -70,7 +70,7 @@ export class BackupDecoder {
 
   private takeFrame(): Uint8Array | null {
     if (this.next === 'nothing') {
-      checkBackup(this.input.byteCount === 0, 'bytes follow after its end');
+      checkBackup(this.input.byteCount === 0, 'unexpected data after the trailer');
       return null;
     }
     const head = this.input.peek(FRAME_HEAD_BYTES);
@@ -78,7 +78,7 @@ export class BackupDecoder {
     const length = viewOf(head).getUint32(1);
     checkBackup(
       length <= this.maxPayloadBytes(head[0]),
-      `at byte ${this.digest.byteCount}: a frame of ${length} bytes`,
+      `at byte ${this.digest.byteCount}: a frame of ${length} bytes exceeds the limit of ${this.maxPayloadBytes(head[0])}`,
     );
     return this.input.take(FRAME_HEAD_BYTES + length + CHECKSUM_BYTES);
   }
@@ -97,10 +97,10 @@ export class BackupDecoder {
     const before = type === FRAME_TYPES.trailer ? Buffer.from(this.digest.sha256Bytes()).toString('hex') : '';
     this.digest.addContent(content);
     const checksum = viewOf(frame).getUint32(content.byteLength);
-    checkBackup(checksum === this.digest.checksum, `at byte ${place}: a checksum does not fit`);
+    checkBackup(checksum === this.digest.checksum, `at byte ${place}: checksum mismatch`);
     this.digest.addChecksum(frame.subarray(content.byteLength));
     const isExpected = (type === FRAME_TYPES.header) === (this.next === 'header');
-    checkBackup(isExpected, `at byte ${place}: a frame of type ${type} where none belongs`);
+    checkBackup(isExpected, `at byte ${place}: unexpected frame of type ${type}`);
     switch (type) {
       case FRAME_TYPES.header:
         this.next = 'rows';
@@ -128,14 +128,14 @@ export class BackupDecoder {
   }
 
   private end(payload: Uint8Array, digest: string): void {
-    checkBackup(payload.byteLength === TRAILER_BYTES, 'its trailer has another length');
+    checkBackup(payload.byteLength === TRAILER_BYTES, 'invalid trailer length');
     const rowCount = Number(viewOf(payload).getBigUint64(0));
     checkBackup(rowCount === this.rowCount, `it has ${this.rowCount} rows, not ${rowCount}`);
     const written = Buffer.from(payload.subarray(COUNT_BYTES)).toString('hex');
-    checkBackup(written === digest, 'its SHA-256 does not fit');
+    checkBackup(written === digest, 'SHA-256 mismatch');
     this.fileDigest = digest;
     this.next = 'nothing';
-    checkBackup(this.input.byteCount === 0, 'bytes follow after its end');
+    checkBackup(this.input.byteCount === 0, 'unexpected data after the trailer');
   }
 }
 

@@ -153,7 +153,7 @@ describe('a damaged backup', () => {
   it('says what is wrong with it', async () => {
     const messageOf = async (bytes: Uint8Array) =>
       verifyBackup(chunksOf(bytes)).catch((error: unknown) => (error instanceof Error ? error.message : ''));
-    expect(await messageOf(new TextEncoder().encode('{"not": "a backup"}'))).toBe('this is no backup of Latchkey');
+    expect(await messageOf(new TextEncoder().encode('{"not": "a backup"}'))).toBe('not a Latchkey backup');
     expect(await messageOf(file.with(PREFIX_BYTES - 1, 9))).toBe('version 9 of the format; this program reads 1');
     expect(await messageOf(file.subarray(0, -1))).toBe('it ends too early');
     expect(await messageOf(encodedBackup([numberedRows(3).toReversed()]))).toBe('its rows are out of order');

@@ -64,7 +64,7 @@ function objectOf(value: unknown, what: string): Fields {
 
 function textOf(fields: Fields, name: string): string {
   const value = fields[name];
-  checkBackup(typeof value === 'string', `the header's ${name} is not a text`);
+  checkBackup(typeof value === 'string', `the header's ${name} is not a string`);
   return value;
 }
 
@@ -72,7 +72,7 @@ function numberOf(fields: Fields, name: string): number {
   const value = fields[name];
   checkBackup(
     typeof value === 'number' && Number.isSafeInteger(value) && value >= 0,
-    `the header's ${name} is no number`,
+    `the header's ${name} is not a number`,
   );
   return value;
 }
@@ -81,7 +81,7 @@ function textsOf(fields: Fields, name: string): readonly string[] {
   const value = fields[name];
   checkBackup(
     Array.isArray(value) && value.every((item) => typeof item === 'string'),
-    `the header's ${name} are no texts`,
+    `the header's ${name} is not a list of strings`,
   );
   return value;
 }

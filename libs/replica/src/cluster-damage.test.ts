@@ -196,7 +196,7 @@ describe('a running node whose store is found corrupt', () => {
     leader.replica.storeFoundCorrupt(DAMAGE);
     await write(leader, 1, 'after');
     expect(leader.replica.status()).toMatchObject({ phase: 'running', role: 'leader', rejoining: null });
-    expect(leader.events).toContain('warning: damage in the store');
+    expect(leader.events).toContain('warning: store corruption detected');
   });
 
   it('fails for good when nobody looks at who the stores are', async () => {

@@ -104,7 +104,7 @@ describe('changeMembership', () => {
     ]);
     const call = node.replica.changeMembership(ADD_N4).catch((error: unknown) => String(error));
     await node.clock.settle();
-    expect(await call).toContain('the node is too far behind to be given a vote');
+    expect(await call).toContain('the node is too far behind to be promoted');
   });
 
   it('is refused at once where nobody leads, and above the limit', async () => {

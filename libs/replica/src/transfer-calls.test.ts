@@ -45,7 +45,7 @@ describe('transferLeadership', () => {
     node.core.onNext('transferLeadership', [{ type: 'transferFailed', reason: 'changePending' }]);
     const call = node.replica.transferLeadership(null).catch((error: unknown) => String(error));
     await node.clock.settle();
-    expect(await call).toContain('a change of the membership is under way');
+    expect(await call).toContain('a membership change is in progress');
   });
 
   it('fails when leadership is lost and nobody takes it', async () => {

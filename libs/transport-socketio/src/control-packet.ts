@@ -42,7 +42,7 @@ function parseJson(json: string): unknown {
   try {
     return JSON.parse(json);
   } catch (cause) {
-    throw new CodecError('control packet is no JSON', { cause });
+    throw new CodecError('control packet is not JSON', { cause });
   }
 }
 

@@ -84,7 +84,7 @@ describe('a node that does not belong to the cluster', () => {
     const stranger = await start('n2', { n1: first.url() }, { secret: OTHER_SECRET });
     await vi.waitFor(() => {
       expect(first.warnings).toEqual([
-        expect.stringContaining('"n2" of cluster "cluster-of-the-tests" has another secret'),
+        expect.stringContaining('"n2" of cluster "cluster-of-the-tests" has a different secret'),
       ]);
       expect(stranger.warnings).toEqual([expect.stringContaining('cluster id, node id or secret is not the one')]);
     });
@@ -107,7 +107,7 @@ describe('a node that does not belong to the cluster', () => {
   it('is refused as an unknown node', async () => {
     const first = await start('n1', { n2: UNUSED_URL });
     const stranger = await start('n9', { n1: first.url() });
-    await vi.waitFor(() => expect(stranger.warnings).toEqual([expect.stringContaining('"n9" is no peer of "n1"')]));
+    await vi.waitFor(() => expect(stranger.warnings).toEqual([expect.stringContaining('"n9" is not a peer of "n1"')]));
     expect(first.transport.connectedPeers()).toEqual([]);
   });
 

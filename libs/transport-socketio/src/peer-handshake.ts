@@ -121,17 +121,17 @@ export function checkHello(
   challenge: string,
 ): HelloVerdict {
   const offered = versionsOf(hello);
-  if (offered === null) return refuse('malformed', 'no well-formed hello', constantAnswer);
+  if (offered === null) return refuse('malformed', 'malformed hello', constantAnswer);
   const version = Math.min(offered.max, peerProtocolVersion);
   // Before its other fields, which may be others in another version.
   if (version < Math.max(offered.min, identity.minVersion())) {
     const description = `peer protocol version ${offered.min}, this node speaks ${peerProtocolVersion}: upgrade the older node to the cluster's version of Latchkey`;
     return refuse('version', description, description);
   }
-  if (!isHello(hello)) return refuse('malformed', 'no well-formed hello', constantAnswer);
+  if (!isHello(hello)) return refuse('malformed', 'malformed hello', constantAnswer);
   const from = quote(hello.from);
   if (!isProof(hello.proof, proofOf('dialler', identity.secret, hello, challenge))) {
-    return refuse('proof', `${from} of cluster ${quote(hello.clusterId)} has another secret`, constantAnswer);
+    return refuse('proof', `${from} of cluster ${quote(hello.clusterId)} has a different secret`, constantAnswer);
   }
   const verdict = (reason: HelloRefusal['reason'], what: string) => refuse(reason, `${from}: ${what}`, what);
   if (hello.clusterId !== identity.clusterId) {
@@ -141,7 +141,7 @@ export function checkHello(
     return verdict('addressee', `wanted node ${quote(hello.to)}, this is ${quote(identity.nodeId)}`);
   }
   const dialler = diallers(hello.from);
-  if (dialler === 'unknown') return verdict('unknownNode', `${from} is no peer of ${quote(identity.nodeId)}`);
+  if (dialler === 'unknown') return verdict('unknownNode', `${from} is not a peer of ${quote(identity.nodeId)}`);
   if (dialler === 'wrongDirection') {
     return verdict('direction', `between ${from} and ${quote(identity.nodeId)} the greater node id dials`);
   }

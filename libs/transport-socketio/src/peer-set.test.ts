@@ -53,8 +53,8 @@ describe('a node that joins', () => {
     const second = await start('n2', { n1: first.url() });
     const joiner = await start('n3', { n1: first.url(), n2: second.url() });
     await vi.waitFor(() => {
-      expect(joiner.warnings).toContainEqual(expect.stringContaining('"n3" is no peer of "n1"'));
-      expect(joiner.warnings).toContainEqual(expect.stringContaining('"n3" is no peer of "n2"'));
+      expect(joiner.warnings).toContainEqual(expect.stringContaining('"n3" is not a peer of "n1"'));
+      expect(joiner.warnings).toContainEqual(expect.stringContaining('"n3" is not a peer of "n2"'));
     }, PATIENCE_MS);
     first.transport.setPeers([...configured(n2), { id: n3, address: joiner.url() }]);
     await vi.waitFor(() => expect(joiner.events).toEqual(['up n1']), PATIENCE_MS);
@@ -90,7 +90,7 @@ describe('a peer that is one no more', () => {
     const { first, second, third } = await startCluster();
     first.transport.setPeers(configured(n2));
     await vi.waitFor(() => {
-      expect(third.warnings).toEqual([expect.stringContaining('refused this node: "n3" is no peer of "n1"')]);
+      expect(third.warnings).toEqual([expect.stringContaining('refused this node: "n3" is not a peer of "n1"')]);
     }, PATIENCE_MS);
     expect(about(first, n3)).toEqual(['up n3', 'down n3']);
     expect(about(third, n1)).toEqual(['up n1', 'down n1']);

@@ -27,7 +27,7 @@ export class BackupController {
     const { revision, appliedIndex } = backup.header;
     const { byteCount, brokenBy } = await sendBackup(backup, response);
     const logger = this.loggers.part('backup');
-    if (brokenBy === null) logger.info('a backup was sent', { revision, appliedIndex, byteCount });
-    else logger.warn('a backup broke off', { revision, byteCount, error: brokenBy.message });
+    if (brokenBy === null) logger.info('backup sent', { revision, appliedIndex, byteCount });
+    else logger.warn('backup interrupted', { revision, byteCount, error: brokenBy.message });
   }
 }

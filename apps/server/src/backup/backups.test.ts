@@ -187,7 +187,7 @@ describe('sending a backup', () => {
     const view = new FakeView(rowsOf(MANY_ROWS));
     const { call, result } = await served(await backupsOf({ view }).backups.open());
     call.destroy();
-    expect((await result).brokenBy?.message).toBe('the client went away');
+    expect((await result).brokenBy?.message).toBe('the client disconnected');
     expect(view.isClosed).toBe(true);
   });
 
@@ -196,7 +196,7 @@ describe('sending a backup', () => {
     const { response, result } = await served(await backupsOf({ view }).backups.open(), SHORT_STALL_MS);
     response.pause();
     const { byteCount, brokenBy } = await result;
-    expect(brokenBy?.message).toContain('took nothing');
+    expect(brokenBy?.message).toContain('read nothing');
     expect(byteCount).toBeLessThan(MANY_ROWS * ROW_BYTES);
     expect(view.isClosed).toBe(true);
   });

@@ -37,7 +37,7 @@ export class Backups {
   /** @throws WireError, ReplicaError; nothing was done then */
   async open(): Promise<OpenBackup> {
     if (this.openCount >= MAX_CONCURRENT_BACKUPS)
-      throw wireError('OVERLOADED', 'this node is making a backup already; try another one, or again later');
+      throw wireError('OVERLOADED', 'a backup is already running (limit: 1 per node); retry later or use another node');
     this.openCount += 1;
     try {
       const view = await this.viewOfEverything();
@@ -58,7 +58,7 @@ export class Backups {
     const view = await openCheckpoint();
     if (view !== null && view.meta.index >= index) return view;
     await view?.close();
-    throw unavailable('the database does not show the state that was just saved');
+    throw unavailable('the checkpoint just saved is not visible in the database');
   }
 
   private async backupOf(view: CheckpointView): Promise<OpenBackup> {
@@ -117,4 +117,4 @@ async function* chunksOf(
   yield encoder.end();
 }
 
-const unavailable = (message: string): Error => wireError('UNAVAILABLE', `${message}; nothing was done`);
+const unavailable = (message: string): Error => wireError('UNAVAILABLE', `${message}; request not executed`);

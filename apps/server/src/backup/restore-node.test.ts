@@ -91,7 +91,7 @@ describe('restoring a node from a backup', () => {
     );
     const attempt = restore(forged, disk);
     await expect(attempt).rejects.toThrow(BackupDamaged);
-    await expect(attempt).rejects.toThrow('not those of a state: at 2 version 9 of 2');
+    await expect(attempt).rejects.toThrow('invalid state rows: at 2 version 9 of 2');
     expect(await new MemoryLogStore(disk).load()).toMatchObject({ base: { index: 0 }, checkpoint: null });
   });
 
@@ -99,8 +99,6 @@ describe('restoring a node from a backup', () => {
     const rows = rowsOfState().map((row) =>
       row.key[0] === VERSIONS_SECTION ? { ...row, key: row.key.slice(0, 9) } : row,
     );
-    await expect(restore(rows, new MemoryDisk('disk'))).rejects.toThrow(
-      'not those of a state: a version of a key of 0',
-    );
+    await expect(restore(rows, new MemoryDisk('disk'))).rejects.toThrow('invalid state rows: a version of a key of 0');
   });
 });

@@ -54,7 +54,7 @@ export async function restoreNode(
   const examined = await examine(path).catch(refuseRows);
   if (examined.header.clusterId === clusterId)
     throw new RestoreRefused(
-      `the backup is of a cluster with the same id, ${clusterId}: give the new one another, so that no node of the old one can take part in it`,
+      `the backup is of a cluster with the same id, ${clusterId}: choose a new cluster id so that old nodes cannot join the restored cluster`,
     );
   const raised = raiseRevisions(examined.meta);
   if (raised === null) throw new RestoreRefused('its revisions leave no room for another restore below 2^53');
@@ -107,7 +107,7 @@ function refuseContradiction(
   { position, revision: ofRows }: StateMeta,
 ): void {
   if (appliedIndex !== position.index || revision !== ofRows)
-    throw new BackupDamaged('its header and its rows are not of the same state');
+    throw new BackupDamaged('its header does not match its rows');
 }
 
 function refuseUnlessEmpty({ hardState, base, entries, checkpoint }: DurableState): void {
@@ -118,7 +118,7 @@ function refuseUnlessEmpty({ hardState, base, entries, checkpoint }: DurableStat
 /** Rows that no state has are damage, though the file is as it was written. */
 function refuseRows(error: unknown): never {
   const isOfRows = error instanceof CorruptStateRows || error instanceof MalformedCommandBatch;
-  if (isOfRows) throw new BackupDamaged(`its rows are not those of a state: ${error.message}`, { cause: error });
+  if (isOfRows) throw new BackupDamaged(`invalid state rows: ${error.message}`, { cause: error });
   throw error;
 }
 

@@ -24,7 +24,7 @@ export async function sendBackup(
   });
   try {
     for await (const chunk of backup.chunks) {
-      if (response.destroyed) throw new Error('the client went away');
+      if (response.destroyed) throw new Error('the client disconnected');
       byteCount += chunk.byteLength;
       if (!response.write(chunk)) await drained(response, maxStallMs);
     }
@@ -49,8 +49,8 @@ function drained(response: ServerResponse, maxStallMs: number): Promise<void> {
       else reject(error);
     };
     const onDrain = (): void => settle(null);
-    const onClose = (): void => settle(new Error('the client went away'));
-    const timer = setTimeout(() => settle(new Error(`the client took nothing for ${maxStallMs} ms`)), maxStallMs);
+    const onClose = (): void => settle(new Error('the client disconnected'));
+    const timer = setTimeout(() => settle(new Error(`the client read nothing for ${maxStallMs} ms`)), maxStallMs);
     response.on('drain', onDrain);
     response.on('close', onClose);
     if (response.destroyed) onClose();

@@ -98,7 +98,7 @@ export class Metrics {
     });
     const rejoining = new prometheus.Gauge({
       name: 'latchkey_rejoining',
-      help: 'Whether this node is without its vote because its database has lost something; 1 for the reason',
+      help: '1 while this node is rejoining as a learner after data loss, by reason',
       labelNames: ['reason'],
       registers: [registry],
     });
@@ -116,7 +116,7 @@ export class Metrics {
         seen.checkpointIndex,
       ],
       ['latchkey_revision', 'Revision of the store', seen.revision],
-      ['latchkey_compact_revision', 'History up to here is gone', seen.compactRevision],
+      ['latchkey_compact_revision', 'Revision up to which history is compacted', seen.compactRevision],
       ['latchkey_history_memory_bytes', 'Values of old versions that are in memory', seen.historyMemoryBytes],
       ['latchkey_data_bytes', 'Size of the data that counts against the quota', seen.quota.dataBytes],
       ['latchkey_quota_bytes', 'Storage quota of the cluster; 0 = unlimited', seen.quota.quotaBytes],
@@ -137,9 +137,9 @@ export class Metrics {
         'Times that the state of another node was found to differ from the state of this one',
         this.stateDifferences,
       ],
-      ['latchkey_store_verified_pages_total', 'Pages of the database looked at for damage', seen.verifiedPages],
-      ['latchkey_store_verify_passes_total', 'Looks through the whole database without damage', seen.verifiedPasses],
-      ['latchkey_store_damage_found_total', 'Looks through the database that found damage', seen.damagedPasses],
+      ['latchkey_store_verified_pages_total', 'Database pages checked for corruption', seen.verifiedPages],
+      ['latchkey_store_verify_passes_total', 'Completed scrubs that found no corruption', seen.verifiedPasses],
+      ['latchkey_store_damage_found_total', 'Scrubs that found corruption', seen.damagedPasses],
       ['latchkey_persisted_entries_total', 'Log entries made durable by this process', this.persistedEntries],
       ['latchkey_persisted_bytes_total', 'Bytes of log entries made durable by this process', this.persistedBytes],
     ];
@@ -160,18 +160,18 @@ export class Metrics {
       ['process_resident_memory_bytes', 'Resident memory', rss],
       ['process_heap_used_bytes', 'Heap in use', heapUsed],
       ['process_cpu_seconds', 'Deprecated: use process_cpu_seconds_total', cpuSeconds],
-      ['process_uptime_seconds', 'Since the start', performance.now() / 1_000],
+      ['process_uptime_seconds', 'Process uptime', performance.now() / 1_000],
       [
         'latchkey_event_loop_delay_p50_seconds',
-        'Median lateness of the event loop',
+        'Median event loop delay',
         latenessSeconds(this.eventLoopDelay.percentile(50)),
       ],
       [
         'latchkey_event_loop_delay_p99_seconds',
-        'Worst percent of it',
+        '99th percentile of event loop delay',
         latenessSeconds(this.eventLoopDelay.percentile(99)),
       ],
-      ['latchkey_event_loop_delay_max_seconds', 'Worst of it', latenessSeconds(this.eventLoopDelay.max)],
+      ['latchkey_event_loop_delay_max_seconds', 'Maximum event loop delay', latenessSeconds(this.eventLoopDelay.max)],
     ];
     for (const [name, help, value] of gauges) new prometheus.Gauge({ name, help, registers: [registry] }).set(value);
   }

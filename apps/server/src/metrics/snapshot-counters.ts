@@ -37,7 +37,7 @@ export class SnapshotCounters {
   addTo(prometheus: typeof import('prom-client'), registry: Registry): void {
     new prometheus.Gauge({
       name: 'latchkey_checkpoint_last_duration_seconds',
-      help: 'From the moment that the last checkpoint shows until it was durable',
+      help: 'Duration of the last checkpoint',
       registers: [registry],
     }).set(this.lastCheckpointSeconds);
     new prometheus.Counter({
@@ -47,7 +47,7 @@ export class SnapshotCounters {
     }).inc(this.checkpointCount);
     new prometheus.Counter({
       name: 'latchkey_checkpoint_duration_seconds_total',
-      help: 'Time that these took together',
+      help: 'Total time spent on checkpoints',
       registers: [registry],
     }).inc(this.checkpointSeconds);
     this.addTransfers(prometheus, registry);
@@ -56,19 +56,19 @@ export class SnapshotCounters {
   private addTransfers(prometheus: typeof import('prom-client'), registry: Registry): void {
     const transfers = new prometheus.Counter({
       name: 'latchkey_snapshot_transfers_total',
-      help: 'Snapshots to and from peers that have ended',
+      help: 'Finished snapshot transfers',
       labelNames: ['direction', 'result'],
       registers: [registry],
     });
     const bytes = new prometheus.Counter({
       name: 'latchkey_snapshot_transfer_bytes_total',
-      help: 'Bytes of these snapshots',
+      help: 'Bytes of finished snapshot transfers',
       labelNames: ['direction'],
       registers: [registry],
     });
     const underWay = new prometheus.Gauge({
       name: 'latchkey_snapshot_transfers_under_way',
-      help: 'Snapshots on their way to and from peers',
+      help: 'Snapshot transfers in flight',
       labelNames: ['direction'],
       registers: [registry],
     });

@@ -48,7 +48,7 @@ function checkBranches(fields: Fields, path: string, walk: Walk): void {
   for (const [branch, operations] of Object.entries({ success, failure })) {
     countInTree(operations, `${path}${branch}`, walk);
     if (inner.operationsLeft < 0)
-      refuse(`${path}${branch}`, `more than ${MAX_TXN_OPERATIONS} operations, those around it counted`);
+      refuse(`${path}${branch}`, `more than ${MAX_TXN_OPERATIONS} operations, including enclosing transactions`);
     operations.forEach((operation, index) => checkOperation(operation, `${path}${branch}[${index}]`, inner));
   }
 }

@@ -67,13 +67,13 @@ export class AdministrationDesk {
     const known = members.find(({ id }) => id === node);
     if (type !== 'addLearner') {
       if (known === undefined && !question.isRepeat)
-        throw wireError('NOT_FOUND', `${node} is no member of the cluster`, { field: 'id' });
+        throw wireError('NOT_FOUND', `${node} is not a member of the cluster`, { field: 'id' });
       return;
     }
     if (!this.parts.canHavePeers)
       throw wireError(
         'INVALID_ARGUMENT',
-        'this cluster of one was started without LATCHKEY_PEER_SECRET: it stays alone',
+        'this single-node cluster cannot add members; restart it with LATCHKEY_PEER_SECRET',
       );
     if (known !== undefined && (known.role === 'voter' || known.peerUrl !== question.peerUrl))
       throw wireError('INVALID_ARGUMENT', `id: ${node} is a ${known.role} already, at ${known.peerUrl}`, {
@@ -81,7 +81,7 @@ export class AdministrationDesk {
       });
     const sameUrl = members.find(({ id, peerUrl }) => id !== node && peerUrl === question.peerUrl);
     if (sameUrl !== undefined)
-      throw wireError('INVALID_ARGUMENT', `peerUrl: that is where ${sameUrl.id} is reached`, { field: 'peerUrl' });
+      throw wireError('INVALID_ARGUMENT', `peerUrl: already used by ${sameUrl.id}`, { field: 'peerUrl' });
   }
 
   /** A change must not be what takes the cluster its majority: it could never be completed, nor taken back. @throws WireError */
@@ -97,7 +97,7 @@ export class AdministrationDesk {
     if (voters.length === 0 || voters.length - missing.length > voters.length / 2) return;
     throw wireError(
       'UNAVAILABLE',
-      `that would leave the cluster without a majority: of ${voters.join(', ')}, these do not answer: ${missing.join(', ')}`,
+      `that would leave the cluster without a majority: of ${voters.join(', ')}, these are unreachable: ${missing.join(', ')}`,
     );
   }
 
@@ -121,7 +121,7 @@ export class AdministrationDesk {
     if (membership.voters.length === 1)
       throw wireError('INVALID_ARGUMENT', `there is no other voter than ${nodeId}`, { field: 'to' });
     if (to !== null && !membership.voters.includes(to))
-      throw wireError('INVALID_ARGUMENT', `to: ${to} has no vote in this cluster`, { field: 'to' });
+      throw wireError('INVALID_ARGUMENT', `to: ${to} is not a voter in this cluster`, { field: 'to' });
     return { leaderId: await this.parts.replica.transferLeadership(to) };
   }
 
@@ -151,4 +151,4 @@ function matchIndexOf({ nodeId, commitIndex, progress }: ReplicaStatus, id: stri
 }
 
 const notLeading = (): ReplicaError =>
-  new ReplicaError('NOT_LEADER', 'safe', 'this node does not lead; nothing was done');
+  new ReplicaError('NOT_LEADER', 'safe', 'this node is not the leader; request not executed');

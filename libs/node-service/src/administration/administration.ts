@@ -117,8 +117,10 @@ function membersOf(answer: AdministrationAnswer): MembersResult {
 }
 
 const unexpected = (answer: AdministrationAnswer): WireError =>
-  'error' in answer ? new WireError(answer.error) : wireError('INTERNAL', 'the leader answered another question');
+  'error' in answer ? new WireError(answer.error) : wireError('INTERNAL', 'unexpected response type from the leader');
 
 /** An earlier attempt may have done it: that must not sound as if nothing was done. */
 const perhapsDone = (error: ErrorBody): ErrorBody =>
-  error.retry === 'safe' ? errorBody('OUTCOME_UNKNOWN', `it may or may not have been done: ${error.message}`) : error;
+  error.retry === 'safe'
+    ? errorBody('OUTCOME_UNKNOWN', `the request may or may not have been executed: ${error.message}`)
+    : error;

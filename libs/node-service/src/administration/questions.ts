@@ -62,7 +62,7 @@ export function decodeQuestion(body: Uint8Array): AdministrationQuestion {
   }
 }
 
-const notAQuestion = (): Error => new Error('not a question to the administration');
+const notAQuestion = (): Error => new Error('malformed administration request');
 
 function textOf(value: unknown): string {
   if (typeof value !== 'string') throw notAQuestion();

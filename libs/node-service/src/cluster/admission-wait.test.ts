@@ -30,13 +30,13 @@ describe('a node that waits to be let in', () => {
     expect(warnings).toEqual([]);
     lookAt(ADMISSION_PATIENCE_MS);
     lookAt(2 * ADMISSION_PATIENCE_MS);
-    expect(warnings).toEqual([expect.stringContaining('has removed it while it was away')]);
+    expect(warnings).toEqual([expect.stringContaining('was removed while it was down')]);
   });
 
   it('names the others when they are there and have not said yes', () => {
     const { warnings, lookAt } = waiting([nodeId('n2')]);
     lookAt(ADMISSION_PATIENCE_MS);
-    expect(warnings).toEqual([expect.stringContaining('waits for the others')]);
+    expect(warnings).toEqual([expect.stringContaining('waiting for peers')]);
   });
 
   it('says that somebody has to add it, when it joins', () => {

@@ -11,13 +11,13 @@ export const ADMISSION_PATIENCE_MS = 10_000;
  */
 export function whyNotAdmitted(connectedPeers: readonly NodeId[]): string {
   return connectedPeers.length > 0
-    ? 'this node waits for the others to say that they know its database; the first start of a cluster needs all its nodes'
-    : 'no other node is connected with this one: they cannot be reached, or the cluster has removed it while it was away ' +
-        '("latchkey member list" at another node tells)';
+    ? 'waiting for peers to confirm the identity of this store; the first start of a cluster needs all its nodes'
+    : 'no peer is connected: peers are unreachable, or this node was removed while it was down ' +
+        '(check with "latchkey member list" on another node)';
 }
 
 const WAITS_TO_BE_ADDED =
-  'this node waits to be added to the cluster ("latchkey member add"); the first members of a new one are started without "join"';
+  'this node waits to be added to the cluster ("latchkey member add"); the initial members of a new cluster start without "join"';
 
 export type AdmissionWaitOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;

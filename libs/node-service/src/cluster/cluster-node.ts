@@ -154,7 +154,7 @@ export class ClusterNode {
 
   /** A row that was read is not what was written. */
   foundCorrupt(error: LogStoreError): void {
-    this.parts.logger.error('the database holds what was never written', { error: error.message });
+    this.parts.logger.error('database corruption detected', { error: error.message });
     this.replica.storeFoundCorrupt(error);
   }
 
@@ -220,8 +220,8 @@ export class ClusterNode {
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
     });
     if (result === null) return;
-    if ('leaderId' in result) logger.info('leadership handed over before the stop', { to: result.leaderId });
-    else logger.info('stopping without handing leadership over', { reason: result.notHandedOver });
+    if ('leaderId' in result) logger.info('leadership transferred before shutdown', { to: result.leaderId });
+    else logger.info('stopping without a leadership transfer', { reason: result.notHandedOver });
   }
 
   private async catchUp(): Promise<void> {

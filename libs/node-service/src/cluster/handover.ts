@@ -34,7 +34,7 @@ export async function handOver(parts: HandoverParts): Promise<HandoverResult | n
     const endIfHopeless = (): void => {
       if (!canElectAnother(replica.status())) end({ notHandedOver: 'too few other voters are connected' });
     };
-    const timer = setTimer(limitMs, () => end({ notHandedOver: `nobody took over within ${limitMs} ms` }));
+    const timer = setTimer(limitMs, () => end({ notHandedOver: `no voter took over within ${limitMs} ms` }));
     const stopListening = onPeerChanged(endIfHopeless);
     replica.transferLeadership(null).then(
       (leaderId) => end({ leaderId }),

@@ -19,7 +19,7 @@ export class LeaderDesks {
   /** @throws Error (as a rejection) for a question that is for nobody here */
   async answer(from: NodeId, body: Uint8Array): Promise<Uint8Array> {
     const desk = this.desks.get(body[0] ?? 0);
-    if (desk === undefined) throw new Error('nobody here answers such a question');
+    if (desk === undefined) throw new Error('no handler for this leader request type');
     return desk(from, body.subarray(1));
   }
 }

@@ -74,13 +74,13 @@ export class NodeEvents implements ReplicaObserver {
   }
 
   rejoining(reason: RejoinReason | null): void {
-    if (reason === null) this.logger.info('this node has all that it had again');
-    else this.logger.error('this node takes part no more with what its database holds, and begins anew', { reason });
+    if (reason === null) this.logger.info('rejoin complete');
+    else this.logger.error('discarding local state and rejoining as a learner', { reason });
   }
 
   /** The replica warns of it now and then; each difference is counted. */
   stateHashDiffers(difference: StateDifference): void {
-    this.logger.debug('the state of another node differs', difference);
+    this.logger.debug('state hash mismatch with a peer', difference);
     this.onDifference.tell(difference);
   }
 

@@ -111,13 +111,13 @@ export class StoreScrubber {
     if (!(error instanceof LogStoreError)) throw error;
     if (error.code === 'corrupt') {
       this.failures += 1;
-      logger.error('the database holds what was never written', { error: error.message });
+      logger.error('database corruption detected', { error: error.message });
       replica.storeFoundCorrupt(error);
       return;
     }
     if (clock.nowMs() < this.nextFailureLogMs) return;
     this.nextFailureLogMs = clock.nowMs() + FAILURE_LOG_INTERVAL_MS;
-    logger.info('the database could not be looked at for damage', { code: error.code, error: error.message });
+    logger.info('database scrub failed', { code: error.code, error: error.message });
   }
 
   private pause(delayMs: number): Promise<void> {

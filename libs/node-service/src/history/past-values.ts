@@ -58,7 +58,7 @@ export class PastValues {
     const { reader } = this.options;
     if (!reader.isReadable(cold)) {
       const { compactRevision } = reader;
-      throw wireError('COMPACTED', 'that revision has been compacted away', { compactRevision });
+      throw wireError('COMPACTED', 'the requested revision has been compacted', { compactRevision });
     }
     // The rows of a later state are there already, while this node still brings itself to it.
     throw wireError('UNAVAILABLE', 'old values cannot be read at the moment');
@@ -70,7 +70,7 @@ export class PastValues {
     }
     if (!(error instanceof LogStoreError)) return error;
     if (error.code === 'corrupt') this.options.onCorrupt(error);
-    return wireError('UNAVAILABLE', 'old values cannot be read: the database of this node does not give them');
+    return wireError('UNAVAILABLE', 'old values cannot be read: the database lookup failed');
   }
 }
 

@@ -219,7 +219,7 @@ describe('acquiring a lock', () => {
     log.failure = failure;
     await clock.advance(WAIT_MS);
     expect(answers).toMatchObject([
-      { failed: { code: 'OUTCOME_UNKNOWN', message: expect.stringContaining('release the lock') } },
+      { failed: { code: 'OUTCOME_UNKNOWN', message: expect.stringContaining('release it') } },
     ]);
   });
 });

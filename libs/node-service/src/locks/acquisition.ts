@@ -35,8 +35,7 @@ export type AcquisitionParts = {
 /** Whoever waits for less is queued at once: its time counts from there. */
 const MIN_PATIENT_WAIT_MS = 100;
 
-const MAY_BE_GRANTED =
-  'the place in the queue may still be there, and be granted the lock: release the lock, or ask for it again';
+const MAY_BE_GRANTED = 'the queue entry may still exist and be granted the lock; release it or acquire again';
 
 type CancelReason = 'CANCELLED' | 'UNAVAILABLE';
 type LeaveReason = 'LOCK_WAIT_TIMEOUT' | CancelReason;
@@ -44,7 +43,7 @@ type LeaveReason = 'LOCK_WAIT_TIMEOUT' | CancelReason;
 const LEAVE_MESSAGES: Readonly<Record<LeaveReason, string>> = {
   LOCK_WAIT_TIMEOUT: 'the lock was not granted in time',
   CANCELLED: 'cancelled',
-  UNAVAILABLE: 'this node is stopping, and the place in the queue is given up; ask another node',
+  UNAVAILABLE: 'this node is stopping and removed the queue entry; retry on another node',
 };
 
 /**
@@ -89,7 +88,7 @@ export class Acquisition implements Waiter {
       case 'held': {
         const holder = this.parts.view.holder(this.place.space, this.place.name, outcome.holder);
         return this.fail(
-          errorBody('LOCK_HELD', 'somebody else holds it', { holder, currentRevision: outcome.revision }),
+          errorBody('LOCK_HELD', 'the lock is held by another lease', { holder, currentRevision: outcome.revision }),
         );
       }
       case 'acquired':
@@ -207,7 +206,7 @@ export class Acquisition implements Waiter {
   private lostPlace(): ErrorBody {
     if (this.parts.reader.lease(this.place.leaseId) === null)
       return errorBody('LEASE_NOT_FOUND', 'the lease has ended');
-    const body = errorBody('LOCK_NOT_HELD', 'the place in the queue was given up or taken away; ask again to wait on');
+    const body = errorBody('LOCK_NOT_HELD', 'the queue entry was removed; acquire again to keep waiting');
     return { ...body, retry: 'safe' };
   }
 

@@ -89,11 +89,14 @@ export class ClientConnection implements AnswerSink, WatchSink {
       const request = parseRequest(value, this.parts.limits);
       if (request instanceof InvalidRequest) this.fail(id, request.body);
       else if (request.op === 'acquire' && this.waiting.size >= MAX_WAITING_ACQUIRES)
-        this.fail(id, errorBody('OVERLOADED', `more than ${MAX_WAITING_ACQUIRES} requests wait for locks`));
+        this.fail(id, errorBody('OVERLOADED', `more than ${MAX_WAITING_ACQUIRES} waiting acquires on one connection`));
       else if (this.pendingCount - this.waiting.size > MAX_PENDING_REQUESTS_PER_CONNECTION)
         this.fail(
           id,
-          errorBody('OVERLOADED', `more than ${MAX_PENDING_REQUESTS_PER_CONNECTION} requests wait for their answer`),
+          errorBody(
+            'OVERLOADED',
+            `more than ${MAX_PENDING_REQUESTS_PER_CONNECTION} pending requests on one connection`,
+          ),
         );
       else if (request.op === 'cancel') this.cancel(id, request.request);
       else if (request.op === 'watch') void this.watch(id, request);
@@ -169,7 +172,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
   private unwatch(id: number, watchId: number): void {
     const watch = this.watches.get(watchId);
     this.watches.delete(watchId);
-    if (watch === 'opening') this.fail(watchId, errorBody('CANCELLED', 'the watch was taken back before it was open'));
+    if (watch === 'opening') this.fail(watchId, errorBody('CANCELLED', 'the watch was cancelled before it opened'));
     else if (watch !== undefined) this.parts.watches.close(watch);
     this.succeed(id, NO_RESULT);
   }

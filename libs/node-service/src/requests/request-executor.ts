@@ -227,7 +227,7 @@ export class RequestExecutor {
       default:
         return sink.fail(
           id,
-          errorBody('INVALID_ARGUMENT', `${request.op} needs a connection of its own`, { field: 'op' }),
+          errorBody('INVALID_ARGUMENT', `${request.op} requires a WebSocket connection`, { field: 'op' }),
         );
     }
   }

@@ -30,7 +30,7 @@ export function errorBodyOfReplica(error: unknown): ErrorBody | null {
   if (!(error instanceof ReplicaError)) return null;
   switch (error.code) {
     case 'NO_LEADER':
-      return errorBody('UNAVAILABLE', 'no leader at the moment; nothing was done');
+      return errorBody('UNAVAILABLE', 'no leader at the moment; request not executed');
     case 'NOT_LEADER':
     case 'TRANSFER_FAILED':
       return errorBody('UNAVAILABLE', error.message);
@@ -38,35 +38,35 @@ export function errorBodyOfReplica(error: unknown): ErrorBody | null {
       // What may be possible in a moment is told apart from what never will be.
       return errorBody(error.retry === 'safe' ? 'UNAVAILABLE' : 'INVALID_ARGUMENT', error.message);
     case 'SHUTTING_DOWN':
-      return errorBody('UNAVAILABLE', 'this node is stopping; nothing was done');
+      return errorBody('UNAVAILABLE', 'this node is stopping; request not executed');
     case 'OVERLOADED':
       return errorBody('OVERLOADED', error.message);
     case 'TOO_LARGE':
       return errorBody('TOO_LARGE', error.message);
     case 'OUTCOME_UNKNOWN':
-      return errorBody('OUTCOME_UNKNOWN', `it may or may not have been done: ${error.message}`);
+      return errorBody('OUTCOME_UNKNOWN', `the request may or may not have been executed: ${error.message}`);
   }
 }
 
 const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
-  REVISION_MISMATCH: 'the key has another revision than the one asked for',
+  REVISION_MISMATCH: 'the key is not at the expected revision',
   KEY_NOT_FOUND: 'no such key',
   LEASE_NOT_FOUND: 'no such lease: it has ended or never was',
-  LEASE_EXISTS: 'a lease with this id exists, or did',
+  LEASE_EXISTS: 'this lease id is in use or was used before',
   LOCK_NOT_HELD: 'this lease neither holds the lock nor waits for it',
-  COMPACTED: 'that revision has been compacted away',
+  COMPACTED: 'the requested revision has been compacted',
   FUTURE_REVISION: 'that revision does not exist yet',
   DUPLICATE_KEY: 'a transaction may write a key once only',
   TOO_LARGE: `the request reads more than the limit of ${MAX_READ_RECORDS} records or ${MAX_READ_BYTES} bytes`,
   TOO_MANY: `the session is at its limit of ${MAX_SESSION_OUTCOMES} unacknowledged writes or ${MAX_SESSION_OUTCOME_BYTES} bytes of responses`,
   QUOTA_EXCEEDED: 'storage quota exceeded: delete keys or raise LATCHKEY_QUOTA_BYTES',
   SESSION_NOT_FOUND: 'the session has ended; whether an earlier attempt took effect is not known',
-  SEQUENCE_ACKNOWLEDGED: 'this request was acknowledged as answered before',
-  ANSWER_FORGOTTEN: 'an earlier attempt was carried out; its answer was too large to be kept',
+  SEQUENCE_ACKNOWLEDGED: 'the response to this request was already acknowledged',
+  ANSWER_FORGOTTEN: 'an earlier attempt was executed, but its response was too large to retain',
   IDEMPOTENCY_KEY_REUSED: 'the idempotency key was used before, for another request',
   INVALID_TTL: 'ttlMs: outside the allowed range',
-  QUEUE_PLACE_LOST: 'the key of this place was detached from its lease: delete it and enter again',
-  MALFORMED: 'the command contradicts itself or could not be read back from the log',
+  QUEUE_PLACE_LOST: 'the queue key was detached from its lease; delete it and acquire again',
+  MALFORMED: 'the command is inconsistent or could not be decoded',
 };
 
 /** The state machine has one code for this limit and for that of a session. */

@@ -130,7 +130,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
     const { driver } = this;
     if (loseHistory(driver, this.options, 'corrupt', error.message)) return;
     if (driver.identity === null) driver.fail(error);
-    else this.options.observer.warning?.('damage in the store', { code: 'STORE_CORRUPT', error: error.message });
+    else this.options.observer.warning?.('store corruption detected', { code: 'STORE_CORRUPT', error: error.message });
   }
 
   status(): ReplicaStatus {

@@ -94,7 +94,7 @@ export function loseHistory<Outcome>(
   // A database that hangs keeps nobody from being silent: what is not written down is found again.
   timer = clock.setTimer(MARK_LOST_WAIT_MS, end);
   identity.markLost(reason).then(end, (error: unknown) => {
-    observer.warning?.('that the history is lost could not be written down', {
+    observer.warning?.('failed to record the loss of history', {
       code: 'HISTORY_LOST',
       error: String(error),
     });

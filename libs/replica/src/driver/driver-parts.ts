@@ -80,7 +80,7 @@ export function createDriverParts<Outcome>(
       timeoutMs: options.readTimeoutMs,
       serve: options.onLeaderRequest,
       onServeFailed: (from, error) =>
-        observer.warning?.('a question to the leader was refused: its handler failed', { from, error: String(error) }),
+        observer.warning?.('leader request handler failed', { from, error: String(error) }),
     }),
     membership: new MembershipRequests({ calls: transport, timeoutMs: options.proposalTimeoutMs }),
     transfers: new TransferRequests({

@@ -55,6 +55,6 @@ export class InputQueue {
     const nowMs = this.options.clock.nowMs();
     if (nowMs - this.lastDropWarningMs < DROP_WARNING_INTERVAL_MS) return;
     this.lastDropWarningMs = nowMs;
-    this.options.observer.warning?.('messages of peers are dropped: too much waits', { queued: this.inputs.size });
+    this.options.observer.warning?.('input queue full; dropping peer messages', { queued: this.inputs.size });
   }
 }

@@ -191,7 +191,7 @@ export class StateCheckpoints<Outcome> {
     this.checkpointer.restored(meta, applier);
     for (let next = this.taken[0]; next !== undefined && next.meta.index <= meta.index; next = this.taken[0]) {
       // Their entries may have been among those that never came here.
-      own.failSentUpTo(next.ownMark, 'the leader has sent its state instead of the entries');
+      own.failSentUpTo(next.ownMark, 'the leader sent a snapshot instead of the entries');
       this.taken.shift();
     }
     if (this.hasRun && this.taken.length === 0) this.checkpointer.resume();

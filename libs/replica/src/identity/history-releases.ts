@@ -122,7 +122,7 @@ export class HistoryReleases {
       },
       (error: unknown) => {
         wanted.isBusy = false;
-        this.options.warn('a node that has lost its history keeps its vote for now', { node, error: String(error) });
+        this.options.warn('cannot yet demote a voter that lost its history', { node, error: String(error) });
       },
     );
   }

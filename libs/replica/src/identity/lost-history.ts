@@ -80,7 +80,7 @@ export class LostHistory {
         this.noting = null;
         if (!isRecoverable(error)) return host.fail(error);
         // It is tried again with the next answer.
-        host.warn('that the vote is to be had back could not be written down', { error: error.message });
+        host.warn('failed to record the pending promotion to voter', { error: error.message });
       },
     );
   }

@@ -67,8 +67,8 @@ function initialMembershipOf(
   if (hasMembership || configured.voters.length === 0) return { ...NO_MEMBERS, voters: founders };
   throw new LogStoreError(
     'foreign',
-    `this store was founded with the nodes ${founders.join(', ')}, and the settings name ${configured.voters.join(', ')}: ` +
-      'start the node with the nodes that it was founded with, and change the members of the running cluster; ' +
+    `this store was initialized with the members ${founders.join(', ')}, and the settings name ${configured.voters.join(', ')}: ` +
+      'start the node with its initial members, and change the members of the running cluster; ' +
       'or give it an empty database',
   );
 }

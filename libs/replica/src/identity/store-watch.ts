@@ -334,7 +334,7 @@ export class StoreWatch {
   /** One after the other. What fails is not needed now: the log store will say what is wrong with the database. */
   private afterWrites(write: () => Promise<void>): void {
     this.writing = this.writing.then(write).catch((error: unknown) => {
-      this.options.host.warn('what is known of the stores of others could not be written', { error: String(error) });
+      this.options.host.warn('failed to save the store identities of peers', { error: String(error) });
     });
   }
 }

@@ -157,7 +157,7 @@ function keyOf(sequence: number): number {
 }
 
 export function noLeader(): ReplicaError {
-  return new ReplicaError('NO_LEADER', 'safe', 'no leader is known; nothing was done');
+  return new ReplicaError('NO_LEADER', 'safe', 'no leader is known; request not executed');
 }
 
 /** @param limit the value and name of the limit that was reached, such as "16 pending membership changes" */
@@ -170,5 +170,5 @@ export function outcomeUnknown(reason: string): ReplicaError {
 }
 
 export function shuttingDown(): ReplicaError {
-  return new ReplicaError('SHUTTING_DOWN', 'safe', 'this node is stopping; nothing was done');
+  return new ReplicaError('SHUTTING_DOWN', 'safe', 'this node is stopping; request not executed');
 }

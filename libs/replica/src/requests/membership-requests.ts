@@ -32,15 +32,15 @@ type Waiting = {
 type Refusal = { readonly text: string; readonly retry: RetryClass };
 
 const REFUSALS: Readonly<Record<Exclude<MembershipRefusal, 'notLeader'>, Refusal>> = {
-  changePending: { text: 'another change is under way, or this leader was elected only now', retry: 'safe' },
-  transferring: { text: 'leadership is being handed over', retry: 'safe' },
-  notCaughtUp: { text: 'the node is too far behind to be given a vote', retry: 'safe' },
+  changePending: { text: 'another change is in progress, or the leader was just elected', retry: 'safe' },
+  transferring: { text: 'a leadership transfer is in progress', retry: 'safe' },
+  notCaughtUp: { text: 'the node is too far behind to be promoted', retry: 'safe' },
   alreadyMember: { text: 'there is nothing to change', retry: 'never' },
-  notMember: { text: 'the node is no member of the cluster', retry: 'never' },
-  notLearner: { text: 'only a learner can be given a vote; add the node as a learner first', retry: 'never' },
-  notVoter: { text: 'the node has no vote', retry: 'never' },
+  notMember: { text: 'the node is not a member of the cluster', retry: 'never' },
+  notLearner: { text: 'only a learner can be promoted; add the node as a learner first', retry: 'never' },
+  notVoter: { text: 'the node is not a voter', retry: 'never' },
   tooManyMembers: { text: `a cluster has at most ${MAX_VOTERS} voters and ${MAX_LEARNERS} learners`, retry: 'never' },
-  noVoterLeft: { text: 'nobody would be left to vote', retry: 'never' },
+  noVoterLeft: { text: 'no voter would remain', retry: 'never' },
 };
 
 /** The call `changeMembership`: from the question to the core until the change is committed and no longer joint. */
@@ -132,5 +132,5 @@ export class MembershipRequests {
 }
 
 function membershipRefused({ text, retry }: Refusal): ReplicaError {
-  return new ReplicaError('MEMBERSHIP_REFUSED', retry, `the membership stays as it is: ${text}`);
+  return new ReplicaError('MEMBERSHIP_REFUSED', retry, `membership change refused: ${text}`);
 }

@@ -20,10 +20,10 @@ type Waiting = {
 };
 
 const REASONS: Readonly<Record<Exclude<TransferFailure, 'notLeader'>, string>> = {
-  notVoter: 'the node named has no vote',
+  notVoter: 'the target is not a voter',
   noTarget: 'there is no other voter that could lead',
-  alreadyTransferring: 'leadership is being handed over already',
-  changePending: 'a change of the membership is under way',
+  alreadyTransferring: 'a leadership transfer is already in progress',
+  changePending: 'a membership change is in progress',
   timedOut: 'the node did not take over in time',
 };
 
@@ -66,7 +66,7 @@ export class TransferRequests {
 
   expire(nowMs: number): void {
     if (nowMs >= this.nextDeadlineMs())
-      this.take()?.reject(transferFailed('this node leads no more, and no other does'));
+      this.take()?.reject(transferFailed('this node stepped down and no leader is known'));
   }
 
   /** The node stops, or loads its store again. */
@@ -82,9 +82,9 @@ export class TransferRequests {
 }
 
 export function notLeader(): ReplicaError {
-  return new ReplicaError('NOT_LEADER', 'safe', 'this node does not lead; nothing was done');
+  return new ReplicaError('NOT_LEADER', 'safe', 'this node is not the leader; request not executed');
 }
 
 function transferFailed(reason: string): ReplicaError {
-  return new ReplicaError('TRANSFER_FAILED', 'safe', `leadership was not handed over: ${reason}`);
+  return new ReplicaError('TRANSFER_FAILED', 'safe', `leadership transfer failed: ${reason}`);
 }

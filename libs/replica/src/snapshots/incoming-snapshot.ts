@@ -102,7 +102,7 @@ export class IncomingSnapshot {
   }
 
   expire(nowMs: number): void {
-    if (nowMs >= this.nextDeadlineMs()) this.fail('its sender has gone silent');
+    if (nowMs >= this.nextDeadlineMs()) this.fail('the sender timed out');
   }
 
   /** Drops it without a word; `released` tells when the store holds nothing of it any more. */
@@ -126,7 +126,7 @@ export class IncomingSnapshot {
     if (chunk.data.byteLength > MAX_SNAPSHOT_CHUNK_BYTES) return `a chunk has ${chunk.data.byteLength} bytes`;
     if (chunk.checksum !== checksum) return 'its checksum is wrong';
     const { index, term } = chunk.snapshot;
-    if (index !== this.meta.index || term !== this.meta.term) return 'it became another snapshot on its way';
+    if (index !== this.meta.index || term !== this.meta.term) return 'snapshot metadata changed during the transfer';
     return null;
   }
 

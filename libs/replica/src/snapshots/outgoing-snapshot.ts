@@ -103,7 +103,7 @@ export class OutgoingSnapshot {
 
   expire(nowMs: number): void {
     if (this.isEnded) return;
-    if (nowMs >= this.giveUpAtMs()) return this.end('the peer got no further in time');
+    if (nowMs >= this.giveUpAtMs()) return this.end('the transfer stalled');
     if (nowMs < this.askDueMs()) return;
     this.retransmitDelayMs = Math.min(2 * this.retransmitDelayMs, this.options.timing.retransmitMaxMs);
     this.ask();

@@ -77,7 +77,7 @@ export class SnapshotReceiver {
 
   private begin(from: NodeId, first: SnapshotChunk): void {
     const { checkpoints, calls, clock, idleMs } = this.options;
-    if (this.current !== null) this.drop(this.current, 'another one took its place');
+    if (this.current !== null) this.drop(this.current, 'superseded by another snapshot');
     this.current = new IncomingSnapshot({
       from,
       first,

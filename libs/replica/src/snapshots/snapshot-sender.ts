@@ -116,7 +116,7 @@ export class SnapshotSender {
     this.release(transfer);
     this.observe(transfer, problem === null ? 'completed' : 'failed');
     if (problem !== null) {
-      this.options.observer.warning?.('a snapshot did not reach its peer', { peer: to, problem, byteCount });
+      this.options.observer.warning?.('snapshot transfer failed', { peer: to, problem, byteCount });
     }
     this.options.calls.give({ type: 'snapshotTransferEnded', peer: to, delivered: problem === null });
   }

@@ -106,7 +106,7 @@ describe('a snapshot on its way to a peer', () => {
     world.setConnected(false);
     expect(await untilEnded(world)).toEqual([false]);
     await expectClean(world);
-    expect(world.peer.warnings).toEqual(['an incoming snapshot was dropped: its sender has gone silent']);
+    expect(world.peer.warnings).toEqual(['an incoming snapshot was dropped: the sender timed out']);
   });
 
   it('ends at once when the peer has lost what it had', async () => {
@@ -167,7 +167,7 @@ describe('a snapshot on its way to a peer', () => {
       world.leader.store.worksFor = works;
       world.begin();
       expect(await untilEnded(world)).toEqual([false]);
-      expect(world.leader.warnings).toEqual(['a snapshot did not reach its peer: the store does not answer']);
+      expect(world.leader.warnings).toEqual(['snapshot transfer failed: the store does not answer']);
       await expectClean(world);
     },
   );
