@@ -768,7 +768,7 @@ export const MUTANTS = [
       'libs/state-machine/src/mvcc/history-cooling.test.ts',
       'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
     ],
-    find: 'if (newest !== null && isRecord(newest)) this.#cooling.superseded(newest);',
+    find: 'this.#cooling.superseded(newest);',
     replace: '',
   },
   {

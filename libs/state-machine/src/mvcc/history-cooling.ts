@@ -51,10 +51,7 @@ export class HistoryCooling {
 
   /** Whether `cool` has values to evict now. */
   get isDue(): boolean {
-    return (
-      this.#hotBytes > this.maxHotBytes &&
-      this.#coldRevision < Math.min(this.#savedRevision, this.#log.nextRevision - 1)
-    );
+    return this.#hotBytes > this.maxHotBytes && this.#coldRevision < this.#savedRevision;
   }
 
   /** A checkpoint holds all versions up to this revision now. */
