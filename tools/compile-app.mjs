@@ -25,7 +25,9 @@ export async function compileApp(root, app) {
     // Every file is an entry, because workers and child processes are started by path.
     input: readdirSync(sources, { recursive: true })
       .filter((path) => path.endsWith('.ts') && !NOT_SHIPPED.test(path))
-      .map((path) => join(sources, path)),
+      .map((path) => join(sources, path))
+      // The SDK's worker is not imported, so the apps that embed the SDK have to name it.
+      .concat(['server', 'sdk'].includes(app) ? [] : [join(root, 'apps/sdk/src/node/heartbeat.worker.ts')]),
     external: isPackage,
     treeshake: false,
     transform: { target: 'node20.19' },
