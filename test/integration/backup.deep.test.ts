@@ -141,7 +141,7 @@ describe('a backup of a running cluster', () => {
   it('replaces no file that is there, unless it is told to', async () => {
     const bytes = readFileSync(file);
     const refused = await runCli(old.endpoints, ['backup', file]);
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('exists already') as unknown });
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('already exists') as unknown });
     expect(readFileSync(file).equals(bytes)).toBe(true);
     const other = join(directory, 'other.backup');
     writeFileSync(other, 'something else');
@@ -272,7 +272,7 @@ describe('a restore that must not be', () => {
   it('says which argument is missing, or wrong', async () => {
     expect((await runCli(NOWHERE, ['restore', file, '--node-id', 'n1'])).stderr).toMatch(/--cluster-id is missing/);
     expect((await runCli(NOWHERE, ['restore', join(directory, 'none')])).stderr).toMatch(/--node-id is missing/);
-    expect((await runCli(NOWHERE, ['backup', '--verify', join(directory, 'none')])).stderr).toMatch(/there is no file/);
+    expect((await runCli(NOWHERE, ['backup', '--verify', join(directory, 'none')])).stderr).toMatch(/file not found/);
     const wrongPeers = await runCli(NOWHERE, [
       ...['restore', file, '--node-id', 'n1', '--cluster-id', 'x', '--peers', 'n2=http://127.0.0.1:1'],
       ...['--database-url', 'postgres://nowhere/x'],
@@ -329,7 +329,7 @@ describe('a data directory of `latchkey up`, restored from the backup', () => {
     expect(readFileSync(join(data, 'cluster.yaml'), 'utf8')).toContain(`clusterId: ${clusterId}`);
     expect(existsSync(join(data, 'up.pid'))).toBe(false);
     const again = await runCli(NOWHERE, ['restore', file, '--data-dir', data]);
-    expect(again).toMatchObject({ code: 1, stderr: expect.stringContaining('holds a cluster already') as unknown });
+    expect(again).toMatchObject({ code: 1, stderr: expect.stringContaining('already contains a cluster') as unknown });
   }, 60_000);
 });
 

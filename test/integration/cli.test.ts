@@ -156,7 +156,7 @@ describe('latchkey without a cluster', () => {
       'a missing cluster file',
       ['node', '--config', '/nonexistent.yaml', '--id', 'n1'],
       2,
-      /^latchkey: there is no cluster file[^\n]*\n$/,
+      /^latchkey: cluster file not found:[^\n]*\n$/,
     ],
     [
       'nobody at the endpoint',

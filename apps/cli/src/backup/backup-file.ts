@@ -12,7 +12,7 @@ export async function checkBackupFile(path: string): Promise<CheckedBackup> {
   try {
     return await verifyBackup(createReadStream(path));
   } catch (error) {
-    if (systemErrorCode(error) === 'ENOENT') throw usageError(`there is no file ${path}`);
+    if (systemErrorCode(error) === 'ENOENT') throw usageError(`file not found: ${path}`);
     if (error instanceof BackupDamaged) throw failure(`${path} is damaged: ${messageOf(error)}`);
     throw failure(`cannot read ${path}: ${messageOf(error)}`);
   }

@@ -144,7 +144,7 @@ describe('downloading a backup', () => {
 
   it('keeps the file that is there, unless it may be replaced; and then until the new one is whole', async () => {
     writeFileSync(file, 'the last one');
-    await expect(download([await nodeThat(whole)])).rejects.toThrow('exists already');
+    await expect(download([await nodeThat(whole)])).rejects.toThrow('already exists');
     await expect(download([await nodeThat(breaksOff)], { replaces: true })).rejects.toThrow();
     expect(readFileSync(file, 'utf8')).toBe('the last one');
     await download([await nodeThat(whole)], { replaces: true });

@@ -25,7 +25,7 @@ export type DownloadOptions = {
  */
 export async function downloadBackup(options: DownloadOptions): Promise<CheckedBackup> {
   const { file, replaces } = options;
-  if (!replaces && existsSync(file)) throw failure(`${file} exists already; give another name, or --force`);
+  if (!replaces && existsSync(file)) throw failure(`${file} already exists; choose another name or use --force`);
   const partial = `${file}.partial`;
   try {
     await fetchFromAny(options, partial);
@@ -59,12 +59,12 @@ async function fetchFrom(
   partial: string,
 ): Promise<void> {
   const pause = new AbortController();
-  const onPause = (): void => pause.abort(new Error(`nothing came for ${maxPauseMs / 1_000} s`));
+  const onPause = (): void => pause.abort(new Error(`no data received for ${maxPauseMs / 1_000} s`));
   const timer = setTimeout(onPause, maxPauseMs);
   const broken = (error: unknown): Error => {
     if (error instanceof CliError || signal.aborted) return failure(messageOf(error));
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    return unavailable(`no backup from ${endpoint}: ${messageOf(cause)}`);
+    return unavailable(`cannot download a backup from ${endpoint}: ${messageOf(cause)}`);
   };
   try {
     const response = await fetch(`${endpoint}${PATH}`, { signal: AbortSignal.any([signal, pause.signal]) });
@@ -115,7 +115,7 @@ async function refusalOf(endpoint: string, response: Response): Promise<ServiceE
     // The node's own error body; a proxy's would lack the code.
     return new ServiceError(answer as ErrorBody);
   }
-  return unavailable(`no backup from ${endpoint}: it answered ${response.status}`);
+  return unavailable(`cannot download a backup from ${endpoint}: HTTP status ${response.status}`);
 }
 
 const unavailable = (message: string): ServiceError =>

@@ -33,11 +33,11 @@ export async function restoreDataDirectory(options: DirectoryRestore): Promise<r
   const lock = acquireInstanceLock(data);
   try {
     if (existsSync(data.clusterFile))
-      throw failure(`${data.root} holds a cluster already; restore into another directory`);
+      throw failure(`${data.root} already contains a cluster; restore into another directory`);
     const planned = planCluster(data, options.plan);
     const description = { ...planned, clusterId: options.clusterId ?? planned.clusterId };
     for (const { id } of description.nodes)
-      if (existsSync(nodeDirectory(data, id))) throw failure(`${nodeDirectory(data, id)} is there already`);
+      if (existsSync(nodeDirectory(data, id))) throw failure(`${nodeDirectory(data, id)} already exists`);
     return await restoreAll(data, description, options);
   } finally {
     lock.release();

@@ -28,7 +28,7 @@ export function readClusterFile(path: string, warn?: (message: string) => void):
   try {
     text = decodeYaml(readFileSync(path));
   } catch (error) {
-    if (systemErrorCode(error) === 'ENOENT') throw usageError(`there is no cluster file ${path}`);
+    if (systemErrorCode(error) === 'ENOENT') throw usageError(`cluster file not found: ${path}`);
     throw usageError(`cannot read the cluster file ${path}: ${messageOf(error)}`);
   }
   return parseClusterFile(text, path, warn);

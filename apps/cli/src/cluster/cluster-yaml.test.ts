@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { ClusterDescription } from './cluster-description.js';
 import { parseClusterFile } from './cluster-file.js';
@@ -33,6 +34,11 @@ describe('a cluster file as people save it', () => {
     expect(read(content)).toEqual(read(CLEAN));
   });
 
+  it('accepts the example of the manual', () => {
+    const example = /```yaml\n([^`]+)/.exec(readFileSync('docs/cli.md', 'utf8'))?.[1] ?? '';
+    expect(read(example).nodes).toHaveLength(3);
+  });
+
   it('keeps a no-break space inside a value', () => {
     expect(read(`secret:\u00a0a\u00a0b\n${CLEAN}`).secret).toEqual({ kind: 'inline', value: 'a\u00a0b' });
   });
@@ -51,6 +57,8 @@ describe('a cluster file as people save it', () => {
   });
 
   it.each([
+    ['c.yaml:1: remove the Markdown code fence', '```yaml\n' + CLEAN + '```'],
+    ['the file is empty', ''],
     ['c.yaml:1: typographic quote', CLEAN.replace('shop', '“shop”')],
     ['c.yaml:3: invisible character U+200B', CLEAN.replace('n1', 'n1\u200b')],
     ['c.yaml:1: invalid UTF-8', Buffer.from(`secret: é\n${CLEAN}`, 'latin1')],

@@ -19,6 +19,9 @@ export function parseYaml(text: string, path: string, warn: (message: string) =>
   const source = normalizeSpaces(text.replace(/\r\n?/g, '\n'));
   const document = parseDocument(source, { lineCounter, merge: true, prettyErrors: false });
   const at = (offset = 0): string => `${path}:${lineCounter.linePos(offset).line}`;
+  const fence = /^```/m.exec(source);
+  if (fence !== null) throw usageError(`${at(fence.index)}: remove the Markdown code fence`);
+  if (document.contents === null) throw usageError(`${path}: the file is empty; it needs clusterId and nodes`);
   visit(document, {
     Scalar(_key, { type, value, source: written = '', range }) {
       const problem = characterProblem(written, type === 'PLAIN');

@@ -90,6 +90,6 @@ describe('environment of a node', () => {
   });
 
   it('names the known nodes when the asked one is not in the file', () => {
-    expect(() => findNode(DESCRIPTION, 'n9')).toThrow('describes no node "n9" (it has n1, n2)');
+    expect(() => findNode(DESCRIPTION, 'n9')).toThrow('has no node "n9" (it has n1, n2)');
   });
 });

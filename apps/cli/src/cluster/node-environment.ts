@@ -48,7 +48,7 @@ export function findNode(description: ClusterDescription, id: string): NodeDescr
   const node = description.nodes.find((candidate) => candidate.id === id);
   if (node === undefined) {
     const ids = description.nodes.map((known) => known.id).join(', ');
-    throw usageError(`the cluster file describes no node "${id}" (it has ${ids})`);
+    throw usageError(`the cluster file has no node "${id}" (it has ${ids})`);
   }
   return node;
 }

@@ -29,30 +29,31 @@ type RestoreFlags = {
 export function addRestoreCommand(program: Command, output: Output): void {
   program
     .command('restore')
-    .summary('make a new cluster from a backup')
+    .summary('create a new cluster from a backup')
     .description(
-      'Makes a new cluster from a backup: either the empty database of one of its nodes (once for each, all from the same file), or a data directory for "latchkey up". Its revisions and fencing tokens lie above all that the old cluster gave out; its leases have ended.',
+      'Creates a new cluster from a backup. Restores into the empty store of one node (run it for each node, with the same file) or into a data directory for "latchkey up". Revisions and fencing tokens continue above those of the old cluster; all leases are revoked.',
     )
     .argument('<file>')
-    .option('--node-id <id>', 'whose database it is')
-    .option('--cluster-id <id>', 'of the new cluster; not that of the old one')
-    .option('--peers <list>', 'all first members: n1=http://host:7401,n2=…')
+    .option('--node-id <id>', 'id of the node to restore')
+    .option('--cluster-id <id>', 'id of the new cluster; must differ from the old one')
+    .option('--peers <list>', 'initial members: n1=http://host:7401,n2=…')
     .addOption(new Option('--database-url <url>', 'postgres://… of an empty database').env('LATCHKEY_DATABASE_URL'))
     .option(
       '--data-dir <directory>',
-      'instead: a new data directory for "latchkey up --data <directory>"; with --storage embedded and --node-id, the LATCHKEY_DATA_DIR of that node',
+      'a new data directory for "latchkey up --data <directory>"; with --storage embedded and --node-id, the LATCHKEY_DATA_DIR of that node',
     )
     .addOption(
-      new Option('--storage <kind>', 'of the new cluster; for a data directory, the default is that of "up"').choices(
-        DURABLE_STORAGE_KINDS,
-      ),
+      new Option(
+        '--storage <kind>',
+        'storage of the new cluster; for a data directory, the default is that of "up"',
+      ).choices(DURABLE_STORAGE_KINDS),
     )
     .addOption(
-      new Option('--nodes <count>', 'how many nodes the data directory gets')
+      new Option('--nodes <count>', 'number of nodes in the data directory')
         .default(DEFAULT_NODES)
         .argParser(integerBetween(1, MAX_NODES)),
     )
-    .addOption(new Option('--dry-run', 'only check the file').default(false))
+    .addOption(new Option('--dry-run', 'only verify the file').default(false))
     .addOption(new Option('--server-entry <file>').hideHelp())
     .action(async (file: string, flags: RestoreFlags, command: Command) => {
       if (flags.dryRun) return checkFile(file, command, output);
@@ -127,7 +128,7 @@ function refuseSingleNodeFlags({ nodeId, peers }: RestoreFlags): void {
 /** Before anything is made. The restore itself looks again. */
 function refuseSameCluster({ header }: CheckedBackup, { clusterId }: RestoreFlags): void {
   if (clusterId === header.clusterId)
-    throw failure(`the backup is of a cluster with the same id, ${clusterId}: give the new one another`);
+    throw failure(`the backup is of a cluster with the same id, ${clusterId}: choose a different --cluster-id`);
 }
 
 function tell(

@@ -30,20 +30,28 @@ export function addUpCommand(program: Command, output: Output): void {
     .command('up')
     .summary('run a cluster on this machine')
     .description(
-      'Runs a cluster on this machine: every node a process with a store of its own. Ctrl-C stops all; the data stays.',
+      'Runs a cluster on this machine: one process and one store per node. Ctrl-C stops it and keeps the data.',
     )
     .addOption(
-      new Option('--nodes <count>', 'how many nodes').default(DEFAULT_NODES).argParser(integerBetween(1, MAX_NODES)),
+      new Option('--nodes <count>', 'number of nodes').default(DEFAULT_NODES).argParser(integerBetween(1, MAX_NODES)),
     )
-    .option('--data <directory>', 'where data, logs and cluster.json are', DEFAULT_DATA)
+    .option('--data <directory>', 'directory for data, logs and cluster.json', DEFAULT_DATA)
     .addOption(
       new Option('--storage <kind>', 'postgres and embedded are durable; memory keeps nothing')
         .choices(STORAGE_KINDS)
         .default('postgres', 'what --data holds, else postgres if installed, else embedded'),
     )
-    .addOption(portOption('--client-port <port>', 'of the first node; the others follow', DEFAULT_CLIENT_PORT))
-    .addOption(portOption('--peer-port <port>', 'of the first node; the others follow', DEFAULT_PEER_PORT))
-    .option('--fresh', 'delete the data there first')
+    .addOption(
+      portOption(
+        '--client-port <port>',
+        'port of the first node; the others use consecutive ports',
+        DEFAULT_CLIENT_PORT,
+      ),
+    )
+    .addOption(
+      portOption('--peer-port <port>', 'port of the first node; the others use consecutive ports', DEFAULT_PEER_PORT),
+    )
+    .option('--fresh', 'delete the existing cluster data first')
     .addOption(new Option('--server-entry <file>').hideHelp())
     .addOption(new Option('--stop-with-stdin', 'for programs that start it: stop when stdin closes').hideHelp())
     .action(async (flags: UpFlags, command: Command) => {
@@ -78,7 +86,7 @@ export function integerBetween(least: number, most: number): (text: string) => n
   return (text) => {
     const value = Number(text);
     if (!/^\d+$/.test(text) || value < least || value > most) {
-      throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
+      throw new InvalidArgumentError(`Expected an integer from ${least} to ${most}.`);
     }
     return value;
   };

@@ -110,6 +110,6 @@ function nothingFound(dataVersion: number | null): EmbeddedPostgresError {
   const wanted = dataVersion === null ? `Postgres ${OLDEST_VERSION} or newer` : `Postgres ${dataVersion}`;
   const reason = dataVersion === null ? '' : ', which wrote the data';
   const how =
-    'install it (apt-get install postgresql, brew install postgresql@18, …), or micromamba, and Latchkey does';
+    'install it (apt-get install postgresql, brew install postgresql@18, …), or install micromamba so that Latchkey can download it';
   return new EmbeddedPostgresError('noBinaries', `there is no ${wanted} on this machine${reason}: ${how}`);
 }

@@ -75,7 +75,7 @@ export async function prepareDataDirectory(
   const version = await versionOfData(directory);
   const password = await readFile(join(directory, PASSWORD_FILE), 'utf8').catch(() => null);
   if (version === null || password === null) {
-    const message = `${directory} is not empty, and is no data directory that Latchkey made and may read`;
+    const message = `${directory} is not empty, and is not a readable Latchkey data directory`;
     throw new EmbeddedPostgresError('notADataDirectory', message);
   }
   return { password: password.trim(), isNew: false };
@@ -151,7 +151,7 @@ function initdbFailure(error: unknown, directory: string): EmbeddedPostgresError
   if (error instanceof EmbeddedPostgresError) return error;
   const output = error instanceof Error && 'stderr' in error ? String(error.stderr) : '';
   const reason = /could not look up effective user ID/.test(output)
-    ? `user ${process.getuid?.()} has no entry in /etc/passwd, and Postgres wants one`
+    ? `user ${process.getuid?.()} has no entry in /etc/passwd, which Postgres requires`
     : (output.split('\n').find((line) => /error|FATAL/i.test(line)) ?? String(error).split('\n')[0]);
   const code = /No space left/.test(output)
     ? 'diskFull'

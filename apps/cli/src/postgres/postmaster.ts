@@ -49,7 +49,7 @@ export async function releaseDataDirectory(directory: string): Promise<number | 
     throw new EmbeddedPostgresError('dataDirectoryInUse', `${directory} is in use by Postgres ${server.pid}, ${by}`);
   }
   if (!(await stopProcess(server, { first: 'SIGINT', graceMs: STOP_GRACE_MS, last: 'SIGQUIT' }))) {
-    throw new EmbeddedPostgresError('dataDirectoryInUse', `Postgres ${server.pid} of an earlier run does not stop`);
+    throw new EmbeddedPostgresError('dataDirectoryInUse', `Postgres ${server.pid} from a previous run did not stop`);
   }
   return server.pid;
 }

@@ -97,7 +97,7 @@ function databasesUpToLast(data: DataDirectory): number {
 export function writeClusterFile(data: DataDirectory, description: ClusterDescription): void {
   if (description.storage === 'memory' && existsSync(data.clusterFile) && databasesUpToLast(data) > 0) return;
   const heading =
-    '# Written by "latchkey up". It keeps clusterId and settings from here; the rest is written anew at each start.\n';
+    '# Written by "latchkey up". It keeps clusterId and settings from here; the rest is regenerated at each start.\n';
   writeFileWhole(data.clusterFile, heading + renderClusterFile(description, data.clusterFile));
 }
 

@@ -225,7 +225,7 @@ describe('a supervised cluster', () => {
       await cluster.start();
       expect(runsOf(cluster)).toEqual([true, true, false]);
       expect(told()).toEqual([
-        'n3: its database does not start: pg_control is gone; it is tried until it starts',
+        'n3: its database does not start: pg_control is gone; retrying',
         expect.stringContaining(`delete ${postgresDirectory(data, 'n3')}`),
       ]);
       mend();

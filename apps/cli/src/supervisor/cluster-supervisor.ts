@@ -92,7 +92,7 @@ export class ClusterSupervisor {
 
   #goOnWithout(node: SupervisedNode, reason: unknown): void {
     node.startLater(reason);
-    const message = `if its database cannot be mended, stop all, delete ${this.#postgresOf(node)} and start again`;
+    const message = `if its database cannot be repaired, stop the cluster, delete ${this.#postgresOf(node)} and start again`;
     this.#options.onNotice(node.description.id, { level: 'warn', message });
   }
 

@@ -65,7 +65,7 @@ export function makeDirectory(path: string): void {
   try {
     mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
   } catch (error) {
-    throw failure(`cannot make the data directory ${path}: ${messageOf(error)}`);
+    throw failure(`cannot create the data directory ${path}: ${messageOf(error)}`);
   }
 }
 

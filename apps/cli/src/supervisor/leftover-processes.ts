@@ -18,7 +18,7 @@ export async function stopLeftovers(data: DataDirectory): Promise<number> {
   const steps = { first: 'SIGTERM', graceMs: NODE_GRACE_MS, last: 'SIGKILL' } as const;
   const ended = await Promise.all(nodes.map((identity) => stopProcess(identity, steps)));
   const survivor = nodes[ended.indexOf(false)];
-  if (survivor !== undefined) throw failure(`process ${survivor.pid} of an earlier run does not stop`);
+  if (survivor !== undefined) throw failure(`process ${survivor.pid} from a previous run did not stop`);
   // A database knows its directory by itself, also one whose start the state file had not yet seen. Only in those that `up`
   // makes: somebody else's Postgres may run in a folder beside them.
   const databases = await Promise.all(NODE_IDS.map((id) => releaseDataDirectory(postgresDirectory(data, id))));

@@ -49,7 +49,7 @@ describe("what of a node's log is shown at the terminal", () => {
     const { shown, notices } = collected();
     for (let at = 0; at < BURST; at++) notices.write(encode(`{"level":50,"msg":"failure ${at}"}\n`));
     expect(shown.length).toBeLessThan(BURST / 10);
-    expect(shown.at(-1)?.message).toBe('more of this is in the log file');
+    expect(shown.at(-1)?.message).toBe('further messages are in the log file');
     expect(notices.last?.message).toBe(`failure ${BURST - 1}`);
   });
 

@@ -67,7 +67,7 @@ export class LogNotices {
     this.#shownInWindow++;
     if (this.#shownInWindow <= MAX_NOTICES_PER_WINDOW) this.#show(notice);
     if (this.#shownInWindow === MAX_NOTICES_PER_WINDOW) {
-      this.#show({ level: notice.level, message: 'more of this is in the log file' });
+      this.#show({ level: notice.level, message: 'further messages are in the log file' });
     }
   }
 }

@@ -104,7 +104,7 @@ async function runUntilStopped({ supervisor, description, data, options, signals
   const count = description.nodes.length;
   report.progress(
     storage === 'memory'
-      ? `starting ${count} nodes without storage: nothing will survive`
+      ? `starting ${count} nodes in memory: no data is persisted`
       : `starting ${count} nodes, each on its own ${storage === 'postgres' ? 'Postgres' : 'embedded store'} under ${data.root}`,
   );
   const stop = aborted(signals.requested);
@@ -128,7 +128,7 @@ async function runUntilStopped({ supervisor, description, data, options, signals
 
   supervisor.startCompleted();
   for (const [id, node] of view.nodes) {
-    if (node === null) report.notice(id, { level: 'warn', message: 'not ready yet; the others go on without it' });
+    if (node === null) report.notice(id, { level: 'warn', message: 'not ready yet; continuing without it' });
   }
   const { onDefaultPorts } = options;
   const tookMs = performance.now() - startedAt;

@@ -93,7 +93,7 @@ export class SupervisedDatabase {
   #ended(ranMs: number): void {
     if (this.#stopping.signal.aborted) return;
     this.#running = null;
-    this.#available = this.#startAgain(ranMs, 'its database has ended');
+    this.#available = this.#startAgain(ranMs, 'its database exited');
     this.#options.changed();
   }
 
@@ -103,8 +103,7 @@ export class SupervisedDatabase {
     let problem = firstProblem;
     let told: string | null = null;
     for (let lastRunMs = ranMs; !signal.aborted; lastRunMs = 0) {
-      if (problem !== told)
-        this.#options.notice({ level: 'error', message: `${problem}; it is tried until it starts` });
+      if (problem !== told) this.#options.notice({ level: 'error', message: `${problem}; retrying` });
       told = problem;
       await delay(this.#delay.next(lastRunMs), undefined, { signal }).catch(() => undefined);
       if (signal.aborted) return;

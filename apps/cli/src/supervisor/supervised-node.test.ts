@@ -63,7 +63,7 @@ describe('a node whose database ends and is started again', () => {
     endDatabase();
     await vi.waitUntil(() => startedWith.length === 2, { timeout: LIMIT_MS });
     expect(startedWith).toEqual(['first', 'second']);
-    expect(notices).toContainEqual(expect.stringContaining('its database is a new one'));
+    expect(notices).toContainEqual(expect.stringContaining('its database was replaced'));
     await stop(node);
   });
 

@@ -177,7 +177,7 @@ export class SupervisedNode {
   /** The server knows only the URL that it was started with: it would be refused for ever. */
   #databaseReplaced(): void {
     if (this.#stopping) return;
-    const message = 'its database is a new one; it is started again on it, and gets everything from the others';
+    const message = 'its database was replaced; restarting the node to resync from the leader';
     this.#options.events.notice(this.description.id, { level: 'warn', message });
     void this.#server?.stop(STOP_GRACE_MS);
   }

@@ -43,8 +43,8 @@ function deathText({ id, exit, reason, restartInMs, removed }: NodeDeath): strin
   const why = exit.signal !== null || reason === null ? '' : ` (${reason})`;
   const next =
     restartInMs === null
-      ? 'it stays down: without storage it has forgotten its votes'
-      : `starting it again in ${formatDuration(restartInMs)}`;
+      ? 'not restarting it: memory storage has lost its Raft state'
+      : `restarting in ${formatDuration(restartInMs)}`;
   return `${id} ${describeExit(exit)}${why}; ${next}`;
 }
 
