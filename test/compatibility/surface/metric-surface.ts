@@ -9,3 +9,12 @@ export function readMetricSurface(text: string): MetricSurface {
   });
   return Object.fromEntries(metrics);
 }
+
+export function metricBreaks(released: MetricSurface, current: MetricSurface): string[] {
+  return Object.entries(released).flatMap(([name, { type, labels }]) => {
+    const metric = current[name];
+    if (metric === undefined) return [`${name}: removed`];
+    if (metric.type !== type) return [`${name}: type changed`];
+    return labels.filter((label) => !metric.labels.includes(label)).map((label) => `${name} label ${label}: removed`);
+  });
+}

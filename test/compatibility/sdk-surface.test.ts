@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { ROOT } from '../tidy/source-files.js';
+import { fixtureText } from './fixture.js';
+import { sdkBreaks } from './surface/sdk-breaks.js';
+import { emitDeclarations, parseDeclarations } from './surface/sdk-declarations.js';
+
+const RELEASED = fixtureText('sdk-declarations.txt');
+
+function breaksAfterEdit(from: string, to: string): string[] {
+  expect(RELEASED).toContain(from);
+  return sdkBreaks(parseDeclarations(RELEASED), parseDeclarations(RELEASED.replace(from, to)));
+}
+
+describe('the SDK declarations', () => {
+  it('keep everything that the release declared', () => {
+    expect(sdkBreaks(parseDeclarations(RELEASED), emitDeclarations(ROOT))).toEqual([]);
+  });
+});
+
+describe('the comparison of declarations', () => {
+  it.each([
+    ['guardFence: removed', ', guardFence }', ' }'],
+    ['Lock: exported as a type only', 'export { Lock }', 'export type { Lock }'],
+    ['.assertHeld: removed', 'assertHeld(): void;', 'private assertHeld;'],
+    ['connect(options).clientName: removed', 'readonly clientName?: string;', ''],
+    ['connect(options).token: now required', 'readonly clientName?', 'token: string; $&'],
+    ['.lock(name): changed from string to "a"', 'lock(name: string)', "lock(name: 'a')"],
+    ['.lock(): requires more arguments', 'lock(name: string', '$&, mode: string'],
+    ['.put(value): no longer includes Uint8Array', 'ValueInput = string | Uint8Array', 'ValueInput = string'],
+    ['.acquire()<>: changed from Lock to Lock | null', 'Promise<Lock>', 'Promise<Lock | null>'],
+    ['no longer includes "CLIENT_CLOSED"', " | 'CLIENT_CLOSED'", ''],
+    ['.on(name): no longer includes "sessionLost"', 'sessionLost: {', 'lost: {'],
+    ['.inspect()<>.queue<>.waitedMs: removed', 'readonly waitedMs: number;', ''],
+    ['.run(work)(context).lock: changed', 'readonly lock: Lock;', 'readonly lock?: Lock;'],
+    ['LatchkeyError(info): removed', 'message: string, info?: ErrorInfo)', 'message: string)'],
+  ])('reports %s', (problem, from, to) => {
+    expect(breaksAfterEdit(from, to)).toContainEqual(expect.stringContaining(problem));
+  });
+
+  it.each([
+    ['a new method', 'assertHeld(): void;', '$& extend(): void;'],
+    ['a new overload', 'lock(name: string)', 'lock(id: number): void; $&'],
+    ['a new optional parameter', 'lock(name: string', '$&, mode?: string'],
+    ['a new option', 'readonly clientName?', 'token?: string; $&'],
+    ['a new field of a result', 'readonly waitedMs: number;', '$& weight: number;'],
+    ['a new error code', " | 'CLIENT_CLOSED'", "$& | 'NEW'"],
+    ['a new event', 'sessionLost: {', 'warning: string; $&'],
+    ['a wider input', 'ValueInput = string', '$& | number'],
+    ['a change of internals', 'constructor(core: ClientCore', 'private other; $&, more: number'],
+  ])('accepts %s', (_change, from, to) => {
+    expect(breaksAfterEdit(from, to)).toEqual([]);
+  });
+});

@@ -1,0 +1,41 @@
+import { describe, expect, it } from 'vitest';
+import { StateMachine } from '@latchkey/state-machine';
+import { commandOf, proposedAtMsOf } from '../../libs/replica/src/proposals/proposal-envelope.js';
+import { decodeEntries } from '../../libs/storage-postgres/src/codec/entries-codec.js';
+import { EXPECTED, fixtureText } from './fixture.js';
+
+const LOG_ROW = /^INSERT INTO latchkey\.log_segment_\d+ VALUES \((\d+), (\d+), (\d+), .*'\\x(\w+)'\);$/gm;
+
+function replay(dump: string): { readonly revision: number; readonly stateHash: string } {
+  const entries = [...dump.matchAll(LOG_ROW)].flatMap(([, first, last, term, hex = '']) =>
+    decodeEntries(Buffer.from(hex, 'hex'), {
+      firstIndex: Number(first),
+      firstTerm: Number(term),
+      count: Number(last) - Number(first) + 1,
+    }),
+  );
+  const machine = new StateMachine();
+  for (const entry of entries.toSorted((a, b) => a.index - b.index)) {
+    if (entry.type === 'command')
+      machine.apply({
+        index: entry.index,
+        term: entry.term,
+        proposedAtMs: proposedAtMsOf(entry.data),
+        command: commandOf(entry.data),
+      });
+    else machine.advance(entry.index, entry.term);
+  }
+  return { revision: machine.revision, stateHash: machine.stateHash };
+}
+
+// Nodes compare state hashes, so in a mixed cluster any difference here would be reported as a diverged node.
+describe('the log of the release, applied by the current state machine', () => {
+  it('gives the released revision and state hash', () => {
+    expect(replay(fixtureText('n1.sql'))).toEqual({ revision: EXPECTED.revision, stateHash: EXPECTED.stateHash });
+  });
+
+  it('gives another hash when one stored value differs', () => {
+    const hex = (text: string): string => Buffer.from(text).toString('hex');
+    expect(replay(fixtureText('n1.sql').replace(hex('alive'), hex('alike'))).stateHash).not.toBe(EXPECTED.stateHash);
+  });
+});
