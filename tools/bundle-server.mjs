@@ -1,8 +1,9 @@
 // Bundles the built server with its libraries, because loading a few large files takes a third of the CPU of loading 1,500 small ones
 // (docs/decisions/0021-bundled-server.md).
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
+import { writeLicenses } from './packaging/licenses.mjs';
 
 const LIBRARY = /[\\/]node_modules[\\/]/;
 /** Native code, and what libraries only try to load: found in node_modules as ever, or not at all. */
@@ -11,6 +12,19 @@ const OPTIONAL = [
   /^@fastify\//,
   /^(lmdb|bufferutil|utf-8-validate|pg-native|msgpackr-extract)$/,
 ];
+
+/** The programs, then the public entry points. They share chunks, so that a plug-in and its node use the same classes. */
+const ENTRIES = ['main', 'backup/restore-main', 'package/server', 'package/replica', 'package/conformance'];
+const SWAGGER_UI = ['swagger-ui.css', 'swagger-ui-bundle.js', 'swagger-ui-bundle.js.LICENSE.txt', 'favicon-32x32.png'];
+
+/** The module that an application imports must be made with that application's Nest. The node itself uses the bundled one. */
+const hostNest = {
+  name: 'host-nest',
+  resolveId: {
+    filter: { id: /^@nestjs\/common$/ },
+    handler: (id, importer) => (importer.endsWith('latchkey-server.module.js') ? { id, external: true } : null),
+  },
+};
 
 /** Positions in the sources, where a stack should point; none in libraries, which would make the maps large. */
 const sourcePositions = {
@@ -34,12 +48,12 @@ export async function bundleServer(root) {
   const bundle = await rolldown({
     cwd: root,
     platform: 'node',
-    input: { main: join(sources, 'main.js'), 'backup/restore-main': join(sources, 'backup/restore-main.js') },
+    input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(sources, `${entry}.js`)])),
     external: OPTIONAL,
-    plugins: [sourcePositions],
+    plugins: [hostNest, sourcePositions],
     logLevel: 'warn',
   });
-  await bundle.write({
+  const { output } = await bundle.write({
     dir: folder,
     format: 'esm',
     sourcemap: true,
@@ -47,4 +61,7 @@ export async function bundleServer(root) {
     chunkFileNames: 'chunks/[name]-[hash].js',
   });
   await bundle.close();
+  const swaggerUi = join(root, 'node_modules/swagger-ui-dist');
+  for (const file of SWAGGER_UI) cpSync(join(swaggerUi, file), join(folder, 'swagger-ui', file));
+  writeLicenses([swaggerUi, ...output.flatMap((chunk) => chunk.moduleIds ?? [])], folder);
 }

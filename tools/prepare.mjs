@@ -1,7 +1,10 @@
 // Builds what the `latchkey` package ships. npm runs this before it packs the checkout or installs it from a git URL.
 import { execFileSync } from 'node:child_process';
 import { relative } from 'node:path';
-import { ROOT } from './build-cache.mjs';
+import { buildIfStale, ROOT } from './build-cache.mjs';
+import { emitDeclarations } from './packaging/declarations.mjs';
+
+const PUBLIC_ENTRIES = ['server', 'replica', 'conformance'].map((name) => `apps/server/src/package/${name}.ts`);
 
 const { npm_command: command, npm_config_local_prefix: project = '', npm_config_global: isGlobal } = process.env;
 // npm also runs `prepare` after installing the checkout's own dependencies, when no package is being made.
@@ -9,4 +12,5 @@ const isOwnInstall = ['ci', 'install'].includes(command) && isGlobal !== 'true' 
 
 if (!isOwnInstall) {
   execFileSync(process.execPath, ['tools/build.mjs', 'server', 'cli'], { cwd: ROOT, stdio: 'inherit' });
+  await buildIfStale('dist/types', (folder) => emitDeclarations(PUBLIC_ENTRIES, folder));
 }

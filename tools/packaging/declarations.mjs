@@ -21,6 +21,7 @@ export async function emitDeclarations(entries, outDir) {
       declaration: true,
       emitDeclarationOnly: true,
       noCheck: true,
+      stripInternal: true,
       incremental: false,
       rootDir: ROOT,
       outDir,

@@ -1,6 +1,7 @@
 import { Module, type DynamicModule } from '@nestjs/common';
 import type { Loggers } from '@latchkey/node-service';
 import { BackupModule } from './backup/backup.module.js';
+import { createPeerTransport, createStores } from './cluster/adapters.js';
 import { NodeModule } from './cluster/node.module.js';
 import { DocsModule } from './docs/docs.module.js';
 import { GatewayModule } from './gateway/gateway.module.js';
@@ -9,10 +10,19 @@ import type { NodeSettings } from './settings/settings.js';
 
 @Module({})
 export class AppModule {
-  static register(settings: NodeSettings, loggers: Loggers): DynamicModule {
+  static async register(settings: NodeSettings, loggers: Loggers): Promise<DynamicModule> {
+    // Outside a provider, because Nest would log a plug-in's wrong setting with a stack trace.
+    const stores = await createStores(settings);
+    const transport = await createPeerTransport(settings, loggers.part('peers'));
     return {
       module: AppModule,
-      imports: [NodeModule.forRoot({ settings, loggers }), GatewayModule, BackupModule, HttpModule, DocsModule],
+      imports: [
+        NodeModule.forRoot({ settings, loggers, stores, transport }),
+        GatewayModule,
+        BackupModule,
+        HttpModule,
+        DocsModule,
+      ],
     };
   }
 }

@@ -68,7 +68,7 @@ async function createApp(
   loggers: Loggers,
   onBug: (error: unknown) => void,
 ): Promise<NestExpressApplication> {
-  const app = await NestFactory.create<NestExpressApplication>(AppModule.register(settings, loggers), {
+  const app = await NestFactory.create<NestExpressApplication>(await AppModule.register(settings, loggers), {
     logger: new NestLogger(loggers.part('nest')),
     bodyParser: false,
     abortOnError: false,

@@ -49,7 +49,7 @@ function exitForStart(error: unknown): never {
   if (code === 'EADDRINUSE' || code === 'EACCES' || code === 'EADDRNOTAVAIL')
     exitWithLine(`cannot listen: ${message}`, EXIT.portInUse);
   if (error instanceof LogStoreError) exitForDatabase(error);
-  exitWithLine(message, EXIT.failed);
+  exitWithLine(message, error instanceof SettingsError ? EXIT.wrongSetting : EXIT.failed);
 }
 
 /** The whole life of the process `latchkey node`: settings from the environment, start, signals, exit codes. */
@@ -77,7 +77,9 @@ export async function runNode(): Promise<void> {
     onRemoved: () => void starting.then((node) => leave(node, logger), exitForStart),
   });
   const node = await starting.catch(exitForStart);
-  logger.info('started', { url: node.url, cluster: settings.clusterId, storage: settings.storage });
+  // A plug-in's options may hold secrets.
+  const storage = typeof settings.storage === 'string' ? settings.storage : String(settings.storage.source);
+  logger.info('started', { url: node.url, cluster: settings.clusterId, storage });
   let isStopping = false;
   const stop = (signal: string): void => {
     // A Ctrl-C comes twice, from the terminal and from the command line above; without a listener the second would end the process.

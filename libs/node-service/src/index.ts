@@ -2,7 +2,13 @@ export { Administration } from './administration/administration.js';
 export { ClusterNode, type ReplicaFactory } from './cluster/cluster-node.js';
 export { NodeEvents } from './cluster/node-events.js';
 export { NodeStatus } from './cluster/node-status.js';
-export { knownPeers } from './cluster/replica-options.js';
+export {
+  checkpointPace,
+  knownPeers,
+  raftConfig,
+  randomIncarnation,
+  REPLICA_LIMITS,
+} from './cluster/replica-options.js';
 export { SoloTransport } from './cluster/solo-transport.js';
 export { SystemClock } from './cluster/system-clock.js';
 export { VERSION } from './cluster/version.js';

@@ -20,6 +20,9 @@ const OF_THE_DATABASE = [
   'LATCHKEY_PEERS',
   'LATCHKEY_DATABASE_URL',
   'LATCHKEY_DATA_DIR',
+  'LATCHKEY_STORAGE',
+  'LATCHKEY_STORAGE_OPTIONS',
+  'LATCHKEY_STORAGE_OPTIONS_FILE',
 ] as const;
 
 /**
@@ -41,8 +44,9 @@ export async function runRestore(): Promise<void> {
 
 function settingsFrom(variables: Readonly<Record<string, string | undefined>>): NodeSettings {
   const wanted = Object.fromEntries(OF_THE_DATABASE.map((name) => [name, variables[name]]));
-  const storage = variables['LATCHKEY_STORAGE'] === 'embedded' ? 'embedded' : 'postgres';
-  return readSettings({ ...wanted, LATCHKEY_STORAGE: storage, LATCHKEY_PEER_SECRET: UNUSED_SECRET });
+  if (wanted['LATCHKEY_STORAGE'] === 'memory')
+    throw new SettingsError('LATCHKEY_STORAGE', 'a restore needs a durable store');
+  return readSettings({ ...wanted, LATCHKEY_PEER_SECRET: UNUSED_SECRET });
 }
 
 function reasonOf(error: unknown): string {

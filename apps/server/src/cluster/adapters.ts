@@ -1,6 +1,7 @@
-import { randomUUID } from 'node:crypto';
 import { knownPeers, SoloTransport, type PartLogger, type Stores } from '@latchkey/node-service';
 import type { PeerTransport } from '@latchkey/replica';
+import { createPluginStores, createPluginTransport } from '../plugins/load-plugin.js';
+import { createEmbeddedStores, createMemoryStores } from '../plugins/stock-adapters.js';
 import type { NodeSettings } from '../settings/settings.js';
 
 /** A write that hangs for so long is given up, and the node is silent until its database works: well after a leader has given way. */
@@ -8,34 +9,27 @@ const PERSIST_ELECTION_TIMEOUTS = 10;
 /** Disks have bad moments, also under nodes that are told to be quick. */
 const MIN_PERSIST_TIMEOUT_MS = 5_000;
 
-/** The only place that knows which stores and which transport there are. Those that are not chosen are not loaded. */
+/** The only place that chooses the stores and the transport. Those that are not chosen are not loaded. */
 export async function createStores(settings: NodeSettings): Promise<Stores> {
   const { nodeId, clusterId, databaseUrl } = settings;
   switch (settings.storage) {
-    case 'memory': {
-      const memory = await import('./memory-log-store.js');
-      const disk = new memory.MemoryDisk(randomUUID());
-      return {
-        logStore: new memory.MemoryLogStore(disk),
-        checkpoints: new memory.MemoryCheckpointStore(disk),
-        identity: new memory.MemoryIdentityStore(disk),
-        verifier: null,
-      };
-    }
-    case 'embedded': {
-      const { createLmdbStores } = await import('./lmdb-log-store.js');
-      return createLmdbStores({ directory: settings.dataDir, nodeId, clusterId });
-    }
+    case 'memory':
+      return createMemoryStores();
+    case 'embedded':
+      return createEmbeddedStores(settings);
     case 'postgres': {
       const { createPostgresStores } = await import('./postgres-log-store.js');
       const persistTimeoutMs = Math.max(MIN_PERSIST_TIMEOUT_MS, PERSIST_ELECTION_TIMEOUTS * settings.electionTimeoutMs);
       return createPostgresStores({ url: databaseUrl, nodeId, clusterId, persistTimeoutMs });
     }
+    default:
+      return createPluginStores(settings.storage, settings);
   }
 }
 
 export async function createPeerTransport(settings: NodeSettings, logger: PartLogger): Promise<PeerTransport> {
   const { nodeId, clusterId, peerHost, peerPort, peerSecret } = settings;
+  if (settings.transport !== 'socketio') return createPluginTransport(settings.transport, settings, logger);
   // A secret says that others may come: then also a cluster of one listens.
   if (peerSecret === '') return new SoloTransport();
   const { createSocketIoTransport } = await import('./socketio-peer-transport.js');

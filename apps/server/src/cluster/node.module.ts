@@ -12,7 +12,6 @@ import {
   WatchOpener,
   type Loggers,
   type NodeService,
-  type PartLogger,
   type Stores,
 } from '@latchkey/node-service';
 import type { Clock, PeerTransport } from '@latchkey/replica';
@@ -26,9 +25,9 @@ export type NodeModuleOptions = {
   readonly settings: NodeSettings;
   readonly loggers: Loggers;
   /** Default: the store that the settings name. */
-  readonly createStores?: (settings: NodeSettings) => Stores | Promise<Stores>;
+  readonly stores?: Stores;
   /** Default: the transport that the settings name. */
-  readonly createTransport?: (settings: NodeSettings, logger: PartLogger) => PeerTransport | Promise<PeerTransport>;
+  readonly transport?: PeerTransport;
 };
 
 const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<NodeModuleOptions>()
@@ -38,9 +37,9 @@ const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModule
 async function nodeServiceOf(options: NodeModuleOptions, clock: Clock): Promise<NodeService> {
   const { settings, loggers } = options;
   return createNodeService({
-    options: { ...settings, canHavePeers: settings.peerSecret !== '' || options.createTransport !== undefined },
-    stores: await (options.createStores ?? createStores)(settings),
-    transport: await (options.createTransport ?? createPeerTransport)(settings, loggers.part('peers')),
+    options: { ...settings, canHavePeers: settings.peerSecret !== '' || settings.transport !== 'socketio' },
+    stores: options.stores ?? (await createStores(settings)),
+    transport: options.transport ?? (await createPeerTransport(settings, loggers.part('peers'))),
     clock,
     random: SYSTEM_RANDOM,
     loggers,

@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { INestApplication } from '@nestjs/common';
 
 const ASSETS: ReadonlyMap<string, string> = new Map([
@@ -55,8 +57,10 @@ export class ApiDocs {
   }
 }
 
-/** Of the version that @nestjs/swagger itself depends on. */
+/** Of the version that @nestjs/swagger itself depends on. The bundle has a copy beside its chunks. */
 function assetFolder(): string {
+  const bundled = fileURLToPath(new URL('../swagger-ui', import.meta.url));
+  if (existsSync(bundled)) return bundled;
   const own = createRequire(import.meta.url);
   const swagger = createRequire(own.resolve('@nestjs/swagger'));
   return dirname(swagger.resolve('swagger-ui-dist/package.json'));

@@ -1,6 +1,5 @@
 import { IsIn, IsInt, IsString, Matches, Max, Min } from 'class-validator';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
-import { STORAGE_KINDS, type StorageKind } from './settings.js';
 
 const MAX_PORT = 65_535;
 /** Apart from its own values a node keeps at least this much history, or a watch would be cut off by the next write. */
@@ -46,8 +45,21 @@ export class Environment {
   @Max(MAX_PORT, { message: 'must be a port: 0 to 65535' })
   LATCHKEY_PEER_PORT = 7401;
 
-  @IsIn(STORAGE_KINDS, { message: 'must be postgres, embedded or memory' })
-  LATCHKEY_STORAGE: StorageKind = 'postgres';
+  /** `postgres`, `embedded`, `memory`, or the module of a plug-in. */
+  @IsString()
+  LATCHKEY_STORAGE = 'postgres';
+
+  /** A JSON object for the storage plug-in. */
+  @IsString()
+  LATCHKEY_STORAGE_OPTIONS = '';
+
+  /** `socketio`, or the module of a plug-in. */
+  @IsString()
+  LATCHKEY_TRANSPORT = 'socketio';
+
+  /** A JSON object for the transport plug-in. */
+  @IsString()
+  LATCHKEY_TRANSPORT_OPTIONS = '';
 
   @Matches(/^$|^postgres(ql)?:\/\/\S+$/, {
     message: 'must be a URL such as postgres://user:password@host:5432/database',
@@ -121,7 +133,12 @@ export class Environment {
 export type VariableName = keyof Environment;
 
 /** Variables whose value may stand in a file named by `<variable>_FILE`, so that it is not in the environment. */
-export const SECRET_VARIABLES: readonly VariableName[] = ['LATCHKEY_PEER_SECRET', 'LATCHKEY_DATABASE_URL'];
+export const SECRET_VARIABLES: readonly VariableName[] = [
+  'LATCHKEY_PEER_SECRET',
+  'LATCHKEY_DATABASE_URL',
+  'LATCHKEY_STORAGE_OPTIONS',
+  'LATCHKEY_TRANSPORT_OPTIONS',
+];
 
 /** Of the same family, read by the command line or handed to the commands that it runs. */
 export const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { validateSync } from 'class-validator';
 import { MAX_VOTERS, nodeId } from '@latchkey/raft';
+import type { PluginFactories } from '../plugins/plugin.js';
 import { Environment, FOREIGN_VARIABLES, SECRET_VARIABLES, type VariableName } from './environment.js';
 import { parseLogLevels, parsePeers } from './list-settings.js';
+import { readAdapters } from './plugin-settings.js';
 import type { NodeSettings } from './settings.js';
 import { SettingsError } from './settings-error.js';
 
@@ -22,19 +24,19 @@ const isServiceAddress = (name: string, value = ''): boolean => name.endsWith('_
  * The node's settings from its environment.
  * @throws SettingsError for the first wrong variable, also for one that nobody knows (a typing error would be silent otherwise)
  */
-export function readSettings(variables: Variables): NodeSettings {
+export function readSettings(variables: Variables, factories: PluginFactories = {}): NodeSettings {
   refuseUnknown(variables);
   const environment = new Environment();
   for (const name of variableNames(environment)) assign(environment, name, valueOf(variables, name));
   const [problem] = validateSync(environment, { stopAtFirstError: true });
   if (problem !== undefined)
     throw new SettingsError(problem.property, Object.values(problem.constraints ?? {})[0] ?? 'is not valid');
-  return checkTogether(environment);
+  return checkTogether(environment, factories);
 }
 
-function checkTogether(environment: Environment): NodeSettings {
+function checkTogether(environment: Environment, factories: PluginFactories): NodeSettings {
   const ownId = nodeId(environment.LATCHKEY_NODE_ID);
-  const storage = environment.LATCHKEY_STORAGE;
+  const { storage, transport } = readAdapters(environment, factories);
   const listed = parsePeers(environment.LATCHKEY_PEERS);
   const ownUrl = `http://${environment.LATCHKEY_PEER_HOST}:${environment.LATCHKEY_PEER_PORT}`;
   const peers = listed.size === 0 ? new Map([[ownId, ownUrl]]) : listed;
@@ -49,7 +51,7 @@ function checkTogether(environment: Environment): NodeSettings {
     throw new SettingsError('LATCHKEY_PEERS', `a cluster has at most ${MAX_VOTERS} voters, not ${peers.size}`);
   const joiningPeers = new Map(parsePeers(environment.LATCHKEY_JOINING_PEERS, 'LATCHKEY_JOINING_PEERS'));
   for (const id of peers.keys()) joiningPeers.delete(id);
-  if (peers.size + joiningPeers.size > 1 && environment.LATCHKEY_PEER_SECRET === '')
+  if (transport === 'socketio' && peers.size + joiningPeers.size > 1 && environment.LATCHKEY_PEER_SECRET === '')
     throw new SettingsError(
       'LATCHKEY_PEER_SECRET',
       'is needed by a cluster of several nodes (or LATCHKEY_PEER_SECRET_FILE)',
@@ -79,7 +81,8 @@ function checkTogether(environment: Environment): NodeSettings {
     peerHost: environment.LATCHKEY_PEER_HOST,
     peerPort: environment.LATCHKEY_PEER_PORT,
     storage,
-    databaseUrl: storage === 'postgres' ? environment.LATCHKEY_DATABASE_URL : '',
+    transport,
+    databaseUrl: storage === 'postgres' || typeof storage === 'object' ? environment.LATCHKEY_DATABASE_URL : '',
     dataDir: environment.LATCHKEY_DATA_DIR,
     peerSecret: environment.LATCHKEY_PEER_SECRET,
     heartbeatMs: environment.LATCHKEY_HEARTBEAT_MS,

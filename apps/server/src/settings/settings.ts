@@ -1,4 +1,5 @@
 import type { NodeOptions } from '@latchkey/node-service';
+import type { Plugin, StorageFactory, TransportFactory } from '../plugins/plugin.js';
 
 export const SETTINGS = Symbol('NodeSettings');
 
@@ -18,8 +19,9 @@ export type NodeSettings = Omit<NodeOptions, 'canHavePeers'> & {
   readonly maxEventStreams: number;
   readonly peerHost: string;
   readonly peerPort: number;
-  readonly storage: StorageKind;
-  /** Empty unless the storage is `postgres`. */
+  readonly storage: StorageKind | Plugin<StorageFactory>;
+  readonly transport: 'socketio' | Plugin<TransportFactory>;
+  /** Empty unless the storage is `postgres` or a plug-in. */
   readonly databaseUrl: string;
   /** The directory of the `embedded` store. */
   readonly dataDir: string;

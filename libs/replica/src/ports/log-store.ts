@@ -75,4 +75,10 @@ export class LogStoreError extends Error {
     super(message, options);
     this.summary = summary;
   }
+
+  /** By name, because a plug-in may import this class from another installed copy of the package. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    const isOtherCopy = this === LogStoreError && value instanceof Error && value.name === 'LogStoreError';
+    return isOtherCopy || super[Symbol.hasInstance](value);
+  }
 }

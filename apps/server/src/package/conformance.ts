@@ -1,0 +1,18 @@
+// The public entry point `latchkey/conformance` (docs/plugins.md).
+export {
+  checkpointStoreChecks,
+  damagedIdentityStoreChecks,
+  identityStoreChecks,
+  interruptedCheckpointChecks,
+  interruptedPersistChecks,
+  logStoreChecks,
+  peerTransportChecks,
+  registerConformance,
+} from '@latchkey/conformance';
+export type {
+  CheckpointStorePlace,
+  ConformanceCheck,
+  IdentityStorePlace,
+  LogStorePlace,
+  TransportCluster,
+} from '@latchkey/conformance';

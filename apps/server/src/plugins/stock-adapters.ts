@@ -1,0 +1,49 @@
+// The built-in adapters as plug-in factories, so that a plug-in can wrap one. Each is loaded on first use.
+import { randomUUID } from 'node:crypto';
+import type { Stores } from '@latchkey/node-service';
+import type { PeerTransport } from '@latchkey/replica';
+import type { StorageContext, TransportContext } from './plugin.js';
+
+/** Stores that lose everything when the process ends. */
+export async function createMemoryStores(): Promise<Stores> {
+  const memory = await import('../cluster/memory-log-store.js');
+  const disk = new memory.MemoryDisk(randomUUID());
+  return {
+    logStore: new memory.MemoryLogStore(disk),
+    checkpoints: new memory.MemoryCheckpointStore(disk),
+    identity: new memory.MemoryIdentityStore(disk),
+    verifier: null,
+  };
+}
+
+/** The embedded store, in `dataDir`. */
+export async function createEmbeddedStores(
+  context: Pick<StorageContext, 'nodeId' | 'clusterId' | 'dataDir'>,
+): Promise<Stores> {
+  const { nodeId, clusterId, dataDir } = context;
+  if (!dataDir) throw new Error('the embedded store needs a dataDir');
+  const { createLmdbStores } = await import('../cluster/lmdb-log-store.js');
+  return createLmdbStores({ directory: dataDir, nodeId, clusterId });
+}
+
+/** The Postgres store, at `databaseUrl`. */
+export async function createPostgresStores(
+  context: Pick<StorageContext, 'nodeId' | 'clusterId' | 'databaseUrl'>,
+): Promise<Stores> {
+  const { nodeId, clusterId, databaseUrl } = context;
+  if (!databaseUrl) throw new Error('the Postgres store needs a databaseUrl');
+  const postgres = await import('../cluster/postgres-log-store.js');
+  return postgres.createPostgresStores({ url: databaseUrl, nodeId, clusterId });
+}
+
+/** The Socket.IO transport. It needs a `secret` of at least 16 bytes. */
+export async function createSocketIoTransport({
+  logger,
+  ...context
+}: Omit<TransportContext, 'options'>): Promise<PeerTransport> {
+  const socketIo = await import('../cluster/socketio-peer-transport.js');
+  return socketIo.createSocketIoTransport({
+    ...context,
+    observer: { warning: (message, details) => logger.warn(message, details) },
+  });
+}
