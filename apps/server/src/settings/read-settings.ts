@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { validateSync } from 'class-validator';
 import { MAX_VOTERS, nodeId } from '@latchkey/raft';
 import type { PluginFactories } from '../plugins/plugin.js';
+import { listenHost, urlHost } from './addresses.js';
 import { Environment, FOREIGN_VARIABLES, SECRET_VARIABLES, type VariableName } from './environment.js';
 import { parseLogLevels, parsePeers } from './list-settings.js';
 import { readAdapters } from './plugin-settings.js';
@@ -38,7 +39,7 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
   const ownId = nodeId(environment.LATCHKEY_NODE_ID);
   const { storage, transport } = readAdapters(environment, factories);
   const listed = parsePeers(environment.LATCHKEY_PEERS);
-  const ownUrl = `http://${environment.LATCHKEY_PEER_HOST}:${environment.LATCHKEY_PEER_PORT}`;
+  const ownUrl = `http://${urlHost(environment.LATCHKEY_PEER_HOST)}:${environment.LATCHKEY_PEER_PORT}`;
   const peers = listed.size === 0 ? new Map([[ownId, ownUrl]]) : listed;
   if (!peers.has(ownId)) throw new SettingsError('LATCHKEY_PEERS', `this node, ${ownId}, is not among them`);
   const join = environment.LATCHKEY_JOIN === 'true';
@@ -74,11 +75,11 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
     peers,
     joiningPeers,
     join,
-    clientHost: environment.LATCHKEY_CLIENT_HOST,
+    clientHost: listenHost(environment.LATCHKEY_CLIENT_HOST, 'LATCHKEY_CLIENT_HOST'),
     clientPort: environment.LATCHKEY_CLIENT_PORT,
     maxConnections: environment.LATCHKEY_MAX_CONNECTIONS,
     maxEventStreams: environment.LATCHKEY_MAX_EVENT_STREAMS,
-    peerHost: environment.LATCHKEY_PEER_HOST,
+    peerHost: listenHost(environment.LATCHKEY_PEER_HOST, 'LATCHKEY_PEER_HOST'),
     peerPort: environment.LATCHKEY_PEER_PORT,
     storage,
     transport,
