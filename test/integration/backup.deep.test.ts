@@ -256,7 +256,7 @@ describe('a restore that must not be', () => {
   it('is refused when the file is cut off', async () => {
     const cut = join(directory, 'cut.backup');
     writeFileSync(cut, readFileSync(file).subarray(0, -1));
-    await expectRefusal(cut, /ends too early/);
+    await expectRefusal(cut, /is truncated/);
   });
 
   it('is refused for a cluster that has the id of the old one', async () => {
@@ -266,7 +266,7 @@ describe('a restore that must not be', () => {
   it('is refused for a database that holds a node, of whichever cluster, and leaves it as it is', async () => {
     await expectRefusal(file, /belongs to node n1 of cluster test/, { databaseUrl: old.databaseUrl('n1') });
     const restored = await restoredOnce();
-    await expectRefusal(file, /holds the data of a node already/, { databaseUrl: restored });
+    await expectRefusal(file, /already contains node data/, { databaseUrl: restored });
   });
 
   it('says which argument is missing, or wrong', async () => {

@@ -155,7 +155,7 @@ describe('a node whose database, FAILURE-MODES 29, 32,', () => {
       );
       const ready = await fetch(`${cluster.url(harmed)}/readyz`);
       expect(ready.status).toBe(503);
-      expect(await ready.text()).toContain('another one than the cluster knows');
+      expect(await ready.text()).toContain('database was replaced');
       expect(await (await fetch(`${cluster.url(harmed)}/metrics`)).text()).toContain(
         'latchkey_rejoining{reason="replaced"} 1',
       );

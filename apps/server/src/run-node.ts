@@ -63,7 +63,7 @@ export async function runNode(): Promise<void> {
     if (error instanceof LogStoreError) exitForDatabase(error);
     if (error instanceof HistoryLostError)
       exitWithLine(
-        `what this node holds is wrong (${error.reason}), it begins anew when it is started again: ${error.message}`,
+        `local state is invalid (${error.reason}); restart the node to resync it from the leader: ${error.message}`,
         EXIT.historyLost,
       );
     process.exit(EXIT.failed);
@@ -95,7 +95,7 @@ export async function runNode(): Promise<void> {
 
 /** What the others have decided. Its data is of no use to it any more; under its name it may come back as a new node only. */
 async function leave(node: RunningNode, logger: PartLogger): Promise<void> {
-  const line = 'removed from the cluster; to come back it needs an empty database and LATCHKEY_JOIN=true';
+  const line = 'removed from the cluster; to rejoin, start with an empty database and LATCHKEY_JOIN=true';
   logger.warn(line);
   setTimeout(() => exitWithLine(line, EXIT.removed), MAX_STOP_MS).unref();
   await node.stop().catch(() => undefined);

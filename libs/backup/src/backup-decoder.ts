@@ -51,7 +51,7 @@ export class BackupDecoder {
 
   /** The file ended with the last chunk. @throws BackupDamaged when it is not whole */
   finish(): BackupSummary {
-    checkBackup(this.next === 'nothing', 'it ends too early');
+    checkBackup(this.next === 'nothing', 'the file is truncated');
     return { rowCount: this.rowCount, byteCount: this.digest.byteCount, digest: this.fileDigest };
   }
 

@@ -155,7 +155,7 @@ describe('a damaged backup', () => {
       verifyBackup(chunksOf(bytes)).catch((error: unknown) => (error instanceof Error ? error.message : ''));
     expect(await messageOf(new TextEncoder().encode('{"not": "a backup"}'))).toBe('not a Latchkey backup');
     expect(await messageOf(file.with(PREFIX_BYTES - 1, 9))).toBe('version 9 of the format; this program reads 1');
-    expect(await messageOf(file.subarray(0, -1))).toBe('it ends too early');
+    expect(await messageOf(file.subarray(0, -1))).toBe('the file is truncated');
     expect(await messageOf(encodedBackup([numberedRows(3).toReversed()]))).toBe('its rows are out of order');
   });
 });

@@ -112,7 +112,7 @@ function refuseContradiction(
 
 function refuseUnlessEmpty({ hardState, base, entries, checkpoint }: DurableState): void {
   const isEmpty = hardState.currentTerm === 0 && base.index === 0 && entries.length === 0 && checkpoint === null;
-  if (!isEmpty) throw new RestoreRefused('the database holds the data of a node already; restore into an empty one');
+  if (!isEmpty) throw new RestoreRefused('the database already contains node data; restore into an empty one');
 }
 
 /** Rows that no state has are damage, though the file is as it was written. */

@@ -14,10 +14,10 @@ export type NodeStatusResult = StatusResult &
   Pick<ReplicaStatus, 'phase' | 'rejoining' | 'storeTrouble'>;
 
 const REJOIN_REASONS: Readonly<Record<RejoinReason, string>> = {
-  replaced: 'its database is another one than the cluster knows',
-  behind: 'its database holds less than it did',
+  replaced: 'its database was replaced',
+  behind: 'its database was rolled back',
   corrupt: 'its database cannot be read',
-  diverged: 'its state differs from that of the others',
+  diverged: 'its state diverged from the majority',
 };
 
 /** What this node says about itself and its cluster. */
@@ -65,7 +65,7 @@ export class NodeStatus {
     if (phase === 'removed') return 'this node was removed from the cluster';
     if (storeTrouble !== null) return `this node cannot use its database at the moment: ${storeTrouble}`;
     if (phase === 'rejoining' && rejoining !== null) {
-      return `${REJOIN_REASONS[rejoining]}: it waits to be released by the leader, and begins anew then`;
+      return `${REJOIN_REASONS[rejoining]}: waiting for the leader to let it rejoin with an empty store`;
     }
     if (this.settings.join && membership.voters.length === 0) return 'this node waits to be added to the cluster';
     if (phase === 'admitting') return whyNotAdmitted(connectedPeers);

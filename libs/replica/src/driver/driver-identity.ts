@@ -84,7 +84,7 @@ export function loseHistory<Outcome>(
   const hasVoters = status !== null && status.membership.voters.length > 0;
   const isNeeded = hasVoters && !hasQuorum(status.membership, (voter) => voter !== status.nodeId);
   if (identity?.mayLose !== true || isNeeded) return false;
-  observer.warning?.('what this node holds is wrong', { code: 'HISTORY_LOST', reason, error: why });
+  observer.warning?.('local state is invalid', { code: 'HISTORY_LOST', reason, error: why });
   void driver.endRun('rejoining', why);
   let timer: Timer | null = null;
   const end = (): void => {
