@@ -14,7 +14,12 @@ export type RestoreTarget = {
   readonly clusterId: string;
   /** `n1=http://host:7401,n2=…` */
   readonly peers: string;
-} & ({ readonly databaseUrl: string } | { readonly dataDir: string });
+} & RestoreStore;
+
+type RestoreStore =
+  | { readonly databaseUrl: string }
+  | { readonly dataDir: string }
+  | { readonly storageModule: string; readonly databaseUrl: string; readonly dataDir: string };
 
 /** As the server's process prints it. */
 export type RestoredNode = {
@@ -45,9 +50,7 @@ export async function restoreOneNode(
       LATCHKEY_NODE_ID: nodeId,
       LATCHKEY_CLUSTER_ID: clusterId,
       LATCHKEY_PEERS: peers,
-      ...('dataDir' in store
-        ? { LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: store.dataDir, LATCHKEY_DATABASE_URL: '' }
-        : { LATCHKEY_STORAGE: 'postgres', LATCHKEY_DATABASE_URL: store.databaseUrl }),
+      ...storeSettings(store),
     },
   });
   if (signal.aborted) throw failure('interrupted; nothing was restored');
@@ -82,4 +85,14 @@ function runToEnd(
     });
     if (signal.aborted) stop();
   });
+}
+
+function storeSettings(store: RestoreStore): Record<string, string> {
+  const location = {
+    LATCHKEY_DATA_DIR: 'dataDir' in store ? store.dataDir : '',
+    LATCHKEY_DATABASE_URL: 'databaseUrl' in store ? store.databaseUrl : '',
+  };
+  if ('storageModule' in store) return { ...location, LATCHKEY_STORAGE: store.storageModule };
+  const noOptions = { LATCHKEY_STORAGE_OPTIONS: '', LATCHKEY_STORAGE_OPTIONS_FILE: '' };
+  return { ...location, ...noOptions, LATCHKEY_STORAGE: 'dataDir' in store ? 'embedded' : 'postgres' };
 }

@@ -4,7 +4,7 @@ export type NodeSettings = Readonly<Record<string, string>>;
 export const DURABLE_STORAGE_KINDS = ['postgres', 'embedded'] as const;
 export const STORAGE_KINDS = [...DURABLE_STORAGE_KINDS, 'memory'] as const;
 export type DurableStorageKind = (typeof DURABLE_STORAGE_KINDS)[number];
-export type StorageKind = (typeof STORAGE_KINDS)[number];
+export type StorageKind = (typeof STORAGE_KINDS)[number] | 'plugin';
 
 export type HostAndPort = { readonly host: string; readonly port: number };
 
@@ -35,6 +35,10 @@ export type ClusterDescription = {
   readonly clusterId: string;
   readonly secret: PeerSecret;
   readonly storage: StorageKind;
+  /** A package name or an absolute path, when `storage` is `plugin`. */
+  readonly storageModule?: string;
+  /** `socketio` (the default), a package name or an absolute path. */
+  readonly transport?: string;
   /** For every node; a node's own come on top. */
   readonly settings: NodeSettings;
   readonly nodes: readonly NodeDescription[];

@@ -85,9 +85,9 @@ describe('cluster file', () => {
     ['an empty list of nodes', 'clusterId: a\nnodes: []', 'nodes: must name at least one node'],
     ['a misspelled field', `clusterId: a\nstorge: memory\n${ONE_NODE}`, 'storge: unknown field'],
     [
-      'another storage',
-      `clusterId: a\nstorage: sqlite\n${ONE_NODE}`,
-      'storage: must be one of postgres, embedded, memory',
+      'plug-in options that are no mapping',
+      `clusterId: a\nstorageOptions: fast\n${ONE_NODE}`,
+      'storageOptions must be a mapping',
     ],
     ['two secrets', `clusterId: a\nsecret: b\nsecretFile: c\n${ONE_NODE}`, 'give either secret or secretFile'],
     [

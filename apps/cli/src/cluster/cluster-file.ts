@@ -4,7 +4,6 @@ import { stringify } from 'yaml';
 import { messageOf, systemErrorCode, usageError } from '../cli-error.js';
 import {
   MAX_NODES,
-  STORAGE_KINDS,
   type ClusterDescription,
   type NodeDescription,
   type NodeSettings,
@@ -13,6 +12,7 @@ import {
 import { decodeYaml, parseYaml } from './cluster-yaml.js';
 import { FieldReader } from './field-reader.js';
 import { listenerOf, readListener, readPeerUrl } from './node-addresses.js';
+import { readAdapters, readPluginOptions } from './plugin-fields.js';
 import { assertSettingNames } from './setting-names.js';
 
 const NODE_ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
@@ -41,13 +41,12 @@ export function parseClusterFile(
   warn: (message: string) => void = () => undefined,
 ): ClusterDescription {
   const file = new FieldReader(path, '', parseYaml(text, path, warn));
-  const storage = file.oneOf('storage', STORAGE_KINDS, 'postgres');
   const description: ClusterDescription = {
     clusterId: file.text('clusterId'),
     secret: readSecret(file, path),
-    storage,
-    settings: readSettings(file),
-    nodes: file.list('nodes').map((node) => readNode(node, path)),
+    ...readAdapters(file, path),
+    settings: { ...readSettings(file), ...readPluginOptions(file) },
+    nodes: file.list('nodes').map((node) => readNode(node, file, path)),
   };
   file.end();
   if (description.nodes.length === 0) throw file.error('nodes', 'must name at least one node');
@@ -74,7 +73,7 @@ function readSettings(fields: FieldReader): NodeSettings {
   return texts;
 }
 
-function readNode(fields: FieldReader, path: string): NodeDescription {
+function readNode(fields: FieldReader, file: FieldReader, path: string): NodeDescription {
   const id = fields.text('id');
   if (!NODE_ID.test(id)) throw fields.error('id', `"${id}" must be 1 to 64 letters, digits, ".", "_" or "-"`);
   const peerUrl = readPeerUrl(fields);
@@ -88,7 +87,7 @@ function readNode(fields: FieldReader, path: string): NodeDescription {
     databaseUrl,
     ...(dataDir === null ? {} : { dataDir: resolve(dirname(path), dataDir) }),
     join: fields.flag('join'),
-    settings: readSettings(fields),
+    settings: { ...readSettings(fields), ...readPluginOptions(fields, file) },
   };
   fields.end();
   return node;
@@ -138,7 +137,8 @@ export function renderClusterFile(description: ClusterDescription, path: string)
     clusterId: description.clusterId,
     ...(secret.kind === 'file' ? { secretFile: relative(dirname(path), secret.path) } : {}),
     ...(secret.kind === 'inline' ? { secret: secret.value } : {}),
-    storage: description.storage,
+    storage: description.storageModule ?? description.storage,
+    transport: description.transport,
     ...(Object.keys(settings).length === 0 ? {} : { settings }),
     nodes: description.nodes.map((node) => ({
       id: node.id,

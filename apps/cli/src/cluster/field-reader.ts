@@ -64,14 +64,6 @@ export class FieldReader {
     return value;
   }
 
-  oneOf<Choice extends string>(field: string, choices: readonly Choice[], otherwise: Choice): Choice {
-    const value = this.optionalText(field);
-    if (value === null) return otherwise;
-    const choice = choices.find((known) => known === value);
-    if (choice === undefined) throw this.error(field, `must be one of ${choices.join(', ')}, got "${value}"`);
-    return choice;
-  }
-
   /** @param expand turns a scalar shorthand into the mapping */
   mapping(field: string, expand?: (text: string) => unknown): FieldReader | null {
     this.#read.add(field);
@@ -86,6 +78,11 @@ export class FieldReader {
     const value = this.#fields[field];
     if (!Array.isArray(value)) throw this.error(field, 'must be a list');
     return value.map((item, at) => new FieldReader(this.#file, `${this.#pathOf(field)}[${at}]`, item));
+  }
+
+  /** All fields as they are, for a mapping that a plug-in validates. */
+  values(): Readonly<Record<string, unknown>> {
+    return this.#fields;
   }
 
   /** All remaining fields as texts: numbers and booleans as YAML shows them. */

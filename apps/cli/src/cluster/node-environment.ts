@@ -18,7 +18,12 @@ const CLIENT_SETTINGS: ReadonlySet<string> = new Set([
 ]);
 
 /** A secret may come in two forms; the caller's replaces the file's, in whichever form it comes. */
-const SECRETS: readonly string[] = ['LATCHKEY_PEER_SECRET', 'LATCHKEY_DATABASE_URL'];
+const SECRETS: readonly string[] = [
+  'LATCHKEY_PEER_SECRET',
+  'LATCHKEY_DATABASE_URL',
+  'LATCHKEY_STORAGE_OPTIONS',
+  'LATCHKEY_TRANSPORT_OPTIONS',
+];
 
 /** They tell one node from another, so one value for several nodes started from here would be wrong. */
 const OF_ONE_NODE: ReadonlySet<string> = new Set([
@@ -39,6 +44,8 @@ const OF_THE_CLUSTER: ReadonlySet<string> = new Set([
   'LATCHKEY_PEERS',
   'LATCHKEY_JOINING_PEERS',
   'LATCHKEY_STORAGE',
+  'LATCHKEY_STORAGE_OPTIONS',
+  'LATCHKEY_STORAGE_OPTIONS_FILE',
   'LATCHKEY_PEER_SECRET',
   'LATCHKEY_PEER_SECRET_FILE',
 ]);
@@ -71,8 +78,9 @@ export function nodeSettings(description: ClusterDescription, node: NodeDescript
   settings['LATCHKEY_CLIENT_PORT'] = String(node.client.port);
   settings['LATCHKEY_PEER_HOST'] = node.peerListen.host;
   settings['LATCHKEY_PEER_PORT'] = String(node.peerListen.port);
-  settings['LATCHKEY_STORAGE'] = description.storage;
-  if (description.storage === 'postgres' && node.databaseUrl !== null) {
+  settings['LATCHKEY_STORAGE'] = description.storageModule ?? description.storage;
+  if (description.transport !== undefined) settings['LATCHKEY_TRANSPORT'] = description.transport;
+  if (['postgres', 'plugin'].includes(description.storage) && node.databaseUrl !== null) {
     settings['LATCHKEY_DATABASE_URL'] = node.databaseUrl;
   }
   if (node.dataDir !== undefined) settings['LATCHKEY_DATA_DIR'] = node.dataDir;

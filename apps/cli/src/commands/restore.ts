@@ -21,6 +21,7 @@ type RestoreFlags = {
   readonly databaseUrl?: string;
   readonly dataDir?: string;
   readonly storage?: DurableStorageKind;
+  readonly storageModule?: string;
   readonly nodes: number;
   readonly dryRun: boolean;
   readonly serverEntry?: string;
@@ -53,6 +54,12 @@ export function addRestoreCommand(program: Command, output: Output): void {
         .default(DEFAULT_NODES)
         .argParser(integerBetween(1, MAX_NODES)),
     )
+    .addOption(
+      new Option(
+        '--storage-module <module>',
+        'restore one node into a storage plug-in, with LATCHKEY_STORAGE_OPTIONS',
+      ).conflicts('storage'),
+    )
     .addOption(new Option('--dry-run', 'only verify the file').default(false))
     .addOption(new Option('--server-entry <file>').hideHelp())
     .action(async (file: string, flags: RestoreFlags, command: Command) => {
@@ -64,8 +71,8 @@ export function addRestoreCommand(program: Command, output: Output): void {
 type Surroundings = { readonly command: Command; readonly output: Output };
 
 async function restore(file: string, flags: RestoreFlags, { command, output }: Surroundings): Promise<void> {
-  const isOneEmbeddedNode = flags.storage === 'embedded' && flags.nodeId !== undefined;
-  const target = flags.dataDir === undefined || isOneEmbeddedNode ? targetOf(flags) : null;
+  const isOneNode = flags.storageModule !== undefined || (flags.storage === 'embedded' && flags.nodeId !== undefined);
+  const target = flags.dataDir === undefined || isOneNode ? targetOf(flags) : null;
   if (target === null) refuseSingleNodeFlags(flags);
   const { json } = globalOptions(command);
   const startedAt = performance.now();
@@ -104,11 +111,21 @@ async function intoDirectory(
   });
 }
 
-function targetOf({ nodeId, clusterId, peers, databaseUrl, storage, dataDir }: RestoreFlags): RestoreTarget {
+function targetOf({
+  nodeId,
+  clusterId,
+  peers,
+  databaseUrl,
+  storage,
+  storageModule,
+  dataDir,
+}: RestoreFlags): RestoreTarget {
   const missing = (option: string): Error => usageError(`${option} is missing (or --data-dir for a local cluster)`);
   if (nodeId === undefined) throw missing('--node-id');
   if (clusterId === undefined) throw missing('--cluster-id');
   if (peers === undefined) throw missing('--peers');
+  if (storageModule !== undefined)
+    return { nodeId, clusterId, peers, storageModule, databaseUrl: databaseUrl ?? '', dataDir: dataDir ?? '' };
   if (storage === 'embedded') {
     if (dataDir === undefined) throw usageError('--data-dir is missing: the embedded store needs a directory');
     return { nodeId, clusterId, peers, dataDir };

@@ -56,6 +56,7 @@ export function addUpCommand(program: Command, output: Output): void {
     .addOption(new Option('--stop-with-stdin', 'for programs that start it: stop when stdin closes').hideHelp())
     .action(async (flags: UpFlags, command: Command) => {
       if (flags.stopWithStdin === true) stopWithStdin();
+      warnOfStoragePlugin(output);
       const report = globalOptions(command).json ? jsonReport(output.line) : humanReport(output.line);
       const exitCode = await runUp(
         {
@@ -76,6 +77,11 @@ export function addUpCommand(program: Command, output: Output): void {
       );
       output.exitWith(exitCode);
     });
+}
+
+function warnOfStoragePlugin(output: Output): void {
+  if (['', ...STORAGE_KINDS].includes(process.env['LATCHKEY_STORAGE'] ?? '')) return;
+  output.note('latchkey: warning: "up" ignores LATCHKEY_STORAGE; run a storage plug-in with "latchkey node"');
 }
 
 function portOption(flags: string, description: string, port: number): Option {
