@@ -166,7 +166,7 @@ export default {
     {
       name: 'server-never-imports-clients',
       severity: 'error',
-      from: { path: '^apps/server/', pathNot: TEST_FILE },
+      from: { path: '^apps/server/', pathNot: [TEST_FILE, '/package/conformance[.]ts$'] },
       to: { path: '^(apps/(sdk|cli|bench|demo)|libs/(conformance|linearizability))/' },
     },
     {
@@ -182,7 +182,10 @@ export default {
       comment:
         'Which store and transport a node uses is decided in apps/server/src/cluster/adapters.ts alone; each adapter has one file that sets it up.',
       severity: 'error',
-      from: { path: '^apps/server/', pathNot: [TEST_FILE, '^apps/server/src/cluster/adapters[.]ts$'] },
+      from: {
+        path: '^apps/server/',
+        pathNot: [TEST_FILE, '^apps/server/src/(cluster/adapters|plugins/stock-adapters)[.]ts$'],
+      },
       to: { path: ADAPTER_SET_UP },
     },
     {
@@ -201,8 +204,18 @@ export default {
     {
       name: 'no-dev-dependency-in-production',
       severity: 'error',
+      // The server and its adapters ship as a bundle that contains their libraries (docs/packages.md).
       // The clients of what Latchkey is measured against are installed with its sources only.
-      from: { path: '^(apps|libs)/', pathNot: [TEST_FILE, '^libs/conformance/', '^apps/bench/src/peers/'] },
+      from: {
+        path: '^(apps|libs)/',
+        pathNot: [
+          TEST_FILE,
+          '^apps/server/',
+          '^apps/sdk/src/nest/',
+          '^libs/(conformance|storage-postgres|transport-socketio)/',
+          '^apps/bench/src/peers/',
+        ],
+      },
       to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
     },
     { name: 'not-unresolvable', severity: 'error', from: {}, to: { couldNotResolve: true } },

@@ -20,6 +20,7 @@ import { EXIT_CODE, EXIT_CODE_HELP } from './exit-code.js';
 import { processOutput, type Output } from './output/output.js';
 import { printable, printableJson } from './output/printable.js';
 import { reportOf, type FailureReport } from './report-error.js';
+import { VERSION } from './version.js';
 
 const NAME = 'latchkey';
 
@@ -45,6 +46,7 @@ function createProgram(output: Output, json: boolean): Command {
   const program = new Command(NAME);
   program
     .description('Distributed locks and live configuration.')
+    .version(VERSION, '--version', 'print the version')
     .exitOverride()
     .configureOutput({ outputError: (text, write) => write(`${usageLine(text, json)}\n`) })
     .configureHelp({ showGlobalOptions: true })

@@ -1,2 +1,2 @@
-/** Of this build; kept equal to package.json's by a test. */
-export const VERSION = '0.1.0';
+/** Of this build; test/tidy/version.test.ts keeps it equal to the package's. */
+export const VERSION = '0.2.0';
