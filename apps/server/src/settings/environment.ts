@@ -1,5 +1,7 @@
 import { IsIn, IsInt, IsString, Matches, Max, Min } from 'class-validator';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
+import { DEFAULT_QUOTA_BYTES } from '@latchkey/node-service';
+import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 
 const MAX_PORT = 65_535;
 /** Apart from its own values a node keeps at least this much history, or a watch would be cut off by the next write. */
@@ -106,6 +108,18 @@ export class Environment {
   @IsInt({ message: 'must be an integer' })
   @Min(0, { message: 'must be 0 (as few as possible) or more bytes' })
   LATCHKEY_HISTORY_MEMORY_BYTES = 67_108_864;
+
+  /** Bounds the current keys and values of the whole cluster; the leader's setting applies. */
+  @IsInt({ message: 'must be an integer' })
+  @Min(0, { message: 'must be a number of bytes, or 0 (unlimited)' })
+  @Max(Number.MAX_SAFE_INTEGER, { message: 'must be a number of bytes, or 0 (unlimited)' })
+  LATCHKEY_QUOTA_BYTES = DEFAULT_QUOTA_BYTES;
+
+  /** Holds the cluster version back, so that a rollback stays possible after the last node is upgraded. */
+  @IsInt({ message: 'must be an integer' })
+  @Min(BASE_CLUSTER_VERSION, { message: `must be between ${BASE_CLUSTER_VERSION} and ${CURRENT_BEHAVIOUR}` })
+  @Max(CURRENT_BEHAVIOUR, { message: `must be between ${BASE_CLUSTER_VERSION} and ${CURRENT_BEHAVIOUR}` })
+  LATCHKEY_MAX_CLUSTER_VERSION: number = CURRENT_BEHAVIOUR;
 
   /** A small database is read through within a second or two of these; a large one takes as long as 2 % of the time gives. */
   @IsInt({ message: 'must be an integer' })

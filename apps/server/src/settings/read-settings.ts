@@ -92,6 +92,8 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
     historyRevisions: environment.LATCHKEY_HISTORY_REVISIONS,
     historyMaxAgeMs: environment.LATCHKEY_HISTORY_MAX_AGE_MS,
     historyMemoryBytes: environment.LATCHKEY_HISTORY_MEMORY_BYTES,
+    quotaBytes: environment.LATCHKEY_QUOTA_BYTES,
+    maxClusterVersion: environment.LATCHKEY_MAX_CLUSTER_VERSION,
     verifyIntervalMs: environment.LATCHKEY_VERIFY_INTERVAL_MS,
     maxValueBytes: environment.LATCHKEY_MAX_VALUE_BYTES,
     logLevels: parseLogLevels(environment.LATCHKEY_LOG_LEVEL),
