@@ -3,6 +3,7 @@
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
+import { LIBRARY_ALIASES } from './packaging/library-aliases.mjs';
 import { writeLicenses } from './packaging/licenses.mjs';
 
 const LIBRARY = /[\\/]node_modules[\\/]/;
@@ -14,7 +15,14 @@ const OPTIONAL = [
 ];
 
 /** The programs, then the public entry points. They share chunks, so that a plug-in and its node use the same classes. */
-const ENTRIES = ['main', 'backup/restore-main', 'package/server', 'package/replica', 'package/conformance'];
+const ENTRIES = [
+  'main',
+  'backup/restore-main',
+  'config/config-files.worker',
+  'package/server',
+  'package/replica',
+  'package/conformance',
+];
 const SWAGGER_UI = ['swagger-ui.css', 'swagger-ui-bundle.js', 'swagger-ui-bundle.js.LICENSE.txt', 'favicon-32x32.png'];
 
 /** The module that an application imports must be made with that application's Nest. The node itself uses the bundled one. */
@@ -49,6 +57,7 @@ export async function bundleServer(root) {
     cwd: root,
     platform: 'node',
     input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(sources, `${entry}.js`)])),
+    resolve: { alias: LIBRARY_ALIASES },
     external: OPTIONAL,
     plugins: [hostNest, sourcePositions],
     logLevel: 'warn',

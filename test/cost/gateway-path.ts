@@ -64,6 +64,7 @@ function connectionTo(link: ClientLink): ClientConnection {
   const past = new PastValues({ reader, readRows: nothingOld, onCorrupt: nothingOld });
   const view = new LockView(reader, new QueueTimes(), clock);
   const executor = new RequestExecutor({
+    config: { execute: nothingOld },
     random: SYSTEM_RANDOM,
     replica: () => replica,
     proposer,

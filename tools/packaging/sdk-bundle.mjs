@@ -5,6 +5,7 @@ import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
 import { build } from 'rolldown';
 import { ROOT } from '../build-cache.mjs';
+import { LIBRARY_ALIASES } from './library-aliases.mjs';
 
 /** @typedef {import('rolldown').OutputChunk} Chunk */
 
@@ -14,6 +15,7 @@ const OPTIONS = {
   cwd: ROOT,
   platform: 'node',
   tsconfig: join(ROOT, 'tsconfig.json'),
+  resolve: { alias: LIBRARY_ALIASES },
   transform: { target: 'node20.19' },
   experimental: { attachDebugInfo: 'none' },
   logLevel: 'warn',

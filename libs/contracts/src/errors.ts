@@ -19,6 +19,8 @@ export type ErrorCode =
   /** The wait ended by `waitMs`; the requester is no longer in the queue. */
   | 'LOCK_WAIT_TIMEOUT'
   | 'REVISION_MISMATCH'
+  /** `details.violations` lists the settings, paths and rules. */
+  | 'SCHEMA_VIOLATION'
   | 'COMPACTED'
   | 'FUTURE_REVISION'
   | 'DUPLICATE_KEY'
@@ -52,6 +54,7 @@ export const ERROR_TRAITS: Readonly<Record<ErrorCode, ErrorTraits>> = {
   LOCK_NOT_HELD: { httpStatus: 409, retry: 'never' },
   LOCK_WAIT_TIMEOUT: { httpStatus: 409, retry: 'safe' },
   REVISION_MISMATCH: { httpStatus: 412, retry: 'never' },
+  SCHEMA_VIOLATION: { httpStatus: 422, retry: 'never' },
   COMPACTED: { httpStatus: 410, retry: 'never' },
   FUTURE_REVISION: { httpStatus: 400, retry: 'never' },
   DUPLICATE_KEY: { httpStatus: 400, retry: 'never' },

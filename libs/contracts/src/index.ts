@@ -82,3 +82,11 @@ export { GrantLeaseBody } from './http/lease.dto.js';
 export { AddMemberBody, TransferLeadershipBody } from './http/member.dto.js';
 export { AcquireLockBody, ListLocksQuery, ReleaseLockBody } from './http/lock.dto.js';
 export { isExactNumber } from './validation/exact-number.js';
+export { CONFIG_FORMATS, MAX_CONFIG_FILE_BYTES } from './config-limits.js';
+export type {
+  ChangeContext,
+  ConfigDiffResult,
+  ConfigFormat,
+  SchemaViolation,
+  WireDifference,
+} from './config-requests.js';

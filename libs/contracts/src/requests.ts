@@ -1,5 +1,6 @@
 import type { WireLock, WireRange, WireRecord } from './records.js';
 import type { WatchRequest } from './watch.js';
+import type { ConfigOperations } from './config-requests.js';
 
 export type Consistency = 'linearizable' | 'serializable';
 export type WireQueueSpace = 'locks' | 'elections';
@@ -156,13 +157,20 @@ export type HistoryRequest = {
 /** The newest versions still held, as many as fit in an answer, oldest first; `record` null = deleted at `revision`. */
 export type HistoryResult = {
   readonly revision: number;
-  readonly versions: readonly { readonly revision: number; readonly record: WireRecord | null }[];
+  readonly versions: readonly {
+    readonly revision: number;
+    readonly record: WireRecord | null;
+    /** These three come from the history of a setting. */
+    readonly updatedAtMs?: number;
+    readonly author?: string;
+    readonly comment?: string;
+  }[];
   /** There are older ones. */
   readonly more: boolean;
 };
 
 /** Every operation of the client wire: what is asked, and what is answered. */
-export interface Operations {
+export interface Operations extends ConfigOperations {
   put: { request: PutRequest; result: PutResult };
   delete: { request: DeleteRequest; result: DeleteResult };
   get: { request: GetRequest; result: GetResult };

@@ -1,3 +1,4 @@
+import { readConfigFile, writeConfigFile } from '@latchkey/config-files';
 import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from '@latchkey/lessor';
 import { createReplica, type Clock, type PeerTransport } from '@latchkey/replica';
 import { AdministrationDesk } from './administration/administration-desk.js';
@@ -6,6 +7,10 @@ import { ClusterNode, type ReplicaFactory } from './cluster/cluster-node.js';
 import { NodeEvents } from './cluster/node-events.js';
 import { NodeStatus } from './cluster/node-status.js';
 import { Proposer } from './cluster/proposer.js';
+import type { ConfigFiles } from './config/config-parts.js';
+import { ConfigRequests } from './config/config-requests.js';
+import { SchemaChecker } from './config/schema-checker.js';
+import { ValidatingProposer } from './config/validating-proposer.js';
 import { HistoryCompactor } from './history/history-compactor.js';
 import { PastValues } from './history/past-values.js';
 import type { AcquisitionParts } from './locks/acquisition.js';
@@ -18,7 +23,7 @@ import type { RandomSource } from './ports/random.js';
 import type { Stores } from './ports/stores.js';
 import { ClientConnection, type ClientLink } from './requests/client-connection.js';
 import { LocalReads } from './requests/local-reads.js';
-import { RequestExecutor } from './requests/request-executor.js';
+import { RequestExecutor, type ExecutorParts } from './requests/request-executor.js';
 import { WatchHub } from './watch/watch-hub.js';
 import { WatchOpener } from './watch/watch-opener.js';
 
@@ -32,6 +37,8 @@ export type NodeServiceParts = {
   readonly clock: Clock;
   readonly random: RandomSource;
   readonly loggers: Loggers;
+  /** Default: on the calling thread. */
+  readonly configFiles?: ConfigFiles | undefined;
   /** Lets a simulation observe the replica and vary its options. */
   readonly createReplica?: ReplicaFactory;
 };
@@ -87,7 +94,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const watches = new WatchOpener(watchHub, replica, reader);
   const executor = new RequestExecutor({
     replica,
-    proposer,
+    ...configParts(core, past, parts.configFiles),
     reads: new LocalReads(reader, acquisitions.view, past),
     leases,
     acquisitions,
@@ -107,6 +114,22 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     start: () => node.start(),
     stop: () => node.stop(),
     connect: (link) => new ClientConnection({ executor, watches, limits: options }, link),
+  };
+}
+
+function configParts(
+  core: Core,
+  past: PastValues,
+  files: ConfigFiles = { read: readConfigFile, write: writeConfigFile },
+): Pick<ExecutorParts, 'proposer' | 'config'> {
+  const { node, clock, options: limits } = core;
+  const { reader } = node.state;
+  const checker = new SchemaChecker(reader);
+  const proposer = new ValidatingProposer(core.proposer, reader, checker);
+  const readBarrier = (): Promise<unknown> => node.replica.readBarrier();
+  return {
+    proposer,
+    config: new ConfigRequests({ reader, past, proposer, checker, files, limits, clock, readBarrier }),
   };
 }
 

@@ -31,3 +31,4 @@ export type { Watch, WatchSink } from './watch/watch.js';
 export { rangeOfWire } from './wire/key-text.js';
 export { wireRecord } from './wire/to-result.js';
 export { WireError, errorBodyOfReplica, wireError } from './wire/wire-error.js';
+export type { ConfigFiles } from './config/config-parts.js';

@@ -1,5 +1,6 @@
 import type { Key, LeaseId, Revision } from './ids.js';
 import type { KeyRange } from './mvcc/key-range.js';
+import type { ConfigCommand } from './config/config-commands.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
 export type QueueSpace = 'locks' | 'elections';
@@ -58,6 +59,7 @@ export type Command =
   | PutOperation
   | DeleteOperation
   | TransactionOperation
+  | ConfigCommand
   /** Refused as LEASE_EXISTS when the id is or was taken: whoever repeats its own grant sees that it worked, if it lives still. */
   | { readonly type: 'leaseGrant'; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly type: 'leaseRevoke'; readonly leaseId: LeaseId }

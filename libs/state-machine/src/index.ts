@@ -68,3 +68,11 @@ export { MAX_PAGE_BYTES, MAX_PAGE_ROWS } from './checkpoint/state-changes.js';
 export type { StateRestore } from './checkpoint/state-restore.js';
 export { recordOfRow, versionKey } from './rows/version-rows.js';
 export { ROW_FORMAT, SECTIONS, type StateChanges, type StateRow, type StateRowChange } from './rows/state-rows.js';
+export {
+  CONFIG_PREFIX,
+  type ConfigChangeCommand,
+  type SchemaVerdict,
+  type ValueCommand,
+} from './config/config-commands.js';
+export { MAX_SCHEMAS, type StoredSchema } from './config/config-schemas.js';
+export { settingValuesOf, type SettingValue } from './config/schema-guard.js';

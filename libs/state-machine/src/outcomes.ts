@@ -31,6 +31,11 @@ export type RefusalCode =
    * `createRevision`, which would pass everybody who entered since: delete it and enter again.
    */
   | 'QUEUE_PLACE_LOST'
+  | 'SCHEMA_VIOLATION'
+  /** The node validated the write against schemas that are no longer current. */
+  | 'SCHEMA_CHANGED'
+  /** The node computed the command from a state that has changed since. */
+  | 'BASIS_CHANGED'
   /** The batch could not be decoded (then it has this one outcome), or a command contradicts itself. */
   | 'MALFORMED';
 
@@ -102,4 +107,6 @@ export type Outcome =
   | { readonly type: 'evicted'; readonly revision: Revision; readonly holder: QueueHolder | null }
   | { readonly type: 'compacted'; readonly revision: Revision; readonly compactRevision: Revision }
   | { readonly type: 'clusterUpdated'; readonly revision: Revision }
+  /** `count`: of the settings, versions or schemas that a configuration command changed. */
+  | { readonly type: 'configChanged'; readonly revision: Revision; readonly count: number }
   | Refusal;

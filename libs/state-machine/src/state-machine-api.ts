@@ -5,6 +5,8 @@ import type { LeaseChange, PastRevisionEvents, QueueGrant, RevisionEvents } from
 import type { Outcome, Refusal } from './outcomes.js';
 import type { QueueSpace } from './commands.js';
 import type { Behaviour } from './behaviour-flags.js';
+import type { ConfigHistoryReader } from './config/config-history.js';
+import type { ConfigSchemasReader } from './config/config-schemas.js';
 
 /** Everything one log entry did. */
 export type ApplyResult = {
@@ -69,6 +71,8 @@ export interface StateReader {
   readonly keyCount: number;
   /** 16 hex digits; equal on all nodes that have applied the same entries. */
   readonly stateHash: string;
+  readonly configHistory: ConfigHistoryReader;
+  readonly configSchemas: ConfigSchemasReader;
   get(key: Key): KeyRecord | null;
   /** Refused as COMPACTED or FUTURE_REVISION when `revision` cannot be read. */
   getAt(key: Key, revision: Revision): PastRecord | null | Refusal;

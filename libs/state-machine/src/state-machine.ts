@@ -24,6 +24,8 @@ import type {
 import { StateRestore } from './checkpoint/state-restore.js';
 import type { StateChanges } from './rows/state-rows.js';
 import { dataBytes } from './cluster/quota.js';
+import type { ConfigHistoryReader } from './config/config-history.js';
+import type { ConfigSchemasReader } from './config/config-schemas.js';
 
 /** Where an entry stands in the log. */
 export type EntryMeta = {
@@ -195,6 +197,14 @@ export class StateMachine implements StateReader {
 
   get stateHash(): string {
     return this.#state.hash.digest();
+  }
+
+  get configHistory(): ConfigHistoryReader {
+    return this.#state.configHistory;
+  }
+
+  get configSchemas(): ConfigSchemasReader {
+    return this.#state.configSchemas;
   }
 
   get(key: Key): KeyRecord | null {

@@ -19,6 +19,7 @@ import {
 } from './field-checks.js';
 import { InvalidRequest, refuse } from './invalid-request.js';
 import type { RequestLimits } from './request-limits.js';
+import { CONFIG_CHECKS } from './check-config.js';
 
 type Check = (fields: Fields, limits: RequestLimits) => void;
 
@@ -60,6 +61,7 @@ function checkAcquire(fields: Fields, limits: RequestLimits): void {
 }
 
 const CHECKS: Readonly<Record<OperationName, Check>> = {
+  ...CONFIG_CHECKS,
   put: (fields, limits) => checkPut(fields, '', limits),
   delete: (fields) => checkKeyDelete(fields, ''),
   get: checkGet,

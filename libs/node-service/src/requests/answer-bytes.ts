@@ -13,6 +13,10 @@ export function answerBytes(result: ClientResult): number {
   if ('locks' in result) return sum(result.locks, lockBytes);
   if ('leases' in result) return result.leases.length * RECORD_OVERHEAD_BYTES;
   if ('keys' in result) return sum(result.keys, (key) => key.length);
+  if ('changes' in result)
+    return sum(result.changes, ({ key, before, after }) => key.length + (before?.length ?? 0) + (after?.length ?? 0));
+  if ('schemas' in result) return sum(result.schemas, ({ schema }) => schema.length);
+  if ('text' in result) return result.text.length;
   return 0;
 }
 

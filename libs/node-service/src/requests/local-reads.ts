@@ -6,6 +6,7 @@ import { keyOfText, rangeOfWire, textOfBytes } from '../wire/key-text.js';
 import { wireRecord } from '../wire/to-result.js';
 import type { ReadRequest } from '../wire/write-request.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
+import { heldVersions } from '../config/setting-history.js';
 
 /** The answer to a range or a history stops here with `more`, whatever limit was asked for: it has to fit in a frame. */
 export const MAX_RANGE_RECORDS = 10_000;
@@ -62,15 +63,15 @@ export class LocalReads {
 
   private history({ key, beforeRevision = Infinity }: HistoryRequest): HistoryResult | Promise<HistoryResult> {
     const now = this.reader.revision;
-    const held = this.reader.history(keyOfText(key)).filter((version) => version.revision < beforeRevision);
+    const held = heldVersions(this.reader, keyOfText(key)).filter((version) => version.revision < beforeRevision);
     const newestFirst = held.map(({ record }) => record).reverse();
     const versions = held.slice(held.length - countThatFits(newestFirst));
     return this.past.with(
       versions.map(({ record }) => record),
       (valueOf) => ({
         revision: now,
-        versions: versions.map(({ revision: at, record }) => ({
-          revision: at,
+        versions: versions.map(({ record, ...version }) => ({
+          ...version,
           record: record === null ? null : wireRecord(valueOf(record)),
         })),
         more: versions.length < held.length,

@@ -26,6 +26,7 @@ import { answerOf } from '../wire/write-answer.js';
 import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
 import { isRead, isWrite, type ReadRequest, type WriteRequest } from '../wire/write-request.js';
 import { quotaExceeded } from '../quota/quota-alarm.js';
+import { isConfigRequest, type ConfigRequests } from '../config/config-requests.js';
 
 /** One log entry holds about this much of a frame; the rest of the frame goes into the next. */
 const MAX_BATCH_BYTES = 1024 * 1024;
@@ -61,7 +62,8 @@ type Prepared = {
 
 export type ExecutorParts = {
   readonly replica: () => Pick<Replica<ApplyResult>, 'readBarrier'>;
-  readonly proposer: Proposer;
+  readonly proposer: Pick<Proposer, 'propose' | 'isGated'>;
+  readonly config: Pick<ConfigRequests, 'execute'>;
   readonly reads: LocalReads;
   readonly leases: LeaseClient;
   readonly acquisitions: AcquisitionParts;
@@ -91,6 +93,8 @@ export class RequestExecutor {
       } else if (isRead(request)) {
         if ('consistency' in request && request.consistency === 'serializable') this.read({ id, request }, sink);
         else linearizable.push({ id, request });
+      } else if (isConfigRequest(request)) {
+        answerWith(this.parts.config.execute(request, commandOrigin(origin, [{ id }])), id, sink, bodyOf);
       } else this.executeOther(id, request, sink);
     }
     for (let start = 0; start < writes.length;) {
@@ -267,7 +271,7 @@ function endOfBatch(writes: readonly Prepared[], start: number): number {
   return writes.length;
 }
 
-function commandOrigin(origin: RequestOrigin, writes: readonly Prepared[]): CommandOrigin {
+function commandOrigin(origin: RequestOrigin, writes: readonly { readonly id: number }[]): CommandOrigin {
   if (origin.type !== 'session') return origin;
   const { type, leaseId: session, acknowledgedThrough } = origin;
   return { type, leaseId: session, acknowledgedThrough, sequences: writes.map(({ id }) => id) };

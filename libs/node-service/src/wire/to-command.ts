@@ -22,6 +22,7 @@ import type {
   WriteRequest,
 } from './write-request.js';
 import { bytesOfText, keyOfText, rangeOfWire } from './key-text.js';
+import { configCommandOf } from '../config/config-command.js';
 
 const EMPTY_VALUE = new Uint8Array(0);
 const LOCK_WITHOUT_OWNER = lockValue(undefined);
@@ -35,6 +36,10 @@ export function commandOf(request: WriteRequest, newLeaseId: () => LeaseId): Com
       return deleteOf(request);
     case 'txn':
       return transactionOf(request);
+    case 'configChange':
+    case 'configPurge':
+    case 'configRetention':
+      return configCommandOf(request);
     case 'compact':
       return { type: 'compact', revision: revision(request.revision) };
     case 'leaseGrant':
@@ -78,6 +83,11 @@ export function batchWeight(command: Command): number {
   switch (command.type) {
     case 'put':
       return OVERHEAD_BYTES + command.key.length + command.value.byteLength;
+    case 'configChange':
+      return command.writes.reduce(
+        (sum, { name, value }) => sum + OVERHEAD_BYTES + name.length + (value?.byteLength ?? 0),
+        OVERHEAD_BYTES + command.prefix.length + command.comment.length,
+      );
     case 'queueEnter':
       return OVERHEAD_BYTES + command.name.length + command.value.byteLength;
     case 'delete':

@@ -66,6 +66,9 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   IDEMPOTENCY_KEY_REUSED: 'the idempotency key was used before, for another request',
   INVALID_TTL: 'ttlMs: outside the allowed range',
   QUEUE_PLACE_LOST: 'the queue key was detached from its lease; delete it and acquire again',
+  SCHEMA_VIOLATION: 'refused by the schema',
+  SCHEMA_CHANGED: 'the schemas kept changing while the write was validated; nothing was written, retry later',
+  BASIS_CHANGED: 'the settings changed meanwhile; nothing was written, retry later',
   MALFORMED: 'the command is inconsistent or could not be decoded',
 };
 
@@ -81,13 +84,19 @@ const WIRE_CODES: Readonly<Partial<Record<RefusalCode, ErrorCode>>> = {
   INVALID_TTL: 'INVALID_ARGUMENT',
   QUEUE_PLACE_LOST: 'LOCK_NOT_HELD',
   ANSWER_FORGOTTEN: 'OUTCOME_UNKNOWN',
+  SCHEMA_CHANGED: 'OVERLOADED',
+  BASIS_CHANGED: 'OVERLOADED',
   MALFORMED: 'INVALID_ARGUMENT',
 };
+
+/** A refusal for which the proposing node has a more precise error than the replicated code gives. */
+export type ExplainedRefusal = Refusal & { readonly error?: ErrorBody | undefined };
 
 type SharedCode = Extract<RefusalCode, ErrorCode>;
 
 /** A refusal of the replicated state, in the words of the wire. */
-export function errorBodyOfRefusal(refusal: Refusal): ErrorBody {
+export function errorBodyOfRefusal(refusal: ExplainedRefusal): ErrorBody {
+  if (refusal.error !== undefined) return refusal.error;
   // A code without an entry in WIRE_CODES is an ErrorCode itself.
   const code = WIRE_CODES[refusal.code] ?? (refusal.code as SharedCode);
   const body = errorBody(code, REFUSAL_MESSAGES[refusal.code], detailsOf(refusal));

@@ -25,6 +25,13 @@ export function answerOf(request: SimpleWrite, outcome: Outcome, leaseRemainingM
     case 'txn':
       if (outcome.type === 'transaction') return { result: txnResult(request, outcome) };
       break;
+    case 'configChange':
+      if (outcome.type === 'configChanged') return { result: { revision, changed: outcome.count } };
+      break;
+    case 'configPurge':
+    case 'configRetention':
+      if (outcome.type === 'configChanged') return { result: { revision, purged: outcome.count } };
+      break;
     case 'compact':
       if (outcome.type === 'compacted') return { result: { revision, compactRevision: outcome.compactRevision } };
       break;

@@ -19,6 +19,9 @@ const WRITE_OPERATIONS = [
   'acquire',
   'release',
   'forceRelease',
+  'configChange',
+  'configPurge',
+  'configRetention',
 ] as const satisfies readonly OperationName[];
 const READ_OPERATIONS = [
   'get',

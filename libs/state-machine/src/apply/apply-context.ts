@@ -1,4 +1,4 @@
-import type { Behaviour } from '../behaviour-flags.js';
+import { BEHAVIOURS, type Behaviour } from '../behaviour-flags.js';
 import type { LeaseChange, QueueGrant, RevisionEvents } from '../events.js';
 import { IdempotencyKeys } from '../sessions/idempotency-keys.js';
 import { KeySpace } from '../mvcc/key-space.js';
@@ -7,6 +7,9 @@ import { Queues } from '../locks/queues.js';
 import { Sessions } from '../sessions/sessions.js';
 import { StateHash } from '../state-hash.js';
 import { ClusterSettings } from '../cluster/cluster-settings.js';
+import type { ChangeNote } from '../config/config-commands.js';
+import { ConfigHistory, NO_NOTE } from '../config/config-history.js';
+import { ConfigSchemas } from '../config/config-schemas.js';
 
 /** Everything that is replicated, by section. `queues` follows from `keySpace`; all others stand for themselves. */
 export type ReplicatedState = {
@@ -16,6 +19,8 @@ export type ReplicatedState = {
   readonly sessions: Sessions;
   readonly idempotencyKeys: IdempotencyKeys;
   readonly cluster: ClusterSettings;
+  readonly configHistory: ConfigHistory;
+  readonly configSchemas: ConfigSchemas;
   readonly hash: StateHash;
 };
 
@@ -27,6 +32,8 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
   sessions: new Sessions(),
   idempotencyKeys: new IdempotencyKeys(),
   cluster: new ClusterSettings(),
+  configHistory: new ConfigHistory(),
+  configSchemas: new ConfigSchemas(),
   hash: new StateHash(),
 });
 
@@ -46,8 +53,8 @@ export type ApplyContext = {
  * Ends the revision that was written, if anything was: leases and queues follow its events, and whoever now stands in
  * front holds, in this same step of the log (FAILURE-MODES 37).
  */
-export function commitRevision(context: ApplyContext): void {
-  const { keySpace, leases, queues, hash } = context.state;
+export function commitRevision(context: ApplyContext, note: ChangeNote = NO_NOTE): void {
+  const { keySpace, leases, queues, configHistory, hash } = context.state;
   const written = keySpace.commit(context.proposedAtMs);
   if (written === null) return;
   context.revisions.push(written);
@@ -60,6 +67,7 @@ export function commitRevision(context: ApplyContext): void {
     }
     hash.mixEvent(event);
     queues.follow(event);
+    if (context.behaviour >= BEHAVIOURS.clusterVersion) configHistory.follow(event, written, note);
   }
   for (const grant of queues.settle()) {
     context.grants.push(grant);

@@ -13,9 +13,15 @@ import type { Outcome } from '../outcomes.js';
 import { executeQueueEnter, executeQueueEvict, executeQueueLeave } from './queue-commands.js';
 import { executeTransaction } from './transaction.js';
 import { executeClusterUpdate } from '../cluster/cluster-update.js';
+import { executeConfigChange, executeHistoryCut } from '../config/config-change.js';
+import { enforceSchemas, executeConfigSchema } from '../config/schema-guard.js';
 
 /** Executes one command: it takes effect as a whole, under at most one revision, or is refused. */
 export function executeCommand(context: ApplyContext, command: Command): Outcome {
+  return enforceSchemas(context.state, command) ?? dispatch(context, command);
+}
+
+function dispatch(context: ApplyContext, command: Command): Outcome {
   switch (command.type) {
     case 'put':
       return executePut(context, command);
@@ -43,6 +49,15 @@ export function executeCommand(context: ApplyContext, command: Command): Outcome
       return executeClusterUpdate(context, command);
     case 'compact':
       return executeCompact(context, command);
+    case 'schemaChecked':
+      return dispatch(context, command.command);
+    case 'configChange':
+      return executeConfigChange(context, command);
+    case 'configSchema':
+      return executeConfigSchema(context, command);
+    case 'configPurge':
+    case 'configRetention':
+      return executeHistoryCut(context, command);
     default:
       return assertNever(command);
   }

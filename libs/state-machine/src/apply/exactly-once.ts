@@ -8,6 +8,7 @@ import { assertNever } from '../invariant.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { StateHash } from '../state-hash.js';
+import { asRequested, isProvisional } from '../config/repeated-requests.js';
 
 type SessionOrigin = Extract<CommandOrigin, { readonly type: 'session' }>;
 
@@ -54,7 +55,7 @@ function executeOnce(
   // Not remembered itself: the same sequence may be tried again once answers were acknowledged.
   if (sessions.isFull(leaseId)) return refusal('TOO_MANY');
   const outcome = executeCommand(context, command);
-  if (!leases.has(leaseId)) return outcome;
+  if (!leases.has(leaseId) || isProvisional(outcome)) return outcome;
   sessions.remember(leaseId, sequence, outcome);
   hash.mixNumber(sequence);
   mixOutcome(hash, outcome);
@@ -66,12 +67,13 @@ function executeOnce(
 
 function executeWithKey(context: ApplyContext, idempotencyKey: string, command: Command): Outcome {
   const { idempotencyKeys, hash } = context.state;
-  const commandHash = hashCommand(command);
+  const commandHash = hashCommand(asRequested(command));
   const remembered = idempotencyKeys.recall(idempotencyKey);
   if (remembered !== null) {
     return remembered.commandHash === commandHash ? remembered.outcome : refusal('IDEMPOTENCY_KEY_REUSED');
   }
   const outcome = executeCommand(context, command);
+  if (isProvisional(outcome)) return outcome;
   idempotencyKeys.remember(idempotencyKey, { commandHash, outcome });
   hash.mixText(idempotencyKey);
   hash.mixText(commandHash);

@@ -90,6 +90,9 @@ export class NewClusterRows {
         taken.push(row);
         return;
       case SECTIONS.cluster:
+      case SECTIONS.settingVersions:
+      case SECTIONS.configRetentions:
+      case SECTIONS.configSchemas:
         taken.push(withoutHistoryId(row));
         return;
       case SECTIONS.sessions:

@@ -66,6 +66,11 @@ export class StateBuilder {
         return this.#addIdempotencyKey(row);
       case SECTIONS.cluster:
         return this.#state.cluster.restore(row);
+      case SECTIONS.settingVersions:
+      case SECTIONS.configRetentions:
+        return this.#state.configHistory.restore(row);
+      case SECTIONS.configSchemas:
+        return this.#state.configSchemas.restore(row);
       default:
         return checkRows(false, `a row of the unknown section ${section ?? 'without a key'}`);
     }

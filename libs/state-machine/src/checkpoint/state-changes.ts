@@ -32,6 +32,8 @@ type CapturedChanges = {
   readonly leases: LeaseChanges;
   readonly sessions: SessionChanges;
   readonly idempotencyKeys: IdempotencyKeyChanges;
+  readonly configHistory: Iterable<StateRowChange>;
+  readonly configSchemas: readonly StateRowChange[];
   readonly cluster: readonly StateRowChange[];
 };
 
@@ -48,6 +50,8 @@ export function takeStateChanges(state: ReplicatedState, position: AppliedPositi
     leases: leases.takeChanges(),
     sessions: sessions.takeChanges(),
     idempotencyKeys: idempotencyKeys.takeChanges(),
+    configHistory: state.configHistory.takeChanges(),
+    configSchemas: state.configSchemas.takeChanges(),
     cluster: state.cluster.takeChanges(),
   };
   return {
@@ -77,6 +81,8 @@ function* rowsOf(changes: CapturedChanges, versions: TakenVersions): IterableIte
   yield* sessionRows(changes.sessions);
   yield* idempotencyRows(changes.idempotencyKeys);
   yield* changes.cluster;
+  yield* changes.configHistory;
+  yield* changes.configSchemas;
 }
 
 function* leaseRows({ leases, ended, forgotten }: LeaseChanges): IterableIterator<StateRowChange> {

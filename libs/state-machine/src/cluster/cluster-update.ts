@@ -13,6 +13,7 @@ export function executeClusterUpdate(
 ): Outcome {
   if (version < BEHAVIOURS.clusterVersion) return refusal('MALFORMED');
   invariant(isBehaviour(version), unsupportedVersion(version));
+  if (state.cluster.version < BEHAVIOURS.clusterVersion) state.configHistory.begin(state.keySpace.revision);
   state.cluster.update(version, quotaBytes, proposedAtMs);
   state.hash.mixText('clusterUpdated');
   state.hash.mixNumber(state.cluster.version);

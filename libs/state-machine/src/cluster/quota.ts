@@ -3,10 +3,11 @@ import type { DeleteOperation, PutOperation } from '../commands.js';
 import type { Key } from '../ids.js';
 import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 import { chargedBytes } from '../mvcc/stored-record.js';
+import { CONFIG_PREFIX } from '../config/config-commands.js';
 
 /** The size that the quota limits. It depends on replicated state alone, so every node decides the same. */
 export function dataBytes(state: ReplicatedState): number {
-  return state.keySpace.liveBytes;
+  return state.keySpace.liveBytes + state.configHistory.byteCount + state.configSchemas.byteCount;
 }
 
 /** While this holds, commands that grow the data are refused. The command that crosses the quota is still accepted. */
@@ -20,6 +21,8 @@ export function growsData({ keySpace }: ReplicatedState, writes: readonly (PutOp
   let growth = 0;
   for (const write of writes) {
     if (write.type !== 'put' || write.keepValue) continue;
+    // A setting's old value stays in its history.
+    if (write.leaseId === null && write.key.startsWith(CONFIG_PREFIX)) return true;
     growth += RECORD_OVERHEAD_BYTES + write.key.length + write.value.length - chargedBytes(keySpace.get(write.key));
   }
   // Deleting this many keys makes up for the growth, however small they are.

@@ -14,6 +14,8 @@ import { key, revision } from '../ids.js';
 import { assertNever } from '../invariant.js';
 import { isSingleKey, singleKey, type KeyRange } from '../mvcc/key-range.js';
 import { MAX_KEY_BYTES } from '../limits.js';
+import { decodeConfigChange, decodeConfigCommand } from '../config/config-codec.js';
+import type { ValueCommand } from '../config/config-commands.js';
 
 const KEY_LENGTH = { minLength: 1, maxLength: MAX_KEY_BYTES };
 /** The bound right after the longest key is one byte longer. */
@@ -63,6 +65,12 @@ export function decodeCommand(source: ByteSource): Command {
       return { type, version: source.varint(), quotaBytes: source.varint() };
     case 'compact':
       return { type, revision: revision(source.varint()) };
+    case 'configChange':
+    case 'schemaChecked':
+    case 'configSchema':
+    case 'configPurge':
+    case 'configRetention':
+      return decodeConfigCommand(source, type, decodeValueCommand);
     default:
       return assertNever(type);
   }
@@ -186,4 +194,12 @@ function oneOf<Name>(names: readonly Name[], index: number): Name {
   const name = names[index];
   if (name === undefined) throw new MalformedCommandBatch(`unknown type: ${index}`);
   return name;
+}
+
+function decodeValueCommand(source: ByteSource): ValueCommand {
+  const type = oneOf(COMMAND_TYPES, source.byte());
+  if (type === 'configChange') return decodeConfigChange(source);
+  const operation = type === 'put' || type === 'transaction' ? decodeOperation(source, type, 1) : null;
+  if (operation?.type === 'put' || operation?.type === 'transaction') return operation;
+  throw new MalformedCommandBatch(`${type} writes no value to check`);
 }

@@ -19,6 +19,7 @@ import {
 } from './command-wire.js';
 import { assertNever } from '../invariant.js';
 import { isSingleKey, type KeyRange } from '../mvcc/key-range.js';
+import { encodeConfigCommand } from '../config/config-codec.js';
 
 /** Writes one command: its type, then its parts. */
 export function encodeCommand(sink: ByteSink, command: Command | Operation): void {
@@ -63,6 +64,12 @@ export function encodeCommand(sink: ByteSink, command: Command | Operation): voi
       return sink.varint(command.quotaBytes);
     case 'compact':
       return sink.varint(command.revision);
+    case 'configChange':
+    case 'schemaChecked':
+    case 'configSchema':
+    case 'configPurge':
+    case 'configRetention':
+      return encodeConfigCommand(sink, command, encodeCommand);
     default:
       return assertNever(command);
   }

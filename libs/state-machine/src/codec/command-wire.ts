@@ -19,6 +19,11 @@ export const COMMAND_TAGS = {
   compact: 12,
   // From here on, cluster version 5.
   clusterUpdate: 24,
+  configChange: 48,
+  schemaChecked: 49,
+  configSchema: 50,
+  configPurge: 51,
+  configRetention: 52,
 } as const satisfies Record<(Command | Operation)['type'], number>;
 
 /** The inverse of `COMMAND_TAGS`; unused tags are holes. */

@@ -67,6 +67,8 @@ function decodeOther(source: ByteSource, type: OtherType, at: Revision): Outcome
       return { type, revision: at, holder: decodeFlag(source) ? decodeHolder(source) : null };
     case 'clusterUpdated':
       return { type, revision: at };
+    case 'configChanged':
+      return { type, revision: at, count: source.varint() };
     case 'compacted':
       return { type, revision: at, compactRevision: revision(source.varint()) };
     default:

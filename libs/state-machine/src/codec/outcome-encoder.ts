@@ -55,6 +55,8 @@ export function encodeOutcome(sink: ByteSink, outcome: Outcome | OperationOutcom
       return;
     case 'clusterUpdated':
       return;
+    case 'configChanged':
+      return sink.varint(outcome.count);
     case 'compacted':
       return sink.varint(outcome.compactRevision);
     default:

@@ -17,6 +17,7 @@ export const OUTCOME_TYPES = {
   compacted: 12,
   refused: 13,
   clusterUpdated: 24,
+  configChanged: 48,
 } as const satisfies Record<(Outcome | OperationOutcome)['type'], number>;
 
 export const REFUSAL_CODES = {
@@ -38,4 +39,7 @@ export const REFUSAL_CODES = {
   MALFORMED: 15,
   ANSWER_FORGOTTEN: 16,
   QUOTA_EXCEEDED: 24,
+  SCHEMA_VIOLATION: 48,
+  SCHEMA_CHANGED: 49,
+  BASIS_CHANGED: 50,
 } as const satisfies Record<RefusalCode, number>;

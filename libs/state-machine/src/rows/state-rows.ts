@@ -15,6 +15,9 @@
  * | 6 session outcome  | lease id (8), sequence (8), part (2) | part of an outcome, for the program only                     |
  * | 7 idempotency key  | number (8), oldest lowest; part (2) | part of: hash of the command, key, outcome; for the program only |
  * | 8 cluster          | nothing: one row, from cluster version 5 on | 0 cluster version (1 byte), 1 quota in bytes (8), 9 history id (8, zeros for none) |
+ * | 16 setting version | modRevision (8), bytes of the key | see `config/setting-version.ts`; for the program only |
+ * | 17 retention       | `config/<namespace>/`, or `*` | see `config/config-history.ts`; for the program only |
+ * | 18 schema          | `0` (active) or `1` (candidate), then the prefix; nothing for the counter | see `config/config-schemas.ts`; for the program only |
  *
  * Bytes that may be many (6, 7) begin with their length and are cut into parts of at most `MAX_PART_BYTES`.
  *
@@ -47,6 +50,9 @@ export const SECTIONS = {
   sessionOutcomes: 6,
   idempotencyKeys: 7,
   cluster: 8,
+  settingVersions: 16,
+  configRetentions: 17,
+  configSchemas: 18,
 } as const;
 
 export type StateRow = { readonly key: Uint8Array; readonly value: Uint8Array };

@@ -1,0 +1,161 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { CONFIG_FORMATS, MAX_CONFIG_FILE_BYTES, type ConfigFormat } from '@latchkey/contracts';
+import { ConfigFileError, formatOfFileName, readConfigFile, writeConfigFile } from './index.js';
+
+const RUNS = { seed: 35, numRuns: 300 };
+
+function read(format: ConfigFormat, content: string | Buffer, current = {}, documents?: number[]) {
+  const file = { name: 'app', format, bytes: Buffer.from(content), documents };
+  const { settings, warnings } = readConfigFile(file, new Map(Object.entries(current)));
+  return { values: Object.fromEntries(settings), warnings };
+}
+const write = (format: ConfigFormat, values: object) => writeConfigFile(new Map(Object.entries(values)), format);
+
+describe.each([
+  ['json', '{\n// note\n"city": "Köln",\n"url": "${HOST}//x",\n}\n'],
+  ['yaml', '---\n# note\ncity: Köln\nurl: ${HOST}//x\n---\n'],
+  ['toml', '# note\ncity = "Köln"\nurl = "${HOST}//x"\n'],
+  ['env', '# note\nexport city = Köln\nurl="${HOST}//x" # note\n'],
+  ['properties', '! note\ncity: Köln\nurl=${HOST}\\\n  //x\n'],
+] as const)('a %s file', (format, text) => {
+  it.each([
+    ['UTF-8', text],
+    ['UTF-8 with a BOM', `\uFEFF${text}`],
+    ['CRLF', text.replaceAll('\n', '\r\n')],
+    ['CR', text.replaceAll('\n', '\r')],
+    ['UTF-16 LE', Buffer.from(`\uFEFF${text}`, 'utf16le')],
+    ['UTF-16 BE without a BOM', Buffer.from(text, 'utf16le').swap16()],
+  ])('reads the same when saved as %s', (_, content) => {
+    expect(read(format, content)).toEqual({ values: { city: 'Köln', url: '${HOST}//x' }, warnings: [] });
+  });
+
+  it('gives settings or a ConfigFileError after any edit', () => {
+    fc.assert(
+      fc.property(fc.nat(text.length), fc.nat(5), fc.string(), (at, cut, inserted) => {
+        try {
+          read(format, text.slice(0, at) + inserted + text.slice(at + cut));
+        } catch (error) {
+          expect(error).toBeInstanceOf(ConfigFileError);
+        }
+      }),
+      RUNS,
+    );
+  });
+});
+
+describe('reading', () => {
+  it.each([
+    ['yaml', 'a: {b: {c: 1}, d: [{e: 2}], f: {}, g: null}', { 'a/b/c': 1, 'a/d': [{ e: 2 }], 'a/f': {}, 'a/g': null }],
+    ['yaml', 'a: &a {x: 1, y: 2}\nb: {<<: *a, y: 3}', { 'a/x': 1, 'a/y': 2, 'b/x': 1, 'b/y': 3 }],
+    ['yaml', 'a.b: 1\na: {b: .5}\n1.10: 2024-01-02', { 'a.b': 1, 'a/b': 0.5, '1.10': '2024-01-02' }],
+    ['yaml', 'labels: {example.org/tier: web}', { labels: { 'example.org/tier': 'web' } }],
+    ['json', '{"__proto__": {"a": 1}}', { '__proto__/a': 1 }],
+    ['toml', 'a.b = 0xff\n"c.d" = 1_000\ninf = "nan"', { 'a/b': 255, 'c.d': 1000, inf: 'nan' }],
+    [
+      'toml',
+      'at = [2024-01-02 03:04:05.123456+01:00, 07:00:00]',
+      { at: ['2024-01-02 03:04:05.123456+01:00', '07:00:00'] },
+    ],
+    ['env', `A="x\ny"\nB='C:\\temp\\'\nC=\nD=007`, { A: 'x\ny', B: 'C:\\temp\\', C: '', D: '007' }],
+    ['properties', Buffer.from('a=Köln', 'latin1'), { a: 'Köln' }],
+  ] as const)('%s: %j', (format, text, values) => {
+    expect(read(format, text).values).toEqual(values);
+  });
+
+  it.each([
+    ['json', '{\n"id": 1234567890123456789}', 'app:2: the number 1234567890123456789 cannot be stored exactly'],
+    ['json', '{"a": 1,\n"a": 2}', 'app:2: duplicate key "a"'],
+    ['json', '{"a": 1\n"b": 2}', 'app:2: invalid JSON: comma expected'],
+    ['json', '[1]', 'app:1: the top level must be a map'],
+    ['json', '{"a/b": 1, "a": {"b": 2}}', '"a/b" is given twice'],
+    ['yaml', 'a: 1\nb: .inf', 'app:2: the number .inf'],
+    ['yaml', 'a: 1\na: 2', 'app:2: duplicate key'],
+    ['yaml', 'a: 1\nb: !vault x', 'app:2: invalid YAML: Unresolved tag'],
+    ['yaml', 'a: 1\nb: *c', 'app:2: the anchor &c is not defined'],
+    ['yaml', 'a:\n\u00A0 b: 1', 'app:2: the line is indented with a no-break space'],
+    ['yaml', 'a: &a {b: *a}', 'nested deeper than 64 levels'],
+    ['yaml', 'a: 1\n---\na: 2', 'app:2: the file has 2 YAML documents'],
+    ['yaml', Buffer.from('a: 1\nb: Köln', 'latin1'), 'app:2: the text is not valid UTF-8'],
+    ['toml', 'a = 1\nb = [9223372036854775807]', 'app:2: the number 9223372036854775807'],
+    ['toml', 'a = 1\nb = nan', 'app:2: the number nan'],
+    ['toml', 'a =\u00A01', 'the line contains a no-break'],
+    ['toml', 'a = 1\na = 2', 'app:2: invalid TOML'],
+    ['env', 'A=1\nB 2', 'app:2: expected NAME=value'],
+    ['env', 'A=1\nB="x\nC="y"', 'app:2: the value of B lacks its closing quote'],
+    ['properties', 'a=1\nb=C:\\users', 'app:2: \\u must be followed'],
+    ['properties', 'a=1\n=2', 'app:2: the key is empty'],
+  ] as const)('refuses %s: %j', (format, text, message) => {
+    expect(() => read(format, text)).toThrow(message);
+  });
+
+  it.each([
+    ['yaml', 'version: 1.10', 'app:1: 1.10 is read as a number'],
+    ['yaml', 'debug: off', 'app:1: off is read as text'],
+    ['env', 'PASSWORD=a#b', 'app:1: "#" starts a comment'],
+    ['properties', 'a=1\na=2', 'app:2: "a" is given again'],
+  ] as const)('warns of %s: %j', (format, text, message) => {
+    expect(read(format, text).warnings).toEqual([expect.stringContaining(message)]);
+  });
+
+  it('refuses files that are too large, too deep, or expand without bound', () => {
+    expect(() => read('env', '#'.repeat(MAX_CONFIG_FILE_BYTES + 1))).toThrow('the limit is 1572864');
+    const deep = '['.repeat(10_000) + ']'.repeat(10_000);
+    expect(() => read('json', `{"a": ${deep}}`)).toThrow(ConfigFileError);
+    expect(() => read('yaml', `a: ${deep}`)).toThrow(ConfigFileError);
+    expect(() => read('toml', `a = ${deep}`)).toThrow(ConfigFileError);
+    const aliases = Array.from({ length: 40 }, (_, n) => `a${n + 1}: &a${n + 1} [*a${n}, *a${n}]`);
+    expect(() => read('yaml', ['a0: &a0 x', ...aliases].join('\n'))).toThrow(ConfigFileError);
+  });
+
+  it('merges the chosen YAML documents in order', () => {
+    const text = 'a: {x: 1, y: 1}\n---\na: {x: 2}\n---\na: {y: 3}';
+    expect(read('yaml', text, {}, [1, 3]).values).toEqual({ 'a/x': 1, 'a/y': 3 });
+    expect(() => read('yaml', text, {}, [4])).toThrow('there is no document 4');
+  });
+
+  it('keeps the key and type of an existing setting', () => {
+    expect(read('env', 'LIMITS_MAX=6', { 'limits/max': 5 }).values).toEqual({ 'limits/max': 6 });
+    expect(read('yaml', 'limits: {max: 6}', { limits: { max: 5 } }).values).toEqual({ limits: { max: 6 } });
+  });
+
+  it('knows the format from the file name', () => {
+    const names = ['.env.production', 'a.json/App.YML', 'x.env.toml', 'json'];
+    expect(names.map(formatOfFileName)).toEqual(['env', 'yaml', 'toml', undefined]);
+  });
+});
+
+describe('writing', () => {
+  const text = fc.oneof(
+    fc.string({ unit: fc.constantFrom(...'a1 \t\n\r"\'\\#=:$ö\u00A0\u2028\u0001'.split(''), '😀') }),
+    fc.constantFrom('no', 'null', '1.10', '<<', '2024-01-02', '__proto__'),
+  );
+  const key = fc
+    .array(fc.oneof(fc.constantFrom('a', 'b'), text), { minLength: 1, maxLength: 3 })
+    .map((names) => names.join('/') || 'a');
+  const value = fc.oneof(text, fc.maxSafeInteger(), fc.constantFrom(1e18, 1e21), fc.jsonValue({ maxDepth: 2 }));
+  const settings = fc.dictionary(key, value, { maxKeys: 4 }).map((values) => JSON.parse(JSON.stringify(values)));
+
+  it.each(CONFIG_FORMATS)('%s is stable, and reads back as the same settings', (format) => {
+    fc.assert(
+      fc.property(settings, (values) => {
+        let written;
+        try {
+          written = write(format, values);
+        } catch (error) {
+          fc.pre(!(error instanceof ConfigFileError && (format === 'env' || format === 'toml')));
+          throw error;
+        }
+        expect(read(format, written, values).values).toEqual(values);
+        expect(write(format, Object.fromEntries(Object.entries(values).reverse()))).toBe(written);
+      }),
+      RUNS,
+    );
+  });
+
+  it('refuses what a format cannot hold', () => {
+    expect(() => write('toml', { 'a/b': null })).toThrow('"a/b" is null');
+    expect(() => write('env', { 'a/b': 1, A_B: 2 })).toThrow('would both be named A_B');
+    expect(() => write('env', { a: "it's $(date)" })).toThrow('cannot be quoted safely');
+  });
+});

@@ -1,0 +1,65 @@
+import { CONFIG_FORMATS, type ConfigFormat } from '@latchkey/contracts';
+import { readEnv, writeEnv } from './formats/env.js';
+import { readJson, writeJson } from './formats/json.js';
+import { readProperties, writeProperties } from './formats/properties.js';
+import { readToml, writeToml } from './formats/toml.js';
+import { readYaml, writeYaml } from './formats/yaml.js';
+import { flatten, nest, type Settings } from './settings-tree.js';
+import { SourceFile } from './source-file.js';
+
+export type ConfigFile = {
+  /** Shown in messages. */
+  readonly name: string;
+  readonly format: ConfigFormat;
+  readonly bytes: Uint8Array;
+  /** The YAML documents to merge, counted from 1. Required if there are several. */
+  readonly documents?: readonly number[] | undefined;
+};
+
+export type ParsedConfigFile = { readonly settings: Settings; readonly warnings: readonly string[] };
+
+const FORMAT_OF_EXTENSION: ReadonlyMap<string, ConfigFormat> = new Map([
+  ...CONFIG_FORMATS.map((format) => [format, format] as const),
+  ['yml', 'yaml'],
+  ['jsonc', 'json'],
+]);
+
+/** By the last known extension, so that `.env.production` and `values.yaml.example` are recognised. */
+export function formatOfFileName(path: string): ConfigFormat | undefined {
+  const extensions = (path.split(/[\\/]/).at(-1) ?? '').toLowerCase().split('.').slice(1);
+  return extensions.map((extension) => FORMAT_OF_EXTENSION.get(extension)).findLast((format) => format !== undefined);
+}
+
+/**
+ * Reads the settings of a file.
+ * @param current the namespace's settings. They decide what a format leaves open, so that importing an export changes nothing.
+ * @throws ConfigFileError
+ */
+export function readConfigFile({ name, format, bytes, documents }: ConfigFile, current: Settings): ParsedConfigFile {
+  const file = new SourceFile(name, bytes, format === 'properties');
+  if (documents !== undefined && format !== 'yaml') throw file.error('only YAML files have documents to choose from');
+  const readers: Record<ConfigFormat, () => Settings> = {
+    json: () => flatten(file, readJson(file), current),
+    yaml: () => flatten(file, readYaml(file, documents), current),
+    toml: () => flatten(file, readToml(file), current),
+    env: () => readEnv(file, current),
+    properties: () => readProperties(file, current),
+  };
+  return { settings: readers[format](), warnings: file.warnings };
+}
+
+/** The same settings always give the same text. @throws ConfigFileError */
+export function writeConfigFile(settings: Settings, format: ConfigFormat): string {
+  switch (format) {
+    case 'json':
+      return writeJson(nest(settings));
+    case 'yaml':
+      return writeYaml(nest(settings));
+    case 'toml':
+      return writeToml(nest(settings));
+    case 'env':
+      return writeEnv(settings);
+    case 'properties':
+      return writeProperties(settings);
+  }
+}

@@ -1,0 +1,87 @@
+import { parse } from 'dotenv';
+import { ConfigFileError } from '../config-file-error.js';
+import { sortedEntries, type Settings } from '../settings-tree.js';
+import type { SourceFile } from '../source-file.js';
+import { settingsOfEntries, textOf, type TextEntry } from './text-settings.js';
+
+const QUOTES = ["'", '"', '`'];
+const NOTHING = /^\s*(#.*)?$/s;
+const ASSIGNMENT = /^\s*(?:export\s+)?([\w.-]+)(?:\s*=|:\s)\s*/;
+
+/** A key that is a valid name stays as it is; `limits/max` becomes `LIMITS_MAX`. */
+const nameOf = (key: string): string => (/^[\w.-]+$/.test(key) ? key : key.replaceAll(/\W/g, '_').toUpperCase());
+
+/** Reads a .env file. A name that `writeEnv` gives to an existing setting stands for that setting. */
+export function readEnv(file: SourceFile, current: Settings): Settings {
+  const keys = new Map([...current.keys()].map((key) => [nameOf(key), key]));
+  const keyOf = (name: string): string => (current.has(name) ? name : (keys.get(name) ?? name));
+  return settingsOfEntries(
+    file,
+    Array.from(entriesOf(file), (entry) => ({ ...entry, key: keyOf(entry.key) })),
+    current,
+  );
+}
+
+export function writeEnv(settings: Settings): string {
+  const keys = new Map<string, string>();
+  const lines = sortedEntries(settings).map(([key, value]) => {
+    const name = nameOf(key);
+    if (keys.has(name))
+      throw new ConfigFileError(
+        `${JSON.stringify(keys.get(name))} and ${JSON.stringify(key)} would both be named ${name}; export in another format`,
+      );
+    keys.set(name, key);
+    return `${name}=${literalOf(key, textOf(value))}\n`;
+  });
+  return lines.sort().join('');
+}
+
+const valueOf = (literal: string): string => parse(`VALUE=${literal}`)['VALUE'] ?? '';
+
+/** Splits the file into assignments first, because dotenv skips what it cannot read. */
+function* entriesOf(file: SourceFile): Generator<TextEntry> {
+  const { text } = file;
+  const endOfLine = (from: number): number => (text.includes('\n', from) ? text.indexOf('\n', from) : text.length);
+  for (let position = 0, end = 0; position < text.length; position = end + 1) {
+    end = endOfLine(position);
+    const line = text.slice(position, end);
+    if (NOTHING.test(line)) continue;
+    const [head, key] = ASSIGNMENT.exec(line) ?? [];
+    if (head === undefined || key === undefined)
+      throw file.error('expected NAME=value, with a name of letters, digits, "_", "." and "-"', position);
+    const start = position + head.length;
+    if (QUOTES.includes(text.charAt(start))) {
+      const close = closingQuote(text, start);
+      if (close === -1) throw file.error(`the value of ${key} has no closing quote`, position);
+      end = endOfLine(close);
+      if (!NOTHING.test(text.slice(close + 1, end)))
+        throw file.error(`the value of ${key} lacks its closing quote, or has text after it`, position);
+    } else if (/^[^#]*[^\s#]#/.test(line)) {
+      file.warn(`"#" starts a comment in the value of ${key}; put the value in quotes to keep it`, position);
+    } else if (/[“‘„]/.test(text.charAt(start))) {
+      file.warn(`typographic quotes are part of the value of ${key}`, position);
+    }
+    yield { key, text: valueOf(text.slice(start, end)), position };
+  }
+}
+
+/** A quote after a backslash closes the value only at the end of a line, as in `'C:\temp\'`. */
+function closingQuote(text: string, start: number): number {
+  const quote = text.charAt(start);
+  const closing = new RegExp(`(?<!\\\\)${quote}|${quote}[ \\t]*$`, 'gm');
+  closing.lastIndex = start + 1;
+  return closing.exec(text)?.index ?? -1;
+}
+
+/** The format has no escape for quotes. Double quotes are used only where a shell would expand nothing in them. */
+function literalOf(key: string, text: string): string {
+  if (/^[\w./:@,+-]*$/.test(text)) return text;
+  const literal = [
+    ...(/['\0]/.test(text) ? [] : [`'${text}'`]),
+    ...(/["$`\\\0]/.test(text) ? [] : [`"${text.replaceAll('\r', '\\r')}"`]),
+  ].find((candidate) => valueOf(candidate) === text);
+  if (literal !== undefined) return literal;
+  throw new ConfigFileError(
+    `the value of ${JSON.stringify(key)} cannot be quoted safely in a .env file; export in another format`,
+  );
+}

@@ -1,0 +1,42 @@
+import { escapeKey, escapeValue } from 'properties-file/escape';
+import { Properties } from 'properties-file/parser';
+import { sortedEntries, type Settings } from '../settings-tree.js';
+import type { SourceFile } from '../source-file.js';
+import { settingsOfEntries, textOf, type TextEntry } from './text-settings.js';
+
+/** Reads a Java .properties file. */
+export function readProperties(file: SourceFile, current: Settings): Settings {
+  const entries: TextEntry[] = [];
+  for (const node of parseOrThrow(file).nodes) {
+    if (node.type !== 'property') continue;
+    const position = { line: node.startingLineNumber };
+    const key = JSON.stringify(node.key);
+    if (/[\u00A0\u200B\uFEFF]/.test(node.escapedKey))
+      throw file.error(`the key ${key} contains a no-break or zero-width space; remove it`, position);
+    if (node.separatorChar === undefined) file.warn(`the line has no "="; its key is ${key}`, position);
+    if (/^[A-Za-z]:\\[^\\]/.test(node.escapedValue))
+      file.warn(`a backslash starts an escape in the value of ${key}; double it to keep it`, position);
+    if (/[ \t]$/.test(node.escapedValue)) file.warn(`the value of ${key} ends with white space`, position);
+    if (/^".*"$/.test(node.value)) file.warn(`the quotes are part of the value of ${key}`, position);
+    entries.push({ key: node.key, text: node.value, position });
+  }
+  return settingsOfEntries(file, entries, current);
+}
+
+/** Writes ASCII, which readers of UTF-8 and of ISO 8859-1 both understand. */
+export const writeProperties = (settings: Settings): string =>
+  sortedEntries(settings)
+    .map(([key, value]) => `${escapeKey(key, true)}=${escapeValue(textOf(value), true)}\n`)
+    .join('');
+
+function parseOrThrow(file: SourceFile): Properties {
+  try {
+    return new Properties(file.text);
+  } catch (error) {
+    // The parser's only error is a malformed escape, and it names no line.
+    const escapes = [...file.text.matchAll(/^[ \t]*[#!].*|\\(?:u[\da-fA-F]{4}|.)/gm)];
+    const malformed = escapes.find(([escape]) => escape === '\\u');
+    if (malformed === undefined) throw file.error(String(error));
+    throw file.error('\\u must be followed by four hexadecimal digits; write \\\\ for a backslash', malformed.index);
+  }
+}

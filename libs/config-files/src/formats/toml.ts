@@ -1,0 +1,49 @@
+import { parse, stringify, TomlError } from 'smol-toml';
+import { ConfigFileError } from '../config-file-error.js';
+import { MAX_FILE_DEPTH } from '../limits.js';
+import { checkNumber } from '../number-literal.js';
+import { checkedTree, type Tree } from '../settings-tree.js';
+import type { SourceFile } from '../source-file.js';
+
+const STRING_OR_COMMENT = /"""(?:\\.|[^\\])*?"{3,5}|'''.*?'{3,5}|"(?:\\.|[^"\\])*"|'[^']*'|#[^\n]*/;
+const WORD = /(?:\d{4}-\d\d-\d\d (?=\d\d:))?[\w.:+-]+/;
+const TOKEN = new RegExp(`${STRING_OR_COMMENT.source}|${WORD.source}(?:[ \\t]*=)?`, 'gs');
+const DATE_OR_TIME = /^(\d{4}-\d\d-\d\d|(\d{4}-\d\d-\d\d[T ])?\d\d:[\d:.Z+-]+)$/i;
+const NUMBER = /^[+-]?(inf|nan|0[box][\da-fA-F_]+|\d[\d_]*(\.[\d_]+)?([eE][+-]?[\d_]+)?)$/;
+
+/** Reads TOML. Dates and times become text, as written. */
+export function readToml(file: SourceFile): Tree {
+  parseOrThrow(file, file.text);
+  // The parser rounds floats and times and reports no positions, so literals are checked in the text, now known to be valid.
+  const text = file.text.replaceAll(TOKEN, (token, offset: number) => {
+    if (!NUMBER.test(token)) return DATE_OR_TIME.test(token) ? `"${token}"` : token;
+    checkNumber(file, token, offset);
+    const isLongInteger = /^[+-]?[\d_]+$/.test(token) && !Number.isSafeInteger(Number(token.replaceAll('_', '')));
+    return isLongInteger ? `${token}e0` : token;
+  });
+  return checkedTree(file, parseOrThrow(file, text), 0);
+}
+
+export function writeToml(tree: Tree): string {
+  refuseNull(tree, []);
+  return stringify(tree);
+}
+
+function parseOrThrow(file: SourceFile, text: string): Tree {
+  try {
+    return parse(text, { integersAsBigInt: 'asNeeded', maxDepth: MAX_FILE_DEPTH });
+  } catch (error) {
+    if (!(error instanceof TomlError)) throw error;
+    const [cause = ''] = error.message.split('\n');
+    throw file.syntaxError(cause.replace('Invalid TOML document', 'invalid TOML'), { line: error.line });
+  }
+}
+
+/** The library would leave a null out. */
+function refuseNull(value: unknown, path: readonly string[]): void {
+  if (value === null)
+    throw new ConfigFileError(
+      `${JSON.stringify(path.join('/'))} is null, which TOML cannot hold; export as json or yaml`,
+    );
+  if (typeof value === 'object') for (const [name, child] of Object.entries(value)) refuseNull(child, [...path, name]);
+}

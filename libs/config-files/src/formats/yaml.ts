@@ -1,0 +1,98 @@
+import { Document, isScalar, parseAllDocuments, visit, type Node } from 'yaml';
+import { checkNumber } from '../number-literal.js';
+import { checkedTree, emptyTree, isTree, type Tree } from '../settings-tree.js';
+import type { SourceFile } from '../source-file.js';
+
+const MAX_ALIASES = 10_000;
+const OPTIONS = {
+  schema: 'core',
+  merge: true,
+  stringKeys: true,
+  resolveKnownTags: false,
+  prettyErrors: false,
+  // The parser's own check takes quadratic time.
+  uniqueKeys: false,
+} as const;
+
+/** Reads YAML 1.2. @param chosen the documents to merge, counted from 1; later ones win */
+export function readYaml(file: SourceFile, chosen: readonly number[] | undefined): Tree {
+  const all: readonly Document.Parsed[] = parseAllDocuments(file.text, OPTIONS);
+  const [problem] = all.flatMap(({ errors, warnings }) => [...errors, ...warnings]);
+  if (problem !== undefined) throw file.syntaxError(`invalid YAML: ${problem.message}`, problem.pos[0]);
+  const documents = all.filter(
+    ({ contents }) => !(contents === null || (isScalar(contents) && contents.value === null)),
+  );
+  // Further documents are usually profiles that exclude each other, so merging them would be a guess.
+  if (chosen === undefined && documents[1] !== undefined)
+    throw file.error(
+      `the file has ${documents.length} YAML documents; choose one (--documents 1) or merge several in order (--documents 1,2)`,
+      documents[1].range[0],
+    );
+  let tree = emptyTree();
+  for (const number of chosen ?? documents.map(() => 1)) {
+    const document = documents[number - 1];
+    if (document === undefined) throw file.error(`there is no document ${number}; the file has ${documents.length}`);
+    tree = merge(tree, treeOf(file, document));
+  }
+  return tree;
+}
+
+/** Quotes what a YAML 1.1 reader would take for a boolean, a number or a date. */
+export function writeYaml(tree: Tree): string {
+  const document = new Document(tree, { compat: 'yaml-1.1', aliasDuplicateObjects: false });
+  visit(document, {
+    Scalar: (_, scalar) => {
+      if (/[^\S ]|^<<$/.test(String(scalar.value))) scalar.type = 'QUOTE_DOUBLE';
+    },
+  });
+  return document.toString({ lineWidth: 0, doubleQuotedAsJSON: true });
+}
+
+function treeOf(file: SourceFile, document: Document.Parsed): Tree {
+  checkNodes(file, document);
+  let root: unknown;
+  try {
+    root = document.toJS({ maxAliasCount: MAX_ALIASES });
+  } catch (error) {
+    throw file.error(`invalid YAML: ${error instanceof Error ? error.message : String(error)}`, document.range[0]);
+  }
+  return checkedTree(file, root, document.range[0]);
+}
+
+const offsetOf = (node: Node): number => node.range?.[0] ?? 0;
+
+function checkNodes(file: SourceFile, document: Document.Parsed): void {
+  const anchors = new Set<string | undefined>();
+  visit(document, {
+    Alias: (_, alias) => {
+      if (!anchors.has(alias.source)) throw file.error(`the anchor &${alias.source} is not defined`, offsetOf(alias));
+    },
+    Seq: (_, sequence) => void anchors.add(sequence.anchor),
+    Map: (_, map) => {
+      anchors.add(map.anchor);
+      const names = new Set<unknown>();
+      for (const key of map.items.map((pair) => pair.key).filter(isScalar)) {
+        if (names.has(key.value)) throw file.error(`duplicate key ${JSON.stringify(key.value)}`, offsetOf(key));
+        if (key.type === 'PLAIN' && /^\s/.test(String(key.value)))
+          throw file.error('the line is indented with a no-break space; use plain spaces', offsetOf(key));
+        if (key.value !== '<<') names.add(key.value);
+      }
+    },
+    Scalar: (role, scalar) => {
+      anchors.add(scalar.anchor);
+      const { value, type, source = '' } = scalar;
+      if (typeof value === 'number') checkNumber(file, source, offsetOf(scalar));
+      else if (role !== 'key' && type === 'PLAIN' && /^(yes|no|on|off)$/i.test(source))
+        file.warn(`${source} is read as text; write true or false for a boolean`, offsetOf(scalar));
+    },
+  });
+}
+
+function merge(base: Tree, later: Tree): Tree {
+  const merged = Object.assign(emptyTree(), base);
+  for (const [name, value] of Object.entries(later)) {
+    const before = merged[name];
+    merged[name] = isTree(before) && isTree(value) ? merge(before, value) : value;
+  }
+  return merged;
+}

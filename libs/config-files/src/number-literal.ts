@@ -1,0 +1,16 @@
+import { isExactNumber } from '@latchkey/contracts';
+import type { SourceFile } from './source-file.js';
+
+const SHOWN_CHARACTERS = 40;
+
+/** Refuses a number that a JSON setting would change, and warns of one that looks like a version or a code. */
+export function checkNumber(file: SourceFile, literal: string, offset: number): void {
+  const digits = literal.replaceAll('_', '').replace(/^[+-]/, '');
+  const shown = literal.slice(0, SHOWN_CHARACTERS);
+  const value = Number(digits);
+  const isExact = /^0[box]/.test(digits) ? Number.isSafeInteger(value) : isExactNumber(digits);
+  if (!isExact)
+    throw file.error(`the number ${shown} cannot be stored exactly; put it in quotes to store it as text`, offset);
+  if (/^0\d|^\d+\.\d+0$/.test(digits))
+    file.warn(`${shown} is read as a number and loses its padding zeros; put it in quotes to store it as text`, offset);
+}

@@ -1,0 +1,74 @@
+import { MAX_EXPANDED_CHARACTERS, MAX_FILE_DEPTH } from './limits.js';
+import type { SourceFile } from './source-file.js';
+
+/** JSON values by their keys within one namespace. */
+export type Settings = ReadonlyMap<string, unknown>;
+export type Tree = Record<string, unknown>;
+
+export const isTree = (value: unknown): value is Tree =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Without a prototype, so that `__proto__` is a key like any other. */
+export const emptyTree = (): Tree => Object.create(null) as Tree;
+
+export const sortedEntries = (settings: Settings): [string, unknown][] =>
+  [...settings].sort(([a], [b]) => (a < b ? -1 : 1));
+
+/** Checks what a parser returned. YAML aliases can make a small file huge or circular. @throws ConfigFileError */
+export function checkedTree(file: SourceFile, root: unknown, offset: number): Tree {
+  if (!isTree(root)) throw file.error('the top level must be a map of keys to values', offset);
+  let characters = 0;
+  const visit = (value: unknown, depth: number): void => {
+    characters += 1 + (typeof value === 'string' ? value.length : 0);
+    if (characters > MAX_EXPANDED_CHARACTERS)
+      throw file.error(`the values expand to more than ${MAX_EXPANDED_CHARACTERS} characters`, offset);
+    if (typeof value !== 'object' || value === null) return;
+    if (depth > MAX_FILE_DEPTH) throw file.error(`nested deeper than ${MAX_FILE_DEPTH} levels`, offset);
+    for (const [name, child] of Object.entries(value)) {
+      characters += name.length;
+      visit(child, depth + 1);
+    }
+  };
+  visit(root, 1);
+  return root;
+}
+
+/** Turns nested maps into `a/b/c` keys. A map stays one value if it is empty, or if `current` holds it as one. */
+export function flatten(file: SourceFile, root: Tree, current: Settings): Settings {
+  const settings = new Map<string, unknown>();
+  const isFolder = (key: string, map: Tree): boolean => {
+    const held = current.get(key);
+    const names = Object.keys(map);
+    if (names.length === 0 || (isTree(held) && Object.keys(held).length > 0)) return false;
+    const odd = names.find((name) => name === '' || name.includes('/'));
+    if (odd === undefined) return true;
+    file.warn(`${JSON.stringify(key)} is stored as one value, because ${JSON.stringify(odd)} cannot be part of a key`);
+    return false;
+  };
+  const add = (key: string, value: unknown): void => {
+    if (key === '') throw file.error('a key at the top level is empty');
+    if (isTree(value) && isFolder(key, value)) {
+      for (const [name, child] of Object.entries(value)) add(`${key}/${name}`, child);
+      return;
+    }
+    if (settings.has(key)) throw file.error(`${JSON.stringify(key)} is given twice: nested, and with slashes`);
+    settings.set(key, JSON.parse(JSON.stringify(value)));
+  };
+  for (const [key, value] of Object.entries(root)) add(key, value);
+  return settings;
+}
+
+/** The inverse of `flatten`. A key that cannot be nested, such as `a/b` beside `a`, keeps its slashes at the top level. */
+export function nest(settings: Settings): Tree {
+  const root = emptyTree();
+  for (const [key, value] of sortedEntries(settings)) {
+    const names = key.split('/');
+    const canNest =
+      names.length <= MAX_FILE_DEPTH / 2 &&
+      names.every((name, depth) => name !== '' && !settings.has(names.slice(0, depth).join('/')));
+    let folder = root;
+    if (canNest) for (const name of names.slice(0, -1)) folder = (folder[name] ??= emptyTree()) as Tree;
+    folder[canNest ? key.slice(key.lastIndexOf('/') + 1) : key] = value;
+  }
+  return root;
+}

@@ -1,0 +1,87 @@
+import { isUtf8 } from 'node:buffer';
+import { MAX_CONFIG_FILE_BYTES } from '@latchkey/contracts';
+import { ConfigFileError } from './config-file-error.js';
+import { MAX_WARNINGS } from './limits.js';
+
+/** A place in the text: a character offset, or a line counted from 1. */
+export type Position = number | { readonly line: number };
+
+const HINTS: readonly (readonly [RegExp, string])[] = [
+  [/^```/, 'a Markdown code fence'],
+  [/[\u00A0\u200B]/, 'a no-break or zero-width space'],
+  [/[“”‘’]/, 'typographic quotes'],
+  [/\b(NaN|Infinity)\b/, 'NaN or Infinity, which a setting cannot hold'],
+];
+
+/** The decoded text of a file, with LF line ends, and the messages that refer to it. */
+export class SourceFile {
+  readonly text: string;
+  readonly warnings: string[] = [];
+
+  /** @throws ConfigFileError */
+  constructor(
+    private readonly name: string,
+    bytes: Uint8Array,
+    allowsLatin1: boolean,
+  ) {
+    if (bytes.length > MAX_CONFIG_FILE_BYTES)
+      throw this.error(`the file has ${bytes.length} bytes; the limit is ${MAX_CONFIG_FILE_BYTES}`);
+    this.text = this.decode(Buffer.from(bytes), allowsLatin1)
+      .replace(/^\uFEFF+/, '')
+      .replaceAll(/\r\n?/g, '\n');
+    if (this.text.includes('\0'))
+      throw this.error('found a NUL character; save the file as UTF-8 text', this.text.indexOf('\0'));
+  }
+
+  error(cause: string, position?: Position): ConfigFileError {
+    return new ConfigFileError(this.describe(cause, position));
+  }
+
+  /** A parser's error, with a hint if the line shows a common copy-and-paste mistake. */
+  syntaxError(cause: string, position: Position): ConfigFileError {
+    const line = this.text.split('\n')[this.lineOf(position) - 1] ?? '';
+    const [, hint] = HINTS.find(([pattern]) => pattern.test(line)) ?? [];
+    return this.error(hint === undefined ? cause : `${cause} (the line contains ${hint})`, position);
+  }
+
+  /** Reports something that is valid but may not be what the author meant. */
+  warn(cause: string, position?: Position): void {
+    if (this.warnings.length < MAX_WARNINGS) this.warnings.push(this.describe(cause, position));
+    else this.warnings[MAX_WARNINGS] = this.describe('further warnings are not shown');
+  }
+
+  private describe(cause: string, position?: Position): string {
+    if (position === undefined) return `${this.name}: ${cause}`;
+    return `${this.name}:${this.lineOf(position)}: ${cause}`;
+  }
+
+  private lineOf(position: Position): number {
+    return typeof position === 'number' ? this.text.slice(0, position).split('\n').length : position.line;
+  }
+
+  private decode(bytes: Buffer, allowsLatin1: boolean): string {
+    const utf16 = utf16EncodingOf(bytes);
+    if (utf16 !== null) {
+      try {
+        return new TextDecoder(utf16, { fatal: true }).decode(bytes);
+      } catch {
+        throw this.error('the file is not valid UTF-16; save it as UTF-8');
+      }
+    }
+    if (isUtf8(bytes)) return bytes.toString('utf8');
+    const text = bytes.toString('latin1');
+    const line = text.split(/\r\n?|\n/).findIndex((part) => !isUtf8(Buffer.from(part, 'latin1'))) + 1;
+    // ISO 8859-1 has no characters at 0x80 to 0x9F, so such a file has some other encoding.
+    if (!allowsLatin1 || /[\x80-\x9f]/.test(text))
+      throw this.error('the text is not valid UTF-8; save the file as UTF-8', { line });
+    this.warn('the text is not valid UTF-8 and was read as ISO 8859-1', { line });
+    return text;
+  }
+}
+
+/** By the byte order mark, or else by the zero byte of a first ASCII character. */
+function utf16EncodingOf([first, second]: Buffer): 'utf-16le' | 'utf-16be' | null {
+  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
+  if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
+  return null;
+}

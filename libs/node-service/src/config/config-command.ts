@@ -1,0 +1,40 @@
+import type { ClientRequest, RequestOf } from '@latchkey/contracts';
+import { CONFIG_PREFIX, revision, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { bytesOfText } from '../wire/key-text.js';
+
+/** The key of a setting, or the prefix of many, as the state machine holds it. */
+export const settingKey = (namespace: string, name: string = ''): string =>
+  bytesOfText(`${CONFIG_PREFIX}${namespace}/${name}`);
+
+export function configCommandOf(
+  request: Extract<ClientRequest, { readonly op: 'configChange' | 'configPurge' | 'configRetention' }>,
+): Command {
+  const prefix = settingKey(request.namespace);
+  switch (request.op) {
+    case 'configChange':
+      return changeCommandOf(request);
+    case 'configPurge':
+      return { type: 'configPurge', prefix, name: bytesOfText(request.key ?? '') };
+    case 'configRetention':
+      return { type: 'configRetention', prefix, keptVersions: request.versions };
+  }
+}
+
+/** @param prefix what all keys of the change start with */
+export function changeCommandOf(request: RequestOf<'configChange'>, prefix: string = ''): ConfigChangeCommand {
+  const { namespace, changes, author = '', comment = '', ifLockHeld } = request;
+  return {
+    type: 'configChange',
+    prefix: settingKey(namespace, prefix),
+    writes: changes.map(({ key, value, ifRevision }) => ({
+      name: bytesOfText(key.slice(prefix.length)),
+      value,
+      expectedModRevision: ifRevision === undefined ? null : revision(ifRevision),
+    })),
+    author: bytesOfText(author),
+    comment: bytesOfText(comment),
+    lock: ifLockHeld === undefined ? null : { ...ifLockHeld, name: bytesOfText(ifLockHeld.name) },
+    basis: null,
+    requestHash: '',
+  };
+}

@@ -1,0 +1,80 @@
+import { createHash } from 'node:crypto';
+import { WorkBudget } from '@latchkey/config-schemas';
+import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
+import { settingValuesOf, type CommandOrigin, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { WireError } from '../wire/wire-error.js';
+import { changeCommandOf } from './config-command.js';
+import { commit, untilUndisturbed, type ConfigParts } from './config-parts.js';
+import { violationError } from './schema-checker.js';
+import { differences, snapshotAt, type Scope, type Snapshot } from './snapshots.js';
+
+const SHOWN_KEY_CHARACTERS = 80;
+
+type PlannedRequest = (RequestOf<'configRollback'> | RequestOf<'configImport'>) & Scope;
+
+export type Plan = {
+  readonly request: PlannedRequest;
+  readonly origin: CommandOrigin;
+  /** The scope must equal the target afterwards, so a concurrent write to any key in it requires a new attempt. */
+  readonly isExact: boolean;
+  readonly targetOf: (current: Snapshot) => Snapshot;
+};
+
+/** Writes the difference between the present settings and a target, under one revision. @throws WireError */
+export function applyPlan(parts: ConfigParts, { request, origin, isExact, targetOf }: Plan): Promise<ConfigDiffResult> {
+  return untilUndisturbed(async () => {
+    const { revision } = parts.reader;
+    const current = await snapshotAt(parts, request, revision);
+    const changes = differences(current, targetOf(current));
+    const command = commandOf(parts, request, changes);
+    if (request.dryRun === true) {
+      const check = parts.checker.check(settingValuesOf(command), new WorkBudget());
+      if (check?.verdict === 'invalid') throw new WireError(violationError(check.violations));
+      return { revision, changes };
+    }
+    const count = current.size - changes.filter(({ before }) => before !== null).length;
+    const outcome = await commit(
+      parts,
+      { ...command, basis: isExact ? { revision, count } : null, requestHash: hashOf(request) },
+      origin,
+    );
+    if (outcome === null) return null;
+    if (outcome.count === 0) return { revision: outcome.revision, changes: [] };
+    if (outcome.revision > revision) return { revision: outcome.revision, changes };
+    // A repeated request: report what the first attempt changed, if that can still be read.
+    const first = Promise.all([
+      snapshotAt(parts, request, outcome.revision - 1),
+      snapshotAt(parts, request, outcome.revision),
+    ]);
+    return {
+      revision: outcome.revision,
+      changes: await first.then(
+        (pair) => differences(...pair),
+        () => [],
+      ),
+    };
+  });
+}
+
+/** Held to the same limits as a change that a client sends. */
+function commandOf(
+  { limits }: ConfigParts,
+  request: PlannedRequest,
+  planned: ConfigDiffResult['changes'],
+): ConfigChangeCommand {
+  const changes = planned.map(({ key, after }) => ({ key, value: after }));
+  const checked = parseRequest({ op: 'configChange', namespace: request.namespace, changes }, limits);
+  if (!(checked instanceof InvalidRequest)) return changeCommandOf({ ...request, changes }, request.prefix);
+  const message = checked.body.message.replace(
+    /^changes\[(\d+)\]\.(\w+)/,
+    (_, index: string, part: string) =>
+      `the ${part} of ${JSON.stringify(changes[Number(index)]?.key.slice(0, SHOWN_KEY_CHARACTERS))}`,
+  );
+  throw new WireError({ ...checked.body, message });
+}
+
+const hashOf = (request: PlannedRequest): string =>
+  createHash('sha256')
+    .update(JSON.stringify({ ...request, content: null }))
+    .update('content' in request ? request.content : '')
+    .digest('hex');

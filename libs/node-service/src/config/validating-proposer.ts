@@ -1,0 +1,117 @@
+import { WorkBudget } from '@latchkey/config-schemas';
+import type { ErrorBody } from '@latchkey/contracts';
+import type { ProposeOptions } from '@latchkey/replica';
+import {
+  key,
+  settingValuesOf,
+  type ApplyResult,
+  type Command,
+  type CommandOrigin,
+  type Outcome,
+  type Refusal,
+  type StateReader,
+  type ValueCommand,
+} from '@latchkey/state-machine';
+import type { Proposer } from '../cluster/proposer.js';
+import { textOfBytes } from '../wire/key-text.js';
+import { errorBodyOfRefusal, errorBodyOfReplica, type ExplainedRefusal } from '../wire/wire-error.js';
+import { violationError, withinNamespace, type SchemaCheck, type SchemaChecker } from './schema-checker.js';
+
+/** Of a write whose schemas keep changing between validation and apply. */
+const MAX_ATTEMPTS = 8;
+const NO_ORIGIN: CommandOrigin = { type: 'none' };
+
+const writesSettings = (command: Command): command is ValueCommand =>
+  command.type === 'configChange' || settingValuesOf(command).length > 0;
+
+/**
+ * Validates every write under `config/`, whichever operation it came by, and proposes it with the verdict. An invalid write is proposed
+ * too: only the log knows whether it repeats one that was applied before, and whether this node's schemas are current.
+ */
+export class ValidatingProposer {
+  constructor(
+    private readonly proposer: Proposer,
+    private readonly reader: StateReader,
+    private readonly checker: SchemaChecker,
+  ) {}
+
+  isGated(command: Command): boolean {
+    return this.proposer.isGated(command);
+  }
+
+  /** See `Proposer.propose`. */
+  propose(
+    commands: readonly Command[],
+    origin: CommandOrigin = NO_ORIGIN,
+    options?: ProposeOptions,
+  ): Promise<ApplyResult> {
+    return commands.some(writesSettings)
+      ? this.attempt(commands, origin, MAX_ATTEMPTS)
+      : this.proposer.propose(commands, origin, options);
+  }
+
+  private async attempt(
+    commands: readonly Command[],
+    origin: CommandOrigin,
+    attemptsLeft: number,
+  ): Promise<ApplyResult> {
+    const budget = new WorkBudget();
+    const schemaRevision = this.reader.configSchemas.revision;
+    const checks = commands.map((command) => this.checker.check(settingValuesOf(command), budget));
+    const checked = commands.map((command, index): Command => {
+      const verdict = checks[index]?.verdict;
+      return verdict !== undefined && writesSettings(command)
+        ? { type: 'schemaChecked', schemaRevision, verdict, command }
+        : command;
+    });
+    const result = await this.proposer.propose(checked, origin);
+    const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
+      outcome.type === 'refused'
+        ? { ...outcome, error: this.explain(outcome, commands[index], checks[index]) }
+        : outcome,
+    );
+    const isStale = outcomes.map((outcome) => outcome.type === 'refused' && outcome.code === 'SCHEMA_CHANGED');
+    if (attemptsLeft === 1 || !isStale.includes(true)) return { ...result, outcomes };
+    const staleOf = <Item>(items: readonly Item[]): Item[] => items.filter((_, index) => isStale[index] === true);
+    const staleOrigin = origin.type === 'session' ? { ...origin, sequences: staleOf(origin.sequences) } : origin;
+    const retried = await this.attempt(staleOf(commands), staleOrigin, attemptsLeft - 1).then(
+      (again) => [...again.outcomes],
+      // The other commands have been applied, and keep their outcomes.
+      (failure: unknown) => {
+        const error = errorBodyOfReplica(failure);
+        if (error === null) throw failure;
+        return staleOf(outcomes).map((outcome) => ({ ...outcome, error }));
+      },
+    );
+    return {
+      ...result,
+      outcomes: outcomes.map((outcome, index) => (isStale[index] === true ? (retried.shift() ?? outcome) : outcome)),
+    };
+  }
+
+  /** The replicated refusal holds only a code. Undefined where there is nothing to add. */
+  private explain(
+    refusal: Refusal,
+    command: Command | undefined,
+    check: SchemaCheck | null | undefined,
+  ): ErrorBody | undefined {
+    if (refusal.code === 'SCHEMA_VIOLATION' && check?.verdict === 'invalid') return violationError(check.violations);
+    if (command?.type !== 'configChange') return undefined;
+    const { prefix, writes, lock } = command;
+    const body = errorBodyOfRefusal(refusal);
+    if (refusal.code === 'LOCK_NOT_HELD' && lock !== null)
+      return {
+        ...body,
+        message: `lock ${textOfBytes(lock.name)} is not held with fencing token ${lock.fencingToken}; nothing was written`,
+      };
+    if (refusal.code !== 'REVISION_MISMATCH') return undefined;
+    for (const { name, expectedModRevision } of writes) {
+      const currentRevision = this.reader.get(key(prefix + name))?.modRevision ?? 0;
+      if (expectedModRevision === null || expectedModRevision === currentRevision) continue;
+      const setting = withinNamespace(prefix + name);
+      const message = `${setting} is at revision ${currentRevision}, not ${expectedModRevision}; nothing was written`;
+      return { ...body, message, details: { key: setting, currentRevision } };
+    }
+    return undefined;
+  }
+}

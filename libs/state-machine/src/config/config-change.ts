@@ -1,0 +1,82 @@
+import { commitRevision, type ApplyContext, type ReplicatedState } from '../apply/apply-context.js';
+import { isOverQuota } from '../cluster/quota.js';
+import { key, revision } from '../ids.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
+import { prefixRange } from '../mvcc/key-range.js';
+import type { Outcome, Refusal } from '../outcomes.js';
+import { refusal } from '../refusal.js';
+import { CONFIG_PREFIX, type ConfigChangeCommand, type ConfigCommand } from './config-commands.js';
+
+export const configChanged = ({ keySpace }: ReplicatedState, count: number): Outcome => ({
+  type: 'configChanged',
+  revision: keySpace.revision,
+  count,
+});
+
+export function executeConfigChange(context: ApplyContext, command: ConfigChangeCommand): Outcome {
+  const { state, proposedAtMs } = context;
+  const refused = refuseChange(state, command);
+  if (refused !== null) return refused;
+  let count = command.writes.length;
+  for (const { name, value } of command.writes) {
+    const target = key(command.prefix + name);
+    if (value !== null) state.keySpace.put(target, { content: value, leaseId: null }, proposedAtMs);
+    else if (state.keySpace.delete(target, proposedAtMs) === null) count -= 1;
+  }
+  state.hash.mixText(command.author);
+  state.hash.mixText(command.comment);
+  commitRevision(context, command);
+  return configChanged(state, count);
+}
+
+/** Purges history, or sets how much of it a namespace keeps. The outcome counts the versions that were dropped. */
+export function executeHistoryCut(
+  { state }: ApplyContext,
+  command: Extract<ConfigCommand, { readonly type: 'configPurge' | 'configRetention' }>,
+): Outcome {
+  const { configHistory: history, keySpace, hash } = state;
+  const { prefix } = command;
+  const isPurge = command.type === 'configPurge';
+  const { keptVersions } = isPurge ? history.retentionOf(prefix) : command;
+  if (!prefix.startsWith(CONFIG_PREFIX) || keptVersions < 1) return refusal('MALFORMED');
+  history.setRetention(prefix, { keptVersions, sinceRevision: keySpace.revision });
+  let count = 0;
+  for (const each of isPurge && command.name !== '' ? [key(prefix + command.name)] : history.keys(prefix, 0)) {
+    count += history.trim(each, isPurge ? Number(keySpace.get(each) !== null) : keptVersions);
+  }
+  hash.mixText(prefix);
+  hash.mixNumber(keptVersions);
+  hash.mixNumber(count);
+  return configChanged(state, count);
+}
+
+function refuseChange(state: ReplicatedState, { prefix, writes, lock, basis }: ConfigChangeCommand): Refusal | null {
+  if (!prefix.startsWith(CONFIG_PREFIX)) return refusal('MALFORMED');
+  const written = new Set(writes.map(({ name }) => prefix + name));
+  if (written.size < writes.length) return refusal('DUPLICATE_KEY');
+  if (lock !== null && !isHeld(state, lock)) return refusal('LOCK_NOT_HELD');
+  for (const { name, value, expectedModRevision } of writes) {
+    if (prefix.length + name.length > MAX_KEY_BYTES || (value?.length ?? 0) > MAX_VALUE_BYTES)
+      return refusal('TOO_LARGE');
+    const current = state.keySpace.get(key(prefix + name))?.modRevision ?? revision(0);
+    if (expectedModRevision !== null && expectedModRevision !== current) return refusal('REVISION_MISMATCH', current);
+  }
+  if (basis !== null) {
+    const { records } = state.keySpace.rangeNow({ range: prefixRange(prefix), limit: 0, keysOnly: false });
+    const others = records.filter((record) => record.leaseId === null && !written.has(record.key));
+    if (others.length !== basis.count || others.some(({ modRevision }) => modRevision > basis.revision))
+      return refusal('BASIS_CHANGED');
+  }
+  return isOverQuota(state) && writes.some(({ value }) => value !== null) ? refusal('QUOTA_EXCEEDED') : null;
+}
+
+function isHeld(
+  { queues }: ReplicatedState,
+  { name, fencingToken }: NonNullable<ConfigChangeCommand['lock']>,
+): boolean {
+  for (const { holding, record } of queues.queue('locks', name)?.members() ?? []) {
+    if (!holding) break;
+    if (record.createRevision === fencingToken) return true;
+  }
+  return false;
+}

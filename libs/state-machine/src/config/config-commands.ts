@@ -1,0 +1,67 @@
+import type { PutOperation, TransactionOperation } from '../commands.js';
+import type { Revision } from '../ids.js';
+
+/** Settings are the keys `config/<namespace>/<name>`. */
+export const CONFIG_PREFIX = 'config/';
+
+export type SettingWrite = {
+  /** The key after the change's `prefix`. */
+  readonly name: string;
+  /** Null deletes the setting. */
+  readonly value: Uint8Array | null;
+  readonly expectedModRevision: Revision | null;
+};
+
+/** Who made a change and why, as UTF-8 bytes; empty when not given. */
+export type ChangeNote = { readonly author: string; readonly comment: string };
+
+/** Writes many settings under one revision, or none. */
+export type ConfigChangeCommand = ChangeNote & {
+  readonly type: 'configChange';
+  readonly prefix: string;
+  readonly writes: readonly SettingWrite[];
+  /** Refused as LOCK_NOT_HELD unless this grant still holds the lock. */
+  readonly lock: { readonly name: string; readonly fencingToken: number } | null;
+  /** Refused as BASIS_CHANGED unless the other keys under `prefix` number `count` and are no newer than `revision`. */
+  readonly basis: { readonly revision: number; readonly count: number } | null;
+  /** Of the request that a node computed the writes from, or empty. A repeated request may compute other writes. */
+  readonly requestHash: string;
+};
+
+export type ValueCommand = PutOperation | TransactionOperation | ConfigChangeCommand;
+
+/** `breaksCandidate`: valid under the active schemas, but not under one that is about to become active. */
+export const SCHEMA_VERDICTS = ['valid', 'breaksCandidate', 'invalid'] as const;
+export type SchemaVerdict = (typeof SCHEMA_VERDICTS)[number];
+
+/** A write with the result of validating it. Refused as SCHEMA_CHANGED if the schemas are no longer those it was checked against. */
+export type SchemaCheckedCommand = {
+  readonly type: 'schemaChecked';
+  readonly schemaRevision: number;
+  readonly verdict: SchemaVerdict;
+  readonly command: ValueCommand;
+};
+
+export const SCHEMA_STEPS = ['announce', 'activate', 'withdraw', 'remove'] as const;
+
+/**
+ * A schema is announced as a candidate, checked against the present values, and then activated. A write that breaks the
+ * candidate withdraws it, so no such value slips in, and valid writes never delay it.
+ */
+export type ConfigSchemaCommand = {
+  readonly type: 'configSchema';
+  readonly step: (typeof SCHEMA_STEPS)[number];
+  readonly prefix: string;
+  /** JSON text, as UTF-8 bytes. */
+  readonly schema: string;
+  /** For `activate` and `withdraw`: the revision of the candidate that was checked. */
+  readonly candidateRevision: number;
+};
+
+export type ConfigCommand =
+  | ConfigChangeCommand
+  | SchemaCheckedCommand
+  | ConfigSchemaCommand
+  /** Drops the past versions of one setting, or of the whole namespace if `name` is empty. */
+  | { readonly type: 'configPurge'; readonly prefix: string; readonly name: string }
+  | { readonly type: 'configRetention'; readonly prefix: string; readonly keptVersions: number };
