@@ -145,6 +145,16 @@ export default {
       'The simulator replaces adapters; it never runs them.',
     ),
     mayImportOnly(
+      'testing',
+      lib('testing'),
+      [
+        'libs/(testing|node-service|raft|replica|state-machine|storage-memory|contracts)/',
+        'apps/sdk/',
+        ...npm('msgpackr'),
+      ],
+      'The test kit ships in the SDK package and needs no ports or database.',
+    ),
+    mayImportOnly(
       'sdk-is-light',
       '^apps/sdk/',
       ['apps/sdk/', 'libs/contracts/', ...npm('socket\\.io-client', 'engine\\.io-client', 'msgpackr', '@nestjs')],

@@ -1,5 +1,6 @@
 import { readEndpoints } from './connection/endpoints.js';
 import { InvalidArgumentError } from './errors/latchkey-error.js';
+import type { Latchkey } from './latchkey.js';
 import { optionCheck } from './option-warnings.js';
 
 export const DEFAULT_SESSION_TTL_MS = 10_000;
@@ -21,6 +22,8 @@ export type ConnectOptions = {
   readonly requestTimeoutMs?: number;
   /** Ends `connect`; it has no meaning afterwards. */
   readonly signal?: AbortSignal;
+  /** Set by `@latchkey/sdk/testing` to replace sockets and the clock. Pass it on unchanged; its shape is not a public API. */
+  readonly platform?: { readonly connect: (settings: ClientSettings, signal?: AbortSignal) => Promise<Latchkey> };
 };
 
 export type ClientSettings = {
@@ -36,6 +39,7 @@ const checkOptions = optionCheck<ConnectOptions>('connect', {
   clientName: true,
   requestTimeoutMs: true,
   signal: true,
+  platform: true,
 });
 
 /** @throws InvalidArgumentError naming the option */
@@ -47,6 +51,8 @@ export function readSettings(options: ConnectOptions): ClientSettings {
   }
   if (!Number.isFinite(requestTimeoutMs) || requestTimeoutMs <= 0)
     throw invalid('requestTimeoutMs', 'must be positive');
+  if (options.platform !== undefined && typeof options.platform?.connect !== 'function')
+    throw invalid('platform', "must come unchanged from a test cluster's connectOptions");
   const endpoints = readEndpoints(options.endpoints);
   return { endpoints, sessionTtlMs, requestTimeoutMs, clientName: readClientName(options.clientName) };
 }

@@ -14,6 +14,7 @@ import { createSocketConnector } from './node/socket-connector.js';
 export async function connect(options: ConnectOptions): Promise<Latchkey> {
   const settings = readSettings(options);
   options.signal?.throwIfAborted();
+  if (options.platform !== undefined) return options.platform.connect(settings, options.signal);
   const core = new ClientCore(
     {
       clock: nodeClock,

@@ -1,22 +1,9 @@
 /**
  * The client without Node: everything but sockets, worker threads and the real clock. For who brings a platform of his own, as the simulator does.
  */
-export type {
-  AcquireRequest,
-  ClientRequest,
-  ClientResult,
-  ErrorBody,
-  ErrorCode,
-  NodeAnnouncement,
-  RequestFrame,
-  ResponseFrame,
-  WatchMessage,
-  WireEvent,
-  WireRange,
-  WireRecord,
-} from '@latchkey/contracts';
 export type { ClientPlatform } from './client-core.js';
 export { ClientCore } from './client-core.js';
+export type { ClientSettings } from './connect-options.js';
 export type { LatchkeyErrorCode } from './errors/latchkey-error.js';
 export { hasCode, LatchkeyError } from './errors/latchkey-error.js';
 export { Latchkey } from './latchkey.js';

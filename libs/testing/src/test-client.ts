@@ -1,0 +1,38 @@
+import { InvalidArgumentError } from '@latchkey/sdk';
+import { ClientCore, MainThreadHeartbeat, type ClientSettings, type Clock, type Connector } from '@latchkey/sdk-core';
+import { InProcessConnection } from './in-process-connection.js';
+import { endpointOf, type TestNode } from './test-node.js';
+
+type Cluster = { readonly clock: Clock; readonly nodes: readonly TestNode[]; readonly newLeaseId: () => string };
+
+/** The production client on the cluster's clock, with in-process connections. */
+export class TestClient {
+  readonly core: ClientCore;
+  readonly connections = new Set<InProcessConnection>();
+  isPartitioned = false;
+
+  /** @throws InvalidArgumentError for an endpoint outside the cluster */
+  constructor({ clock, nodes, newLeaseId }: Cluster, settings: ClientSettings) {
+    const { endpoints } = settings;
+    for (const endpoint of endpoints) nodeAt(nodes, endpoint);
+    const connector: Connector = {
+      open: (endpoint, listener) => new InProcessConnection(clock, this, nodeAt(nodes, endpoint), listener),
+    };
+    const parts = { clock, connector, random: Math.random };
+    const heartbeat = new MainThreadHeartbeat({ ...parts, endpoints });
+    this.core = new ClientCore({ ...parts, heartbeat, newLeaseId }, settings);
+  }
+
+  partition(): void {
+    this.isPartitioned = true;
+    for (const connection of this.connections) connection.sever('the client is partitioned');
+  }
+}
+
+function nodeAt(nodes: readonly TestNode[], endpoint: string): TestNode {
+  const node = nodes.find(({ id }) => endpointOf(id) === endpoint);
+  if (node !== undefined) return node;
+  throw new InvalidArgumentError(
+    `${endpoint} is not a node of the test cluster; use the endpoints in cluster.connectOptions`,
+  );
+}
