@@ -73,7 +73,15 @@ export default {
     mayImportOnly(
       'node-service',
       lib('node-service'),
-      ['libs/node-service/', 'libs/raft/', 'libs/replica/', 'libs/state-machine/', 'libs/lessor/', 'libs/contracts/'],
+      [
+        'libs/node-service/',
+        'libs/config-(files|schemas)/',
+        'libs/raft/',
+        'libs/replica/',
+        'libs/state-machine/',
+        'libs/lessor/',
+        'libs/contracts/',
+      ],
       'The node service runs unchanged in the server and in the simulator, so it knows no adapter and no framework.',
     ),
     {
@@ -108,6 +116,22 @@ export default {
         ...npm('socket\\.io', 'socket\\.io-client', 'engine\\.io', '@socket\\.io'),
       ],
       'Adapters know ports, not each other.',
+    ),
+    mayImportOnly(
+      'config-files',
+      lib('config-files'),
+      [
+        'libs/config-files/',
+        'libs/contracts/',
+        ...npm('dotenv', 'jsonc-parser', 'properties-file', 'smol-toml', 'yaml'),
+      ],
+      'File formats know nothing of the cluster.',
+    ),
+    mayImportOnly(
+      'config-schemas',
+      lib('config-schemas'),
+      ['libs/config-schemas/', ...npm('ajv', 're2js')],
+      'Validation knows nothing of the cluster.',
     ),
     mayImportOnly('backup', lib('backup'), ['libs/backup/'], 'A file format: the server writes it, the CLI checks it.'),
     mayImportOnly(
@@ -185,7 +209,7 @@ export default {
         'cli, bench and demo reach a node by its wire or as a process. The file of a backup is a wire, too; what they have recorded they may have checked.',
       severity: 'error',
       from: { path: '^apps/(cli|bench|demo)/' },
-      to: { path: '^(apps/server|libs/(?!(contracts|backup|linearizability)/))' },
+      to: { path: '^(apps/server|libs/(?!(contracts|config-files|backup|linearizability)/))' },
     },
     {
       name: 'adapters-chosen-in-one-place',

@@ -34,6 +34,8 @@ function project({ exclude = [], ...options }: TestUserConfig): ViteUserConfig {
     test: {
       exclude: [...defaultExclude, ...exclude],
       setupFiles: ['test/support/property-seed.ts'],
+      // Transforming the sources is most of a short run. A mutant changes them without changing the files.
+      experimental: { fsModuleCache: !isMutationRun },
       tags: requirements,
       provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
       // A test that starts nodes waits for them for up to a minute on a busy machine.

@@ -46,6 +46,16 @@ export {
   LockNotHeldError,
   OutcomeUnknownError,
   RevisionMismatchError,
+  SchemaViolationError,
   SessionLostError,
   UnavailableError,
 } from './errors/latchkey-error.js';
+export type {
+  ConfigChangeOptions,
+  ConfigDiff,
+  ConfigDifference,
+  ConfigImportOptions,
+  ConfigRollbackOptions,
+  ConfigWrite,
+} from './config/config-changes.js';
+export type { ConfigFormat, SchemaViolation } from '@latchkey/contracts';

@@ -124,7 +124,6 @@ describe('bad input', () => {
       ['GET', '/'],
       ['GET', '/v2/kv'],
       ['PATCH', '/v1/kv/a'],
-      ['PUT', '/v1/config/pay/schema'],
     ] as const)
       expect(await call(method, path)).toMatchObject({ status: 404, body: { code: 'NOT_FOUND', retry: 'never' } });
   });

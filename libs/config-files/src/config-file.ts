@@ -1,6 +1,6 @@
 import { CONFIG_FORMATS, type ConfigFormat } from '@latchkey/contracts';
 import { readEnv, writeEnv } from './formats/env.js';
-import { readJson, writeJson } from './formats/json.js';
+import { readJson, readJsonValue, writeJson } from './formats/json.js';
 import { readProperties, writeProperties } from './formats/properties.js';
 import { readToml, writeToml } from './formats/toml.js';
 import { readYaml, writeYaml } from './formats/yaml.js';
@@ -46,6 +46,14 @@ export function readConfigFile({ name, format, bytes, documents }: ConfigFile, c
     properties: () => readProperties(file, current),
   };
   return { settings: readers[format](), warnings: file.warnings };
+}
+
+/** Reads one JSON value of any type. @throws ConfigFileError */
+export function readJsonFile(name: string, bytes: Uint8Array): unknown {
+  const file = new SourceFile(name, bytes, false);
+  const value = readJsonValue(file);
+  if (value === undefined) throw file.error('the file is empty');
+  return value;
 }
 
 /** The same settings always give the same text. @throws ConfigFileError */

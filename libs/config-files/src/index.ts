@@ -2,6 +2,7 @@ export { ConfigFileError } from './config-file-error.js';
 export {
   formatOfFileName,
   readConfigFile,
+  readJsonFile,
   writeConfigFile,
   type ConfigFile,
   type ParsedConfigFile,

@@ -81,7 +81,7 @@ export { isBase64Text } from './http/base64-text.js';
 export { GrantLeaseBody } from './http/lease.dto.js';
 export { AddMemberBody, TransferLeadershipBody } from './http/member.dto.js';
 export { AcquireLockBody, ListLocksQuery, ReleaseLockBody } from './http/lock.dto.js';
-export { isExactNumber } from './validation/exact-number.js';
+export { findInexactNumber, isExactNumber } from './validation/exact-number.js';
 export { CONFIG_FORMATS, MAX_CONFIG_FILE_BYTES } from './config-limits.js';
 export type {
   ChangeContext,
@@ -90,3 +90,14 @@ export type {
   SchemaViolation,
   WireDifference,
 } from './config-requests.js';
+export {
+  ChangeNote,
+  ConfigChangeBody,
+  ConfigDiffQuery,
+  ConfigExportQuery,
+  ConfigImportBody,
+  ConfigPurgeBody,
+  ConfigRetentionBody,
+  ConfigSchemaBody,
+  NamespaceRollbackBody,
+} from './http/config-change.dto.js';

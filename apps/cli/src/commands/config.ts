@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import type { ConfigEntry, ConfigVersion } from '@latchkey/sdk';
+import type { ConfigEntry, ConfigWriteOptions } from '@latchkey/sdk';
 import { withClient } from '../client/with-client.js';
 import { keyNotFound } from '../cli-error.js';
 import type { Output } from '../output/output.js';
@@ -9,10 +9,12 @@ import { addConfigWatchCommand } from './config-watch.js';
 import { globalOptions } from './global-options.js';
 import { parseValue, showValue } from './json-value.js';
 import { parseRevision } from './revision.js';
+import { withChangeFlags } from './config/change-flags.js';
+import { addFileCommands } from './config/files.js';
+import { addHistoryCommands } from './config/history.js';
+import { addSchemaCommands } from './config/schema.js';
 
 const KEY_HELP = 'namespace and key: payments/limits/max';
-
-type RevisionCondition = { readonly ifRevision?: number };
 
 export function addConfigCommands(program: Command, output: Output): void {
   const config = program
@@ -23,8 +25,9 @@ export function addConfigCommands(program: Command, output: Output): void {
   addSet(config, output);
   addDelete(config, output);
   addList(config, output);
-  addHistory(config, output);
-  addRollback(config, output);
+  addHistoryCommands(config, output);
+  addFileCommands(config, output);
+  addSchemaCommands(config, output);
   addConfigWatchCommand(config, output);
 }
 
@@ -51,39 +54,38 @@ function addGet(config: Command, output: Output): void {
 }
 
 function addSet(config: Command, output: Output): void {
-  config
-    .command('set')
+  withChangeFlags(config.command('set'))
     .description('Sets a value. Valid JSON (100, true, {"a":1}) is stored as JSON, anything else as a string.')
     .argument('<key>', KEY_HELP)
     .argument('<value>')
     .option('--string', 'store the value as text even if it is valid JSON', false)
     .addOption(ifRevisionOption())
-    .action(async (path: string, text: string, flags: RevisionCondition & { string: boolean }, command: Command) => {
-      const options = globalOptions(command);
-      const { namespace, key } = parseConfigKey(path);
-      const value = parseValue(text, flags.string, output.note);
-      const { revision } = await withClient(options, (latchkey) =>
-        latchkey.config(namespace).set(key, value, condition(flags)),
-      );
-      if (options.json) output.json({ key, revision });
-      else output.line(`${path} = ${showValue(value)} (revision ${revision})`);
-    });
-}
-
-function condition({ ifRevision }: RevisionCondition): RevisionCondition {
-  return ifRevision === undefined ? {} : { ifRevision };
+    .action(
+      async (
+        path: string,
+        text: string,
+        { string, ...flags }: ConfigWriteOptions & { string: boolean },
+        command: Command,
+      ) => {
+        const options = globalOptions(command);
+        const { namespace, key } = parseConfigKey(path);
+        const value = parseValue(text, string, output.note);
+        const { revision } = await withClient(options, (latchkey) => latchkey.config(namespace).set(key, value, flags));
+        if (options.json) output.json({ key, revision });
+        else output.line(`${path} = ${showValue(value)} (revision ${revision})`);
+      },
+    );
 }
 
 function addDelete(config: Command, output: Output): void {
-  config
-    .command('delete')
+  withChangeFlags(config.command('delete'))
     .description('Deletes a key. Its history is retained.')
     .argument('<key>', KEY_HELP)
     .addOption(ifRevisionOption())
-    .action(async (path: string, flags: RevisionCondition, command: Command) => {
+    .action(async (path: string, flags: ConfigWriteOptions, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
-      const result = await withClient(options, (latchkey) => latchkey.config(namespace).delete(key, condition(flags)));
+      const result = await withClient(options, (latchkey) => latchkey.config(namespace).delete(key, flags));
       if (!result.deleted) throw keyNotFound(path);
       if (options.json) output.json({ key, revision: result.revision });
       else output.line(`deleted ${path} (revision ${result.revision})`);
@@ -114,49 +116,4 @@ function entryTable(entries: readonly ConfigEntry[]): string {
     ],
     entries,
   );
-}
-
-function addHistory(config: Command, output: Output): void {
-  config
-    .command('history')
-    .description('Shows the retained versions of a key, newest first.')
-    .argument('<key>', KEY_HELP)
-    .action(async (path: string, _flags: unknown, command: Command) => {
-      const options = globalOptions(command);
-      const { namespace, key } = parseConfigKey(path);
-      const versions = await withClient(options, (latchkey) => latchkey.config(namespace).history(key));
-      if (versions.length === 0) throw keyNotFound(path);
-      if (options.json) output.json({ key, versions });
-      else output.line(historyTable(versions));
-    });
-}
-
-function historyTable(versions: readonly ConfigVersion[]): string {
-  return formatTable<ConfigVersion>(
-    [
-      { heading: 'REVISION', cell: (version) => String(version.revision), align: 'right' },
-      { heading: 'CHANGED', cell: (version) => version.updatedAt?.toISOString() ?? '-' },
-      { heading: 'VALUE', cell: (version) => (version.deleted ? '(deleted)' : showValue(version.value)) },
-    ],
-    versions.toReversed(),
-  );
-}
-
-function addRollback(config: Command, output: Output): void {
-  config
-    .command('rollback')
-    .description('Restores the value of an earlier revision, as a new revision.')
-    .argument('<key>', KEY_HELP)
-    .addOption(
-      new Option('--to <revision>', 'a revision from "config history"').makeOptionMandatory().argParser(parseRevision),
-    )
-    .action(async (path: string, { to }: { readonly to: number }, command: Command) => {
-      const options = globalOptions(command);
-      const { namespace, key } = parseConfigKey(path);
-      const { revision } = await withClient(options, (latchkey) =>
-        latchkey.config(namespace).rollback(key, { toRevision: to }),
-      );
-      if (options.json) output.json({ key, revision });
-      else output.line(`${path} is as it was at revision ${to} (now revision ${revision})`);
-    });
 }

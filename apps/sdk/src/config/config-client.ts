@@ -1,27 +1,44 @@
-import type { HistoryResult, WireRecord } from '@latchkey/contracts';
-import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import type { ConfigFormat, HistoryResult, WireRecord } from '@latchkey/contracts';
+import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { readSnapshot } from '../kv/range-reader.js';
-import { toJsonBytes } from '../kv/text-codec.js';
+import { toBytes, toJsonBytes } from '../kv/text-codec.js';
 import { optionCheck } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchStream } from '../watch/watch-stream.js';
 import type { ConfigEntry, ConfigVersion } from './config-entry.js';
-import { configEntry } from './config-entry.js';
+import { configEntry, configValue } from './config-entry.js';
 import type { ConfigChange, ConfigWatchOptions } from './config-watch.js';
 import { watchConfig } from './config-watch.js';
 import type { LiveConfig, LiveConfigParts } from './live-config.js';
 import { openLiveConfig } from './live-config.js';
+import {
+  configDiff,
+  hasChangeOptions,
+  wireOptions,
+  wireWrite,
+  type ConfigChangeOptions,
+  type ConfigDiff,
+  type ConfigImportOptions,
+  type ConfigRollbackOptions,
+  type ConfigWrite,
+} from './config-changes.js';
 
-export type ConfigWriteOptions = {
+export type ConfigWriteOptions = ConfigChangeOptions & {
   /** The entry's revision that must be current; 0 = it must not exist. */
   readonly ifRevision?: number;
 };
 
-type RollbackOptions = { readonly toRevision: number };
+type HistoryCut = { readonly revision: number; readonly purged: number };
+type RollbackOptions = ConfigChangeOptions & { readonly toRevision: number };
 
-const checkRollback = optionCheck<RollbackOptions>('config.rollback', { toRevision: true });
+const checkRollback = optionCheck<RollbackOptions>('config.rollback', {
+  toRevision: true,
+  author: true,
+  comment: true,
+  ifLockHeld: true,
+});
 const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', { fromRevision: true, signal: true });
 const checkLive = optionCheck<LiveConfigParts['options']>('config.live', { signal: true });
 
@@ -56,6 +73,7 @@ export class ConfigClient {
   /** @throws RevisionMismatchError when `ifRevision` is not the current one */
   async set(key: string, value: unknown, options: ConfigWriteOptions = {}): Promise<{ readonly revision: number }> {
     checkConditions(options);
+    if (hasChangeOptions(options)) return { revision: (await this.#applyOne({ key, value }, options)).revision };
     const request = { op: 'put', key: this.#fullKey(key), value: toJsonBytes(value), ...options } as const;
     const { revision } = await this.requests.call(request);
     return { revision };
@@ -66,18 +84,40 @@ export class ConfigClient {
     options: ConfigWriteOptions = {},
   ): Promise<{ readonly revision: number; readonly deleted: boolean }> {
     checkConditions(options);
+    if (hasChangeOptions(options)) {
+      const { revision, changed } = await this.#applyOne({ key, delete: true }, options);
+      return { revision, deleted: changed > 0 };
+    }
     const request = { op: 'delete', range: { key: this.#fullKey(key) }, ...options } as const;
     const { revision, deleted } = await this.requests.call(request);
     return { revision, deleted: deleted > 0 };
   }
 
+  /**
+   * Sets and deletes many entries under one revision. If any condition or schema fails, nothing is written.
+   * @throws RevisionMismatchError, LockNotHeldError, SchemaViolationError
+   */
+  async apply(
+    writes: readonly ConfigWrite[],
+    options: ConfigChangeOptions = {},
+  ): Promise<{ readonly revision: number; readonly changed: number }> {
+    return this.requests.call({
+      ...wireOptions(options),
+      op: 'configChange',
+      namespace: this.namespace,
+      changes: writes.map(wireWrite),
+    });
+  }
+
   /** Every version that is still kept, oldest first. */
   async history<Value = unknown>(key: string): Promise<readonly ConfigVersion<Value>[]> {
     const versions = await this.#versions(this.#fullKey(key));
-    return versions.map(({ revision, record }) => {
-      if (record === null) return { revision, deleted: true, value: undefined, version: 0, updatedAt: null };
+    return versions.map(({ revision, record, updatedAtMs, ...note }) => {
+      const deletedAt = updatedAtMs === undefined ? null : new Date(updatedAtMs);
+      if (record === null)
+        return { revision, deleted: true, value: undefined, version: 0, updatedAt: deletedAt, ...note };
       const { value, version, updatedAt } = configEntry<Value>(record, this.#keyPrefix);
-      return { revision, deleted: false, value, version, updatedAt };
+      return { revision, deleted: false, value, version, updatedAt, ...note };
     });
   }
 
@@ -88,20 +128,82 @@ export class ConfigClient {
   async rollback(key: string, options: RollbackOptions): Promise<{ readonly revision: number }> {
     checkRollback(options);
     const fullKey = this.#fullKey(key);
-    const [then, now] = await Promise.all([
-      this.#recordAt(fullKey, options.toRevision),
-      this.requests.call({ op: 'get', key: fullKey }),
-    ]);
-    // Only over what was seen here: a change that comes in between is not silently undone.
-    const ifRevision = now.record?.modRevision ?? 0;
-    if (then !== null) {
-      const { value } = then;
-      const { revision } = await this.requests.call({ op: 'put', key: fullKey, value, ifRevision });
-      return { revision };
-    }
-    if (now.record === null) return { revision: now.revision };
-    const { revision } = await this.requests.call({ op: 'delete', range: { key: fullKey }, ifRevision });
-    return { revision };
+    const onNode = async (): Promise<{ readonly revision: number }> => ({
+      revision: (await this.rollbackAll({ ...options, key })).revision,
+    });
+    if (hasChangeOptions(options)) return onNode();
+    return this.#rollbackByPut(fullKey, options).catch((error: unknown) => {
+      if (!hasCode(error, 'COMPACTED')) throw error;
+      // Only the node can tell a setting that did not exist yet from one whose versions are gone. A 0.1 node cannot.
+      return onNode().catch((second: unknown) => Promise.reject(hasCode(second, 'INVALID_ARGUMENT') ? error : second));
+    });
+  }
+
+  /**
+   * Restores the namespace, or a part of it, as one new revision. Entries that did not exist then are deleted.
+   * @throws CompactedError when the history of any entry does not reach back that far; SchemaViolationError
+   */
+  async rollbackAll(options: ConfigRollbackOptions): Promise<ConfigDiff> {
+    return configDiff(
+      await this.requests.call({ ...wireOptions(options), op: 'configRollback', namespace: this.namespace }),
+    );
+  }
+
+  /** How the entries differ between two revisions. `toRevision` defaults to now. */
+  async diff(options: {
+    readonly fromRevision: number;
+    readonly toRevision?: number;
+    readonly prefix?: string;
+  }): Promise<ConfigDiff> {
+    return configDiff(await this.requests.call({ ...options, op: 'configDiff', namespace: this.namespace }));
+  }
+
+  /** Drops the past versions of one entry, or of all. Current values stay. */
+  async purgeHistory(key?: string): Promise<HistoryCut> {
+    return this.requests.call({ op: 'configPurge', namespace: this.namespace, ...(key === undefined ? {} : { key }) });
+  }
+
+  /** Sets how many versions of each entry this namespace keeps; 100 by default. */
+  async setRetention(options: { readonly versions: number }): Promise<HistoryCut> {
+    return this.requests.call({ ...options, op: 'configRetention', namespace: this.namespace });
+  }
+
+  /**
+   * Requires the value of each key that starts with `prefix` to match a JSON Schema. Null removes the schema.
+   * @throws SchemaViolationError listing the present values that break it
+   */
+  async setSchema(prefix: string, schema: object | boolean | null): Promise<{ readonly revision: number }> {
+    return this.requests.call({
+      op: 'configSetSchema',
+      namespace: this.namespace,
+      prefix,
+      schema: schema === null ? null : toJsonBytes(schema),
+    });
+  }
+
+  async schemas(): Promise<readonly { readonly prefix: string; readonly schema: unknown }[]> {
+    const { schemas } = await this.requests.call({ op: 'configSchemas', namespace: this.namespace });
+    return schemas.map(({ prefix, schema }) => ({ prefix, schema: configValue(schema) }));
+  }
+
+  /** Imports a JSON, YAML, .env, .properties or TOML file as one atomic change. Pass bytes to have the encoding detected. */
+  async import(
+    content: string | Uint8Array,
+    options: ConfigImportOptions,
+  ): Promise<ConfigDiff & { readonly warnings: readonly string[] }> {
+    const result = await this.requests.call({
+      ...wireOptions(options),
+      op: 'configImport',
+      namespace: this.namespace,
+      content: toBytes(content),
+    });
+    return { ...configDiff(result), warnings: result.warnings };
+  }
+
+  /** The namespace as the text of a file; JSON by default. */
+  async export(options: { readonly format?: ConfigFormat } = {}): Promise<string> {
+    return (await this.requests.call({ format: 'json', ...options, op: 'configExport', namespace: this.namespace }))
+      .text;
   }
 
   /** Every change below `prefix`, once, in order, without a gap; see `ConfigChange` for `reset`. */
@@ -119,6 +221,28 @@ export class ConfigClient {
     checkLive(options);
     const { requests, watches } = this;
     return openLiveConfig<Value>({ requests, watches, keyPrefix: this.#keyPrefix, path, options });
+  }
+
+  #applyOne(write: ConfigWrite, { ifRevision, ...options }: ConfigWriteOptions): ReturnType<ConfigClient['apply']> {
+    return this.apply([ifRevision === undefined ? write : { ...write, ifRevision }], options);
+  }
+
+  /** Works on a cluster of any version. */
+  async #rollbackByPut(fullKey: string, options: RollbackOptions): Promise<{ readonly revision: number }> {
+    const [then, now] = await Promise.all([
+      this.#recordAt(fullKey, options.toRevision),
+      this.requests.call({ op: 'get', key: fullKey }),
+    ]);
+    // Only over what was seen here: a change that comes in between is not silently undone.
+    const ifRevision = now.record?.modRevision ?? 0;
+    if (then !== null) {
+      const { value } = then;
+      const { revision } = await this.requests.call({ op: 'put', key: fullKey, value, ifRevision });
+      return { revision };
+    }
+    if (now.record === null) return { revision: now.revision };
+    const { revision } = await this.requests.call({ op: 'delete', range: { key: fullKey }, ifRevision });
+    return { revision };
   }
 
   /** Concatenation alone would turn a missing key into one named "undefined". */

@@ -21,6 +21,8 @@ export type ConfigVersion<Value = unknown> = {
   readonly value: Value | undefined;
   readonly version: number;
   readonly updatedAt: Date | null;
+  readonly author?: string;
+  readonly comment?: string;
 };
 
 export function configEntry<Value>(record: WireRecord, keyPrefix: string): ConfigEntry<Value> {

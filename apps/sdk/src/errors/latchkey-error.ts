@@ -1,4 +1,4 @@
-import type { ErrorBody, ErrorCode, RetryClass } from '@latchkey/contracts';
+import type { ErrorBody, ErrorCode, RetryClass, SchemaViolation } from '@latchkey/contracts';
 
 /** The server's codes, and those which only a client can have. */
 export type LatchkeyErrorCode = ErrorCode | 'SESSION_LOST' | 'CLIENT_CLOSED' | 'STALE_FENCING_TOKEN';
@@ -95,6 +95,19 @@ export class CompactedError extends LatchkeyError {
   }
 }
 
+/** A value breaks a schema, or a new schema is broken by present values. Nothing was written. */
+export class SchemaViolationError extends LatchkeyError {
+  override readonly name = 'SchemaViolationError';
+  /** The first 100. */
+  readonly violations: readonly SchemaViolation[];
+
+  constructor(message: string, info: ErrorInfo = {}) {
+    super('SCHEMA_VIOLATION', message, info);
+    const { violations } = this.details;
+    this.violations = Array.isArray(violations) ? violations : [];
+  }
+}
+
 /** The call itself is wrong. `field` names what, when it is known. */
 export class InvalidArgumentError extends LatchkeyError {
   override readonly name = 'InvalidArgumentError';
@@ -137,6 +150,8 @@ export function errorFromBody(body: ErrorBody): LatchkeyError {
       return new LockNotHeldError(message, { retry, details });
     case 'REVISION_MISMATCH':
       return new RevisionMismatchError(message, { retry, details });
+    case 'SCHEMA_VIOLATION':
+      return new SchemaViolationError(message, { retry, details });
     case 'COMPACTED':
       return new CompactedError(message, { retry, details });
     default:

@@ -59,8 +59,8 @@ describe('the description of the HTTP interface', () => {
     expect(AcquireLockBody?.properties['owner']).toEqual(ANY_JSON);
   });
 
-  it('promises nothing that is not there: neither elections nor schemas', () => {
+  it('lists schemas, and no elections', () => {
     expect(document.info.description).not.toContain('election');
-    expect(Object.keys(document.paths)).not.toContain('/v1/config/{namespace}/schema');
+    expect(Object.keys(document.paths)).toContain('/v1/config/{namespace}/schema');
   });
 });

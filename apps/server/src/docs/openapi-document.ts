@@ -4,9 +4,6 @@ import { VERSION } from '@latchkey/node-service';
 import { describeDtos } from './describe-dtos.js';
 import { describeHeaders } from './describe-headers.js';
 
-/** Its route only keeps the name free. */
-const SCHEMA_PATH = '/v1/config/{namespace}/schema';
-
 /** Made from the routes themselves. Loaded and built when somebody first asks: it takes memory that a node has better uses for. */
 export function buildOpenApiDocument(app: INestApplication): object {
   describeDtos();
@@ -20,6 +17,5 @@ export function buildOpenApiDocument(app: INestApplication): object {
     .setVersion(VERSION)
     .build();
   const document = SwaggerModule.createDocument(app, config);
-  delete document.paths[SCHEMA_PATH];
   return document;
 }

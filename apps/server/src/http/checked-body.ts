@@ -1,5 +1,4 @@
-import { errorBody, type ErrorBody } from '@latchkey/contracts';
-import { findInexactNumber } from './exact-numbers.js';
+import { findInexactNumber, errorBody, type ErrorBody } from '@latchkey/contracts';
 
 /** Base64 of the largest values that one transaction can carry, and the JSON around them. */
 export const MAX_BODY_BYTES = 3 * 1024 * 1024;

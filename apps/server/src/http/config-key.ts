@@ -1,7 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import { MAX_JSON_DEPTH, MAX_KEY_BYTES, isNestedTooDeep, type WireRecord } from '@latchkey/contracts';
+import {
+  findInexactNumber,
+  MAX_JSON_DEPTH,
+  MAX_KEY_BYTES,
+  isNestedTooDeep,
+  type WireRecord,
+} from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
-import { findInexactNumber } from './exact-numbers.js';
 
 /** Leaves room for a key of one byte. */
 const MAX_NAMESPACE_BYTES = MAX_KEY_BYTES - 'config//k'.length;

@@ -1,5 +1,6 @@
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Put, Query } from '@nestjs/common';
 import {
+  ChangeNote,
   ConfigHistoryQuery,
   GetKeyQuery,
   ListConfigQuery,
@@ -11,9 +12,9 @@ import { wireError } from '@latchkey/node-service';
 import { checkedConfigKey, configBytes, configEntry, configKey, configPrefix, configValue } from './config-key.js';
 import { HttpRequests } from './http-requests.js';
 import { optionalNumber } from './optional-number.js';
-import { writeKey } from './preconditions/conditional-write.js';
 import type { WriteHeaders } from './preconditions/entity-tags.js';
 import { ConditionalWrite, EntityTag } from './preconditions/preconditions.interceptor.js';
+import { writeSetting } from './setting-write.js';
 import { validated } from './validated.js';
 
 const MAX_LISTED_RECORDS = 10_000;
@@ -52,22 +53,15 @@ export class ConfigController {
     return { namespace, ...configEntry(record, configPrefix(namespace)) };
   }
 
-  /** Kept free for schemas, which come later: no key of this name is written by accident. */
-  @Put('schema')
-  setSchema(@Body() _schema: unknown): never {
-    throw wireError('NOT_FOUND', 'schemas are not supported yet');
-  }
-
   @Put(':key')
   @ConditionalWrite()
   async set(
     @Param('namespace') namespace: string,
     @Param('key') key: string,
-    @Body(validated(PutConfigBody)) { value }: PutConfigBody,
+    @Body(validated(PutConfigBody)) { value, ...options }: PutConfigBody,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
-    const fullKey = configKey(namespace, checkedConfigKey(key));
-    return writeKey(this.requests, { op: 'put', key: fullKey, value: configBytes(value) }, headers);
+    return writeSetting(this.requests, { ...options, namespace, key, value: configBytes(value) }, headers);
   }
 
   @Delete(':key')
@@ -76,9 +70,9 @@ export class ConfigController {
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Headers() headers: WriteHeaders,
+    @Query(validated(ChangeNote)) { ...note }: ChangeNote,
   ): Promise<object> {
-    const fullKey = configKey(namespace, checkedConfigKey(key));
-    return writeKey(this.requests, { op: 'delete', range: { key: fullKey } }, headers);
+    return writeSetting(this.requests, { ...note, namespace, key, value: null }, headers);
   }
 
   @Get(':key/history')
@@ -96,17 +90,12 @@ export class ConfigController {
       key,
       revision,
       more,
-      versions: versions.map((version) =>
-        version.record === null
-          ? { type: 'delete', revision: version.revision }
-          : {
-              type: 'set',
-              revision: version.revision,
-              ...configValue(version.record.value),
-              version: version.record.version,
-              updatedAt: new Date(version.record.updatedAtMs).toISOString(),
-            },
-      ),
+      versions: versions.map(({ record, updatedAtMs = record?.updatedAtMs, ...version }) => ({
+        type: record === null ? 'delete' : 'set',
+        ...version,
+        ...(record === null ? {} : { ...configValue(record.value), version: record.version }),
+        ...(updatedAtMs === undefined ? {} : { updatedAt: new Date(updatedAtMs).toISOString() }),
+      })),
     };
   }
 
@@ -117,13 +106,13 @@ export class ConfigController {
   async rollback(
     @Param('namespace') namespace: string,
     @Param('key') key: string,
-    @Body(validated(RollbackBody)) { revision }: RollbackBody,
+    @Body(validated(RollbackBody)) { revision, ...options }: RollbackBody,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
     const fullKey = configKey(namespace, checkedConfigKey(key));
     const record = await this.recordAt(fullKey, revision);
     if (record === null) throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${revision}`);
-    return writeKey(this.requests, { op: 'put', key: fullKey, value: record.value }, headers);
+    return writeSetting(this.requests, { ...options, namespace, key, value: record.value }, headers);
   }
 
   /** Reaches further back than a read: a compaction keeps the version that is current then, however old it is. */

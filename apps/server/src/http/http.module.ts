@@ -4,6 +4,7 @@ import type { Clock } from '@latchkey/replica';
 import { CLOCK } from '../cluster/tokens.js';
 import { MetricsModule } from '../metrics/metrics.module.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
+import { ConfigNamespaceController } from './config-namespace.controller.js';
 import { ConfigController } from './config.controller.js';
 import { HttpRequests } from './http-requests.js';
 import { KvController } from './kv.controller.js';
@@ -23,6 +24,7 @@ import { WatchController } from './watch.controller.js';
     MembersController,
     KvController,
     WatchController,
+    ConfigNamespaceController,
     ConfigController,
     LeasesController,
     LocksController,

@@ -6,8 +6,13 @@ import type { SourceFile } from '../source-file.js';
 
 const OPTIONS = { allowTrailingComma: true, allowEmptyContent: true };
 
-/** Reads JSON with comments and trailing commas. */
 export function readJson(file: SourceFile): Tree {
+  const value = readJsonValue(file);
+  return value === undefined ? {} : checkedTree(file, value, 0);
+}
+
+/** Reads JSON with comments and trailing commas. Undefined for an empty file. */
+export function readJsonValue(file: SourceFile): unknown {
   const open: Set<string>[] = [];
   const enter = (offset: number): void => {
     if (open.push(new Set()) > MAX_FILE_DEPTH) throw file.error(`nested deeper than ${MAX_FILE_DEPTH} levels`, offset);
@@ -34,7 +39,7 @@ export function readJson(file: SourceFile): Tree {
     OPTIONS,
   );
   const root = parseTree(file.text, [], OPTIONS);
-  return root === undefined ? {} : checkedTree(file, getNodeValue(root), root.offset);
+  return root === undefined ? undefined : getNodeValue(root);
 }
 
 export const writeJson = (tree: Tree): string => `${JSON.stringify(tree, null, 2)}\n`;

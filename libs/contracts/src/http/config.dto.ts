@@ -1,8 +1,9 @@
 import { IsInt, IsOptional, Matches, Min } from 'class-validator';
+import { GuardedChange } from './config-change.dto.js';
 import { IsGiven, IsNaturalText, IsPrefixText } from './text-rules.js';
 
 /** `PUT /v1/config/{namespace}/{key}` */
-export class PutConfigBody {
+export class PutConfigBody extends GuardedChange {
   /** Any JSON. */
   @IsGiven()
   value: unknown;
@@ -22,7 +23,7 @@ export class ConfigHistoryQuery {
 }
 
 /** `POST /v1/config/{namespace}/{key}/rollback` */
-export class RollbackBody {
+export class RollbackBody extends GuardedChange {
   @IsInt({ message: 'must be an integer' })
   @Min(1, { message: 'must be 1 or more' })
   revision!: number;

@@ -8,3 +8,23 @@ function significantDigits(literal: string): string {
   const digits = literal.replace(/e.*/i, '').replaceAll(/\D/g, '');
   return /[1-9](\d*[1-9])?/.exec(digits)?.[0] ?? '';
 }
+
+/** A number with fewer digits and a smaller exponent always survives conversion to a double. */
+const LONG_NUMBER = /[\d.]{16}|\d[eE][+-]?\d{3}/;
+/** The closing quote is optional: an unterminated string would otherwise be rescanned from each quote in it. */
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/gs;
+const INTEGER = /^-?\d+$/;
+
+/** Returns the first number in a JSON text whose value would change if it were parsed and written again; null if there is none. */
+export function findInexactNumber(json: string): string | null {
+  if (!LONG_NUMBER.test(json)) return null;
+  for (const [token] of json.matchAll(STRING_OR_NUMBER)) {
+    if (!token.startsWith('"') && LONG_NUMBER.test(token) && !isExact(token)) return token;
+  }
+  return null;
+}
+
+function isExact(token: string): boolean {
+  // An integer must come back as one: many languages read 1e+21 as a float.
+  return INTEGER.test(token) ? String(Number(token)) === token : isExactNumber(token);
+}

@@ -3,6 +3,7 @@ import { compact, readHistory, readPast, readRange, readStatus } from './read-sc
 import { Interrupted, ScenarioRun, WrongResult, type Scenario, type ScenarioWorld } from './scenario-run.js';
 import { WireClient } from './wire-client.js';
 import { repeatWrite, transact, useLease, watchKey } from './write-scenarios.js';
+import { raceSchema, rollBackConfig } from './config-scenarios.js';
 
 /** Together they use every operation of the client wire (test/simulation/operations.test.ts). */
 const SCENARIOS: readonly Scenario[] = [
@@ -17,6 +18,8 @@ const SCENARIOS: readonly Scenario[] = [
   watchKey,
   contend,
   repeatAcquire,
+  rollBackConfig,
+  raceSchema,
 ];
 
 const MEAN_THINK_MS = 200;

@@ -1,0 +1,16 @@
+import { InvalidArgumentError, type Command } from 'commander';
+import type { ConfigChangeOptions } from '@latchkey/sdk';
+
+/** Adds the flags that every change of settings takes. Their values are `ConfigChangeOptions`. */
+export const withChangeFlags = (command: Command): Command =>
+  command
+    .option('--author <name>', 'who makes the change, kept in the history')
+    .option('-m, --comment <text>', 'why, kept in the history')
+    .option('--if-lock-held <name:token>', 'only while this lock is held with this fencing token', parseLock);
+
+function parseLock(text: string): NonNullable<ConfigChangeOptions['ifLockHeld']> {
+  const [, name, token] = /^(.+):(\d{1,16})$/s.exec(text) ?? [];
+  if (name === undefined)
+    throw new InvalidArgumentError('expected <name>:<token>, such as deploy:$LATCHKEY_FENCING_TOKEN');
+  return { name, fencingToken: Number(token) };
+}

@@ -1,0 +1,20 @@
+import type { ConfigDiff, ConfigDifference } from '@latchkey/sdk';
+import { printable, printableJson } from '../../output/printable.js';
+
+const TYPES = ['added', 'changed', 'removed'] as const;
+
+/** One line per setting, then a summary that ends with `note`. Values are JSON, so that 1 and "1" differ. */
+export function diffText({ changes }: ConfigDiff, note: string): string {
+  if (changes.length === 0) return 'no changes';
+  const counts = TYPES.map((type) => `${changes.filter((change) => change.type === type).length} ${type}`);
+  return [...changes.map(lineOf), `${counts.join(', ')} (${note})`].join('\n');
+}
+
+export const changeText = (diff: ConfigDiff, isDryRun: boolean = false): string =>
+  diffText(diff, isDryRun ? 'dry run, nothing written' : `revision ${diff.revision}`);
+
+function lineOf({ key, type, before, after }: ConfigDifference): string {
+  if (type === 'added') return `+ ${printable(key)} = ${printableJson(after)}`;
+  if (type === 'removed') return `- ${printable(key)} = ${printableJson(before)}`;
+  return `~ ${printable(key)} = ${printableJson(before)} -> ${printableJson(after)}`;
+}

@@ -1,0 +1,77 @@
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import type { ConfigChangeOptions, ConfigFormat, ConfigImportOptions, ConfigWrite } from '@latchkey/sdk';
+import { usageError } from '../../cli-error.js';
+import { withClient } from '../../client/with-client.js';
+import type { Output } from '../../output/output.js';
+import { globalOptions } from '../global-options.js';
+import { withChangeFlags } from './change-flags.js';
+import { changeText } from './diff-text.js';
+import { readInput, readJsonInput } from './input-file.js';
+
+const FORMATS: readonly ConfigFormat[] = ['json', 'yaml', 'env', 'properties', 'toml'];
+
+export function addFileCommands(config: Command, output: Output): void {
+  addImport(config, output);
+  addExport(config, output);
+  addApply(config, output);
+}
+
+function addImport(config: Command, output: Output): void {
+  withChangeFlags(config.command('import'))
+    .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
+    .argument('<namespace>')
+    .argument('<file>', 'a path, or - for standard input')
+    .addOption(new Option('--format <format>', 'default: by the file name').choices(FORMATS))
+    .option('--documents <numbers>', 'the YAML documents to merge, such as 1,3', parseDocuments)
+    .option('--prune', 'delete the settings that the file lacks')
+    .option('--dry-run', 'show the changes and write nothing')
+    .action(async (namespace: string, fileName: string, flags: ConfigImportOptions, command: Command) => {
+      const options = globalOptions(command);
+      const content = await readInput(fileName);
+      const result = await withClient(options, (latchkey) =>
+        latchkey.config(namespace).import(content, { ...flags, fileName }),
+      );
+      if (options.json) return output.json(result);
+      output.line(changeText(result, flags.dryRun));
+      for (const warning of result.warnings) output.note(`warning: ${warning}`);
+    });
+}
+
+function addExport(config: Command, output: Output): void {
+  config
+    .command('export')
+    .description('Writes a namespace to standard output.')
+    .argument('<namespace>')
+    .addOption(new Option('--format <format>', 'the file format').choices(FORMATS).default('json'))
+    .action(async (namespace: string, flags: { readonly format: ConfigFormat }, command: Command) => {
+      const text = await withClient(globalOptions(command), (latchkey) => latchkey.config(namespace).export(flags));
+      output.line(text.replace(/\n$/, ''));
+    });
+}
+
+function addApply(config: Command, output: Output): void {
+  withChangeFlags(config.command('apply'))
+    .description('Sets and deletes many keys under one revision, or none if a condition fails.')
+    .argument('<namespace>')
+    .argument(
+      '<file>',
+      'a JSON list of {key, value, ifRevision?} and {key, delete: true, ifRevision?}; - for standard input',
+    )
+    .action(async (namespace: string, path: string, flags: ConfigChangeOptions, command: Command) => {
+      const options = globalOptions(command);
+      const writes = await readJsonInput(path);
+      if (!Array.isArray(writes) || writes.some((write) => typeof write !== 'object' || write === null))
+        throw usageError(`${path}: expected a list such as [{"key": "limits/max", "value": 100}]`);
+      // The SDK and the node check each write.
+      const result = await withClient(options, (latchkey) =>
+        latchkey.config(namespace).apply(writes as ConfigWrite[], flags),
+      );
+      if (options.json) output.json(result);
+      else output.line(`${result.changed} changed (revision ${result.revision})`);
+    });
+}
+
+function parseDocuments(text: string): number[] {
+  if (!/^\d+(, ?\d+)*$/.test(text)) throw new InvalidArgumentError('expected document numbers such as 1 or 1,3');
+  return text.split(',').map(Number);
+}

@@ -1,0 +1,132 @@
+import type { Command } from 'commander';
+import type { ConfigChangeOptions, ConfigVersion } from '@latchkey/sdk';
+import { keyNotFound, usageError } from '../../cli-error.js';
+import { withClient } from '../../client/with-client.js';
+import type { Output } from '../../output/output.js';
+import { globalOptions } from '../global-options.js';
+import { formatTable } from '../../output/table.js';
+import { parseConfigKey, parseConfigPrefix } from '../config-path.js';
+import { showValue } from '../json-value.js';
+import { parseRevision } from '../revision.js';
+import { withChangeFlags } from './change-flags.js';
+import { changeText, diffText } from './diff-text.js';
+
+type RollbackFlags = ConfigChangeOptions & { readonly to: number; readonly prefix?: true; readonly dryRun?: true };
+
+export function addHistoryCommands(config: Command, output: Output): void {
+  addHistory(config, output);
+  addDiff(config, output);
+  addRollback(config, output);
+  addPurge(config, output);
+  addRetention(config, output);
+}
+
+function addHistory(config: Command, output: Output): void {
+  config
+    .command('history')
+    .description('Shows the retained versions of a key, newest first.')
+    .argument('<key>', 'namespace and key: payments/limits/max')
+    .action(async (path: string, _flags: unknown, command: Command) => {
+      const options = globalOptions(command);
+      const { namespace, key } = parseConfigKey(path);
+      const versions = await withClient(options, (latchkey) => latchkey.config(namespace).history(key));
+      if (versions.length === 0) throw keyNotFound(path);
+      if (options.json) output.json({ key, versions });
+      else output.line(historyTable(versions));
+    });
+}
+
+function historyTable(versions: readonly ConfigVersion[]): string {
+  // Only when there is something to show: scripts take the third column for the value.
+  const notes = (['author', 'comment'] as const)
+    .filter((field) => versions.some((version) => version[field] !== undefined))
+    .map((field) => ({
+      heading: field.toUpperCase(),
+      cell: (version: ConfigVersion): string => version[field] ?? '-',
+    }));
+  return formatTable<ConfigVersion>(
+    [
+      { heading: 'REVISION', cell: (version) => String(version.revision), align: 'right' },
+      { heading: 'CHANGED', cell: (version) => version.updatedAt?.toISOString() ?? '-' },
+      { heading: 'VALUE', cell: (version) => (version.deleted ? '(deleted)' : showValue(version.value)) },
+      ...notes,
+    ],
+    versions.toReversed(),
+  );
+}
+
+function addDiff(config: Command, output: Output): void {
+  config
+    .command('diff')
+    .description('Shows how settings differ between two revisions.')
+    .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
+    .requiredOption('--from <revision>', 'the earlier revision', parseRevision)
+    .option('--to <revision>', 'the later revision (default: now)', parseRevision)
+    .action(async (path: string, { from, to }: { readonly from: number; readonly to?: number }, command: Command) => {
+      const options = globalOptions(command);
+      const { namespace, prefix } = parseConfigPrefix(path);
+      const range = { prefix, fromRevision: from, ...(to === undefined ? {} : { toRevision: to }) };
+      const diff = await withClient(options, (latchkey) => latchkey.config(namespace).diff(range));
+      if (options.json) output.json(diff);
+      else output.line(diffText(diff, `revision ${from} to ${to ?? diff.revision}`));
+    });
+}
+
+function addRollback(config: Command, output: Output): void {
+  withChangeFlags(config.command('rollback'))
+    .description('Restores a key or a whole namespace to an earlier revision, as one new revision.')
+    .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
+    .requiredOption('--to <revision>', 'a revision from "config history"', parseRevision)
+    .option('--prefix', 'restore every key that starts with <key>')
+    .option('--dry-run', 'show the changes and write nothing')
+    .action(async (path: string, { to, prefix: isPrefix, ...flags }: RollbackFlags, command: Command) => {
+      const options = globalOptions(command);
+      // `payments/$KEY` with an empty variable must not restore the whole namespace.
+      const { namespace, ...scope } =
+        isPrefix === true || !path.includes('/') ? parseConfigPrefix(path) : parseConfigKey(path);
+      const target = { ...flags, toRevision: to };
+      if ('key' in scope && flags.dryRun !== true) {
+        const { revision } = await withClient(options, (latchkey) =>
+          latchkey.config(namespace).rollback(scope.key, target),
+        );
+        if (options.json) return output.json({ key: scope.key, revision });
+        return output.line(`${path} is as it was at revision ${to} (now revision ${revision})`);
+      }
+      const diff = await withClient(options, (latchkey) =>
+        latchkey.config(namespace).rollbackAll({ ...target, ...scope }),
+      );
+      if (options.json) output.json(diff);
+      else output.line(changeText(diff, flags.dryRun));
+    });
+}
+
+function addPurge(config: Command, output: Output): void {
+  config
+    .command('purge')
+    .description('Drops the past versions of a key or a namespace. Current values stay.')
+    .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
+    .action(async (path: string, _flags: unknown, command: Command) => {
+      const options = globalOptions(command);
+      const { namespace, key } = path.includes('/') ? parseConfigKey(path) : { namespace: path, key: undefined };
+      const result = await withClient(options, (latchkey) => latchkey.config(namespace).purgeHistory(key));
+      if (options.json) output.json(result);
+      else output.line(`versions of ${path} purged: ${result.purged}`);
+    });
+}
+
+function addRetention(config: Command, output: Output): void {
+  config
+    .command('retention')
+    .description('Sets how many versions of each key a namespace keeps (100 by default).')
+    .argument('<namespace>')
+    .argument('<versions>')
+    .action(async (namespace: string, count: string, _flags: unknown, command: Command) => {
+      const options = globalOptions(command);
+      if (!/^\d+$/.test(count)) throw usageError(`"${count}" is not a number of versions`);
+      const result = await withClient(options, (latchkey) =>
+        latchkey.config(namespace).setRetention({ versions: Number(count) }),
+      );
+      if (options.json) output.json(result);
+      else output.line(`${namespace} keeps ${count} versions of each key; purged: ${result.purged}`);
+    });
+}

@@ -1,0 +1,84 @@
+import type { ChangeContext, ConfigDiffResult, ConfigFormat, RequestOf } from '@latchkey/contracts';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { checkConditions } from '../kv/operation.js';
+import { toJsonBytes } from '../kv/text-codec.js';
+import { configValue } from './config-entry.js';
+
+export type ConfigChangeOptions = {
+  /** Kept in the history. */
+  readonly author?: string;
+  readonly comment?: string;
+  /** A lock of the caller. The change fails with LockNotHeldError unless it is still held when the change is applied. */
+  readonly ifLockHeld?: { readonly name: string; readonly fencingToken: number };
+};
+
+/** One write of an atomic change. `ifRevision`: the entry's revision that must be current; 0 if it must not exist. */
+export type ConfigWrite = { readonly key: string; readonly ifRevision?: number } & (
+  { readonly value: unknown } | { readonly delete: true }
+);
+
+export type ConfigDifference = {
+  readonly key: string;
+  readonly type: 'added' | 'changed' | 'removed';
+  /** Undefined where the setting does not exist. */
+  readonly before: unknown;
+  readonly after: unknown;
+};
+
+/** `changes` are in key order. */
+export type ConfigDiff = { readonly revision: number; readonly changes: readonly ConfigDifference[] };
+
+export type ConfigRollbackOptions = ConfigChangeOptions & {
+  readonly toRevision: number;
+  /** Only this key. */
+  readonly key?: string;
+  /** Only the keys that start with this. */
+  readonly prefix?: string;
+  /** Reports the changes and checks the schemas, but writes nothing. */
+  readonly dryRun?: boolean;
+};
+
+export type ConfigImportOptions = ConfigChangeOptions & {
+  /** Default: the one that `fileName` suggests. */
+  readonly format?: ConfigFormat;
+  /** Shown in errors and warnings. */
+  readonly fileName?: string;
+  /** The YAML documents to merge, counted from 1. Required if the file has several. */
+  readonly documents?: readonly number[];
+  /** Deletes the settings that the file lacks. */
+  readonly prune?: boolean;
+  /** Reports the changes and checks the schemas, but writes nothing. */
+  readonly dryRun?: boolean;
+};
+
+/** Without these, a write is a plain put or delete, which a cluster of any version takes. */
+export const hasChangeOptions = (options: ConfigChangeOptions): boolean =>
+  Object.keys(options).some((name) => ['author', 'comment', 'ifLockHeld'].includes(name));
+
+/** Reduces a lock to the fields that are sent. */
+export function wireOptions<Options extends ConfigChangeOptions>(options: Options): Options & ChangeContext {
+  if (!Object.hasOwn(options, 'ifLockHeld')) return options;
+  // `tryAcquire` gives null, which must not pass for "no condition".
+  if (!options.ifLockHeld)
+    throw new InvalidArgumentError('ifLockHeld must be a lock', { details: { field: 'ifLockHeld' } });
+  const { name, fencingToken } = options.ifLockHeld;
+  return { ...options, ifLockHeld: { name, fencingToken } };
+}
+
+export function wireWrite(write: ConfigWrite): RequestOf<'configChange'>['changes'][number] {
+  checkConditions(write);
+  if ('value' in write) return { ...write, value: toJsonBytes(write.value) };
+  const { delete: isDeletion, ...rest } = write;
+  if (isDeletion) return { ...rest, value: null };
+  throw new InvalidArgumentError(`${write.key}: give a value, or delete: true`, { details: { field: 'value' } });
+}
+
+export const configDiff = ({ revision, changes }: ConfigDiffResult): ConfigDiff => ({
+  revision,
+  changes: changes.map(({ key, before, after }) => ({
+    key,
+    type: before === null ? 'added' : after === null ? 'removed' : 'changed',
+    before: before === null ? undefined : configValue(before),
+    after: after === null ? undefined : configValue(after),
+  })),
+});

@@ -1,0 +1,146 @@
+import { Body, Controller, Get, Headers, HttpCode, Inject, Param, Post, Put, Query } from '@nestjs/common';
+import {
+  ConfigChangeBody,
+  ConfigDiffQuery,
+  ConfigExportQuery,
+  ConfigImportBody,
+  ConfigPurgeBody,
+  ConfigRetentionBody,
+  ConfigSchemaBody,
+  NamespaceRollbackBody,
+  type ConfigDiffResult,
+} from '@latchkey/contracts';
+import { wireError } from '@latchkey/node-service';
+import { configBytes, configValue } from './config-key.js';
+import { HttpRequests } from './http-requests.js';
+import { optionalNumber } from './optional-number.js';
+import { validated } from './validated.js';
+
+/** The operations on a namespace as a whole. */
+@Controller('v1/config/:namespace')
+export class ConfigNamespaceController {
+  constructor(@Inject(HttpRequests) private readonly requests: HttpRequests) {}
+
+  @Post('-/changes')
+  @HttpCode(200)
+  change(
+    @Param('namespace') namespace: string,
+    @Body(validated(ConfigChangeBody)) { changes, ...options }: ConfigChangeBody,
+    @Headers('idempotency-key') idempotencyKey?: string,
+  ): Promise<object> {
+    return this.requests.ask(
+      'configChange',
+      { ...options, namespace, changes: changes.map(wireWrite) },
+      { idempotencyKey },
+    );
+  }
+
+  @Get('-/diff')
+  async diff(
+    @Param('namespace') namespace: string,
+    @Query(validated(ConfigDiffQuery)) { from, to, prefix }: ConfigDiffQuery,
+  ): Promise<object> {
+    return diffBody(
+      await this.requests.ask('configDiff', {
+        namespace,
+        prefix,
+        fromRevision: Number(from),
+        toRevision: optionalNumber(to),
+      }),
+    );
+  }
+
+  @Post('rollback')
+  @HttpCode(200)
+  async rollback(
+    @Param('namespace') namespace: string,
+    @Body(validated(NamespaceRollbackBody)) { revision: toRevision, ...options }: NamespaceRollbackBody,
+    @Headers('idempotency-key') idempotencyKey?: string,
+  ): Promise<object> {
+    return diffBody(
+      await this.requests.ask('configRollback', { ...options, namespace, toRevision }, { idempotencyKey }),
+    );
+  }
+
+  @Post('-/import')
+  @HttpCode(200)
+  async import(
+    @Param('namespace') namespace: string,
+    @Body(validated(ConfigImportBody)) { content: text, contentBase64, ...options }: ConfigImportBody,
+    @Headers('idempotency-key') idempotencyKey?: string,
+  ): Promise<object> {
+    if ((typeof text === 'string') === (typeof contentBase64 === 'string'))
+      throw wireError('INVALID_ARGUMENT', 'content: give either content or contentBase64', { field: 'content' });
+    const content = typeof text === 'string' ? Buffer.from(text) : Buffer.from(contentBase64 ?? '', 'base64');
+    return diffBody(await this.requests.ask('configImport', { ...options, namespace, content }, { idempotencyKey }));
+  }
+
+  @Get('-/export')
+  export(
+    @Param('namespace') namespace: string,
+    @Query(validated(ConfigExportQuery)) { format = 'json' }: ConfigExportQuery,
+  ): Promise<object> {
+    return this.requests.ask('configExport', { namespace, format });
+  }
+
+  @Put('schema')
+  setSchema(
+    @Param('namespace') namespace: string,
+    @Body(validated(ConfigSchemaBody)) { prefix = '', schema }: ConfigSchemaBody,
+    @Headers('idempotency-key') idempotencyKey?: string,
+  ): Promise<object> {
+    return this.requests.ask(
+      'configSetSchema',
+      { namespace, prefix, schema: schema === null ? null : configBytes(schema) },
+      { idempotencyKey },
+    );
+  }
+
+  @Get('-/schemas')
+  async schemas(@Param('namespace') namespace: string): Promise<object> {
+    const { revision, schemas } = await this.requests.ask('configSchemas', { namespace });
+    return { revision, schemas: schemas.map(({ prefix, schema }) => ({ prefix, schema: configValue(schema).value })) };
+  }
+
+  @Post('-/purge')
+  @HttpCode(200)
+  purge(
+    @Param('namespace') namespace: string,
+    @Body(validated(ConfigPurgeBody)) { key }: ConfigPurgeBody,
+    @Headers('idempotency-key') idempotencyKey?: string,
+  ): Promise<object> {
+    return this.requests.ask('configPurge', { namespace, key }, { idempotencyKey });
+  }
+
+  @Put('-/retention')
+  setRetention(
+    @Param('namespace') namespace: string,
+    @Body(validated(ConfigRetentionBody)) { versions }: ConfigRetentionBody,
+    @Headers('idempotency-key') idempotencyKey?: string,
+  ): Promise<object> {
+    return this.requests.ask('configRetention', { namespace, versions }, { idempotencyKey });
+  }
+}
+
+/** The other fields are checked with the request. */
+function wireWrite(write: unknown, index: number): object {
+  const {
+    value,
+    delete: isDeletion,
+    ...others
+  }: Record<string, unknown> = typeof write === 'object' ? { ...write } : {};
+  if (value !== undefined && isDeletion === undefined) return { ...others, value: configBytes(value) };
+  if (value === undefined && isDeletion === true) return { ...others, value: null };
+  const field = `changes[${index}]`;
+  throw wireError('INVALID_ARGUMENT', `${field}: must have either a value or "delete": true`, { field });
+}
+
+const diffBody = (result: ConfigDiffResult): object => ({
+  ...result,
+  changes: result.changes.map(({ key, before, after }) => ({
+    key,
+    type: before === null ? 'added' : after === null ? 'removed' : 'changed',
+    ...(before === null ? {} : { before: configValue(before).value }),
+    ...(after === null ? {} : { after: configValue(after).value }),
+  })),
+});

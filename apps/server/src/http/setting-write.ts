@@ -1,0 +1,43 @@
+import type { ChangeNote } from '@latchkey/contracts';
+import { wireError } from '@latchkey/node-service';
+import { checkedConfigKey, configKey } from './config-key.js';
+import type { HttpRequests } from './http-requests.js';
+import { writeKey } from './preconditions/conditional-write.js';
+import { onlyRevision, preconditionOf, type WriteHeaders } from './preconditions/entity-tags.js';
+
+type SettingWrite = Pick<ChangeNote, 'author' | 'comment'> & {
+  readonly namespace: string;
+  readonly key: string;
+  /** Null deletes the setting. */
+  readonly value: Uint8Array | null;
+  readonly ifLockHeld?: object;
+};
+
+/** Without a note or a lock this is a plain put or delete, which a cluster of any version takes. @throws WireError */
+export async function writeSetting(
+  requests: HttpRequests,
+  { namespace, key, value, ...options }: SettingWrite,
+  headers: WriteHeaders,
+): Promise<object> {
+  const fullKey = configKey(namespace, checkedConfigKey(key));
+  if (Object.values(options).every((option) => option === undefined))
+    return writeKey(
+      requests,
+      value === null ? { op: 'delete', range: { key: fullKey } } : { op: 'put', key: fullKey, value },
+      headers,
+    );
+  const precondition = preconditionOf(headers);
+  const ifRevision = precondition === null ? undefined : onlyRevision(precondition);
+  if (precondition !== null && ifRevision === undefined)
+    throw wireError(
+      'INVALID_ARGUMENT',
+      'with author, comment or ifLockHeld, use If-Match with one revision, or If-None-Match: *',
+      { field: 'If-Match' },
+    );
+  const { revision, changed } = await requests.ask(
+    'configChange',
+    { ...options, namespace, changes: [{ key, value, ifRevision }] },
+    { idempotencyKey: headers['idempotency-key'] },
+  );
+  return value === null ? { revision, deleted: changed } : { revision };
+}

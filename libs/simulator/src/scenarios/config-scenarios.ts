@@ -1,0 +1,47 @@
+import { bytesOf, textOf } from '../clients/text-bytes.js';
+import type { ScenarioRun } from './scenario-run.js';
+
+const namespaceOf = (run: ScenarioRun): string => run.name.replaceAll('/', '-');
+
+const valuesAt = (run: ScenarioRun, revision: number): string[] =>
+  run.state.range(`config/${namespaceOf(run)}/`, revision).map(({ value }) => textOf(value));
+
+/** Changes a namespace twice and rolls it back, while other scenarios compact. */
+export async function rollBackConfig(run: ScenarioRun): Promise<void> {
+  const namespace = namespaceOf(run);
+  const changes = ['a', 'b'].map((key) => ({ key, value: bytesOf('1'), ifRevision: 0 }));
+  const first = await run.call({ op: 'configChange', namespace, changes });
+  run.checkEqual('before a change', valuesAt(run, first.revision - 1), []);
+  const content = bytesOf('{"b": 2, "c": 3}');
+  const second = await run.call({ op: 'configImport', namespace, content, format: 'json', prune: true });
+  run.checkEqual('after an import', valuesAt(run, second.revision), ['2', '3']);
+  const diff = await run.call({ op: 'configDiff', namespace, fromRevision: first.revision });
+  run.checkEqual('a diff', diff.changes, second.changes);
+  const rollbacks = await run.repeat({ op: 'configRollback', namespace, toRevision: first.revision }, run.name);
+  for (const { revision } of rollbacks) run.checkEqual('before a rollback', valuesAt(run, revision - 1), ['2', '3']);
+  run.checkEqual('an export', (await run.call({ op: 'configExport', namespace, format: 'env' })).text, 'a=1\nb=1\n');
+  run.checkEqual('a retention', (await run.call({ op: 'configRetention', namespace, versions: 2 })).purged, 2);
+  run.checkEqual('a purge', (await run.call({ op: 'configPurge', namespace })).purged, 4);
+}
+
+/** A schema and a value that breaks it race on different nodes. At most one of them may be committed. */
+export async function raceSchema(run: ScenarioRun): Promise<void> {
+  const namespace = namespaceOf(run);
+  const put = { op: 'put', key: `config/${namespace}/max`, value: bytesOf('"many"') } as const;
+  const write = async (): Promise<unknown> => {
+    // Each round trip moves the write to a later step of the schema's activation.
+    while (run.random.chance(0.7)) await run.wire.send({ op: 'get', key: put.key }).response;
+    return run.wire.sendWithKey(put, run.name);
+  };
+  const schema = { prefix: '', schema: bytesOf('{"type":"integer"}') };
+  const [set] = await Promise.all([
+    run.attempt({ op: 'configSetSchema', namespace, ...schema }, 'SCHEMA_VIOLATION'),
+    write(),
+  ]);
+  run.checkEqual('the value exists', run.state.get(put.key) !== null, set === null);
+  run.checkEqual(
+    'the schemas',
+    (await run.call({ op: 'configSchemas', namespace })).schemas,
+    set === null ? [] : [schema],
+  );
+}
