@@ -17,7 +17,7 @@ import { StoreConnection } from './connection/store-connection.js';
 import { raiseStoreFormat } from './identity/store-format.js';
 
 export type PostgresLogStoreOptions = {
-  /** `postgres://user:password@host:port/database`; the user must be able to create a schema. No connection pooler. */
+  /** A URL or `keyword=value` pairs. docs/storage.md says what the role and the server must offer. */
   readonly url: string;
   readonly nodeId: NodeId;
   readonly clusterId: string;

@@ -63,7 +63,8 @@ export class Environment {
   @IsString()
   LATCHKEY_TRANSPORT_OPTIONS = '';
 
-  @Matches(/^$|^postgres(ql)?:\/\/\S+$/, {
+  /** A URL or `keyword=value` pairs. The Postgres store parses it in full. */
+  @Matches(/^$|^\s*((jdbc:)?postgres(ql)?(\+\w+)?:\/\/|\w+\s*=)/i, {
     message: 'must be a URL such as postgres://user:password@host:5432/database',
   })
   LATCHKEY_DATABASE_URL = '';

@@ -1,5 +1,6 @@
 import { InvariantViolation } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
+import { setupAdvice } from './setup-advice.js';
 
 /** Where the failed statement stood: only a write that may have reached the server has an unknown outcome. */
 export type FailureStage = 'reading' | 'writing';
@@ -30,7 +31,8 @@ export function storeFailure(
   place: { readonly stage: FailureStage; readonly database: string },
 ): Error {
   if (error instanceof LogStoreError || isBug(error)) return error;
-  const text = `${place.database}: ${reasonOf(error)}`;
+  const advice = setupAdvice(error);
+  const text = `${place.database}: ${reasonOf(error)}${advice === null ? '' : `; ${advice}`}`;
   return new LogStoreError(codeOf(error, place.stage), text, { cause: error, summary: summaryOf(error) });
 }
 

@@ -1,5 +1,5 @@
 import { Socket } from 'node:net';
-import type { ClientBase } from 'pg';
+import type { ClientBase, ClientConfig } from 'pg';
 import { DataSource, type QueryRunner } from 'typeorm';
 import { CheckpointEntity } from '../entities/checkpoint.entity.js';
 import { ClaimEntity } from '../entities/claim.entity.js';
@@ -24,6 +24,10 @@ import { AddLoss1765500000000 } from '../migrations/1765500000000-add-loss.js';
 import { CreateViews1765400000000 } from '../migrations/1765400000000-create-views.js';
 import { CreatePages1765600000000 } from '../migrations/1765600000000-create-pages.js';
 import { MIGRATIONS_TABLE, SCHEMA } from '../schema-names.js';
+import { clientConfig, isTlsOptional } from './client-config.js';
+import { parseConnectionString } from './connection-string.js';
+import { refuseSharedSessions } from './pooler-check.js';
+import { isTlsUnsupported } from './setup-advice.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** The server gives up a statement after this long. */
@@ -84,12 +88,25 @@ export class StoreConnection {
     applicationName: string,
     maxIdleInTransactionMs = MAX_IDLE_IN_TRANSACTION_MS,
   ): Promise<StoreConnection> {
+    const parameters = parseConnectionString(url);
+    const config = { application_name: applicationName, ...clientConfig(parameters) };
+    try {
+      return await StoreConnection.connect(url, config, maxIdleInTransactionMs);
+    } catch (error) {
+      if (!isTlsOptional(parameters) || !isTlsUnsupported(error)) throw error;
+      return StoreConnection.connect(url, { ...config, ssl: false }, maxIdleInTransactionMs);
+    }
+  }
+
+  private static async connect(
+    url: string,
+    config: ClientConfig,
+    maxIdleInTransactionMs: number,
+  ): Promise<StoreConnection> {
     const sockets = new Set<Socket>();
     const dataSource = new DataSource({
       type: 'postgres',
-      url,
       schema: SCHEMA,
-      applicationName,
       entities: [
         StoreEntity,
         LogBatchEntity,
@@ -123,7 +140,7 @@ export class StoreConnection {
       connectTimeoutMS: CONNECT_TIMEOUT_MS,
       // A lost connection shows in the statement that waits for it, or in the next.
       poolErrorHandler: () => undefined,
-      extra: { keepAlive: true, query_timeout: ANSWER_TIMEOUT_MS, stream: () => tracked(sockets) },
+      extra: { keepAlive: true, query_timeout: ANSWER_TIMEOUT_MS, stream: () => tracked(sockets), ...config },
     });
     try {
       await dataSource.initialize();
@@ -131,6 +148,7 @@ export class StoreConnection {
       // TypeORM calls it unknown: it does not depend on node-postgres' types.
       const client = (await runner.connect()) as ClientBase;
       const connection = new StoreConnection(dataSource, runner, client, sockets);
+      await refuseSharedSessions(url, client, dataSource);
       await client.query(`${SESSION_SETTINGS}; SET idle_in_transaction_session_timeout = ${maxIdleInTransactionMs}`);
       return connection;
     } catch (error) {

@@ -39,7 +39,9 @@ export async function migrate({ client, dataSource }: StoreConnection): Promise<
   if (known.rows[0]?.found !== null && !(await dataSource.showMigrations())) return;
   await client.query('SELECT pg_advisory_lock($1)', [MIGRATION_LOCK]);
   try {
-    await client.query(`CREATE SCHEMA IF NOT EXISTS ${SCHEMA}`);
+    // IF NOT EXISTS needs CREATE on the database even when the schema exists.
+    const schemas = await client.query('SELECT FROM pg_namespace WHERE nspname = $1', [SCHEMA]);
+    if (schemas.rowCount === 0) await client.query(`CREATE SCHEMA ${SCHEMA}`);
     await dataSource.runMigrations({ transaction: 'all' });
   } finally {
     await client.query('SELECT pg_advisory_unlock($1)', [MIGRATION_LOCK]);

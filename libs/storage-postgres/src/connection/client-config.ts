@@ -1,0 +1,76 @@
+import { readFileSync } from 'node:fs';
+import type { ConnectionOptions } from 'node:tls';
+import type { ClientConfig } from 'pg';
+import { invalidAddress, type ConnectionParameters } from './connection-string.js';
+
+/** Parameters that node-postgres takes under the same name. */
+const PASSED_ON = new Set([
+  'user',
+  'password',
+  'options',
+  'application_name',
+  'client_encoding',
+  'sslnegotiation',
+  'query_timeout',
+]);
+const SSL_MODES = ['disable', 'allow', 'prefer', 'no-verify', 'require', 'verify-ca', 'verify-full'];
+const TLS_FILES = { sslrootcert: 'ca', sslcert: 'cert', sslkey: 'key' } as const;
+
+/** What the address leaves out, node-postgres takes from the PG* variables and ~/.pgpass. @throws LogStoreError */
+export function clientConfig(parameters: ConnectionParameters): ClientConfig {
+  const { hostaddr, host = hostaddr, port, dbname } = parameters;
+  return {
+    ...Object.fromEntries(Object.entries(parameters).filter(([name]) => PASSED_ON.has(name))),
+    host,
+    port: port === undefined ? undefined : Number(port),
+    database: dbname,
+    // Postgres offers no TLS on a Unix socket, and libpq ignores sslmode there.
+    ssl: host?.startsWith('/') === true ? false : tlsOptions(parameters),
+  };
+}
+
+export function isTlsOptional(parameters: ConnectionParameters): boolean {
+  return ['allow', 'prefer'].includes(sslMode(parameters));
+}
+
+function sslMode(parameters: ConnectionParameters): string {
+  const { sslmode, ssl, sslnegotiation } = parameters;
+  if (sslmode !== undefined) return sslmode;
+  if (Object.keys(TLS_FILES).some((name) => name in parameters)) return 'verify-full';
+  if (ssl === 'no-verify') return ssl;
+  if (ssl !== undefined) return ssl === '0' || ssl === 'false' ? 'disable' : 'verify-full';
+  if (sslnegotiation === 'direct') return 'verify-full';
+  return SSL_MODES.find((mode) => mode === process.env['PGSSLMODE']) ?? 'disable';
+}
+
+/** Unlike in libpq, `require` verifies the certificate: node-postgres does, and existing deployments may rely on it. */
+function tlsOptions(parameters: ConnectionParameters): ConnectionOptions | false {
+  const mode = sslMode(parameters);
+  if (!SSL_MODES.includes(mode)) throw invalidAddress(`has an unknown sslmode; use one of ${SSL_MODES.join(', ')}`);
+  if (mode === 'disable') return false;
+  const { sslpassword, uselibpqcompat } = parameters;
+  const options = { ...readTlsFiles(parameters), passphrase: sslpassword };
+  const verifiesOnlyWithCa = isTlsOptional(parameters) || (mode === 'require' && uselibpqcompat === 'true');
+  const hasCa = options.ca !== undefined;
+  if (mode === 'no-verify' || (verifiesOnlyWithCa && !hasCa)) return { ...options, rejectUnauthorized: false };
+  // A public authority signs for anyone, so only a private one makes the host name dispensable.
+  if (hasCa && (mode === 'verify-ca' || verifiesOnlyWithCa))
+    return { ...options, checkServerIdentity: () => undefined };
+  return options;
+}
+
+function readTlsFiles(parameters: ConnectionParameters): Pick<ConnectionOptions, 'ca' | 'cert' | 'key'> {
+  const files: Pick<ConnectionOptions, 'ca' | 'cert' | 'key'> = {};
+  for (const [name, option] of Object.entries(TLS_FILES)) {
+    const path = parameters[name];
+    if (path === undefined || (name === 'sslrootcert' && path === 'system')) continue;
+    try {
+      files[option] = readFileSync(path, 'utf8');
+    } catch (error) {
+      throw new Error(`cannot read ${name}: ${error instanceof Error ? error.message : String(error)}`, {
+        cause: error,
+      });
+    }
+  }
+  return files;
+}

@@ -1,0 +1,35 @@
+import { SCHEMA } from '../schema-names.js';
+
+const NO_TLS = /The server does not support SSL connections/;
+
+/** Each pattern is matched against "<error code> <message>". */
+const ADVICE: readonly (readonly [RegExp, string])[] = [
+  [
+    /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_(VERIFY_LEAF|GET_ISSUER))/,
+    "the server's TLS certificate is not trusted: add sslrootcert=<file with that certificate or its CA> to the " +
+      'database URL, or use sslmode=no-verify to encrypt without verifying the server',
+  ],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID/, 'use a host name from the TLS certificate, or sslmode=verify-ca with sslrootcert'],
+  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "renew the server's TLS certificate, or check this machine's clock"],
+  [NO_TLS, 'turn TLS on in the server, or use sslmode=disable'],
+  [/^28000 .*(no encryption|SSL off)/, 'if the server requires TLS, add sslmode=require to the database URL'],
+  [/client password must be a/, 'the server needs a password: put it in the database URL, PGPASSWORD or ~/.pgpass'],
+  [/^ENOENT connect/, 'no server has a socket there: compare host and port with unix_socket_directories and port'],
+  [/^3D000/, 'create it with CREATE DATABASE; each node needs its own'],
+  [
+    /^42501/,
+    `the role needs CONNECT on the database and must own the schema and its tables: have an administrator run ` +
+      `CREATE SCHEMA ${SCHEMA} AUTHORIZATION <role>, or change the owner if the schema exists`,
+  ],
+];
+
+/** Returns how to fix an error that comes from the server's setup or the address, or null. */
+export function setupAdvice(error: unknown): string | null {
+  if (!(error instanceof Error)) return null;
+  const text = `${'code' in error ? String(error.code) : ''} ${error.message}`;
+  return ADVICE.find(([pattern]) => pattern.test(text))?.[1] ?? null;
+}
+
+export function isTlsUnsupported(error: unknown): boolean {
+  return error instanceof Error && NO_TLS.test(error.message);
+}
