@@ -57,7 +57,7 @@ export class LocalReads {
   /** @throws WireError LEASE_NOT_FOUND */
   leaseKeys(id: string): { readonly ttlMs: number; readonly keys: readonly string[] } {
     const lease = this.reader.lease(leaseId(id));
-    if (lease === null) throw wireError('LEASE_NOT_FOUND', 'no such lease: it has ended or never was');
+    if (lease === null) throw wireError('LEASE_NOT_FOUND', 'lease not found or expired');
     return { ttlMs: lease.ttlMs, keys: lease.keys.map(textOfBytes) };
   }
 

@@ -303,5 +303,5 @@ function bodyOf(error: unknown): ErrorBody {
 }
 
 function leaseNotFound(): Error {
-  return wireError('LEASE_NOT_FOUND', 'no such lease: it has ended or never was');
+  return wireError('LEASE_NOT_FOUND', 'lease not found or expired');
 }

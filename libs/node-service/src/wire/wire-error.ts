@@ -51,7 +51,7 @@ export function errorBodyOfReplica(error: unknown): ErrorBody | null {
 const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   REVISION_MISMATCH: 'the key is not at the expected revision',
   KEY_NOT_FOUND: 'no such key',
-  LEASE_NOT_FOUND: 'no such lease: it has ended or never was',
+  LEASE_NOT_FOUND: 'lease not found or expired',
   LEASE_EXISTS: 'this lease id is in use or was used before',
   LOCK_NOT_HELD: 'this lease neither holds the lock nor waits for it',
   COMPACTED: 'the requested revision has been compacted',
