@@ -30,5 +30,5 @@ export const MAX_LEASES = 100_000;
 export const MAX_ENDED_LEASES = 16_384;
 export const MIN_LEASE_TTL_MS = 100;
 export const MAX_LEASE_TTL_MS = 24 * 60 * 60 * 1000;
-/** What a record counts against the quota besides its key and value. */
-export const RECORD_OVERHEAD_BYTES = 128;
+/** What a record counts against the quota besides its key and value. A small key takes about 200 bytes of heap. */
+export const RECORD_OVERHEAD_BYTES = 256;

@@ -67,6 +67,8 @@ export class ProcessCluster implements AsyncDisposable {
       LATCHKEY_PEERS: places.map(({ id, peerPort }) => `${id}=http://127.0.0.1:${peerPort}`).join(','),
       LATCHKEY_PEER_SECRET: randomBytes(SECRET_BYTES).toString('hex'),
       LATCHKEY_STORAGE: storage,
+      // A million keys exceed the default.
+      LATCHKEY_QUOTA_BYTES: '0',
       ...settings,
     };
     const nodeFlags = process.env['BENCH_NODE_FLAGS']?.split(' ').filter((flag) => flag !== '') ?? [];

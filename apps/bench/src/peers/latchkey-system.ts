@@ -83,6 +83,8 @@ class LatchkeyCluster implements Cluster {
       const ports = ['--client-port', String(this.clientPort), '--peer-port', String(this.peerPort)];
       this.#up = new MemberProcess({
         command: process.execPath,
+        // A million keys exceed the default.
+        environment: { LATCHKEY_QUOTA_BYTES: '0' },
         arguments: [
           CLI_ENTRY,
           'up',

@@ -8,6 +8,7 @@ const LOG_TAIL_LENGTH = 2_000;
 export type ProcessStart = {
   readonly command: string;
   readonly arguments: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
   /** stdout and stderr are appended to it. */
   readonly logFile: string;
   /** Asks it to end; SIGTERM unless the program wants another. */
@@ -23,7 +24,10 @@ export class MemberProcess {
   constructor(private readonly start: ProcessStart) {
     const log = openSync(start.logFile, 'a');
     // The end of its stdin is how `latchkey up` notices that this process has died.
-    this.#child = spawn(start.command, start.arguments, { stdio: ['pipe', log, log] });
+    this.#child = spawn(start.command, start.arguments, {
+      stdio: ['pipe', log, log],
+      env: { ...process.env, ...start.environment },
+    });
     closeSync(log);
     this.#exited = once(this.#child, 'exit').catch((error: unknown) => {
       this.#startError = error instanceof Error ? error : new Error(String(error));

@@ -13,7 +13,7 @@ const setQuota = (quotaBytes: number): Command => ({ type: 'clusterUpdate', vers
 /** Its data was above the quota before the quota was set. */
 function fullMachine(): TestMachine {
   const machine = new TestMachine();
-  machine.run(grant(1), enter('held', 1), put('a', VALUE), put('b', VALUE), setQuota(1_000));
+  machine.run(grant(1), enter('held', 1), put('a', VALUE), put('b', VALUE), setQuota(1_600));
   return machine;
 }
 
@@ -21,6 +21,7 @@ describe('a state above its quota', () => {
   it.each<[string, Command]>([
     ['a new key', put('c', '')],
     ['a longer value', put('a', `${VALUE}v`)],
+    ['a setting, whose history grows too', txn([], [del('a'), put('config/app/a', '1')])],
     ['a new lock', enter('other', 1)],
     ['a nested transaction that grows', txn([], [del('a'), txn([], [put('c', `${VALUE}v`)])])],
     ['a transaction that deletes one key twice', txn([], [del('a'), delPrefix('a'), put('c', `${VALUE}v`)])],
@@ -46,7 +47,7 @@ describe('a state above its quota', () => {
     expect(fullMachine().do(command).type).not.toBe('refused');
   });
 
-  it.each([del('a'), setQuota(2_000), setQuota(0)])('accepts new keys again after $type', (command) => {
+  it.each([del('a'), setQuota(3_000), setQuota(0)])('accepts new keys again after $type', (command) => {
     expect(fullMachine().run(command, put('c', VALUE)).outcomes[1]?.type).toBe('put');
   });
 });
@@ -62,14 +63,16 @@ describe('the size of the data', () => {
     );
     const holds = fc.property(fc.array(command, { maxLength: 30, size: 'max' }), (commands) => {
       const machine = new TestMachine();
-      for (const each of [setQuota(600), grant(1), ...commands]) machine.run(each);
+      machine.run(setQuota(1_000), grant(1));
+      const emptyBytes = machine.state.dataBytes;
+      for (const each of commands) machine.run(each);
       const { state } = machine;
       const { records } = state.range({ range: { start: '', end: null }, limit: 0, revision: null, keysOnly: false });
       const dataBytes = records.reduce(
         (sum, { key, value }) => sum + RECORD_OVERHEAD_BYTES + key.length + value.length,
-        0,
+        emptyBytes,
       );
-      const expected = { dataBytes, keyCount: records.length, quotaBytes: 600, clusterVersion: CURRENT_BEHAVIOUR };
+      const expected = { dataBytes, keyCount: records.length, quotaBytes: 1_000, clusterVersion: CURRENT_BEHAVIOUR };
       expect(state).toMatchObject(expected);
       expect(restored(rowsOf(state), { index: state.lastApplied, term: 1 })).toMatchObject(expected);
     });
