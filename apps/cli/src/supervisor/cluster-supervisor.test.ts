@@ -48,17 +48,28 @@ function fakeDatabases({ order }: Happening): DatabaseStarter {
   };
 }
 
+type SuperviseOptions = {
+  readonly nodeCount?: number;
+  readonly notices?: string[];
+  /** By node id. They are not written to the cluster file. */
+  readonly settings?: Readonly<Record<string, Record<string, string>>>;
+};
+
 async function supervise(
   storage: StorageKind,
   environment: Environment = {},
   startDatabase?: DatabaseStarter,
-  { nodeCount = NODE_COUNT, notices = [] }: { readonly nodeCount?: number; readonly notices?: string[] } = {},
+  { nodeCount = NODE_COUNT, notices = [], settings = {} }: SuperviseOptions = {},
 ): Promise<{ supervisor: ClusterSupervisor; happening: Happening }> {
   const happening: Happening = { order: [], died: [] };
   const description = planCluster(data, { nodeCount, storage, clientPort: 1, peerPort: 1 });
   writeClusterFile(data, description);
   const nodes = await Promise.all(
-    description.nodes.map(async (node) => ({ ...node, client: { host: '127.0.0.1', port: await findFreePort() } })),
+    description.nodes.map(async (node) => ({
+      ...node,
+      settings: settings[node.id] ?? node.settings,
+      client: { host: '127.0.0.1', port: await findFreePort() },
+    })),
   );
   supervisor = new ClusterSupervisor({
     data,
@@ -288,12 +299,13 @@ describe('a supervised cluster', () => {
 
     it('fails when it is the server that does not start, and starts no second Postgres on the same data', async () => {
       giveDatabase('n1', 'n2', 'n3');
-      const plan = planCluster(data, { nodeCount: 3, storage: 'postgres', clientPort: 1, peerPort: 1 });
       // No process can be given such a setting.
-      const nodes = plan.nodes.map((node) => (node.id === 'n3' ? { ...node, settings: { logLevel: '\0' } } : node));
-      writeClusterFile(data, { ...plan, nodes });
+      const settings = { n3: { logLevel: '\0' } };
       const happening: Happening = { order: [], died: [] };
-      const { supervisor: cluster } = await supervise('postgres', {}, fakeDatabases(happening), { nodeCount: 3 });
+      const { supervisor: cluster } = await supervise('postgres', {}, fakeDatabases(happening), {
+        nodeCount: 3,
+        settings,
+      });
       await expect(cluster.start()).rejects.toThrow('null bytes');
       await cluster.stop();
       expect(happening.order.filter((what) => what === 'start database n3')).toHaveLength(1);
