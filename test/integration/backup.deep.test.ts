@@ -79,7 +79,8 @@ beforeAll(async () => {
   old = await TestCluster.start();
   oldClient = await clientOf(old);
   await oldClient.config('payments').set('limits/max', 100);
-  await oldClient.config('payments').set('limits/max', 200);
+  await oldClient.config('payments').set('limits/max', 200, { comment: 'doubled' });
+  await oldClient.config('payments').setSchema('limits/', { type: 'integer' });
   heldBefore = await oldClient.lock('held').acquire();
   const [holder] = (await oldClient.lock('held').inspect()).holders;
   sessionLease = holder?.lease ?? '';
@@ -176,6 +177,12 @@ describe('a new cluster, restored from the backup', () => {
     }
     expect((await client.config('payments').get('limits/max'))?.value).toBe(200);
     expect(await client.kv.get('after')).toBeNull();
+  });
+
+  it('has the history and the schemas of the settings', async () => {
+    const config = client.config('payments');
+    expect(await config.history('limits/max')).toMatchObject([{ value: 100 }, { value: 200, comment: 'doubled' }]);
+    await expect(config.set('limits/max', 'many')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
   });
 
   it('is the same on all nodes', async () => {

@@ -7,6 +7,7 @@ import { buildsCommand } from './builds/builds-command.js';
 import { storesCommand } from './builds/stores-command.js';
 import { compareCommand } from './comparison/compare-command.js';
 import { stageCommand } from './comparison/stage-command.js';
+import { measureConfig } from './config/measure-config.js';
 import { durabilityCommands } from './durability/durability-commands.js';
 import { positiveNumber } from './option-parsers.js';
 
@@ -35,6 +36,7 @@ program
   )
   .option('--seconds <count>', 'of each load', positiveNumber, 10)
   .action((options: { readonly seconds: number }) => measureBarePath(options));
+program.command('config').description('imports, and writes under a schema; about half a minute').action(measureConfig);
 program.command('echo', { hidden: true }).action(serveEcho);
 program.command('bare-member', { hidden: true }).action(serveBareMember);
 program.addCommand(buildsCommand());
