@@ -1,0 +1,24 @@
+import { Module, type OnApplicationShutdown } from '@nestjs/common';
+import { connect, Latchkey, LiveConfig } from '@latchkey/sdk';
+import { OrdersController } from './orders.controller';
+
+const endpoints = (process.env.LATCHKEY_ENDPOINTS ?? 'http://127.0.0.1:7301').split(',');
+
+@Module({
+  controllers: [OrdersController],
+  providers: [
+    { provide: Latchkey, useFactory: () => connect({ endpoints }) },
+    {
+      provide: LiveConfig,
+      inject: [Latchkey],
+      useFactory: (client: Latchkey) => client.config('payments').live('limits'),
+    },
+  ],
+})
+export class AppModule implements OnApplicationShutdown {
+  constructor(private readonly latchkey: Latchkey) {}
+
+  onApplicationShutdown(): Promise<void> {
+    return this.latchkey.close();
+  }
+}
