@@ -5,8 +5,9 @@ import { setTimeout } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import type { NestExpressApplication } from '@nestjs/platform-express';
 import { IoAdapter } from '@nestjs/platform-socket.io';
-import { ClusterNode, NodeEvents, type Loggers } from '@latchkey/node-service';
+import { ClusterNode, NodeEvents, type Loggers, type SystemClock } from '@latchkey/node-service';
 import { AppModule } from './app.module.js';
+import { CLOCK } from './cluster/tokens.js';
 import { ApiDocs } from './docs/api-docs.js';
 import { ClientGateway } from './gateway/client.gateway.js';
 import { configureHttp } from './http/configure-http.js';
@@ -52,15 +53,24 @@ export async function startNode(
     onFailed(error);
   });
   app.get(NodeEvents).onRemoved(onRemoved);
+  const clock = app.get<SystemClock>(CLOCK);
   try {
     await app.listen(settings.clientPort, settings.clientHost);
     await clusterNode.start();
   } catch (error) {
+    app.get(Metrics).stop();
     await closeApp(app, sockets);
+    // The store may be open already. The error of the start is the one to report.
+    await clusterNode.replica.stop().catch(() => undefined);
+    clock.close();
     throw error;
   }
   let stopped: Promise<void> | null = null;
-  return { url: await app.getUrl(), clusterNode, stop: () => (stopped ??= stopNode(app, clusterNode, sockets)) };
+  return {
+    url: await app.getUrl(),
+    clusterNode,
+    stop: () => (stopped ??= stopNode(app, clusterNode, sockets).finally(() => clock.close())),
+  };
 }
 
 async function createApp(

@@ -41,5 +41,11 @@ describe('LatchkeyServerModule', () => {
     await expect(embed({ storage: 'memory', settings: { heartbeetMs: 5 } })).rejects.toThrow('LATCHKEY_HEARTBEET_MS');
     const { url } = await embed({ storage: 'memory' });
     await expect(embed({ storage: 'memory', clientPort: Number(new URL(url).port) })).rejects.toThrow('EADDRINUSE');
+
+    const stores = await createMemoryStores();
+    const close = vi.spyOn(stores.logStore, 'close');
+    const peer = { peerPort: Number(new URL(url).port), peerSecret: 'the secret of this test' };
+    await expect(embed({ storage: () => stores, ...peer })).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    expect(close).toHaveBeenCalled();
   });
 });

@@ -2,6 +2,9 @@ import type { Clock, Timer } from '@latchkey/replica';
 
 /** Real time. `nowMs` is monotonic: a step of the wall clock moves no deadline (FAILURE-MODES 42). */
 export class SystemClock implements Clock {
+  readonly #timers = new Set<NodeJS.Timeout>();
+  #isClosed = false;
+
   nowMs(): number {
     return performance.now();
   }
@@ -11,8 +14,25 @@ export class SystemClock implements Clock {
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
-    const timer = setTimeout(callback, delayMs);
-    return { cancel: () => clearTimeout(timer) };
+    if (this.#isClosed) return { cancel: () => undefined };
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer);
+      callback();
+    }, delayMs);
+    this.#timers.add(timer);
+    return {
+      cancel: () => {
+        this.#timers.delete(timer);
+        clearTimeout(timer);
+      },
+    };
+  }
+
+  /** Cancels all timers, present and future, so that a stopped node does not keep its host process alive. */
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers) clearTimeout(timer);
+    this.#timers.clear();
   }
 
   defer(callback: () => void): void {
