@@ -1,4 +1,4 @@
-import { chmodSync, mkdtempSync, rmSync, truncateSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '@latchkey/sdk';
@@ -108,13 +108,20 @@ describe('the embedded store in real processes', { timeout: 180_000 }, () => {
     await expectSamples(newer);
   });
 
-  it('resyncs a node whose directory was removed', async () => {
+  it('resyncs a node whose log was altered, and one whose directory was removed', async () => {
     await using cluster = await TestCluster.start({
       storage: 'embedded',
       settings: { LATCHKEY_SNAPSHOT_ENTRIES: '1' },
     });
     await writeSamples(cluster);
     const id = await cluster.follower();
+    await cluster.kill(id);
+    const log = join(cluster.dataDirectory(id), 'log.mdb');
+    writeFileSync(log, readFileSync(log, 'latin1').replaceAll('currentTerm', 'currentTurn'), 'latin1');
+    cluster.startNode(id);
+    await cluster.leader();
+    await cluster.settled();
+    expect(cluster.output(id)).toContain('corrupt');
     await cluster.kill(id);
     rmSync(cluster.dataDirectory(id), { recursive: true });
     cluster.startNode(id);
