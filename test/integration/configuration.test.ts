@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect, LockNotHeldError, SchemaViolationError, type ConfigClient, type Latchkey } from '@latchkey/sdk';
+import { EventStreamReader } from '../../apps/server/src/test-support/event-stream-reader.js';
 import { callNode, type HttpCall } from '../../apps/server/src/test-support/http-call.js';
 import { runCli } from '../support/cli.js';
 import { TestCluster } from '../support/test-cluster.js';
@@ -200,4 +201,28 @@ describe('files', () => {
     await cli('rollback', 'cli', '--to', String(revision));
     expect((await cli('export', 'cli', '--format', 'toml')).stdout).toBe('old = 1\n');
   });
+});
+
+it('serves layers over HTTP, and passes them to a command as variables', async () => {
+  await latchkey.config('base').import('limits: {max: 1}\nname: $(date) x', { format: 'yaml' });
+  const stream = await EventStreamReader.open(`${cluster.url('n1')}/v1/layers/watch?namespaces=base,top`);
+  await latchkey.config('top').set('limits/max', 2);
+  const { body } = await http('GET', '/v1/layers?namespaces=base,top');
+  expect(body['entries']).toMatchObject([
+    { value: 2, namespace: 'top' },
+    { key: 'name', namespace: 'base' },
+  ]);
+  expect((await stream.until(2))[1]?.data).toEqual(body);
+  stream.close();
+  const script = 'console.log(process.env.LIMITS_MAX, process.env.NAME); process.exitCode = 7';
+  const exec = () =>
+    runCli(cluster.endpoints, ['config', 'exec', 'top', '--layers', 'base', '--', process.execPath, '-e', script]);
+  expect(await exec()).toMatchObject({ code: 7, stdout: '2 $(date) x\n' });
+  await latchkey.config('top').set('node/options', '--inspect');
+  expect(await exec()).toMatchObject({ stdout: '', stderr: expect.stringContaining('would set NODE_OPTIONS') });
+});
+
+it('takes a double that another language printed with 17 digits', async () => {
+  expect((await http('PUT', '/v1/config/numbers/rate', '{"value": 0.10000000000000001}')).status).toBe(200);
+  expect(await valuesOf(latchkey.config('numbers'))).toEqual({ rate: 0.1 });
 });

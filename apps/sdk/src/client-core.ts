@@ -66,6 +66,7 @@ export class ClientCore {
         connected: (endpoint) => this.#connected(endpoint),
         disconnected: (endpoint, reason) => this.#disconnected(endpoint, reason),
         history: (historyId) => this.watches.history.announced(historyId),
+        leaderKnown: (isKnown) => this.watches.leaderKnown(isKnown),
         connectFailed: (endpoint, end) => this.#connectFailed(endpoint, end),
         responses: (frame) => {
           this.#heard();
@@ -134,6 +135,10 @@ export class ClientCore {
   /** Connects and makes the session. On any failure the client is closed and the promise rejects. */
   async open(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
+    if (this.settings.waitForCluster === false) {
+      this.#connection.start();
+      return this.#sessions.start();
+    }
     const { requestTimeoutMs } = this.settings;
     const timer = this.platform.clock.setTimer(requestTimeoutMs, () => {
       this.#rejectOpening(new UnavailableError(`no connection within ${requestTimeoutMs} ms: ${this.#whyNot()}`));

@@ -20,6 +20,8 @@ export type ConnectOptions = {
   readonly clientName?: string;
   /** How long a call may take, fail-over and repeats included; also the most that `connect` takes. Default 10,000. */
   readonly requestTimeoutMs?: number;
+  /** False: `connect` resolves at once and keeps trying in the background, so a service can start while the cluster is down. */
+  readonly waitForCluster?: boolean;
   /** Ends `connect`; it has no meaning afterwards. */
   readonly signal?: AbortSignal;
   /** Set by `@latchkey/sdk/testing` to replace sockets and the clock. Pass it on unchanged; its shape is not a public API. */
@@ -31,6 +33,7 @@ export type ClientSettings = {
   readonly sessionTtlMs: number;
   readonly clientName: string | null;
   readonly requestTimeoutMs: number;
+  readonly waitForCluster?: boolean | undefined;
 };
 
 const checkOptions = optionCheck<ConnectOptions>('connect', {
@@ -38,6 +41,7 @@ const checkOptions = optionCheck<ConnectOptions>('connect', {
   sessionTtlMs: true,
   clientName: true,
   requestTimeoutMs: true,
+  waitForCluster: true,
   signal: true,
   platform: true,
 });
@@ -54,7 +58,13 @@ export function readSettings(options: ConnectOptions): ClientSettings {
   if (options.platform !== undefined && typeof options.platform?.connect !== 'function')
     throw invalid('platform', "must come unchanged from a test cluster's connectOptions");
   const endpoints = readEndpoints(options.endpoints);
-  return { endpoints, sessionTtlMs, requestTimeoutMs, clientName: readClientName(options.clientName) };
+  return {
+    endpoints,
+    sessionTtlMs,
+    requestTimeoutMs,
+    waitForCluster: options.waitForCluster,
+    clientName: readClientName(options.clientName),
+  };
 }
 
 /** A node refuses a longer one each time, which looks from here as if it could not be reached. */

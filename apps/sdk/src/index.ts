@@ -17,7 +17,10 @@ export type { ConfigWriteOptions } from './config/config-client.js';
 export { ConfigClient } from './config/config-client.js';
 export type { ConfigEntry, ConfigVersion } from './config/config-entry.js';
 export type { ConfigChange, ConfigWatchOptions } from './config/config-watch.js';
-export { LiveConfig } from './config/live-config.js';
+export { LayeredConfig, type LayeredChange } from './config/layers/layered-config.js';
+export type { LayeredEntry } from './config/layers/layers-feed.js';
+export { LiveConfig, type LiveOptions } from './config/live-config.js';
+export type { ConfigValidator } from './config/live/validation.js';
 
 export type { KvEvent, KvWatchOptions, RangeOptions, ReadOptions } from './kv/kv-client.js';
 export { KvClient } from './kv/kv-client.js';

@@ -1,6 +1,7 @@
 import type { StatusResult, WireLock } from '@latchkey/contracts';
 import type { ClientCore, ClientEvents } from './client-core.js';
 import { ConfigClient } from './config/config-client.js';
+import { LayeredConfig } from './config/layers/layered-config.js';
 import { ElectionHandle } from './elections/election-handle.js';
 import { KvClient } from './kv/kv-client.js';
 import { Lease } from './leases/lease.js';
@@ -46,6 +47,11 @@ export class Latchkey implements AsyncDisposable {
   /** @throws InvalidArgumentError for a namespace that is empty or has a slash */
   config(namespace: string): ConfigClient {
     return new ConfigClient(namespace, this.core.requests, this.core.watches);
+  }
+
+  /** Several namespaces as one view; later ones override earlier ones. */
+  layers(namespaces: readonly string[]): LayeredConfig {
+    return new LayeredConfig(namespaces, this.core.requests, this.core.watches);
   }
 
   /** A lease of its own, renewed by the same heartbeat as the session. */

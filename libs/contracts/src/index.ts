@@ -75,7 +75,14 @@ export type { ParsedFrame } from './validation/parse-frame.js';
 export { parseFrame } from './validation/parse-frame.js';
 export { parseRequest } from './validation/parse-request.js';
 export type { RequestLimits } from './validation/request-limits.js';
-export { ConfigHistoryQuery, ListConfigQuery, PutConfigBody, RollbackBody, WatchQuery } from './http/config.dto.js';
+export {
+  ConfigHistoryQuery,
+  LayersQuery,
+  ListConfigQuery,
+  PutConfigBody,
+  RollbackBody,
+  WatchQuery,
+} from './http/config.dto.js';
 export { CompactBody, GetKeyQuery, ListKeysQuery, PutKeyBody, PutKeyQuery, TxnBody } from './http/kv.dto.js';
 export { isBase64Text } from './http/base64-text.js';
 export { GrantLeaseBody } from './http/lease.dto.js';

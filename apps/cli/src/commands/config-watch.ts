@@ -8,8 +8,9 @@ import { parseConfigPrefix } from './config-path.js';
 import { globalOptions } from './global-options.js';
 import { showValue } from './json-value.js';
 import { parseRevision } from './revision.js';
+import { layersOption, viewOf, type LayersFlag } from './config/layers-flag.js';
 
-type WatchFlags = { readonly fromRevision?: number };
+type WatchFlags = LayersFlag & { readonly fromRevision?: number };
 
 export function addConfigWatchCommand(config: Command, output: Output): void {
   config
@@ -17,16 +18,19 @@ export function addConfigWatchCommand(config: Command, output: Output): void {
     .description('Prints every change until Ctrl-C. Resumes after a failover without missing events.')
     .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
     .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision))
-    .action(async (path: string, { fromRevision }: WatchFlags, command: Command) => {
+    .addOption(layersOption().conflicts('fromRevision'))
+    .action(async (path: string, { fromRevision, ...flags }: WatchFlags, command: Command) => {
       const options = globalOptions(command);
       const { namespace, prefix } = parseConfigPrefix(path);
       const { signal, stopListening } = listenForInterrupt();
       try {
         await withClient(options, async (latchkey) => {
           const since = fromRevision === undefined ? {} : { fromRevision };
-          for await (const change of latchkey.config(namespace).watch(prefix, { ...since, signal })) {
+          for await (const change of viewOf(latchkey, namespace, flags).watch(prefix, { ...since, signal })) {
             if (options.json) output.json(change);
-            else for (const line of changeLines(change)) output.line(line);
+            else
+              for (const line of changeLines(change))
+                output.line('namespace' in change ? `${line} (${printable(change.namespace)})` : line);
           }
         });
       } finally {

@@ -13,6 +13,8 @@ import { withChangeFlags } from './config/change-flags.js';
 import { addFileCommands } from './config/files.js';
 import { addHistoryCommands } from './config/history.js';
 import { addSchemaCommands } from './config/schema.js';
+import { addExecCommand } from './config/exec.js';
+import { layersOption, viewOf, type LayersFlag } from './config/layers-flag.js';
 
 const KEY_HELP = 'namespace and key: payments/limits/max';
 
@@ -28,6 +30,7 @@ export function addConfigCommands(program: Command, output: Output): void {
   addHistoryCommands(config, output);
   addFileCommands(config, output);
   addSchemaCommands(config, output);
+  addExecCommand(config, output);
   addConfigWatchCommand(config, output);
 }
 
@@ -43,10 +46,11 @@ function addGet(config: Command, output: Output): void {
     .command('get')
     .description('Prints a value: a string unquoted, anything else as JSON.')
     .argument('<key>', KEY_HELP)
-    .action(async (path: string, _flags: unknown, command: Command) => {
+    .addOption(layersOption())
+    .action(async (path: string, flags: LayersFlag, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
-      const entry = await withClient(options, (latchkey) => latchkey.config(namespace).get(key));
+      const entry = await withClient(options, (latchkey) => viewOf(latchkey, namespace, flags).get(key));
       if (entry === null) throw keyNotFound(path);
       if (options.json) output.json(entry);
       else output.line(showValue(entry.value));
@@ -97,19 +101,24 @@ function addList(config: Command, output: Output): void {
     .command('list')
     .description('Lists the keys and values under a namespace or prefix.')
     .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
-    .action(async (path: string, _flags: unknown, command: Command) => {
+    .addOption(layersOption())
+    .action(async (path: string, flags: LayersFlag, command: Command) => {
       const options = globalOptions(command);
       const { namespace, prefix } = parseConfigPrefix(path);
-      const entries = await withClient(options, (latchkey) => latchkey.config(namespace).getAll(prefix));
+      const entries = await withClient(options, (latchkey) => viewOf(latchkey, namespace, flags).getAll(prefix));
       if (options.json) return output.json({ entries });
       output.line(entries.length === 0 ? `nothing under ${path}` : entryTable(entries));
     });
 }
 
-function entryTable(entries: readonly ConfigEntry[]): string {
-  return formatTable<ConfigEntry>(
+type ListedEntry = ConfigEntry & { readonly namespace?: string };
+
+function entryTable(entries: readonly ListedEntry[]): string {
+  const source = { heading: 'FROM', cell: (entry: ListedEntry): string => entry.namespace ?? '' };
+  return formatTable<ListedEntry>(
     [
       { heading: 'KEY', cell: (entry) => entry.key },
+      ...(entries[0]?.namespace === undefined ? [] : [source]),
       { heading: 'REVISION', cell: (entry) => String(entry.revision), align: 'right' },
       { heading: 'CHANGED', cell: (entry) => entry.updatedAt.toISOString() },
       { heading: 'VALUE', cell: (entry) => showValue(entry.value) },

@@ -11,7 +11,7 @@ import type { ConfigEntry, ConfigVersion } from './config-entry.js';
 import { configEntry, configValue } from './config-entry.js';
 import type { ConfigChange, ConfigWatchOptions } from './config-watch.js';
 import { watchConfig } from './config-watch.js';
-import type { LiveConfig, LiveConfigParts } from './live-config.js';
+import type { LiveConfig, LiveOptions } from './live-config.js';
 import { openLiveConfig } from './live-config.js';
 import {
   configDiff,
@@ -40,7 +40,6 @@ const checkRollback = optionCheck<RollbackOptions>('config.rollback', {
   ifLockHeld: true,
 });
 const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', { fromRevision: true, signal: true });
-const checkLive = optionCheck<LiveConfigParts['options']>('config.live', { signal: true });
 
 /** One namespace of settings: JSON values under text keys. A view of the keys `config/<namespace>/…`. */
 export class ConfigClient {
@@ -217,10 +216,9 @@ export class ConfigClient {
    * The value at `path`, overlaid with the settings below `path/`, as one object that keeps itself up to date. A path that ends with a slash
    * takes only the settings below it, and '' the whole namespace. Resolves when it has its first value.
    */
-  live<Value extends object>(path: string, options: LiveConfigParts['options'] = {}): Promise<LiveConfig<Value>> {
-    checkLive(options);
+  live<Value extends object>(path: string, options: LiveOptions<Value> = {}): Promise<LiveConfig<Value>> {
     const { requests, watches } = this;
-    return openLiveConfig<Value>({ requests, watches, keyPrefix: this.#keyPrefix, path, options });
+    return openLiveConfig<Value>({ requests, watches, namespaces: [this.namespace], path, options });
   }
 
   #applyOne(write: ConfigWrite, { ifRevision, ...options }: ConfigWriteOptions): ReturnType<ConfigClient['apply']> {

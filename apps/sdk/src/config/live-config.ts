@@ -1,25 +1,45 @@
-import type { WireRange } from '@latchkey/contracts';
 import { EventHub } from '../client-events.js';
-import { hasCode } from '../errors/latchkey-error.js';
-import { prefixEnd } from '../kv/key-range.js';
-import { readSnapshot } from '../kv/range-reader.js';
+import { hasCode, UnavailableError } from '../errors/latchkey-error.js';
+import { optionCheck, warnOnce } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
-import { configValue } from './config-entry.js';
-import type { ConfigChange } from './config-watch.js';
-import { configSource } from './config-watch.js';
+import { LayersFeed } from './layers/layers-feed.js';
+import { NamespaceFeed, type ConfigFeed, type ConfigState, type FeedParts } from './live/config-feed.js';
+import { LastKnownGoodFile } from './live/last-known-good.js';
+import { folderOf, isWithin, objectOf, rangeOf } from './live/settings-object.js';
+import { validated, type ConfigValidator } from './live/validation.js';
 
-export type LiveConfigParts = {
-  readonly requests: RequestPort;
-  readonly watches: WatchHub;
-  readonly keyPrefix: string;
-  readonly path: string;
-  readonly options: { readonly signal?: AbortSignal };
+export type LiveOptions<Value> = {
+  readonly signal?: AbortSignal;
+  /** Checks every value. An update that fails is reported, and the last good value stays. */
+  readonly validate?: ConfigValidator<Value>;
+  /** Keeps the last good value in this file, and starts from it if the cluster gives none within a second. */
+  readonly lastKnownGoodFile?: string;
 };
 
-type Folder = Record<string, unknown>;
-type ConfigSource = ReturnType<typeof configSource>;
+export type LiveConfigParts<Value> = {
+  readonly requests: RequestPort;
+  readonly watches: WatchHub;
+  readonly namespaces: readonly string[];
+  readonly path: string;
+  readonly options: LiveOptions<Value>;
+};
+
+type Accepted<Value> = ConfigState & { readonly value: Value };
+type Start<Value> = {
+  readonly accepted: Accepted<Value>;
+  /** Of a value from the file; null for one from the cluster. */
+  readonly ageMs: number | null;
+  readonly feed: ConfigFeed;
+  readonly file: LastKnownGoodFile | null;
+};
 type LiveEvents<Value> = { change: { readonly value: Value; readonly revision: number }; error: unknown };
+
+const checkLive = optionCheck<LiveOptions<object>>('config.live', {
+  signal: true,
+  validate: true,
+  lastKnownGoodFile: true,
+});
 
 /**
  * The value at `<path>` and the settings below `<path>/` as one object:
@@ -27,51 +47,70 @@ type LiveEvents<Value> = { change: { readonly value: Value; readonly revision: n
  */
 export class LiveConfig<Value extends object> implements Disposable {
   readonly #events = new EventHub<LiveEvents<Value>>();
-  readonly #byKey = new Map<string, unknown>();
-  #value: Value;
-  #revision: number;
-  /** Of the first snapshot. A watch that is reopened in another history begins with a reset. */
-  readonly #historyEpoch: number;
-  #changes: ConfigSource;
+  readonly #file: LastKnownGoodFile | null;
+  readonly #onAbort = (): void => this.close();
+  #accepted: Accepted<Value>;
+  #feed: ConfigFeed;
+  /** The last state from the cluster, valid or not. */
+  #seen: ConfigState | null;
+  #staleSinceMs: number | null;
+  #hasErrorListener = false;
   #closed = false;
 
   constructor(
-    private readonly parts: LiveConfigParts,
-    snapshot: {
-      readonly revision: number;
-      readonly historyEpoch: number;
-      readonly values: ReadonlyMap<string, unknown>;
-    },
+    private readonly parts: LiveConfigParts<Value>,
+    { accepted, ageMs, feed, file }: Start<Value>,
   ) {
-    this.#byKey = new Map(snapshot.values);
-    this.#revision = snapshot.revision;
-    this.#historyEpoch = snapshot.historyEpoch;
-    this.#value = this.#build();
-    this.#changes = this.#watch();
+    this.#accepted = accepted;
+    this.#feed = feed;
+    this.#file = file;
+    this.#seen = ageMs === null ? accepted : null;
+    this.#staleSinceMs = ageMs === null ? null : parts.watches.clock.nowMs() - ageMs;
+    parts.options.signal?.addEventListener('abort', this.#onAbort);
+    if (parts.options.signal?.aborted === true) this.close();
     void this.#follow();
   }
 
   get value(): Value {
-    return this.#value;
+    return this.#accepted.value;
   }
 
-  /** The store's revision at the last change seen. */
+  /** The store's revision that `value` is of. */
   get revision(): number {
-    return this.#revision;
+    return this.#accepted.revision;
   }
 
   /**
-   * - `change`: with the new object. Changes that come together are told as one; `watch` tells each of them.
-   * - `error`: it does not follow. With the code TOO_MANY, which comes again and again while the client has more watches than a node serves, it goes on
-   *   when others have ended; after any other error it stays as it is.
+   * 0 while `value` follows the cluster. Otherwise the time since it stopped: the client lost its node or that node its leader, an
+   * update was invalid, or the last-known-good file was written.
+   */
+  get staleMs(): number {
+    const { clock, cutOffSinceMs } = this.parts.watches;
+    const sinceMs = Math.min(this.#staleSinceMs ?? Infinity, cutOffSinceMs ?? Infinity);
+    return sinceMs === Infinity ? 0 : Math.max(1, Math.round(clock.nowMs() - sinceMs));
+  }
+
+  /** The namespace that a setting came from; null if there is no such setting. `key` is relative to the path: `http/rate`. */
+  sourceOf(key: string): string | null {
+    const { path, namespaces } = this.parts;
+    const sources = this.#accepted.settings.filter((setting) => isWithin(setting.key, folderOf(path) + key));
+    return namespaces.findLast((namespace) => sources.some((setting) => setting.namespace === namespace)) ?? null;
+  }
+
+  /**
+   * - `change`: with the new object. Changes that arrive together make one event; `watch` reports each of them.
+   * - `error`: an update was invalid, or the settings cannot be followed at the moment. `value` stays, and following resumes by itself.
    */
   on<Name extends keyof LiveEvents<Value>>(name: Name, listener: (event: LiveEvents<Value>[Name]) => void): () => void {
+    this.#hasErrorListener ||= name === 'error';
     return this.#events.on(name, listener);
   }
 
   close(): void {
     this.#closed = true;
-    this.#changes.stop();
+    this.#staleSinceMs ??= this.parts.watches.clock.nowMs();
+    this.parts.options.signal?.removeEventListener('abort', this.#onAbort);
+    this.#feed.stop();
   }
 
   [Symbol.dispose](): void {
@@ -79,114 +118,95 @@ export class LiveConfig<Value extends object> implements Disposable {
   }
 
   async #follow(): Promise<void> {
-    while (!this.#closed) {
+    for (let isReopened = false; !this.#closed; isReopened = true) {
       try {
-        for (let parts = await this.#changes.pull(); parts !== null; parts = await this.#changes.pull()) {
-          const changes = parts
-            .map((part) => this.#changes.itemOf(part))
-            .filter((change) => change !== null)
-            .filter(({ key }) => isWithin(this.parts.path, key));
-          if (changes.length > 0) this.#apply(changes);
-        }
-        return;
+        if (isReopened) await this.#reopen();
+        for (let state = await this.#feed.next(); state !== null; state = await this.#feed.next())
+          await this.#update(state);
+        return this.close();
       } catch (error) {
-        this.#events.emit('error', error);
-        if (!hasCode(error, 'TOO_MANY')) return;
+        if (hasCode(error, 'CLIENT_CLOSED')) return this.close();
+        this.#feed.stop();
+        // The caller of `live` has not had the chance to listen to an error that comes at once.
+        await new Promise<void>((resolve) => this.parts.watches.clock.setTimer(0, resolve));
+        this.#report(error);
       }
       await this.parts.watches.pause();
-      if (!this.#closed) this.#changes = this.#watch();
     }
   }
 
-  /** What follows on the present value. */
-  #watch(): ConfigSource {
-    const { path, options, ...rest } = this.parts;
-    return configSource({
-      ...rest,
-      prefix: path,
-      range: rangeOf(this.parts),
-      historyEpoch: this.#historyEpoch,
-      options: { ...options, fromRevision: this.#revision + 1 },
-    });
+  async #reopen(): Promise<void> {
+    this.#feed = feedOf(this.parts);
+    const state = await this.#feed.next();
+    if (state === null) return;
+    if (JSON.stringify(state.settings) !== JSON.stringify(this.#seen?.settings)) await this.#update(state);
+    else if (this.#seen?.revision === this.revision && !this.#closed) this.#staleSinceMs = null;
   }
 
-  /**
-   * All that came at once, which is always whole revisions: nobody sees half of a transaction. An object for each of them would hold up the
-   * application for seconds when thousands of settings are written, and with it the signals of its locks.
-   */
-  #apply(changes: readonly ConfigChange[]): void {
+  async #update(state: ConfigState): Promise<void> {
+    this.#seen = state;
+    const accepted = await accept(this.parts, state).catch((error: unknown) => this.#report(error));
+    if (accepted === undefined || this.#closed) return;
+    this.#accepted = accepted;
+    this.#staleSinceMs = null;
+    void this.#file?.save(state);
+    this.#events.emit('change', { value: accepted.value, revision: accepted.revision });
+  }
+
+  #report(error: unknown): void {
     if (this.#closed) return;
-    for (const change of changes) {
-      this.#revision = change.revision;
-      if (change.type === 'set') this.#byKey.set(change.key, change.value);
-      else if (change.type === 'delete') this.#byKey.delete(change.key);
-      else {
-        this.#byKey.clear();
-        for (const entry of change.entries) this.#byKey.set(entry.key, entry.value);
-      }
-    }
-    this.#value = this.#build();
-    this.#events.emit('change', { value: this.#value, revision: this.#revision });
-  }
-
-  #build(): Value {
-    const { path } = this.parts;
-    // The value is built as a member of `root`, so that the key at `path` merges like a key at any other level.
-    const root: Folder = { value: {} };
-    const folders = new Set([root]);
-    const folder = folderOf(path);
-    for (const [key, value] of [...this.#byKey].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      if (key.startsWith(folder)) setPath({ root, folders }, ['value', ...key.slice(folder.length).split('/')], value);
-      else if (key === path) root['value'] = value;
-    }
-    // The caller names the shape; what does not fit it is the writer's mistake, which only a schema can refuse.
-    return root['value'] as Value;
+    const { watches, namespaces, path } = this.parts;
+    this.#staleSinceMs ??= watches.clock.nowMs();
+    if (this.#hasErrorListener) this.#events.emit('error', error);
+    else warnOnce('LATCHKEY_STALE_CONFIG', `${namespaces.join()}/${path} keeps its last good value: ${String(error)}`);
   }
 }
 
-export async function openLiveConfig<Value extends object>(parts: LiveConfigParts): Promise<LiveConfig<Value>> {
-  const { requests, keyPrefix, watches } = parts;
-  const historyEpoch = watches.history.epoch;
-  const { revision, records } = await readSnapshot(requests, rangeOf(parts));
-  const values = new Map(records.map((record) => [record.key.slice(keyPrefix.length), configValue(record.value)]));
-  return new LiveConfig<Value>(parts, { revision, historyEpoch, values });
-}
-
-/** Of the whole namespace for ''. */
-const folderOf = (path: string): string => (path === '' || path.endsWith('/') ? path : `${path}/`);
-
-const isWithin = (path: string, key: string): boolean => key === path || key.startsWith(folderOf(path));
-
-/** One range for the key and its folder keeps transactions whole. It also covers siblings such as `limits-old`, which are skipped. */
-function rangeOf({ keyPrefix, path }: LiveConfigParts): WireRange {
-  const prefix = keyPrefix + folderOf(path);
-  return path === folderOf(path) ? { prefix } : { from: keyPrefix + path, to: prefixEnd(prefix) };
-}
-
-/** @param folders those made for this object; everything else belongs to whoever wrote or reads the settings */
-function setPath(
-  { root, folders }: { readonly root: Folder; readonly folders: Set<Folder> },
-  path: readonly string[],
-  value: unknown,
-): void {
-  let node = root;
-  for (const name of path.slice(0, -1)) {
-    const child = Object.hasOwn(node, name) ? node[name] : undefined;
-    // A plain value and a folder of the same name: the folder wins, or its settings would be lost.
-    const isOwn = isRecord(child) && folders.has(child);
-    const next = isOwn ? child : isRecord(child) ? { ...child } : {};
-    folders.add(next);
-    define(node, name, next);
-    node = next;
+export async function openLiveConfig<Value extends object>(parts: LiveConfigParts<Value>): Promise<LiveConfig<Value>> {
+  const { options, namespaces, path, watches } = parts;
+  checkLive(options);
+  const file =
+    options.lastKnownGoodFile === undefined
+      ? null
+      : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path]);
+  const saved = file === null ? null : await file.load();
+  // A file that no longer passes the validator is no fallback.
+  const fallback = saved === null ? null : await accept(parts, saved).catch(() => null);
+  const feed = feedOf(parts);
+  try {
+    const state = await (fallback === null
+      ? feed.next()
+      : Promise.race([feed.next(), watches.pause().then(() => null)]));
+    if (state === null) throw new UnavailableError('the cluster gave no value in time');
+    const accepted = await accept(parts, state);
+    await file?.save(state);
+    return new LiveConfig(parts, { accepted, ageMs: null, feed, file });
+  } catch (error) {
+    feed.stop();
+    if (saved === null || fallback === null) throw error;
+    return new LiveConfig(parts, { accepted: fallback, ageMs: saved.ageMs, feed: feedOf(parts), file });
   }
-  define(node, path.at(-1) ?? '', value);
 }
 
-/** Not by assignment: a key named `__proto__` is a key like any other. */
-function define(node: Folder, name: string, value: unknown): void {
-  Object.defineProperty(node, name, { value, enumerable: true, configurable: true, writable: true });
+function feedOf({ requests, watches, namespaces, path }: Omit<LiveConfigParts<object>, 'options'>): ConfigFeed {
+  const parts: FeedParts = {
+    requests,
+    watches,
+    rangeOf: (keyPrefix) => rangeOf(keyPrefix, path),
+    includes: (key) => isWithin(path, key),
+  };
+  const [only, ...others] = namespaces;
+  return only !== undefined && others.length === 0 ? new NamespaceFeed(parts, only) : new LayersFeed(parts, namespaces);
 }
 
-function isRecord(value: unknown): value is Folder {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+async function accept<Value extends object>(
+  { path, namespaces, options }: LiveConfigParts<Value>,
+  state: ConfigState,
+): Promise<Accepted<Value>> {
+  const input = objectOf(path, state.settings, namespaces);
+  // Without a validator the caller only names the shape.
+  return {
+    ...state,
+    value: options.validate === undefined ? (input as Value) : await validated(options.validate, input, path),
+  };
 }

@@ -18,6 +18,8 @@ export interface FailoverListener {
   connectFailed(endpoint: string, end: ConnectionEnd): void;
   /** The history that the node serves, before any of its responses; null if it does not say. */
   history?(historyId: string | null): void;
+  /** Whether the connected node has a leader. */
+  leaderKnown?(isKnown: boolean): void;
   responses(frame: ResponseFrame): void;
   watch(frame: WatchFrame): void;
 }
@@ -114,6 +116,7 @@ export class FailoverConnection {
       opened: () => listener.connected(endpoint),
       announced: (announcement) => {
         listener.history?.(announcement[2] ?? null);
+        listener.leaderKnown?.(announcement[1] !== null);
         this.#heardOfLeader(announcement[1]);
         this.#leader.heard(endpoint, announcement);
       },
@@ -176,6 +179,7 @@ export class FailoverConnection {
     this.#index = this.parts.endpoints.indexOf(endpoint);
     if (left !== null) this.parts.listener.disconnected(left.endpoint, reason);
     this.parts.listener.history?.(connection.historyId);
+    this.parts.listener.leaderKnown?.(true);
     this.parts.listener.connected(endpoint);
   }
 }

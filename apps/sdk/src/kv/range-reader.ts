@@ -11,19 +11,42 @@ const MAX_SNAPSHOT_TRIES = 5;
 export type Snapshot = { readonly revision: number; readonly records: readonly WireRecord[] };
 
 /** Everything in a range as of one revision, read page by page. */
-export async function readSnapshot(requests: RequestPort, range: WireRange): Promise<Snapshot> {
+export function readSnapshot(requests: RequestPort, range: WireRange): Promise<Snapshot> {
+  return despiteCompaction(() => readPages(requests, range));
+}
+
+/** Several ranges as of one revision. */
+export function readSnapshots(
+  requests: RequestPort,
+  [first, ...others]: readonly WireRange[],
+): Promise<readonly Snapshot[]> {
+  return despiteCompaction(async () => {
+    if (first === undefined) return [];
+    const snapshot = await readPages(requests, first);
+    return [
+      snapshot,
+      ...(await Promise.all(others.map((range) => readPages(requests, range, { revision: snapshot.revision })))),
+    ];
+  });
+}
+
+async function despiteCompaction<Result>(read: () => Promise<Result>): Promise<Result> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await readPages(requests, range);
+      return await read();
     } catch (error) {
       if (!(error instanceof CompactedError) || attempt === MAX_SNAPSHOT_TRIES) throw error;
     }
   }
 }
 
-async function readPages(requests: RequestPort, range: WireRange): Promise<Snapshot> {
-  let page = await requests.call({ op: 'range', range, limit: RANGE_PAGE_SIZE });
-  const { revision } = page;
+async function readPages(
+  requests: RequestPort,
+  range: WireRange,
+  at?: { readonly revision: number },
+): Promise<Snapshot> {
+  let page = await requests.call({ op: 'range', range, limit: RANGE_PAGE_SIZE, ...at });
+  const { revision } = at ?? page;
   const records = [...page.records];
   while (page.more) {
     const last = page.records.at(-1);

@@ -25,10 +25,11 @@ export class WatchHub {
   readonly #watchIds = new Map<Subscription, number>();
   #connected = false;
   #closed = false;
+  #cutOffSinceMs: number | null = null;
 
   constructor(
     private readonly requests: RequestPort,
-    private readonly clock: Clock,
+    readonly clock: Clock,
     historyChanged: (reason: string) => void = () => undefined,
   ) {
     this.history = new HistoryGuard(requests, clock, (reason) => {
@@ -39,6 +40,15 @@ export class WatchHub {
 
   get size(): number {
     return this.#open.size;
+  }
+
+  /** Since when no change can have arrived, for lack of a node that has a leader; null while changes arrive. */
+  get cutOffSinceMs(): number | null {
+    return this.#cutOffSinceMs;
+  }
+
+  leaderKnown(isKnown: boolean): void {
+    this.#cutOffSinceMs = isKnown ? null : (this.#cutOffSinceMs ?? this.clock.nowMs());
   }
 
   /** So many more can be had. */
@@ -92,6 +102,7 @@ export class WatchHub {
 
   disconnected(): void {
     this.#connected = false;
+    this.leaderKnown(false);
     this.#open.clear();
     this.#watchIds.clear();
   }

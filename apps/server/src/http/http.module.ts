@@ -8,6 +8,7 @@ import { ConfigNamespaceController } from './config-namespace.controller.js';
 import { ConfigController } from './config.controller.js';
 import { HttpRequests } from './http-requests.js';
 import { KvController } from './kv.controller.js';
+import { LayersController } from './layers.controller.js';
 import { LeasesController } from './leases.controller.js';
 import { LocksController } from './locks.controller.js';
 import { MembersController } from './members.controller.js';
@@ -26,6 +27,7 @@ import { WatchController } from './watch.controller.js';
     WatchController,
     ConfigNamespaceController,
     ConfigController,
+    LayersController,
     LeasesController,
     LocksController,
   ],

@@ -43,3 +43,9 @@ export class WatchQuery {
   @Matches(/^[0-9a-f]{1,16}$/, { message: 'must be the historyId of /v1/status' })
   historyId?: string;
 }
+
+/** `GET /v1/layers`, `GET /v1/layers/watch` */
+export class LayersQuery extends ListConfigQuery {
+  @Matches(/^[^,/]+(,[^,/]+){0,15}$/, { message: 'must be 1 to 16 namespaces, separated by commas' })
+  namespaces!: string;
+}

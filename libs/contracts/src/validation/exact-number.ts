@@ -25,6 +25,8 @@ export function findInexactNumber(json: string): string | null {
 }
 
 function isExact(token: string): boolean {
+  // Some languages print every double with 17 digits, such as 0.10000000000000001.
+  if (token.includes('.') && significantDigits(token) === significantDigits(Number(token).toPrecision(17))) return true;
   // An integer must come back as one: many languages read 1e+21 as a float.
   return INTEGER.test(token) ? String(Number(token)) === token : isExactNumber(token);
 }

@@ -1,0 +1,68 @@
+import type { Command } from 'commander';
+import type { ConfigEntry } from '@latchkey/sdk';
+import { usageError } from '../../cli-error.js';
+import { withClient } from '../../client/with-client.js';
+import { runGuarded } from '../../command-runner/guarded-command.js';
+import type { Output } from '../../output/output.js';
+import { parseConfigPrefix } from '../config-path.js';
+import { globalOptions } from '../global-options.js';
+import { showValue } from '../json-value.js';
+import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
+
+/** Well-known variables that would let whoever writes a setting choose the code that runs. */
+const LOADER_VARIABLE =
+  /^(PATH|NODE_OPTIONS|NODE_PATH|BASH_ENV|PYTHONPATH|JAVA_TOOL_OPTIONS|LD_(PRELOAD|LIBRARY_PATH|AUDIT)|DYLD_\w+)$/;
+/** Linux takes no longer `NAME=value`. */
+const MAX_VARIABLE_BYTES = 128 * 1024 - 1;
+const KILL_AFTER_MS = 10_000;
+
+type ExecFlags = LayersFlag & { readonly envPrefix?: string; readonly keepCase?: true };
+
+export function addExecCommand(config: Command, output: Output): void {
+  config
+    .command('exec')
+    .description('Runs a command with settings as environment variables: limits/max becomes LIMITS_MAX.')
+    .usage('[options] <prefix> -- <command> [args...]')
+    .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
+    .argument('<command...>')
+    .addOption(layersOption())
+    .option('--env-prefix <text>', 'put this before every name, such as APP_')
+    .option('--keep-case', 'do not convert names to upper case')
+    .action(async (path: string, [program = '', ...args]: readonly string[], flags: ExecFlags, command: Command) => {
+      const { namespace, prefix } = parseConfigPrefix(path);
+      const entries = await withClient<readonly ConfigEntry[]>(globalOptions(command), (latchkey) =>
+        viewOf(latchkey, namespace, flags).getAll(prefix),
+      );
+      if (entries.length === 0) output.note(`warning: no settings under ${path}`);
+      const environment = { ...process.env, ...variablesOf(entries, flags) };
+      output.exitWith(
+        await runGuarded({
+          command: program,
+          args,
+          environment,
+          stop: new AbortController().signal,
+          killAfterMs: KILL_AFTER_MS,
+          waitForChildren: false,
+        }),
+      );
+    });
+}
+
+/** @throws CliError (usage) */
+function variablesOf(entries: readonly ConfigEntry[], { envPrefix = '', keepCase }: ExecFlags): Record<string, string> {
+  const keys = new Map<string, string>();
+  const variables = entries.map(({ key, value }): [string, string] => {
+    const name = (envPrefix + (keepCase === true ? key : key.toUpperCase())).replaceAll(/\W/g, '_');
+    const text = showValue(value);
+    if (keys.has(name)) throw usageError(`${keys.get(name)} and ${key} would both become ${name}; rename one`);
+    if (LOADER_VARIABLE.test(name))
+      throw usageError(`${key} would set ${name}, which decides what code runs; use --env-prefix`);
+    if (text.includes('\0') || Buffer.byteLength(`${name}=${text}`) > MAX_VARIABLE_BYTES)
+      throw usageError(
+        `${key} cannot be an environment variable: it contains NUL or exceeds ${MAX_VARIABLE_BYTES} bytes`,
+      );
+    keys.set(name, key);
+    return [name, text];
+  });
+  return Object.fromEntries(variables);
+}

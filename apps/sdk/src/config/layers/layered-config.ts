@@ -1,0 +1,109 @@
+import { InvalidArgumentError } from '../../errors/latchkey-error.js';
+import { optionCheck } from '../../option-warnings.js';
+import type { RequestPort } from '../../requests/request-port.js';
+import type { WatchHub } from '../../watch/watch-hub.js';
+import { streamFrom, type WatchStream } from '../../watch/watch-stream.js';
+import { openLiveConfig, type LiveConfig, type LiveOptions } from '../live-config.js';
+import type { ConfigState, FeedParts } from '../live/config-feed.js';
+import { LayersFeed, readLayers, type LayeredEntry } from './layers-feed.js';
+
+const MAX_LAYERS = 16;
+
+/** A change of the merged view. `namespace` is the layer that has the value now, or that had it last. */
+export type LayeredChange<Value = unknown> = {
+  readonly key: string;
+  readonly namespace: string;
+  readonly previous: Value | null;
+  readonly revision: number;
+} & ({ readonly type: 'set'; readonly value: Value } | { readonly type: 'delete'; readonly value: null });
+
+type WatchOptions = { readonly signal?: AbortSignal };
+const checkWatch = optionCheck<WatchOptions>('layers.watch', { signal: true });
+
+/** Several namespaces as one read-only view. For each key, the last namespace that has it wins. */
+export class LayeredConfig {
+  constructor(
+    readonly namespaces: readonly string[],
+    private readonly requests: RequestPort,
+    private readonly watches: WatchHub,
+  ) {
+    const isList = Array.isArray(namespaces) && namespaces.length > 0 && namespaces.length <= MAX_LAYERS;
+    if (!isList || namespaces.some((namespace) => typeof namespace !== 'string' || !/^[^/]+$/.test(namespace)))
+      throw new InvalidArgumentError(`layers must be a list of 1 to ${MAX_LAYERS} namespaces without a slash`, {
+        details: { field: 'namespaces' },
+      });
+  }
+
+  async get<Value = unknown>(key: string): Promise<LayeredEntry<Value> | null> {
+    const { settings } = await readLayers<Value>(
+      this.#parts((keyPrefix) => ({ key: keyPrefix + key })),
+      this.namespaces,
+    );
+    return settings[0] ?? null;
+  }
+
+  /** In key order, all as of one revision. */
+  async getAll<Value = unknown>(prefix: string = ''): Promise<readonly LayeredEntry<Value>[]> {
+    return (
+      await readLayers<Value>(
+        this.#parts((keyPrefix) => ({ prefix: keyPrefix + prefix })),
+        this.namespaces,
+      )
+    ).settings;
+  }
+
+  /** The changes of the view from now on. Changes in quick succession may be merged; those with one `revision` belong together. */
+  watch<Value = unknown>(prefix: string = '', options: WatchOptions = {}): WatchStream<LayeredChange<Value>> {
+    checkWatch(options);
+    const feed = new LayersFeed<Value>(
+      this.#parts((keyPrefix) => ({ prefix: keyPrefix + prefix })),
+      this.namespaces,
+    );
+    const stop = (): void => {
+      options.signal?.removeEventListener('abort', stop);
+      feed.stop();
+    };
+    options.signal?.addEventListener('abort', stop);
+    if (options.signal?.aborted === true) stop();
+    let latest = feed.next();
+    const opened = latest.then(() => undefined);
+    opened.catch(() => undefined);
+    return streamFrom<LayeredChange<Value>, LayeredChange<Value>>({
+      opened: () => opened,
+      pull: async () => {
+        const before = await latest;
+        const after = await (latest = feed.next());
+        return before === null || after === null ? null : changesBetween(before, after);
+      },
+      itemOf: (change) => change,
+      stop,
+    });
+  }
+
+  /** As `ConfigClient.live`. `sourceOf` tells which layer a setting came from. */
+  live<Value extends object>(path: string, options: LiveOptions<Value> = {}): Promise<LiveConfig<Value>> {
+    const { requests, watches, namespaces } = this;
+    return openLiveConfig({ requests, watches, namespaces, path, options });
+  }
+
+  #parts(rangeOf: FeedParts['rangeOf']): FeedParts {
+    return { requests: this.requests, watches: this.watches, rangeOf, includes: () => true };
+  }
+}
+
+function changesBetween<Value>(
+  before: ConfigState<LayeredEntry<Value>>,
+  { revision, settings }: ConfigState<LayeredEntry<Value>>,
+): LayeredChange<Value>[] {
+  const remaining = new Map(before.settings.map((entry) => [entry.key, entry]));
+  const changes: LayeredChange<Value>[] = [];
+  for (const { key, value, namespace } of settings) {
+    const previous = remaining.get(key);
+    remaining.delete(key);
+    if (previous?.namespace !== namespace || JSON.stringify(previous.value) !== JSON.stringify(value))
+      changes.push({ type: 'set', key, value, namespace, previous: previous?.value ?? null, revision });
+  }
+  for (const { key, value, namespace } of remaining.values())
+    changes.push({ type: 'delete', key, value: null, namespace, previous: value, revision });
+  return changes;
+}

@@ -1,0 +1,96 @@
+import type { WireRange } from '@latchkey/contracts';
+import { readSnapshot } from '../../kv/range-reader.js';
+import type { RequestPort } from '../../requests/request-port.js';
+import type { WatchHub } from '../../watch/watch-hub.js';
+import { configValue } from '../config-entry.js';
+import { configSource } from '../config-watch.js';
+
+export type SourcedSetting = { readonly key: string; readonly value: unknown; readonly namespace: string };
+/** Settings as of one revision. */
+export type ConfigState<Setting = SourcedSetting> = {
+  readonly revision: number;
+  readonly settings: readonly Setting[];
+};
+
+/** Successive states of some settings. */
+export interface ConfigFeed<Setting = SourcedSetting> {
+  /** First the present state, then one whenever it has changed. Null after `stop`. A feed that has thrown is not used again. */
+  next(): Promise<ConfigState<Setting> | null>;
+  stop(): void;
+}
+
+export type FeedParts = {
+  readonly requests: RequestPort;
+  readonly watches: WatchHub;
+  /** The keys to read, given `config/<namespace>/`. */
+  readonly rangeOf: (keyPrefix: string) => WireRange;
+  /** Which of those belong to the state. */
+  readonly includes: (key: string) => boolean;
+};
+
+/** Follows one namespace: a snapshot, then a watch. */
+export class NamespaceFeed implements ConfigFeed {
+  readonly #values = new Map<string, unknown>();
+  #changes: ReturnType<typeof configSource> | null = null;
+  #isStopped = false;
+
+  constructor(
+    private readonly parts: FeedParts,
+    private readonly namespace: string,
+  ) {}
+
+  async next(): Promise<ConfigState | null> {
+    const source = this.#changes;
+    if (source === null) return this.#open();
+    // What arrives together is whole revisions, and makes one state: one for each change would block the application.
+    for (let parts = await source.pull(); parts !== null; parts = await source.pull()) {
+      let revision: number | null = null;
+      for (const change of parts.map(source.itemOf)) {
+        if (change === null || (change.type !== 'reset' && !this.parts.includes(change.key))) continue;
+        ({ revision } = change);
+        if (change.type === 'set') this.#values.set(change.key, change.value);
+        else if (change.type === 'delete') this.#values.delete(change.key);
+        else this.#replace(change.entries);
+      }
+      if (revision !== null) return this.#state(revision);
+    }
+    return null;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#changes?.stop();
+  }
+
+  async #open(): Promise<ConfigState> {
+    const { requests, watches, rangeOf } = this.parts;
+    const keyPrefix = `config/${this.namespace}/`;
+    const range = rangeOf(keyPrefix);
+    const historyEpoch = watches.history.epoch;
+    const { revision, records } = await readSnapshot(requests, range);
+    this.#replace(records.map(({ key, value }) => ({ key: key.slice(keyPrefix.length), value: configValue(value) })));
+    this.#changes = configSource({
+      requests,
+      watches,
+      keyPrefix,
+      prefix: '',
+      range,
+      historyEpoch,
+      options: { fromRevision: revision + 1 },
+    });
+    if (this.#isStopped) this.#changes.stop();
+    return this.#state(revision);
+  }
+
+  #replace(entries: readonly Pick<SourcedSetting, 'key' | 'value'>[]): void {
+    this.#values.clear();
+    for (const { key, value } of entries) if (this.parts.includes(key)) this.#values.set(key, value);
+  }
+
+  #state(revision: number): ConfigState {
+    return {
+      revision,
+      settings: Array.from(this.#values, ([key, value]) => ({ key, value, namespace: this.namespace })),
+    };
+  }
+}

@@ -1,0 +1,58 @@
+import type { WireRange } from '@latchkey/contracts';
+import { prefixEnd } from '../../kv/key-range.js';
+import type { SourcedSetting } from './config-feed.js';
+
+type Folder = Record<string, unknown>;
+
+/** The value at `path`, overlaid with the settings below it; those of later namespaces come last. */
+export function objectOf(path: string, settings: readonly SourcedSetting[], namespaces: readonly string[]): unknown {
+  // The value is built as a member of `root`, so that the key at `path` merges like a key at any other level.
+  const root: Folder = { value: {} };
+  const folders = new Set([root]);
+  const folder = folderOf(path);
+  const rankOf = ({ namespace }: SourcedSetting): number => namespaces.lastIndexOf(namespace);
+  for (const { key, value } of settings.toSorted((a, b) => rankOf(a) - rankOf(b) || (a.key < b.key ? -1 : 1))) {
+    if (key.startsWith(folder)) setPath({ root, folders }, ['value', ...key.slice(folder.length).split('/')], value);
+    else if (key === path) root['value'] = value;
+  }
+  return root['value'];
+}
+
+/** Of the whole namespace for ''. */
+export const folderOf = (path: string): string => (path === '' || path.endsWith('/') ? path : `${path}/`);
+
+export const isWithin = (path: string, key: string): boolean => key === path || key.startsWith(folderOf(path));
+
+/** One range for the key and its folder keeps transactions whole. It also covers siblings such as `limits-old`, which are skipped. */
+export function rangeOf(keyPrefix: string, path: string): WireRange {
+  const prefix = keyPrefix + folderOf(path);
+  return path === folderOf(path) ? { prefix } : { from: keyPrefix + path, to: prefixEnd(prefix) };
+}
+
+/** @param folders those made for this object; everything else belongs to whoever wrote or reads the settings */
+function setPath(
+  { root, folders }: { readonly root: Folder; readonly folders: Set<Folder> },
+  path: readonly string[],
+  value: unknown,
+): void {
+  let node = root;
+  for (const name of path.slice(0, -1)) {
+    const child = Object.hasOwn(node, name) ? node[name] : undefined;
+    // A plain value and a folder of the same name: the folder wins, or its settings would be lost.
+    const isOwn = isRecord(child) && folders.has(child);
+    const next = isOwn ? child : isRecord(child) ? { ...child } : {};
+    folders.add(next);
+    define(node, name, next);
+    node = next;
+  }
+  define(node, path.at(-1) ?? '', value);
+}
+
+/** Not by assignment: a key named `__proto__` is a key like any other. */
+function define(node: Folder, name: string, value: unknown): void {
+  Object.defineProperty(node, name, { value, enumerable: true, configurable: true, writable: true });
+}
+
+function isRecord(value: unknown): value is Folder {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

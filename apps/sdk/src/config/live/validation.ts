@@ -1,0 +1,78 @@
+import type { ValidationError } from 'class-validator';
+import { InvalidArgumentError, SchemaViolationError } from '../../errors/latchkey-error.js';
+
+type StandardIssue = {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+};
+type StandardResult<Value> =
+  { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly StandardIssue[] };
+
+/** A Standard Schema (Zod, Valibot, ArkType and others), or a class with class-validator decorators. */
+export type ConfigValidator<Value> =
+  | {
+      readonly '~standard': {
+        readonly validate: (value: unknown) => StandardResult<Value> | Promise<StandardResult<Value>>;
+      };
+    }
+  | (new () => Value);
+
+type Problem = { readonly path: string; readonly rule: string; readonly message: string };
+
+/**
+ * Returns the validator's output, with its defaults and conversions.
+ * @param key the path of the live object, for the error
+ * @throws SchemaViolationError
+ */
+export async function validated<Value extends object>(
+  validator: ConfigValidator<Value>,
+  input: unknown,
+  key: string,
+): Promise<Value> {
+  if (typeof validator !== 'function' && validator?.['~standard'] === undefined)
+    throw invalidOption('must be a Standard Schema or a class');
+  if ('~standard' in validator) {
+    const result = await validator['~standard'].validate(input);
+    if (result.issues === undefined) return result.value;
+    throw violation(key, result.issues.map(problemOfIssue));
+  }
+  if (typeof input !== 'object' || input === null || Array.isArray(input))
+    throw violation(key, [{ path: '', rule: 'type', message: 'must be an object' }]);
+  const [{ validate }, { plainToInstance }] = classLibraries();
+  const instance = plainToInstance(validator, input);
+  const errors = await validate(instance);
+  if (errors.length === 0) return instance;
+  throw violation(key, problemsOfErrors(errors, ''));
+}
+
+function classLibraries(): [typeof import('class-validator'), typeof import('class-transformer')] {
+  // Bundlers and Jest tolerate a missing package only for a `require` inside `try`.
+  try {
+    return [require('class-validator'), require('class-transformer')];
+  } catch {
+    throw invalidOption('is a class, which needs the packages class-validator and class-transformer');
+  }
+}
+
+const problemOfIssue = ({ message, path = [] }: StandardIssue): Problem => ({
+  path: Array.from(path, (segment) => `/${String(typeof segment === 'object' ? segment.key : segment)}`).join(''),
+  rule: 'validate',
+  message,
+});
+
+const problemsOfErrors = (errors: readonly ValidationError[], parent: string): Problem[] =>
+  errors.flatMap(({ property, constraints = {}, children = [] }) => [
+    ...Object.entries(constraints).map(([rule, message]) => ({ path: `${parent}/${property}`, rule, message })),
+    ...problemsOfErrors(children, `${parent}/${property}`),
+  ]);
+
+const violation = (key: string, problems: readonly Problem[]): SchemaViolationError =>
+  new SchemaViolationError(
+    `invalid configuration: ${problems.map(({ path, message }) => `${key}${path}: ${message}`).join('; ')}`,
+    {
+      details: { violations: problems.map((problem) => ({ key, prefix: key, ...problem })) },
+    },
+  );
+
+const invalidOption = (problem: string): InvalidArgumentError =>
+  new InvalidArgumentError(`validate ${problem}`, { details: { field: 'validate' } });

@@ -1,0 +1,138 @@
+import type { ServerResponse } from 'node:http';
+import { Controller, Get, Inject, Query, Res } from '@nestjs/common';
+import { LayersQuery } from '@latchkey/contracts';
+import {
+  ClusterNode,
+  rangeOfWire,
+  WatchHub,
+  WatchOpener,
+  WireError,
+  wireError,
+  wireRecord,
+  type WatchSink,
+} from '@latchkey/node-service';
+import type { Clock } from '@latchkey/replica';
+import { CLOCK } from '../cluster/tokens.js';
+import { configEntry, configPrefix } from './config-key.js';
+import { EventStream, eventText } from './event-stream.js';
+import { HttpRequests } from './http-requests.js';
+import { OpenStreams } from './open-streams.js';
+import { validated } from './validated.js';
+
+const MAX_VIEW_RECORDS = 10_000;
+const MAX_VIEW_BYTES = 3 * 1024 * 1024;
+/** Changes within this time make one event, because each event holds the whole view. */
+const COALESCE_MS = 50;
+const NO_TEXT = Symbol('no text');
+const NO_ID = 0;
+
+type View = { readonly revision: number; readonly entries: readonly object[] };
+
+/** Several namespaces as one view: for each key, the last namespace that has it wins. */
+@Controller('v1/layers')
+export class LayersController {
+  constructor(
+    @Inject(HttpRequests) private readonly requests: HttpRequests,
+    @Inject(WatchOpener) private readonly watches: WatchOpener,
+    @Inject(WatchHub) private readonly hub: WatchHub,
+    @Inject(ClusterNode) private readonly node: ClusterNode,
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(OpenStreams) private readonly streams: OpenStreams,
+  ) {}
+
+  @Get()
+  async read(@Query(validated(LayersQuery)) query: LayersQuery): Promise<View> {
+    // Validates each range, and makes the view linearizable.
+    await Promise.all(
+      layersOf(query).map(({ range }) => this.requests.ask('range', { range, limit: 1, keysOnly: true })),
+    );
+    return this.view(query);
+  }
+
+  /** Sends the whole view at the start and after each change, so a client that reconnects needs no position. */
+  @Get('watch')
+  async watch(@Query(validated(LayersQuery)) query: LayersQuery, @Res() response: ServerResponse): Promise<void> {
+    const first = await this.read(query);
+    const prepared = await Promise.all(
+      layersOf(query).map(({ range }) => this.watches.prepare({ range, fromRevision: first.revision + 1 })),
+    );
+    if (response.destroyed) return;
+    this.streams.checkRoom();
+    const stream = new EventStream({
+      clock: this.clock,
+      response,
+      format: NO_TEXT,
+      encode: () => '',
+      onEnded: () => false,
+      onWritable: () => this.hub.writable(),
+    });
+    this.streams.add(stream, response);
+    stream.write(eventText(first, first.revision));
+    const sink = this.sinkOf(query, stream);
+    for (const each of prepared) {
+      if ('error' in each) return stream.endWith(each.error);
+      const watch = each.open(NO_ID, sink);
+      response.once('close', () => this.watches.close(watch));
+    }
+  }
+
+  private sinkOf(query: LayersQuery, stream: EventStream): WatchSink {
+    let isDue = false;
+    const send = (): void => {
+      isDue = false;
+      try {
+        const view = this.view(query);
+        stream.write(eventText(view, view.revision));
+      } catch (error) {
+        if (!(error instanceof WireError)) throw error;
+        stream.endWith(error.body);
+      }
+    };
+    return {
+      get isWritable() {
+        return stream.isWritable;
+      },
+      deliver: (_watch, { content }) => {
+        if (content.type === 'ended') stream.endWith(content.error);
+        if (content.type !== 'events' || isDue) return;
+        isDue = true;
+        this.clock.setTimer(COALESCE_MS, send);
+      },
+    };
+  }
+
+  /** Read in one turn, and so at one revision. @throws WireError */
+  private view(query: LayersQuery): View {
+    const { reader } = this.node.state;
+    const entries = new Map<string, object>();
+    let byteCount = 0;
+    for (const { namespace, range } of layersOf(query)) {
+      const { records, more } = reader.range({
+        range: rangeOfWire(range),
+        limit: MAX_VIEW_RECORDS,
+        revision: null,
+        keysOnly: false,
+      });
+      byteCount += records.reduce((sum, { key, value }) => sum + key.length + value.byteLength, 0);
+      if (more || byteCount > MAX_VIEW_BYTES)
+        throw wireError(
+          'TOO_LARGE',
+          `the layers exceed the limit of ${MAX_VIEW_RECORDS} settings each or ${MAX_VIEW_BYTES} bytes in all; use a prefix`,
+        );
+      for (const record of records) {
+        const entry = configEntry(wireRecord(record), configPrefix(namespace));
+        entries.set(String(entry['key']), { namespace, ...entry });
+      }
+    }
+    return {
+      revision: reader.revision,
+      entries: [...entries].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry),
+    };
+  }
+}
+
+const layersOf = ({
+  namespaces,
+  prefix = '',
+}: LayersQuery): { readonly namespace: string; readonly range: { readonly prefix: string } }[] =>
+  namespaces.split(',').map((namespace) => ({ namespace, range: { prefix: configPrefix(namespace) + prefix } }));
