@@ -38,7 +38,8 @@ export async function checkLiveness(world: World, workload: Workload, operator: 
 async function checkQuorumServes(world: World, workload: Workload, { nodes: quorum, isCut }: Serving): Promise<void> {
   const allowedMs = world.plan.electionTimeoutMs * ELECTION_TIMEOUTS_ALLOWED + STORE_RELOAD_PAUSE_MS + RECONNECT_MS;
   const deadlineMs = world.nowMs + allowedMs;
-  const leaders = (): readonly SimulatedNode[] => quorum.filter(({ life }) => life?.replica.status().role === 'leader');
+  const leaders = (): readonly SimulatedNode[] =>
+    quorum.filter(({ life }) => life?.isLeader === true && life.replica.status().role === 'leader');
   const hasLeader = await world.runUntil(deadlineMs, () => leaders().length > 0);
   if (!hasLeader && !isSomebodyElectable(world)) {
     // Raft alone cannot help there: everybody who hears a majority is behind one of those it needs.
@@ -113,7 +114,10 @@ async function checkWatchersGoOn(world: World): Promise<void> {
     const now = watchOrder.awaited(lastRevision);
     return before.filter((what) => now.includes(what));
   };
-  await world.runUntil(world.nowMs + CONVERGENCE_MS, () => silent().length === 0);
+  const deadlineMs = world.nowMs + CONVERGENCE_MS;
+  while (world.violation === null && world.nowMs < deadlineMs && silent().length > 0) {
+    await world.runUntil(world.nowMs + CONVERGENCE_LOOK_MS);
+  }
   const [first] = silent();
   if (first !== undefined) late(world, `${first}, and was given nothing for ${CONVERGENCE_MS} ms`);
 }
