@@ -9,7 +9,7 @@ const ON_SMALL_DISK = 'n1';
 const WRITES_MEANWHILE = 100;
 /** A server without room for its WAL ends, instead of saying so. */
 const FULL =
-  /the disk of the database is full|the database is stopping or starting|nothing listens|there is no connection/;
+  /the database disk is full|the database is stopping or starting|refused the connection|there is no connection/;
 const STORY_LIMIT_MS = 150_000;
 
 const disk = await SmallDisk.mount(SMALL_DISK_BYTES);

@@ -7,7 +7,7 @@ import type { StopMode } from '../support/node-database.js';
 /** They take about a second: the pauses between the node's attempts have grown by then. */
 const WRITES_WHILE_AWAY = 100;
 /** Of a node whose server does not listen, or ends sessions. */
-const AWAY = /nothing listens where the database should be|the database is stopping or starting|there is no connection/;
+const AWAY = /the database refused the connection|the database is stopping or starting|there is no connection/;
 /** In the log of a node that does not lead any more. */
 const FOLLOWS = '"role":"follower"';
 const STORY_LIMIT_MS = 150_000;

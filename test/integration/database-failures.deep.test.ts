@@ -78,7 +78,7 @@ describe('a node whose connection to Postgres is lost, under load', { timeout: S
       database.wire.close();
       const giveBack = await database.exhaust();
       database.wire.open();
-      await cluster.blames(leader, /the database has no connection left/);
+      await cluster.blames(leader, /the database has too many connections/);
       await cluster.nodes.leader(cluster.othersThan(leader));
       await giveBack();
     });

@@ -468,7 +468,7 @@ export const MUTANTS = [
     breaks: 'a process whose database was claimed acknowledges what it did not write (FAILURE-MODES 33)',
     file: 'libs/storage-postgres/src/log/log-writer.ts',
     tests: ['test/conformance/postgres-checkpoint-store.deep.test.ts'],
-    find: "  if (writtenThere === null) throw new LogStoreError('fenced', 'another process has claimed the database since');\n  return writtenThere;",
+    find: "  if (writtenThere === null) throw new LogStoreError('fenced', 'another process has claimed the database');\n  return writtenThere;",
     replace: '  return writtenThere ?? place;',
   },
   {

@@ -77,7 +77,7 @@ export class DemoCluster {
       if (event['event'] !== 'ready') continue;
       void program.drain((later) => {
         if (later['event'] === 'died')
-          onNote(`"latchkey up" noticed that ${String(later['node'])} died, and starts it again`);
+          onNote(`"latchkey up" noticed that ${String(later['node'])} died and is restarting it`);
       });
       const endpoints = Array.from({ length: DEMO.nodes }, (_, at) => `http://127.0.0.1:${firstPort + at}`);
       return new DemoCluster(program, endpoints, Number(event['tookMs']), String(event['storage']));

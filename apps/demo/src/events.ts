@@ -75,7 +75,7 @@ export async function stopWorkerThatHoldsALock(
   await waitUntil(() => table.isProcessed(orderId), signal);
   const tookOverMs = Math.round(performance.now() - stoppedAt);
   report.step(
-    `its lock ran out (session TTL ${DEMO.sessionTtlMs} ms), and after ${tookOverMs} ms another worker had done ${orderId}`,
+    `its lock expired (session TTL ${DEMO.sessionTtlMs} ms), and after ${tookOverMs} ms another worker had done ${orderId}`,
   );
   // The TTL counts from the last renewal, so the lock may be free a little sooner than this.
   await delay(Math.max(0, DEMO.stoppedMs - tookOverMs));
@@ -83,7 +83,7 @@ export async function stopWorkerThatHoldsALock(
   worker.signal('SIGCONT');
   const { outcome, knewLockWasLost } = await lateWrite;
   const knowledge = knewLockWasLost ? 'its lock.signal had aborted' : 'it did not know yet that its lock was gone';
-  report.step(`let ${worker.name} go on (SIGCONT) after ${stoppedMs} ms: its late write was ${outcome} (${knowledge})`);
+  report.step(`resumed ${worker.name} (SIGCONT) after ${stoppedMs} ms: its late write was ${outcome} (${knowledge})`);
   return { worker: worker.name, orderId, fencingToken };
 }
 

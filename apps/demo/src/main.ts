@@ -92,7 +92,7 @@ async function play(stage: Stage): Promise<Outcome> {
   await waitForProgress(stage, DEMO.changeConfigAt, orders);
   const configRevision = await changeBatchSize(stage);
   const summaries = (await finished).map((message) => message.summary);
-  report.step('no order is open any more');
+  report.step('no open orders remain');
   return { orders, workers: workers.map((worker) => worker.name), stopped, configRevision, failoverMs, summaries };
 }
 
@@ -108,11 +108,11 @@ async function prove({ table, probe, report }: Stage, outcome: Outcome): Promise
   ];
   report.heading('What the records prove');
   report.claims(claims);
-  report.heading('By the way');
+  report.heading('Statistics');
   const shares = summaries.map((summary, at) => `w${at + 1} ${summary.processed}`).join(', ');
   report.line(`orders done by each worker: ${shares}`);
   report.line(
-    `locks found held by another worker: ${sum('heldByOthers')}; calls made again after an interruption: ${sum('interrupted')}`,
+    `locks found held by another worker: ${sum('heldByOthers')}; calls retried after an interruption: ${sum('interrupted')}`,
   );
   return claims.every((claim) => claim.holds);
 }

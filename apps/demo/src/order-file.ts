@@ -28,12 +28,12 @@ export function readOrders(): readonly Order[] {
 /** @throws Error naming the line that is no order */
 export function parseOrders(text: string): readonly Order[] {
   const [heading, ...lines] = text.trimEnd().split('\n');
-  if (heading !== HEADING) throw new Error('the order file does not begin with its heading');
+  if (heading !== HEADING) throw new Error('the order file has no header line');
   return lines.map((line, at) => {
     const [id, customer, sku, quantity, amountCents, handlingMs] = line.split(',');
     const numbers = [quantity, amountCents, handlingMs].map(Number);
     if (!id || !customer || !sku || numbers.some((number) => !Number.isInteger(number) || number <= 0)) {
-      throw new Error(`line ${at + 2} of the order file is no order: ${line}`);
+      throw new Error(`line ${at + 2} of the order file is not a valid order: ${line}`);
     }
     const [wholeQuantity = 0, wholeCents = 0, wholeMs = 0] = numbers;
     return { id, customer, sku, quantity: wholeQuantity, amountCents: wholeCents, handlingMs: wholeMs };

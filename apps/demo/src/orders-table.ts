@@ -150,7 +150,7 @@ export class OrdersTable implements OrdersStore {
       values: [attempt.orderId, attempt.worker, attempt.fencingToken],
     });
     const outcome = rows[0]?.outcome;
-    if (outcome === undefined) throw new Error(`demo.${name} answered nothing for ${attempt.orderId}`);
+    if (outcome === undefined) throw new Error(`demo.${name} returned no row for ${attempt.orderId}`);
     return outcome;
   }
 }

@@ -42,7 +42,7 @@ export class WorkerProcess {
       this.#messages.once(type, (value: MessageOf<Type>) => resolve(value));
     });
     const ended = this.#exited.then(() => {
-      throw new Error(`worker ${this.name} ended before it said "${type}"`);
+      throw new Error(`worker ${this.name} exited before sending "${type}"`);
     });
     return Promise.race([message, ended]);
   }

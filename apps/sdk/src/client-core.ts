@@ -95,7 +95,7 @@ export class ClientCore {
         void this.requests.call({ op: 'status' }).catch(() => undefined);
         this.#connection.suspect();
       },
-      dead: () => this.#connection.failOver('it does not answer'),
+      dead: () => this.#connection.failOver('no response'),
     });
     this.granter = new LeaseGranter({ requests: this.requests, heartbeat, clock, newLeaseId });
     this.#sessions = new SessionKeeper({
@@ -230,7 +230,7 @@ export class ClientCore {
 
   #whyNot(): string {
     const failures = [...this.#failures].map(([endpoint, { message }]) => `${endpoint}: ${message}`);
-    return failures.length === 0 ? 'the cluster granted no session (has it a leader?)' : failures.join('; ');
+    return failures.length === 0 ? 'no session was granted; the cluster may have no leader' : failures.join('; ');
   }
 }
 

@@ -76,7 +76,7 @@ export class LeaseClient {
       if (answer !== 'ending' && !(await this.lives(leaseId))) return null;
       if (typeof answer !== 'string') return answer;
       if (attempt === MAX_ATTEMPTS)
-        throw new ReplicaError('NO_LEADER', 'safe', 'the fate of the lease is not known yet');
+        throw new ReplicaError('NO_LEADER', 'safe', 'the lease state is not known yet; retry later');
       await new Promise<void>((resolve) => this.options.clock.setTimer(RETRY_MS, resolve));
     }
   }

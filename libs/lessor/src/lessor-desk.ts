@@ -26,11 +26,11 @@ export async function answerQuestion(lessor: Lessor, body: Uint8Array): Promise<
 function decodeQuestion(body: Uint8Array): LessorQuestion {
   const question: unknown = JSON.parse(decoder.decode(body));
   if (typeof question !== 'object' || question === null || !('type' in question) || !('leaseIds' in question))
-    throw new Error('not a question to the lessor');
+    throw new Error('malformed lessor request');
   const { type, leaseIds } = question;
-  if (type !== 'renew' && type !== 'remaining') throw new Error('not a question to the lessor');
-  if (!Array.isArray(leaseIds) || leaseIds.length > MAX_LEASES_PER_QUESTION) throw new Error('not a list of leases');
+  if (type !== 'renew' && type !== 'remaining') throw new Error('malformed lessor request');
+  if (!Array.isArray(leaseIds) || leaseIds.length > MAX_LEASES_PER_QUESTION) throw new Error('malformed lease list');
   const ids = (leaseIds as readonly unknown[]).filter((id): id is LeaseId => typeof id === 'string' && isLeaseId(id));
-  if (ids.length !== leaseIds.length) throw new Error('not a list of leases');
+  if (ids.length !== leaseIds.length) throw new Error('malformed lease list');
   return { type, leaseIds: ids };
 }

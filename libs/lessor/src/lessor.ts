@@ -295,7 +295,7 @@ const promised = ({ ttlMs, promisedUntilMs }: CountedLease, nowMs: number): Rema
 
 const isUnknown = (error: unknown): boolean => error instanceof ReplicaError && error.code === 'OUTCOME_UNKNOWN';
 
-const notLeading = (): ReplicaError => new ReplicaError('NO_LEADER', 'safe', 'this node does not count leases');
+const notLeading = (): ReplicaError => new ReplicaError('NO_LEADER', 'safe', 'this node is not the active lessor');
 
 /** Leadership ended, or the log is busy: the next round or the next leader does it. Anything else is a bug. */
 function ignoreReplicaError(error: unknown): void {

@@ -265,7 +265,7 @@ describe('a node whose state is not that of the others, FAILURE-MODES 34', () =>
     for (const node of cluster.nodes) {
       expect(node.replica.status()).toMatchObject({ phase: 'running', rejoining: null });
       expect(node.differing.size).toBe(2);
-      expect(node.events.filter((event) => event === 'warning: the states of two nodes differ')).toHaveLength(1);
+      expect(node.events.filter((event) => event === 'warning: state hash mismatch between two nodes')).toHaveLength(1);
     }
     await write(leader, 1, 'still there');
   });

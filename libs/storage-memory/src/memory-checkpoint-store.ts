@@ -36,7 +36,10 @@ export class MemoryCheckpointStore implements CheckpointStore {
     }
     this.assertOwner();
     const { checkpoint, base, entries } = this.disk;
-    invariant(meta.index >= (checkpoint?.meta.index ?? 1), `checkpoint ${meta.index} is older than the one there`);
+    invariant(
+      meta.index >= (checkpoint?.meta.index ?? 1),
+      `checkpoint ${meta.index} is older than the stored checkpoint`,
+    );
     invariant(meta.index <= base.index + entries.length, `checkpoint ${meta.index} is beyond the end of the log`);
     const rows = checkpoint?.rows ?? new Map<string, StateRow>();
     for (const { key, value } of taken) {
@@ -48,7 +51,7 @@ export class MemoryCheckpointStore implements CheckpointStore {
 
   async readRows(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | null)[]> {
     this.assertOwner();
-    invariant(keys.length <= MAX_READ_ROWS, 'too many rows were asked for at once');
+    invariant(keys.length <= MAX_READ_ROWS, 'too many rows in one lookup');
     const rows = this.disk.checkpoint?.rows;
     return keys.map((key) => rows?.get(rowKeyOf(key))?.value.slice() ?? null);
   }

@@ -35,7 +35,7 @@ export class MemoryIdentityStore implements IdentityStore {
 
   async rememberFounders(founders: readonly NodeId[]): Promise<void> {
     this.assertOwner();
-    invariant(this.disk.identity.founders === null, 'founders are remembered already');
+    invariant(this.disk.identity.founders === null, 'initial members are already recorded');
     this.disk.identity.founders = [...founders];
   }
 

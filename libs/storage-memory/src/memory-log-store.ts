@@ -40,7 +40,7 @@ export class MemoryLogStore implements LogStore {
   private keptCount({ truncateFrom }: PersistBatch): number {
     const { base, entries } = this.disk;
     if (truncateFrom === null) return entries.length;
-    invariant(truncateFrom > base.index, `entry ${truncateFrom} was to be truncated, but it is compacted`);
+    invariant(truncateFrom > base.index, `cannot truncate at entry ${truncateFrom}: it is compacted`);
     return Math.min(entries.length, truncateFrom - base.index - 1);
   }
 }
@@ -50,7 +50,7 @@ function assertFollows(lastLogIndex: number, entries: readonly LogEntry[]): void
   entries.forEach((entry, position) => {
     const expected = lastLogIndex + 1 + position;
     if (entry.index === expected) return;
-    throw new InvariantViolation(`entry ${entry.index} was appended where ${expected} follows`);
+    throw new InvariantViolation(`entry ${entry.index} was appended, expected entry ${expected}`);
   });
 }
 

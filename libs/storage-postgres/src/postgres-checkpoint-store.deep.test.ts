@@ -94,7 +94,7 @@ describe('damaged checkpoint, FAILURE-MODES 29', () => {
   it.each([
     ['an altered value', `UPDATE latchkey.state_row SET value = set_byte(value, 0, 99) WHERE key = 'b'`, /0x62/],
     ['an altered key', `UPDATE latchkey.state_row SET key = 'bb' WHERE key = 'b'`, /0x6262/],
-    ['a lost row', `DELETE FROM latchkey.state_row WHERE key = 'a'`, /1 rows .* than the 2/],
+    ['a lost row', `DELETE FROM latchkey.state_row WHERE key = 'a'`, /1 rows .* that of the 2/],
     [
       'a row too many',
       `INSERT INTO latchkey.state_row SELECT 0, 'd', value, 7 FROM latchkey.state_row LIMIT 1`,
@@ -104,7 +104,7 @@ describe('damaged checkpoint, FAILURE-MODES 29', () => {
       // The checksum of ('b', 2 2 2 2 2 2 2 2), which was there before: each row on its own is as it was once written.
       'a row of an earlier checkpoint',
       `UPDATE latchkey.state_row SET value = decode(repeat('02', 8), 'hex'), checksum = replaced_checksum WHERE key = 'b'`,
-      /2 rows with another sum/,
+      /2 rows whose checksum total differs/,
     ],
   ])('with %s is never read to its end', async (_damage, statement, message) => {
     const { checkpoints } = await damaged(statement);

@@ -118,7 +118,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
       );
       generation = rows[0]?.generation ?? 0;
     });
-    invariant(generation > 0, 'the database gave no number for a staging');
+    invariant(generation > 0, 'the database returned no staging generation');
     const run: RunStatements = (work) => this.onConnection(work);
     this.staging = new PostgresStaging(snapshot, generation, run, () => void this.sweep(generation));
     return this.staging;
@@ -236,7 +236,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
   }
 
   private async inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    invariant(this.waitingCount < MAX_WAITING_CALLS, 'too many calls wait for the checkpoint store');
+    invariant(this.waitingCount < MAX_WAITING_CALLS, 'too many pending calls to the checkpoint store');
     this.waitingCount += 1;
     const before = this.turn;
     const mine = before.then(work).finally(() => {
@@ -248,5 +248,5 @@ export class PostgresCheckpointStore implements CheckpointStore {
 }
 
 function closedMeanwhile(): LogStoreError {
-  return new LogStoreError('unavailable', 'the store was closed meanwhile');
+  return new LogStoreError('unavailable', 'the store was closed during the operation');
 }

@@ -139,7 +139,7 @@ describe('who the store is cannot be read, FAILURE-MODES 29', () => {
     await (await filledStores(url)).logStore.close();
     await queryOnce(url, 'DELETE FROM latchkey.store');
     const { logStore, identity } = storesAt(url);
-    const lost = { code: 'corrupt', message: expect.stringMatching(/latchkey\.store has lost its row/) };
+    const lost = { code: 'corrupt', message: expect.stringMatching(/latchkey\.store is missing its row/) };
     expect(await failureOf(logStore.load())).toMatchObject(lost);
     expect(await failureOf(identity.identify())).toMatchObject(lost);
     expect(await failureOf(identity.startAnew(ANEW))).toMatchObject(lost);
@@ -150,7 +150,7 @@ describe('who the store is cannot be read, FAILURE-MODES 29', () => {
     ['an altered founder', `UPDATE latchkey.identity SET founders = '{n1,n3}'`, /latchkey\.identity is damaged/],
     ['no founders', `UPDATE latchkey.identity SET founders = NULL`, /latchkey\.identity is damaged/],
     ['a founder without a name', `UPDATE latchkey.identity SET founders = '{""}'`, /latchkey\.identity is damaged/],
-    ['a lost row', `DELETE FROM latchkey.identity`, /latchkey\.identity has lost its row/],
+    ['a lost row', `DELETE FROM latchkey.identity`, /latchkey\.identity is missing its row/],
     ['an altered peer', `UPDATE latchkey.peer SET last_index = 6`, /the row of n2 in latchkey\.peer is damaged/],
     ['an altered mark of a peer', `UPDATE latchkey.peer SET mark = 8`, /the row of n2 in latchkey\.peer is damaged/],
     ['a lost mark of a peer', `UPDATE latchkey.peer SET mark = NULL`, /the row of n2 in latchkey\.peer is damaged/],

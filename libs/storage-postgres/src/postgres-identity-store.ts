@@ -93,7 +93,7 @@ export class PostgresIdentityStore implements IdentityStore {
     work: (client: ClientBase) => Promise<Result>,
   ): Promise<Result> {
     invariant(!this.isClosed, 'a closed store was used');
-    invariant(this.waitingCount < MAX_WAITING_CALLS, 'too many calls wait for the identity store');
+    invariant(this.waitingCount < MAX_WAITING_CALLS, 'too many pending calls to the identity store');
     this.waitingCount += 1;
     const mine = this.turn.then(() => this.run(stage, work));
     this.turn = mine.catch(() => undefined);
@@ -110,7 +110,7 @@ export class PostgresIdentityStore implements IdentityStore {
     let stageNow: FailureStage = 'reading';
     let connection: StoreConnection | null = null;
     try {
-      if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed meanwhile');
+      if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed during the operation');
       connection = await StoreConnection.open(url, `latchkey ${nodeId} identity`);
       this.connection = connection;
       stageNow = stage;

@@ -168,7 +168,7 @@ describe('database that cannot be reached', () => {
   it('says where nothing listens', async () => {
     const error = await failureOf(storeAt('postgres://user:secret@127.0.0.1:1/name').load());
     expect(error.code).toBe('unavailable');
-    expect(error.message).toBe('database user@127.0.0.1:1/name: nothing listens there (ECONNREFUSED)');
+    expect(error.message).toBe('database user@127.0.0.1:1/name: connection refused (ECONNREFUSED)');
   });
 
   it('does not repeat an address that is none, since the password could be anywhere in it', async () => {
@@ -341,7 +341,7 @@ describe('damaged store, FAILURE-MODES 29', () => {
     );
     const error = await failureOf(storeAt(url).load());
     expect(error.code).toBe('corrupt');
-    expect(error.message).toContain('entries 2 to 3 does not belong behind the row before it');
+    expect(error.message).toContain('entries 2 to 3 does not chain to the previous row');
   });
 
   it('with a lost last row is not taken for a shorter log', async () => {

@@ -168,7 +168,7 @@ export class PostgresLogStore implements LogStore {
     this.newestClaim = claim;
     const { hardState, entries, tail, checkpoint } = await readState(connection.client, claim.epoch);
     const place = await placeOfStore(connection.client, claim.epoch);
-    if (place === null) throw new LogStoreError('fenced', 'another process has claimed the database since');
+    if (place === null) throw new LogStoreError('fenced', 'another process has claimed the database');
     await this.segments.findCurrent(connection.client);
     this.owned = { connection, claim, hardState, tail, place };
     return { hardState, base: checkpoint.base, entries, checkpoint: checkpoint.meta };
@@ -199,7 +199,7 @@ export class PostgresLogStore implements LogStore {
   /** The driver calls one method at a time; two at once would both build on the same end of the log. */
   private async alone<Result>(stage: FailureStage, work: (database: string) => Promise<Result>): Promise<Result> {
     invariant(!this.isClosed, 'a closed store was used');
-    invariant(!this.isBusy, 'the store was used while it was at work');
+    invariant(!this.isBusy, 'concurrent calls to the log store');
     this.database ??= shownAddress(this.options.url);
     const { database } = this;
     this.isBusy = true;
@@ -253,6 +253,6 @@ async function appendBatch(
 function assertFollows(lastLogIndex: number, entries: readonly LogEntry[]): void {
   entries.forEach((entry, position) => {
     const expected = lastLogIndex + 1 + position;
-    if (entry.index !== expected) invariant(false, `entry ${entry.index} was appended where ${expected} follows`);
+    if (entry.index !== expected) invariant(false, `entry ${entry.index} was appended, expected entry ${expected}`);
   });
 }

@@ -209,23 +209,23 @@ describe('damage that nobody has read yet, FAILURE-MODES 29 and 34', () => {
     [
       'a flipped bit in a row of the state',
       `UPDATE latchkey.state_row SET value = set_bit(value, 9, 1 - get_bit(value, 9)) WHERE key = 'key/007'`,
-      /latchkey\.state_row and latchkey\.state_page: .* its row 0x6b65792f303037 does not fit/,
+      /latchkey\.state_row and latchkey\.state_page: .* its row 0x6b65792f303037 has a checksum mismatch/,
     ],
     [
       'an altered key of a row of the state',
       `UPDATE latchkey.state_row SET key = 'key/0077' WHERE key = 'key/007'`,
-      /latchkey\.state_row and latchkey\.state_page: .* its row 0x6b65792f30303737 does not fit/,
+      /latchkey\.state_row and latchkey\.state_page: .* its row 0x6b65792f30303737 has a checksum mismatch/,
     ],
     [
       'a lost row of the state',
       `DELETE FROM latchkey.state_row WHERE key = 'key/007'`,
-      /latchkey\.state_row and latchkey\.state_page: .* 39 rows .* than the 40/,
+      /latchkey\.state_row and latchkey\.state_page: .* 39 rows .* that of the 40/,
     ],
     [
       'a row of the state as it was before',
       `UPDATE latchkey.state_row SET value = decode(repeat('03', 8), 'hex'), checksum = replaced_checksum
        WHERE key = 'key/003'`,
-      /latchkey\.state_row and latchkey\.state_page: .* 40 rows with another sum than the 40/,
+      /latchkey\.state_row and latchkey\.state_page: .* 40 rows whose checksum total differs from that of the 40/,
     ],
     ['an altered peer', `UPDATE latchkey.peer SET term = 1`, /latchkey\.identity: the row of n2 in latchkey\.peer/],
     [
@@ -250,7 +250,7 @@ describe('damage that nobody has read yet, FAILURE-MODES 29 and 34', () => {
     const { key, value } = row('key/new', 1);
     const insert = 'INSERT INTO latchkey.state_row (generation, key, value, checksum) VALUES (0, $1, $2, $3)';
     await queryOnce(url, insert, [key, value, checksumOfRow(key, value)]);
-    expect((await damageFoundIn(stores)).message).toMatch(/41 rows with another sum than the 40/);
+    expect((await damageFoundIn(stores)).message).toMatch(/41 rows whose checksum total differs from that of the 40/);
   });
 });
 

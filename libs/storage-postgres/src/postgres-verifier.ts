@@ -31,7 +31,7 @@ export class PostgresVerifier implements StoreVerifier {
     const connection = await this.guarded('the database', () => StoreConnection.open(url, `latchkey ${nodeId} verify`));
     this.connections.add(connection);
     try {
-      if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed meanwhile');
+      if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed during the operation');
       yield await this.identity(connection.client);
       yield* this.log(connection.client, maxBytesPerPage);
       yield* this.state(connection.client, maxBytesPerPage);

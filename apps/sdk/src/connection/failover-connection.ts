@@ -150,7 +150,7 @@ export class FailoverConnection {
     if (endpoints.length === 1) return;
     this.#leaderless ??= clock.setTimer(LEADERLESS_MS * (1 + random()), () => {
       this.#leaderless = null;
-      this.failOver('it knows no leader');
+      this.failOver('the node has no leader');
     });
   }
 

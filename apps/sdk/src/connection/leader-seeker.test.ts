@@ -131,7 +131,7 @@ describe('a client whose leader hangs while it owes answers', () => {
     expect(core.endpoint).toBe(NODE_3);
     expect(write.state).toBe('resolved');
     // It had asked node 2, and is there at once.
-    expect(reasons).toEqual([`it is silent, and ${NODE_3} leads`, `the leader is at ${NODE_3}`]);
+    expect(reasons).toEqual([`the node is unresponsive and ${NODE_3} is the leader`, `the leader is at ${NODE_3}`]);
   });
 
   it('asks another node when the first one that it asks is silent too', async () => {

@@ -140,7 +140,8 @@ export class LeaderSeeker {
       // It is kept until it knows of another leader, which it says as soon as it does.
       if (leaderId === null || leaderId === this.#leaderId) return;
     } else if (nodeId !== leaderId) return this.#giveUp(endpoint);
-    const reason = nodeId === leaderId ? `the leader is at ${endpoint}` : `it is silent, and ${leaderId} leads`;
+    const reason =
+      nodeId === leaderId ? `the leader is at ${endpoint}` : `the node is unresponsive and ${leaderId} is the leader`;
     this.#candidate?.timer.cancel();
     this.#candidate = null;
     this.#isSuspected = false;

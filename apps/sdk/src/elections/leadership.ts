@@ -45,7 +45,7 @@ export class Leadership implements AsyncDisposable {
       failure: [],
     });
     if (succeeded) return;
-    const error = new LockNotHeldError(`${this.name}: leadership was taken away`);
+    const error = new LockNotHeldError(`${this.name}: leadership was revoked`);
     this.claim.lose(error);
     throw error;
   }

@@ -70,5 +70,5 @@ function returnedRows(answer: unknown): number {
   if (typeof answer === 'object' && answer !== null && 'rows' in answer && Array.isArray(answer.rows)) {
     return answer.rows.length;
   }
-  throw new TypeError('query() answered neither rows nor an object with rows');
+  throw new TypeError('query() returned neither rows nor an object with rows');
 }

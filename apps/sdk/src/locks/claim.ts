@@ -78,6 +78,6 @@ export class Claim {
   }
 
   #whyEnded(): Error {
-    return this.#loss ?? new LockNotHeldError(`${this.parts.name} is not held any more`);
+    return this.#loss ?? new LockNotHeldError(`${this.parts.name} is no longer held`);
   }
 }

@@ -129,7 +129,7 @@ export class Claims {
     signal?.throwIfAborted();
     const gaveUp = new AbortController();
     const timer = this.parts.clock.setTimer(Math.max(0, deadlineMs - this.parts.clock.nowMs()), () =>
-      gaveUp.abort(new UnavailableError(`${request.name}: there was no session in time`)),
+      gaveUp.abort(new UnavailableError(`${request.name}: timed out waiting for a session`)),
     );
     // Not `AbortSignal.any`: with Node 20 a signal that lives long keeps something of each one that was made of it.
     const onAbort = (): void => gaveUp.abort(signal?.reason);
@@ -175,7 +175,7 @@ export class Claims {
     } catch (error) {
       if (hasCode(error, 'SESSION_LOST', 'LEASE_NOT_FOUND')) {
         // The renewals may not have heard of it yet; without this the next turn of the loop would ask with the same lease.
-        lease.lose('the cluster does not know it any more');
+        lease.lose('lease not found or expired');
         signal?.throwIfAborted();
         return 'askAgain';
       }
@@ -190,7 +190,7 @@ export class Claims {
       if (hasCode(error, 'LOCK_NOT_HELD') && error.retry === 'safe') return 'askAgain';
       // Whatever was granted behind our back is given back, so that for the caller nothing has happened.
       const reason = hasCode(error, 'OUTCOME_UNKNOWN')
-        ? new UnavailableError(`${request.name}: no node answered in time; a late grant will be given back`, {
+        ? new UnavailableError(`${request.name}: timed out waiting for a response; a late grant will be released`, {
             cause: error,
           })
         : error;

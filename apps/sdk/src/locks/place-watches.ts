@@ -59,7 +59,7 @@ export class PlaceWatches {
     this.#watched.add(claim);
     try {
       if (await this.#isTakenAway(claim)) {
-        claim.lose(new LockNotHeldError(`${claim.parts.name} was taken away`));
+        claim.lose(new LockNotHeldError(`${claim.parts.name} was revoked: its queue entry was deleted`));
       }
     } catch {
       // Nobody could be asked, history was compacted behind a long outage, or it gave way: it begins anew.

@@ -132,7 +132,7 @@ class SocketConnection implements Connection {
     try {
       document = this.packr.unpack(message.subarray(TAG_BYTES));
     } catch (error) {
-      this.#end(`the node sent no MessagePack: ${String(error)}`, null);
+      this.#end(`invalid MessagePack from the node: ${String(error)}`, null);
       return;
     }
     tell(this.listener, CLIENT_EVENTS[message[0] ?? CLIENT_EVENTS.length], document);

@@ -42,7 +42,7 @@ export function abandonmentError(pending: PendingRequest, why: string): Error {
   // Full or over a limit is a better answer than "unavailable": the node did answer.
   if (cause !== undefined && cause.code === 'TOO_MANY') return cause;
   const lastAnswer = pending.lastError === null ? 'no node answered' : `last answer: ${pending.lastError.message}`;
-  return new UnavailableError(`${op}: ${why} (${lastAnswer}); nothing was done`, { cause });
+  return new UnavailableError(`${op}: ${why} (${lastAnswer}); request not executed`, { cause });
 }
 
 export function byId(a: PendingRequest, b: PendingRequest): number {

@@ -184,7 +184,9 @@ export class RequestPipeline implements RequestPort {
       return null;
     }
     if (this.#isFullFor(request)) {
-      reject(new UnavailableError(`${MAX_PENDING_REQUESTS} requests are waiting already`, { code: 'OVERLOADED' }));
+      reject(
+        new UnavailableError(`reached the limit of ${MAX_PENDING_REQUESTS} pending requests`, { code: 'OVERLOADED' }),
+      );
       return null;
     }
     const deadlineMs = options.deadlineMs ?? this.parts.clock.nowMs() + this.requestTimeoutMs;

@@ -82,7 +82,7 @@ export class LeaseGranter {
   }
 
   gone(leaseId: string): void {
-    this.#leases.get(leaseId)?.lose('the cluster does not know it any more');
+    this.#leases.get(leaseId)?.lose('lease not found or expired');
   }
 
   get live(): readonly KeptLease[] {

@@ -119,7 +119,7 @@ export class LeaseRenewer {
     }
     if (this.#refusals >= REFUSALS_BEFORE_FAILOVER) {
       this.#refusals = 0;
-      this.#connection.failOver('it cannot renew leases');
+      this.#connection.failOver('the node cannot renew leases');
     }
     this.#run();
   }
@@ -164,7 +164,7 @@ export class LeaseRenewer {
     const nowMs = this.parts.clock.nowMs();
     for (const lease of this.#leases.values()) {
       if (lease.requestId === null || nowMs < lease.sentAtMs + answerTimeoutMs(lease.ttlMs)) continue;
-      this.#connection.failOver('a renewal was not answered in time');
+      this.#connection.failOver('a lease renewal timed out');
       return;
     }
     this.#run();

@@ -72,7 +72,7 @@ export class SessionKeeper {
 
   /** A node said that it does not know this session. */
   refused(leaseId: string): void {
-    if (this.#current?.id === leaseId) this.#current.lose('the cluster does not know it any more');
+    if (this.#current?.id === leaseId) this.#current.lose('lease not found or expired');
   }
 
   /** Takes the session out of use. It lives on among the leases of the granter. */

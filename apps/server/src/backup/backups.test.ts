@@ -50,7 +50,7 @@ class FakeView implements CheckpointView {
   ) {}
 
   async nextPage(): Promise<readonly StateRow[] | null> {
-    if (this.position >= this.failsAt) throw new LogStoreError('corrupt', 'a row does not fit its checksum');
+    if (this.position >= this.failsAt) throw new LogStoreError('corrupt', 'a row has a checksum mismatch');
     const page = this.rows.slice(this.position, this.position + 8);
     this.position += page.length;
     return page.length === 0 ? null : page;

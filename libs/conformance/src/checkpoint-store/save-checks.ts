@@ -185,7 +185,7 @@ export const saveChecks: readonly ConformanceCheck<CheckpointStoreFactory>[] = [
       }),
   },
   {
-    name: 'a checkpoint that is older than the one there, or beyond the log, is refused as a bug and changes nothing',
+    name: 'a checkpoint that is older than the stored checkpoint, or beyond the log, is refused as a bug and changes nothing',
     run: (factory) =>
       onNewCheckpointPlace(factory, async (place) => {
         const { logStore, checkpoints } = await place.start();

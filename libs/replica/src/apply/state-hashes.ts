@@ -166,7 +166,7 @@ export class StateHashes {
     observer.stateHashDiffers?.({ peer, index });
     if (nowMs < this.nextWarningMs) return;
     this.nextWarningMs = nowMs + STATE_HASH_WARNING_INTERVAL_MS;
-    observer.warning?.('the states of two nodes differ', { code: 'STATE_HASH_MISMATCH', peer, index });
+    observer.warning?.('state hash mismatch between two nodes', { code: 'STATE_HASH_MISMATCH', peer, index });
   }
 
   private others(membership: Membership): readonly NodeId[] {

@@ -67,12 +67,12 @@ export async function readRecord(client: ClientBase): Promise<FoundRecord> {
     text: `SELECT epoch, ${COLUMNS.join(', ')} FROM ${CHECKPOINT_TABLE}`,
   });
   const columns = rows[0];
-  if (columns === undefined) throw new LogStoreError('corrupt', `${CHECKPOINT_TABLE} has lost its row`);
+  if (columns === undefined) throw new LogStoreError('corrupt', `${CHECKPOINT_TABLE} is missing its row`);
   const number = (column: Exclude<keyof RecordColumns, 'membership'>) =>
     safeIntegerFrom(columns[column], `${column} of ${CHECKPOINT_TABLE}`);
   const values = COLUMNS.map((column) => (column === 'membership' ? columns.membership : number(column)));
   if (checksumOf(values.slice(0, -1)) !== values.at(-1)) {
-    throw new LogStoreError('corrupt', `the row of ${CHECKPOINT_TABLE} is damaged: its checksum does not fit`);
+    throw new LogStoreError('corrupt', `the row of ${CHECKPOINT_TABLE} is damaged: checksum mismatch`);
   }
   return {
     epoch: number('epoch'),

@@ -23,7 +23,7 @@ export async function writeCheckpoint(
 ): Promise<number> {
   const found = await readRecord(client);
   const { record } = found;
-  invariant(meta.index >= (record.meta?.index ?? 1), `checkpoint ${meta.index} is older than the one there`);
+  invariant(meta.index >= (record.meta?.index ?? 1), `checkpoint ${meta.index} is older than the stored checkpoint`);
   const place = { generation: record.generation, epoch: writer.epoch };
   const writing = new RowWriter(client, place, record.totals);
   for (const batch of batchesOf(pagesFrom(changes))) {
@@ -61,6 +61,6 @@ export async function updateRecord(
 export async function refusalOf(client: ClientBase, { owner }: Writer): Promise<LogStoreError> {
   const { rows } = await client.query<{ readonly owner: string | null }>(`SELECT owner FROM ${STORE_ROW}`);
   return rows[0]?.owner === owner
-    ? new LogStoreError('unavailable', 'the store was loaded again meanwhile, or a write that was given up has ended')
-    : new LogStoreError('fenced', 'another process has claimed the database since');
+    ? new LogStoreError('unavailable', 'the store was reloaded, or an abandoned write completed')
+    : new LogStoreError('fenced', 'another process has claimed the database');
 }

@@ -43,7 +43,7 @@ export class PostgresCheckpointView implements CheckpointView {
 
   async nextPage(maxBytes: number): Promise<readonly StateRow[] | null> {
     invariant(!this.isClosed, 'a closed view was read');
-    invariant(!this.isReading, 'a view was read by two');
+    invariant(!this.isReading, 'concurrent reads of one view');
     this.isReading = true;
     try {
       const page = await (this.ahead ?? this.read(maxBytes));
@@ -81,7 +81,9 @@ export class PostgresCheckpointView implements CheckpointView {
   private end(): null {
     const { totals } = this.viewed;
     if (isSame(this.seen, totals)) return null;
-    throw damaged(`it has ${this.seen.count} rows with another sum than the ${totals.count} that were written`);
+    throw damaged(
+      `it has ${this.seen.count} rows whose checksum total differs from that of the ${totals.count} rows written`,
+    );
   }
 }
 

@@ -27,6 +27,6 @@ export function* pagesFrom(changes: StateChanges): StateChanges {
   try {
     yield* changes;
   } catch (cause) {
-    throw new InvariantViolation('the state machine could not give the rows of a checkpoint', { cause });
+    throw new InvariantViolation('the state machine failed to produce checkpoint rows', { cause });
   }
 }

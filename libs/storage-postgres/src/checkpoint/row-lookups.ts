@@ -65,9 +65,9 @@ export class RowLookups {
 
   /** @throws LogStoreError */
   async read(keys: readonly Uint8Array[], writer: Writer): Promise<readonly (Uint8Array | null)[]> {
-    invariant(keys.length <= MAX_READ_ROWS, 'too many rows were asked for at once');
+    invariant(keys.length <= MAX_READ_ROWS, 'too many rows in one lookup');
     if (this.waiting.length >= MAX_WAITING_LOOKUPS) {
-      throw new LogStoreError('unavailable', `${MAX_WAITING_LOOKUPS} reads of rows wait already`);
+      throw new LogStoreError('unavailable', `reached the limit of ${MAX_WAITING_LOOKUPS} pending row lookups`);
     }
     return new Promise((resolve, reject) => {
       this.waiting.push({ keys, writer, resolve, reject });
@@ -130,7 +130,7 @@ export class RowLookups {
   }
 
   private assertOpen(): void {
-    if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed meanwhile');
+    if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed during the operation');
   }
 
   private closeWhenIdle(): void {
@@ -164,7 +164,7 @@ async function lookUp(
   const values: (Uint8Array | null)[] = keys.map(() => null);
   if (keys.length === 0) return values;
   const { rows } = await client.query<FoundColumns>({ ...LOOKUP, values: [byteaArray(keys)] });
-  if (rows.length !== keys.length) throw new LogStoreError('corrupt', `${CHECKPOINT_TABLE} has lost its row`);
+  if (rows.length !== keys.length) throw new LogStoreError('corrupt', `${CHECKPOINT_TABLE} is missing its row`);
   for (const { epoch, place, value, checksum } of rows) {
     if (safeIntegerFrom(epoch, 'the epoch') !== writer.epoch) throw await refusalOf(client, writer);
     const key = keys[place - 1];

@@ -60,7 +60,7 @@ export class RowSource {
 
   take(): CheckedRow {
     const next = this.rows[this.position];
-    invariant(next !== undefined, 'a row was taken where none was left');
+    invariant(next !== undefined, 'read past the last row');
     this.position += 1;
     return next;
   }
@@ -130,7 +130,7 @@ function tuplesQuery(
 /** @throws LogStoreError corrupt, naming the row */
 export function checkedRow(key: Buffer, value: Buffer, checksum: number): StateRow {
   if (checksumOfRow(key, value) === checksum) return { key, value };
-  throw new LogStoreError('corrupt', `the checkpoint is damaged: its row ${nameOf(key)} does not fit its checksum`);
+  throw new LogStoreError('corrupt', `the checkpoint is damaged: its row ${nameOf(key)} has a checksum mismatch`);
 }
 
 function nameOf(key: Buffer): string {

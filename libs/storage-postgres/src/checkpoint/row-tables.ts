@@ -32,7 +32,7 @@ export const STATE_PAGES: RowTable = {
     if (keys.length !== checksums.length || valueCount !== keys.length) {
       throw new LogStoreError(
         'corrupt',
-        `the checkpoint is damaged: ${keys.length} keys, ${valueCount} values and ${checksums.length} checksums lie in one page`,
+        `the checkpoint is damaged: ${keys.length} keys, ${valueCount} values and ${checksums.length} checksums in one page`,
       );
     }
     for (const [place, key] of keys.entries()) add(key, tuples.readBytes(), checksums[place] ?? -1);

@@ -167,7 +167,9 @@ describe('versions of keys', () => {
         throw new Error('the machine has failed');
       },
     };
-    await expect(database.checkpoints.save({ meta: metaOf(4), changes })).rejects.toThrow(/could not give the rows/);
+    await expect(database.checkpoints.save({ meta: metaOf(4), changes })).rejects.toThrow(
+      /failed to produce checkpoint rows/,
+    );
     expect(await readRows()).toEqual([version(1)]);
     await database.save(5, [version(2), version(3)]);
     expect(await readRows()).toEqual([1, 2, 3].map((number) => version(number)));
@@ -294,7 +296,7 @@ describe('damaged page, FAILURE-MODES 29', () => {
     [
       "two values in each other's place",
       `row_values[3] = row_values[4], row_values[4] = row_values[3]`,
-      /does not fit/,
+      /checksum mismatch/,
     ],
     ['a lost value', `row_values = row_values[1:cardinality(row_values) - 1]`, /57 keys, 56 values and 57 checksums/],
     [

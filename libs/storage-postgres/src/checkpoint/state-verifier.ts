@@ -39,7 +39,7 @@ export async function verifyRowTotals(
     sum: safeIntegerFrom(rows[0]?.sum, 'a sum of checksums'),
   };
   if (!isSame(found, totals)) {
-    const message = `it has ${found.count} rows with another sum than the ${totals.count} that were written`;
+    const message = `it has ${found.count} rows whose checksum total differs from that of the ${totals.count} rows written`;
     throw new LogStoreError('corrupt', `the checkpoint is damaged: ${message}`);
   }
   return { generation, rowCount: found.count };

@@ -98,7 +98,7 @@ describe('entries codec', () => {
   it('refuses bytes that hold more entries than the row says', () => {
     const entries: LogEntry[] = [1, 2].map((index) => ({ type: 'noop', index: logIndex(index), term: term(1) }));
     expect(() => decodeEntries(encodeEntries(entries), { firstIndex: 1, firstTerm: 1, count: 1 })).toThrow(
-      /left behind/,
+      /trailing bytes/,
     );
   });
 

@@ -104,7 +104,7 @@ export function decodeEntries(
     if ((tag & NEW_TERM) !== 0) entryTerm = cursor.readVarint();
     entries.push(readEntry(cursor, tag & ~NEW_TERM, { index: row.firstIndex + position, entryTerm }));
   }
-  if (!cursor.isAtEnd) throw new LogStoreError('corrupt', `bytes are left behind ${row.count} entries`);
+  if (!cursor.isAtEnd) throw new LogStoreError('corrupt', `trailing bytes after ${row.count} entries`);
   return entries;
 }
 

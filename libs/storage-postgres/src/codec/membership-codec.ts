@@ -44,7 +44,7 @@ export function encodeMembership(membership: Membership): Buffer {
 export function decodeMembership(bytes: Uint8Array): Membership {
   const cursor = new ByteCursor(bytes);
   const membership = readMembership(cursor, cursor.readByte() === 1);
-  if (!cursor.isAtEnd) throw new LogStoreError('corrupt', 'bytes are left behind a membership');
+  if (!cursor.isAtEnd) throw new LogStoreError('corrupt', 'trailing bytes after a membership');
   return membership;
 }
 
@@ -91,6 +91,6 @@ function nodeFrom(text: string): NodeId {
     return nodeId(text);
   } catch (cause) {
     // A bug of whoever makes a membership, but not of whoever reads a damaged one.
-    throw new LogStoreError('corrupt', `${JSON.stringify(text)} is no node id`, { cause });
+    throw new LogStoreError('corrupt', `${JSON.stringify(text)} is not a node id`, { cause });
   }
 }

@@ -85,7 +85,7 @@ describe('tuples of a binary COPY', () => {
     [
       'a number of another length',
       Buffer.concat([Buffer.of(0, 3), text('key'), field(int32(1, 0, BIGINT, 1, 1), field(int32(1)))]),
-      /another length/,
+      /invalid integer length/,
     ],
   ])('with %s are damaged', (_what, tuple, message) => {
     expect(() => read(Buffer.concat([HEADER, tuple, END]))).toThrow(message);

@@ -17,7 +17,7 @@ export class CopiedTuples {
     private readonly bytes: Buffer,
     private readonly table: string,
   ) {
-    if (!bytes.subarray(0, SIGNATURE.length).equals(SIGNATURE)) throw this.malformed('its beginning is another');
+    if (!bytes.subarray(0, SIGNATURE.length).equals(SIGNATURE)) throw this.malformed('invalid COPY header');
     this.offset = SIGNATURE.length + FLAGS_BYTES;
     const extensionBytes = this.readLength();
     this.offset += extensionBytes;
@@ -43,7 +43,7 @@ export class CopiedTuples {
 
   /** Of a natural number. */
   readBigint(): number {
-    if (this.readLength() !== BIGINT_BYTES) throw this.malformed('a number has another length');
+    if (this.readLength() !== BIGINT_BYTES) throw this.malformed('invalid integer length');
     this.need(BIGINT_BYTES);
     const value = this.bytes.readInt32BE(this.offset) * 2 ** 32 + this.bytes.readUInt32BE(this.offset + NUMBER_BYTES);
     if (!Number.isSafeInteger(value) || value < 0) throw this.malformed(`the number ${value}`);

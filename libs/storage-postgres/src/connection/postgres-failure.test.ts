@@ -47,13 +47,13 @@ describe('failed read', () => {
 describe('failure text', () => {
   it('says which database, and the reason in plain words', () => {
     expect(failure(serverError('53100'), 'writing').message).toBe(
-      'database n1@host/name: the disk of the database is full (the words of the server)',
+      'database n1@host/name: the database disk is full (the words of the server)',
     );
   });
 
   it('takes the first of several failed addresses', () => {
     const refused = Object.assign(new Error('connect ECONNREFUSED ::1:5432'), { code: 'ECONNREFUSED' });
-    expect(failure(new AggregateError([refused, refused]), 'reading').message).toContain('nothing listens there');
+    expect(failure(new AggregateError([refused, refused]), 'reading').message).toContain('connection refused');
   });
 
   it('says that a hung server does not answer', () => {
@@ -61,9 +61,9 @@ describe('failure text', () => {
   });
 
   it.each([
-    ['the database has no connection left', serverError('53300', 'FATAL')],
-    ['the database refuses (SQLSTATE 28P01)', serverError('28P01', 'FATAL', 'no password for n1@10.0.0.1')],
-    ['nothing listens where the database should be', Object.assign(new Error('10.0.0.1'), { code: 'ECONNREFUSED' })],
+    ['the database has too many connections', serverError('53300', 'FATAL')],
+    ['database error (SQLSTATE 28P01)', serverError('28P01', 'FATAL', 'no password for n1@10.0.0.1')],
+    ['the database refused the connection', Object.assign(new Error('10.0.0.1'), { code: 'ECONNREFUSED' })],
     ['the database does not answer', new Error('timeout exceeded when trying to connect')],
     ['there is no connection to the database', new Error('getaddrinfo ENOTFOUND db.internal')],
   ])('has a short form that tells nobody where the database is: %s', (summary, error) => {

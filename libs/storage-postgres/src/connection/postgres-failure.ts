@@ -13,11 +13,11 @@ const DAMAGE = /^(XX00[12]|42(P01|703|P10)|22)/;
 
 /** Reasons that say more to a person than the server's own words. */
 const REASONS: readonly { readonly code: RegExp; readonly text: string }[] = [
-  { code: /^53100$/, text: 'the disk of the database is full' },
-  { code: /^53300$/, text: 'the database has no connection left' },
+  { code: /^53100$/, text: 'the database disk is full' },
+  { code: /^53300$/, text: 'the database has too many connections' },
   { code: /^25006$/, text: 'the database is read-only' },
-  { code: /^57014$/, text: 'a statement took too long' },
-  { code: /^55P03$/, text: 'waited too long for a lock' },
+  { code: /^57014$/, text: 'statement timeout' },
+  { code: /^55P03$/, text: 'lock timeout' },
   { code: /^57P0[123]$/, text: 'the database is stopping or starting' },
 ];
 
@@ -59,17 +59,17 @@ function reasonOf(error: unknown): string {
   // Node tries every address of a name and reports all failures together; the first is as good as any.
   const single: unknown = error instanceof AggregateError ? error.errors[0] : error;
   if (!(single instanceof Error)) return String(single);
-  if (isRefusedConnection(single)) return 'nothing listens there (ECONNREFUSED)';
+  if (isRefusedConnection(single)) return 'connection refused (ECONNREFUSED)';
   return TIMED_OUT.test(single.message) ? 'the server does not answer' : single.message;
 }
 
 /** As `reasonOf`, for everybody: the words of a server, or of a network, can name what is nobody's business. */
 function summaryOf(error: unknown): string {
   if (isServerError(error)) {
-    return REASONS.find(({ code }) => code.test(error.code))?.text ?? `the database refuses (SQLSTATE ${error.code})`;
+    return REASONS.find(({ code }) => code.test(error.code))?.text ?? `database error (SQLSTATE ${error.code})`;
   }
   const single: unknown = error instanceof AggregateError ? error.errors[0] : error;
-  if (isRefusedConnection(single)) return 'nothing listens where the database should be';
+  if (isRefusedConnection(single)) return 'the database refused the connection';
   const hasTimedOut = single instanceof Error && TIMED_OUT.test(single.message);
   return hasTimedOut ? 'the database does not answer' : 'there is no connection to the database';
 }

@@ -32,7 +32,7 @@ const FACTS = `
  */
 export async function checkServer(client: ClientBase): Promise<void> {
   const facts = (await client.query<ServerFacts>(FACTS)).rows[0];
-  if (facts === undefined) throw new LogStoreError('unavailable', 'the database does not tell its settings');
+  if (facts === undefined) throw new LogStoreError('unavailable', 'cannot read the database settings');
   if (facts.version < OLDEST_SERVER * VERSION_FACTOR) {
     const found = Math.floor(facts.version / VERSION_FACTOR);
     throw new LogStoreError('unsafe', `the server is Postgres ${found}; Latchkey needs ${OLDEST_SERVER} or newer`);

@@ -64,6 +64,6 @@ function claimFrom(row: ClaimRow): RememberedClaim {
     isKept: row.kept,
   };
   if (checksumOfClaim(claim) === safeIntegerFrom(row.checksum, what('checksum'))) return claim;
-  const message = `the row of claim ${row.epoch} in ${CLAIM_TABLE} is damaged: its checksum does not fit`;
+  const message = `the row of claim ${row.epoch} in ${CLAIM_TABLE} is damaged: checksum mismatch`;
   throw new LogStoreError('corrupt', message);
 }

@@ -65,7 +65,7 @@ export async function readIdentity(client: ClientBase, owner: string): Promise<S
     readonly epoch: string;
   }>(`SELECT owner, store_id, epoch FROM ${STORE_ROW}`);
   const store = rows[0];
-  if (store === undefined) throw new LogStoreError('corrupt', `${STORE_TABLE} has lost its row`);
+  if (store === undefined) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
   if (store.owner !== owner) throw claimedByAnother();
   const epoch = safeIntegerFrom(store.epoch, 'the epoch');
   const { wantsVoteBack, founders, joinedIndex, lost } = await readSelf(client);
@@ -83,7 +83,7 @@ export async function readSelf(client: ClientBase): Promise<SelfRecord & { reado
     `SELECT owner, wants_vote_back, founders, joined_index, lost, checksum FROM ${IDENTITY_TABLE}`,
   );
   const columns = rows[0];
-  if (columns === undefined) throw new LogStoreError('corrupt', `${IDENTITY_TABLE} has lost its row`);
+  if (columns === undefined) throw new LogStoreError('corrupt', `${IDENTITY_TABLE} is missing its row`);
   const record = {
     wantsVoteBack: columns.wants_vote_back,
     founders: columns.founders?.map((name) => nodeFrom(name, IDENTITY_TABLE)) ?? null,
@@ -91,7 +91,7 @@ export async function readSelf(client: ClientBase): Promise<SelfRecord & { reado
     lost: lossFrom(columns.lost),
   };
   if (checksumOfSelf(record) !== safeIntegerFrom(columns.checksum, `checksum of ${IDENTITY_TABLE}`)) {
-    throw new LogStoreError('corrupt', `the row of ${IDENTITY_TABLE} is damaged: its checksum does not fit`);
+    throw new LogStoreError('corrupt', `the row of ${IDENTITY_TABLE} is damaged: checksum mismatch`);
   }
   return { ...record, owner: columns.owner };
 }
@@ -116,10 +116,7 @@ function peerFrom(columns: PeerColumns): PeerRecord {
     knownIndex: logIndex(safeIntegerFrom(columns.known_index, what('known_index'))),
   };
   if (checksumOfPeer(record) !== safeIntegerFrom(columns.checksum, what('checksum'))) {
-    throw new LogStoreError(
-      'corrupt',
-      `the row of ${columns.node} in ${PEER_TABLE} is damaged: its checksum does not fit`,
-    );
+    throw new LogStoreError('corrupt', `the row of ${columns.node} in ${PEER_TABLE} is damaged: checksum mismatch`);
   }
   return record;
 }
@@ -142,7 +139,7 @@ function lossFrom(text: string | null): LossReason | null {
   if (text === null || text === 'corrupt' || text === 'diverged') return text;
   throw new LogStoreError(
     'corrupt',
-    `${IDENTITY_TABLE} is damaged: nothing is lost for the reason ${JSON.stringify(text)}`,
+    `${IDENTITY_TABLE} is damaged: unknown history loss reason ${JSON.stringify(text)}`,
   );
 }
 
@@ -151,10 +148,10 @@ function nodeFrom(name: string, table: string): NodeId {
     return nodeId(name);
   } catch (cause) {
     // A bug of whoever writes one, but not of whoever reads a damaged row.
-    throw new LogStoreError('corrupt', `${table} is damaged: ${JSON.stringify(name)} is no node id`, { cause });
+    throw new LogStoreError('corrupt', `${table} is damaged: ${JSON.stringify(name)} is not a node id`, { cause });
   }
 }
 
 export function claimedByAnother(): LogStoreError {
-  return new LogStoreError('fenced', 'another process has claimed the database since');
+  return new LogStoreError('fenced', 'another process has claimed the database');
 }

@@ -72,7 +72,7 @@ export async function writeFounders(client: ClientBase, owner: string, founders:
   await expectOwner(client, READ_FOR_MARK, [owner]);
   const self = await readSelf(client);
   const isSame = self.founders === null || JSON.stringify(self.founders) === JSON.stringify(founders);
-  invariant(isSame, 'the founders were to be remembered, and others are already');
+  invariant(isSame, 'different initial members are already recorded');
   await client.query(MARK_FOUNDERS, [owner, founders, checksumOfSelf({ ...self, founders })]);
   await client.query('COMMIT');
 }

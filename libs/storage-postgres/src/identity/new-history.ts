@@ -98,5 +98,5 @@ async function nextGeneration(client: ClientBase): Promise<number> {
 async function refusal(client: ClientBase): Promise<LogStoreError> {
   const { rows } = await client.query(`SELECT FROM ${STORE_ROW}`);
   if (rows.length > 0) return claimedByAnother();
-  return new LogStoreError('corrupt', `${STORE_TABLE} has lost its row`);
+  return new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
 }

@@ -72,7 +72,7 @@ export async function claimStore(
     [owner, isReclaim],
   );
   const claimed = rows[0];
-  if (claimed === undefined) throw new LogStoreError('fenced', 'another process has claimed the database since');
+  if (claimed === undefined) throw new LogStoreError('fenced', 'another process has claimed the database');
   await connection.client.query(`UPDATE ${CHECKPOINT_TABLE} SET epoch = $1`, [claimed.epoch]);
   await connection.client.query(`UPDATE ${IDENTITY_TABLE} SET owner = $1`, [owner]);
   const epoch = safeIntegerFrom(claimed.epoch, 'the epoch');
@@ -95,7 +95,7 @@ async function createIfNew({ client }: StoreConnection, { nodeId, clusterId }: S
 
 async function checkOwnership({ runner }: StoreConnection, { nodeId, clusterId }: StoreOwnership): Promise<void> {
   const store = await runner.manager.findOneBy(StoreEntity, { id: 1 });
-  if (store === null) throw new LogStoreError('corrupt', `${STORE_TABLE} has lost its row`);
+  if (store === null) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
   if (store.nodeId !== nodeId || store.clusterId !== clusterId) {
     const message =
       `the database belongs to node ${store.nodeId} of cluster ${store.clusterId}, ` +

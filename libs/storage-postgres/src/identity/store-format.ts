@@ -22,6 +22,6 @@ export async function raiseStoreFormat(
     `UPDATE ${STORE_TABLE} SET format = $1 WHERE id = 1 AND epoch = $2 RETURNING ctid AS place`,
     [NEWEST_STORE_FORMAT, epoch],
   );
-  if (rows[0] === undefined) throw new LogStoreError('fenced', 'another process has claimed the database since');
+  if (rows[0] === undefined) throw new LogStoreError('fenced', 'another process has claimed the database');
   return rows[0].place;
 }

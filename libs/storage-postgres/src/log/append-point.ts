@@ -23,7 +23,7 @@ export async function appendPointAt(client: ClientBase, tail: LogTail, truncateF
   const row = await readRowBefore(client, truncateFrom);
   // Read after the row, since compaction goes on meanwhile: it moves the cut first and drops the rows then.
   const { base, cut } = (await readRecord(client)).record;
-  invariant(truncateFrom > base.index, `entry ${truncateFrom} was to be truncated, but it is compacted`);
+  invariant(truncateFrom > base.index, `cannot truncate at entry ${truncateFrom}: it is compacted`);
   if (row === null || row.firstIndex <= cut.lastIndex) return { tail: cut, dropFrom: truncateFrom, kept: [] };
   if (row.lastIndex < truncateFrom) {
     return { tail: { lastIndex: row.lastIndex, checksum: row.checksum }, dropFrom: truncateFrom, kept: [] };

@@ -125,9 +125,9 @@ export async function readStateRow(client: ClientBase, epoch: number): Promise<D
     `SELECT epoch, current_term, voted_for, last_index, last_checksum, state_checksum FROM ${STORE_ROW}`,
   );
   const columns = rows[0];
-  if (columns === undefined) throw new LogStoreError('corrupt', `${STORE_TABLE} has lost its row`);
+  if (columns === undefined) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
   if (safeIntegerFrom(columns.epoch, 'the epoch') !== epoch) {
-    throw new LogStoreError('fenced', 'another process has claimed the database since');
+    throw new LogStoreError('fenced', 'another process has claimed the database');
   }
   const state = {
     currentTerm: safeIntegerFrom(columns.current_term, 'the current term'),
@@ -138,7 +138,7 @@ export async function readStateRow(client: ClientBase, epoch: number): Promise<D
     },
   };
   if (checksumOfState(state) !== safeIntegerFrom(columns.state_checksum, "the state's checksum")) {
-    throw new LogStoreError('corrupt', `the row of ${STORE_TABLE} is damaged: its checksum does not fit`);
+    throw new LogStoreError('corrupt', `the row of ${STORE_TABLE} is damaged: checksum mismatch`);
   }
   return state;
 }
@@ -196,7 +196,7 @@ export function assertFollows(row: LogRow, tail: LogTail): void {
     throw new LogStoreError('corrupt', `${nameOf(row)} comes after entry ${tail.lastIndex}: rows are missing`);
   }
   if (row.previousChecksum !== tail.checksum) {
-    throw new LogStoreError('corrupt', `${nameOf(row)} does not belong behind the row before it`);
+    throw new LogStoreError('corrupt', `${nameOf(row)} does not chain to the previous row`);
   }
 }
 

@@ -89,7 +89,7 @@ function endOfRow(entries: readonly LogEntry[], start: number): number {
  */
 export function entriesOf(row: LogRow): LogEntry[] {
   if (checksumOf(row) !== row.checksum) {
-    throw new LogStoreError('corrupt', `${nameOf(row)} is damaged: its checksum does not fit`);
+    throw new LogStoreError('corrupt', `${nameOf(row)} is damaged: checksum mismatch`);
   }
   try {
     const entries = decodeEntries(row.bytes, {
@@ -97,7 +97,7 @@ export function entriesOf(row: LogRow): LogEntry[] {
       firstTerm: row.firstTerm,
       count: row.lastIndex - row.firstIndex + 1,
     });
-    if (entries.at(-1)?.term !== row.lastTerm) throw new LogStoreError('corrupt', 'its last term does not fit');
+    if (entries.at(-1)?.term !== row.lastTerm) throw new LogStoreError('corrupt', 'last term mismatch');
     return entries;
   } catch (error) {
     if (!(error instanceof LogStoreError)) throw error;

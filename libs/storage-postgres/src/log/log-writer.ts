@@ -112,7 +112,7 @@ export async function fenced(
   if (written !== null) return written;
   const moved = await placeOfStore(client, epoch);
   const writtenThere = moved === null || moved === place ? null : await statement(moved);
-  if (writtenThere === null) throw new LogStoreError('fenced', 'another process has claimed the database since');
+  if (writtenThere === null) throw new LogStoreError('fenced', 'another process has claimed the database');
   return writtenThere;
 }
 
