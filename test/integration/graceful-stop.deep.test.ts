@@ -8,7 +8,7 @@ const HTTP_WRITERS = 16;
 /** Mostly for the start of a database and three processes on a busy machine. */
 const LIMIT_MS = 60_000;
 
-describe('a leader that is told to stop (ARCHITECTURE §4.9)', () => {
+describe('a leader that is told to stop', () => {
   it(
     'hands over first: no write fails, and nobody waits for an election timeout',
     async () => {

@@ -1,5 +1,5 @@
 /*
- * The constants of the tests of MIT 6.5840, Lab 3 ("Raft"), as RAFT-CHECKLIST.md §2a lists them. They are theirs: none is
+ * The constants of the tests of MIT 6.5840, Lab 3 ("Raft"). They are theirs: none is
  * tuned to this implementation.
  */
 

@@ -6,7 +6,7 @@ import type { LabPlatform } from './lab-platform.js';
 
 /** One test of the lab, told once for every platform. */
 export type LabStory = {
-  /** Its number in RAFT-CHECKLIST.md §2a and its name in the lab, then what it shows. */
+  /** Its part and number (such as B1) and its name in the lab, then what it shows. */
   readonly name: string;
   readonly servers: number;
   /** Unreliable: the story begins in a network that delays and loses. */

@@ -42,7 +42,7 @@ type Run = {
 };
 
 /**
- * Counts leases out, on the leader only. Nothing here ends a lease: it proposes the entry that does (ARCHITECTURE §4.3).
+ * Counts leases out, on the leader only. Nothing here ends a lease: it proposes the entry that does (FAILURE-MODES 39).
  *
  * Never early: a new leader counts a full TTL (or what a checkpoint left) from its start, because renewals that the old
  * leader acknowledged must survive; a renewal is acknowledged only by a leader that confirmed its quorum after the

@@ -21,7 +21,7 @@ export type Input =
    * false, a follower of an idle leader learns of the last commit up to a heartbeat later, which spares two messages a commit.
    */
   | { readonly type: 'commitNoticesWanted'; readonly wanted: boolean }
-  /** The connection to `peer` closed: a hint that it died (ARCHITECTURE §4.8). Safe even when wrong. */
+  /** The connection to `peer` closed: a hint that it died. Safe even when wrong. */
   | { readonly type: 'peerDown'; readonly peer: NodeId }
   | { readonly type: 'peerUp'; readonly peer: NodeId }
   /**

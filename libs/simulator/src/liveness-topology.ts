@@ -10,7 +10,7 @@ const CALM_TURN_MS = 0.05;
 /** Fewer voters leave nothing to cut. */
 const VOTERS_TO_CUT_MIN = 3;
 
-/** Ways in which the rest may stay away for the whole phase. Source: TESTING phase 2; the bridge is openraft #2080. */
+/** Ways in which the rest may stay away for the whole phase. The bridge is openraft #2080. */
 type Topology = 'othersDead' | 'deafLeader' | 'bridge' | 'ring' | 'chain' | 'twoLeaf';
 
 export type Serving = {

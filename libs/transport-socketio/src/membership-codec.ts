@@ -89,7 +89,7 @@ function readAddresses(reader: ByteReader): Record<string, string> {
     if (addresses.has(node)) throw new CodecError(`two addresses of ${node}`);
     addresses.set(node, readText(reader));
   }
-  // Makes own properties of them all, whatever their names: a node may be called __proto__ (SECURITY S16).
+  // Makes own properties of them all, whatever their names: a node may be called __proto__.
   return Object.fromEntries(addresses);
 }
 

@@ -18,7 +18,7 @@ describe('the address of a peer', () => {
 
   // 2852039166 and 0xa9fea9fe are other ways to write the first one.
   it.each(['169.254.169.254', '2852039166', '0xa9fea9fe', '[fe80::1]', '[::ffff:169.254.169.254]'])(
-    'is not the link-local %s, unless this node is configured so (SECURITY S20)',
+    'is not the link-local %s, unless this node is configured so',
     (host) => {
       expect(peerOrigin(`http://${host}:80`, 'given')).toBeNull();
       expect(peerOrigin(`http://${host}:80`, 'configured')).not.toBeNull();

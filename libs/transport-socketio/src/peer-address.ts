@@ -1,4 +1,4 @@
-/** Addresses by which a machine reaches itself or its cloud's own services, never another node (SECURITY S20). */
+/** Addresses by which a machine reaches itself or its cloud's own services, never another node. */
 const linkLocalPattern = /^(169\.254\.|\[fe[89ab][0-9a-f]:|\[::ffff:a9fe:)/i;
 
 /**

@@ -263,7 +263,7 @@ describe('an ordinary Socket.IO client at the peer listener (FAILURE-MODES 54)',
   });
 });
 
-describe('strangers that stall (SECURITY S11)', () => {
+describe('strangers that stall', () => {
   it('are thrown out when the handshake has taken too long: silent, halfway through a request, or without a hello', async () => {
     const first = await start(
       'n1',
@@ -305,7 +305,7 @@ describe('an impostor behind the address of a peer', () => {
   });
 });
 
-describe('a peer that sends nonsense (SECURITY S9, S10)', () => {
+describe('a peer that sends nonsense', () => {
   const binary = (bytes: readonly number[] | Buffer) => (socket: Socket) =>
     void socket.emit(parser.frameEvent, Buffer.from(bytes));
   const text = (packet: string) => (socket: Socket) => void socket.io.engine.write(packet);

@@ -1,5 +1,5 @@
 /**
- * How two nodes prove to each other that they belong to one cluster (SECURITY S1, S2).
+ * How two nodes prove to each other that they belong to one cluster.
  *
  * The acceptor's challenge is the Engine.IO session id, 192 random bits drawn for this connection and told to the dialler
  * before it speaks. The dialler answers in Socket.IO's CONNECT packet with a *hello*: who it is, whom it wants, what the
@@ -25,7 +25,7 @@ export const protocolVersionFor = (clusterVersion: number): number =>
 /** Where peers meet on the peer listener. */
 export const peerPath = '/latchkey-peer';
 
-/** SECURITY S3: 128 bit. */
+/** Room for 128 bits, against guessing. */
 export const minSecretBytes = 16;
 
 const nonceBytes = 24;
@@ -197,7 +197,7 @@ function isShortText(value: unknown): boolean {
   return typeof value === 'string' && value.length > 0 && value.length <= maxClaimLength;
 }
 
-/** Control characters escaped and cut, fit for a log line (SECURITY S15). */
+/** Control characters escaped and cut, fit for a log line. */
 function quote(text: string): string {
   return JSON.stringify(text.length > 64 ? `${text.slice(0, 64)}…` : text);
 }

@@ -134,7 +134,7 @@ export class PeerListener {
   }
 }
 
-/** Answers nothing but 404 itself; slow and surplus connections end early (SECURITY S11, S12). */
+/** Answers nothing but 404 itself; slow and surplus connections end early. */
 function createHardenedServer(limits: PeerTransportLimits): HttpServer {
   const server = createServer(
     {

@@ -75,7 +75,7 @@ describe('a node that joins', () => {
     await vi.waitFor(() => expect([chunksOf(joiner), chunksOf(first)]).toEqual([[1], [2]]), PATIENCE_MS);
   });
 
-  it('is not looked for at a link-local address, whoever proposed it (SECURITY S20)', async () => {
+  it('is not looked for at a link-local address, whoever proposed it', async () => {
     const first = await start('n1', {});
     first.transport.setPeers([{ id: n0, address: 'http://169.254.169.254:80' }]);
     expect(first.warnings).toEqual(['no valid address for peer n0']);

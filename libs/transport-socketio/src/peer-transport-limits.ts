@@ -15,10 +15,10 @@ export type PeerTransportLimits = {
   readonly maxBulkQueuedBytes: number;
   /** A bulk connection that carried nothing for this long is closed. */
   readonly bulkIdleMs: number;
-  /** Sockets on the peer listener, those that have not proved who they are included (SECURITY S12). */
+  /** Sockets on the peer listener, those that have not proved who they are included. */
   readonly maxConnections: number;
   /**
-   * From the first byte of a connection to the end of its handshake, on both sides (SECURITY S11). Bulk messages wait as long
+   * From the first byte of a connection to the end of its handshake, on both sides. Bulk messages wait as long
    * for their connection.
    */
   readonly handshakeTimeoutMs: number;

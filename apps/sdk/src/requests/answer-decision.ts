@@ -17,7 +17,7 @@ export type AnswerDecision =
   | 'sessionLost'
   | 'fail';
 
-/** What follows from a node's refusal: the whole retry policy by class (ARCHITECTURE.md §4.4, FAILURE-MODES 38). */
+/** What follows from a node's refusal: the whole retry policy by class (FAILURE-MODES 38). */
 export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): AnswerDecision {
   if (pending.cancelled) return 'fail';
   switch (body.code) {

@@ -12,7 +12,7 @@ const MAX_DEPTH = 128;
  * Reads one MessagePack document from a stranger. A library would allocate what a length claims before it looks whether
  * so many bytes are there, and would build dates, errors and expressions from extension types; here a length is checked
  * first, extension types are refused (save `undefined`, as msgpackr writes it, whose field is left out), and a field
- * named `__proto__` is a field like any other. Byte strings are views of `frame`. Source: SECURITY S10, S16.
+ * named `__proto__` is a field like any other. Byte strings are views of `frame`.
  * @throws MalformedFrame
  */
 export function decodeFrame(frame: Buffer): unknown {

@@ -29,7 +29,7 @@ const invalid = (field: string, problem: string): ErrorBody =>
   errorBody('INVALID_ARGUMENT', `${field}: ${problem}`, { field });
 
 /**
- * A page of another site must not act through its visitor's browser (SECURITY S19); programs send no `Origin`. Nor may one that seems to be
+ * A page of another site must not act through its visitor's browser; programs send no `Origin`. Nor may one that seems to be
  * of this node by a name: whoever owns a name can let it lead here once the page is loaded. An address cannot be bent.
  */
 export function isForeignOrigin(request: IncomingMessage): boolean {

@@ -10,7 +10,7 @@ const BY_ADDRESS = 'open this node by IP address or as localhost';
 const HEALTH_PATH = /^\/(healthz|readyz)\/?(\?|$)/;
 const OTHER_SITES: ReadonlySet<unknown> = new Set(['cross-site', 'same-site']);
 
-/** A page of another site must not write through its visitor's browser, nor make a node work by what it embeds (SECURITY S19). */
+/** A page of another site must not write through its visitor's browser, nor make a node work by what it embeds. */
 @Injectable()
 export class SameOriginGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {

@@ -18,7 +18,7 @@ export type HandoverParts = {
 export type HandoverResult = { readonly leaderId: NodeId } | { readonly notHandedOver: string };
 
 /**
- * A leader that is about to stop hands over first, so that nobody waits for an election timeout (ARCHITECTURE §4.9). Null
+ * A leader that is about to stop hands over first, so that nobody waits for an election timeout. Null
  * when it does not lead. Never rejects, and is over at once when nobody could take over: all nodes may be stopping together.
  */
 export async function handOver(parts: HandoverParts): Promise<HandoverResult | null> {

@@ -30,7 +30,7 @@ function follower(): LoneNode {
   return node;
 }
 
-describe('closed connection to the leader, ARCHITECTURE §4.8', () => {
+describe('closed connection to the leader', () => {
   it('makes a follower forget it and ask for pre-votes at once', () => {
     const node = follower();
     node.step({ type: 'peerDown', peer: N2 });

@@ -7,7 +7,7 @@ import { confirmerLost } from '../reads.js';
 import { forgetLeader } from './roles.js';
 
 /**
- * The connection to `peer` closed (ARCHITECTURE §4.8). Only a hint: a follower of that peer asks soon whether it could win
+ * The connection to `peer` closed. Only a hint: a follower of that peer asks soon whether it could win
  * an election, and goes on following when the leader is heard again. For a leader nothing counts but answers: closed
  * connections neither end its leadership nor lengthen it.
  */

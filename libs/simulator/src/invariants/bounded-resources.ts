@@ -9,7 +9,7 @@ export type ResourceLimits = {
 /** As promised: a larger one would hold up what else its connection carries. */
 const MAX_CHUNK_BYTES = 256 * 1024;
 
-/** What a leader sends keeps to its limits. Source: FAILURE-MODES 24, 49, 50; TESTING invariant 17. */
+/** What a leader sends keeps to its limits. Source: FAILURE-MODES 24, 49, 50. */
 export class BoundedResources implements Invariant {
   readonly name = 'boundedResources';
 

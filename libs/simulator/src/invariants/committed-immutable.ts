@@ -6,7 +6,7 @@ import type { DiskFact, Invariant, Report } from './invariant.js';
 /**
  * What is committed is never taken from a disk that holds it. A slow disk may still be told, meanwhile, what a leader of an
  * earlier term than the one it was committed in had put into its place: then a quorum must have it without that disk.
- * Source: FAILURE-MODES 7, TESTING invariant 6.
+ * Source: FAILURE-MODES 7.
  */
 export class CommittedImmutable implements Invariant {
   readonly name = 'committedImmutable';

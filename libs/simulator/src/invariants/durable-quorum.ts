@@ -5,7 +5,7 @@ import { isMajority } from './quorum.js';
 
 /**
  * What is applied, and what a client is told, is on the disks of a quorum at that moment: of the membership in force at
- * that place of the log, or of a later one. Source: Raft §5.3 (committed) and §6, FAILURE-MODES 6, 26; TESTING invariant 15.
+ * that place of the log, or of a later one. Source: Raft §5.3 (committed) and §6, FAILURE-MODES 6, 26.
  */
 export class DurableQuorum implements Invariant {
   readonly name = 'durableQuorum';

@@ -5,7 +5,7 @@ export const UNIQUE_VALUES_PREFIX = 'kv/';
 
 /**
  * What a client sent once takes effect at most once, however often it was repeated: values are unique, so none may be
- * written twice. Source: FAILURE-MODES 38, Raft thesis §6.3, TESTING invariant 13.
+ * written twice. Source: FAILURE-MODES 38, Raft thesis §6.3.
  */
 export class EffectOnce implements Invariant {
   readonly name = 'effectOnce';

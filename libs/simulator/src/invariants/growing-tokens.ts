@@ -1,6 +1,6 @@
 import type { AppliedFact, Invariant, Report } from './invariant.js';
 
-/** The fencing tokens of a lock strictly grow, for ever. Source: FAILURE-MODES 36, TESTING invariant 11. */
+/** The fencing tokens of a lock strictly grow, for ever. Source: FAILURE-MODES 36. */
 export class GrowingTokens implements Invariant {
   readonly name = 'growingTokens';
   private readonly lastToken = new Map<string, number>();

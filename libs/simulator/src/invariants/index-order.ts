@@ -3,7 +3,7 @@ import type { CheckpointFact, DiskFact, DiskView, Invariant, Report, TurnFact } 
 
 /**
  * `compacted <= snapshot <= lastApplied <= commitIndex <= lastLogIndex` on every node, and what of it is on a disk there
- * as well. Source: TESTING invariant 8, FAILURE-MODES 20.
+ * as well. Source: FAILURE-MODES 20.
  */
 export class IndexOrder implements Invariant {
   readonly name = 'indexOrder';

@@ -5,7 +5,7 @@ import type { AppliedFact, Invariant, Report } from './invariant.js';
 /**
  * A lease does not expire while its owner may still count on it, nobody counts on one that has ended, and one that has ended
  * stays so: no client here asks for an id twice, except to repeat a question that was not answered.
- * Source: FAILURE-MODES 39–42, TESTING invariant 12.
+ * Source: FAILURE-MODES 39–42.
  */
 export class LeaseLifetime implements Invariant {
   readonly name = 'leaseLifetime';

@@ -3,7 +3,7 @@ import type { AppliedFact, Invariant, Report } from './invariant.js';
 
 /**
  * While a client's SDK says that it holds a lock, nobody else is granted it: by its clock (`assertHeld`, `remainingMs`) at
- * every moment, and by its signal unless the client's program stands still. Source: FAILURE-MODES 44, TESTING invariant 16.
+ * every moment, and by its signal unless the client's program stands still. Source: FAILURE-MODES 44.
  */
 export class LockBeliefs implements Invariant {
   readonly name = 'lockBelief';

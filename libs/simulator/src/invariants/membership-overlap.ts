@@ -8,7 +8,7 @@ type MembershipLogEntry = Extract<LogEntry, { readonly type: 'membership' }>;
 /**
  * Memberships that follow on each other in any log have no two quorums without a common voter; a change of voters goes
  * through one joint membership; and none begins before the one before it is on the disks of its quorum.
- * Source: Raft §6, FAILURE-MODES 16, 17; TESTING invariant 9.
+ * Source: Raft §6, FAILURE-MODES 16, 17.
  */
 export class MembershipOverlap implements Invariant {
   readonly name = 'membershipOverlap';

@@ -7,7 +7,7 @@ type Seen = { readonly process: number; readonly appliedIndex: number };
  * Term and vote, checkpoint and base of a disk image never go back, across restarts; the applied index never goes back in
  * a process, whether entries or snapshots move it. (Term
  * and commit index in memory may: a core that is built anew from the store knows what is durable, no more.)
- * Source: Raft Figure 2; FAILURE-MODES 3, 32; TESTING invariant 7.
+ * Source: Raft Figure 2; FAILURE-MODES 3, 32.
  */
 export class MonotoneState implements Invariant {
   readonly name = 'monotoneState';

@@ -6,7 +6,7 @@ type Follower = { readonly prefix: string; nextRevision: number };
 /**
  * Every watcher sees every revision that touches what it watches once, in order, whole, and just as it was applied, on
  * whichever node it goes on. A watcher that was told COMPACTED says from where it goes on.
- * Source: FAILURE-MODES 46, 47; TESTING invariant 14.
+ * Source: FAILURE-MODES 46, 47.
  */
 export class WatchOrder implements Invariant {
   readonly name = 'watchOrder';
