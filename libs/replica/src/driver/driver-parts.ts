@@ -49,6 +49,7 @@ export function createDriverParts<Outcome>(
     clock: options.clock,
     maxUnrouted: options.maxQueuedInputs,
     maxPending: options.maxPendingProposals,
+    maxUncommittedBytes: options.raft.maxUncommittedBytes,
     timeoutMs: options.proposalTimeoutMs,
     leaderWaitMs,
     handoverWaitMs: electionTimeoutMs,

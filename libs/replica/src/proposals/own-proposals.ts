@@ -26,6 +26,8 @@ export type OwnProposalsOptions = {
   readonly transport: PeerSender;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly maxUnrouted: number;
+  /** For the error message; the leader enforces it. */
+  readonly maxUncommittedBytes: number;
   readonly maxPending: number;
   readonly timeoutMs: number;
   /** A proposal that has not left this node after this long fails as NO_LEADER. */
@@ -183,7 +185,10 @@ export class OwnProposals<Outcome> {
     if (proposal.settled) return;
     switch (reason) {
       case 'overloaded':
-        return this.pending.reject(proposal, overloaded('uncommitted log entries on the leader'));
+        return this.pending.reject(
+          proposal,
+          overloaded(`${this.options.maxUncommittedBytes} bytes of uncommitted log entries on the leader`),
+        );
       case 'tooLarge':
         return this.pending.reject(proposal, tooLarge(proposal.envelope.byteLength));
       case 'notLeader':
