@@ -1,5 +1,6 @@
 // Builds the named apps (all without a name), leaving out those whose sources have not changed since.
 import { buildIfStale, ROOT } from './build-cache.mjs';
+import { bundleCli } from './bundle-cli.mjs';
 import { bundleServer } from './bundle-server.mjs';
 import { compileApp } from './compile-app.mjs';
 
@@ -14,6 +15,7 @@ if (unknown.length > 0) {
 
 for (const app of wanted.length > 0 ? wanted : APPS) {
   await buildIfStale(`dist/${app}`, async () => {
+    if (app === 'cli') return bundleCli(ROOT);
     await compileApp(ROOT, app);
     if (app === 'server') await bundleServer(ROOT);
   });

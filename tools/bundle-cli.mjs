@@ -1,0 +1,57 @@
+// Bundles the CLI, because loading hundreds of small files was most of the time of a command.
+import { isAbsolute, join, posix, relative, sep } from 'node:path';
+import { build } from 'rolldown';
+import { writeLicenses } from './packaging/licenses.mjs';
+
+const FOLDER = 'apps/cli/src';
+/** `program` keeps shared code out of `main`: a lazily loaded chunk that imported `main` would wait forever for its top-level await. */
+const ENTRIES = [`${FOLDER}/main`, `${FOLDER}/program`, 'apps/sdk/src/node/heartbeat.worker'];
+/** What every command loads. Other packages are imported from node_modules. */
+const BUNDLED = /^(\.|\0?@(latchkey|oxc-project)[/+]|(commander|yaml|msgpackr|socket\.io-client)$)/;
+const OPTIONAL = /^(bufferutil|utf-8-validate|msgpackr-extract|supports-color)$/;
+
+/**
+ * Writes dist/cli, with each entry at the path of its source.
+ * @param {string} root the checkout
+ * @returns {Promise<void>}
+ */
+export async function bundleCli(root) {
+  const dir = join(root, 'dist/cli');
+  const { output } = await build({
+    cwd: root,
+    platform: 'node',
+    tsconfig: join(root, 'tsconfig.json'),
+    input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(root, `${entry}.ts`)])),
+    external: (id, importer) =>
+      importer?.includes('node_modules') ? OPTIONAL.test(id) : !isAbsolute(id) && !BUNDLED.test(id),
+    // The CLI reaches the HTTP DTOs through the contracts' index. Their decorators would load class-validator.
+    treeshake: { moduleSideEffects: [{ test: /libs[\\/]contracts[\\/]|^class-validator$/, sideEffects: false }] },
+    plugins: [keepModuleUrls(root)],
+    transform: { target: 'node20.19' },
+    experimental: { attachDebugInfo: 'none' },
+    logLevel: 'warn',
+    output: { dir, format: 'esm', comments: { jsdoc: false }, chunkFileNames: `${FOLDER}/[name]-[hash].js` },
+  });
+  writeLicenses(
+    output.flatMap((chunk) => chunk.moduleIds),
+    dir,
+  );
+}
+
+/**
+ * Gives each module the `import.meta.url` that it would have unbundled, so that paths to the server and the worker hold.
+ * @param {string} root
+ * @returns {import('rolldown').Plugin}
+ */
+function keepModuleUrls(root) {
+  return {
+    name: 'keep-module-urls',
+    transform: {
+      filter: { id: /\.ts$/, code: 'import.meta.url' },
+      handler(code, id) {
+        const path = relative(join(root, FOLDER), id).replaceAll(sep, posix.sep).replace(/\.ts$/, '.js');
+        return code.replaceAll('import.meta.url', `new URL(${JSON.stringify(path)}, import.meta.url).href`);
+      },
+    },
+  };
+}
