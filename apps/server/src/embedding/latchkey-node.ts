@@ -30,18 +30,20 @@ export class LatchkeyNode implements OnApplicationShutdown {
     const { startNode } = await import('../node-process.js');
     const logger = loggers.part('node');
     let hasFailed = false;
-    const fail = (error: unknown): void => {
+    const fail = async (error: unknown): Promise<void> => {
       if (hasFailed) return;
       hasFailed = true;
       logger.error('the embedded node is stopping', { error });
-      void starting
-        .then((running) => running.stop())
-        .catch((stopError: unknown) => logger.warn('the embedded node did not stop cleanly', { error: stopError }))
-        .then(() => onFailure?.(error instanceof Error ? error : new Error(String(error))));
+      try {
+        await (await starting).stop();
+      } catch (stopError) {
+        logger.warn('the embedded node did not stop cleanly', { error: stopError });
+      }
+      onFailure?.(error instanceof Error ? error : new Error(String(error)));
     };
     const starting = startNode(settingsOfOptions(options), loggers, {
-      onFailed: fail,
-      onRemoved: () => fail(new Error('this node was removed from the cluster')),
+      onFailed: (error) => void fail(error),
+      onRemoved: () => void fail(new Error('this node was removed from the cluster')),
     });
     const node = new LatchkeyNode(await starting);
     logger.info('started', { url: node.url });
