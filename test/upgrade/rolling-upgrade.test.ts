@@ -1,0 +1,90 @@
+// @module-tag postgres
+import { connect } from '@latchkey/sdk';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { runCli } from '../support/cli.js';
+import { TestCluster } from '../support/test-cluster.js';
+import { importReleasedSdk, RELEASED } from './released-build.js';
+import { UpgradeLoad } from './upgrade-load.js';
+
+const OLD = { entry: RELEASED.server };
+const PATIENCE = { timeout: 60_000, interval: 250 };
+/** Short, so that each build restarts from the other's checkpoints and installs its snapshots. */
+const SETTINGS = { LATCHKEY_SNAPSHOT_ENTRIES: '20' };
+
+let cluster: TestCluster;
+
+beforeAll(async () => {
+  cluster = await TestCluster.prepare({ storage: 'postgres', settings: SETTINGS });
+  for (const id of cluster.ids) cluster.startNode(id, OLD);
+  await cluster.leader();
+}, 120_000);
+
+afterAll(async () => {
+  await cluster[Symbol.asyncDispose]();
+});
+
+const get = (id: string, path: string): Promise<Response> => fetch(`${cluster.url(id)}${path}`);
+
+async function lead(to: string): Promise<void> {
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ to }) };
+  await expect
+    .poll(async () => (await fetch(`${cluster.url(to)}/v1/leadership/transfer`, request)).ok, PATIENCE)
+    .toBe(true);
+}
+
+async function replace(
+  load: UpgradeLoad,
+  id: string,
+  build: Parameters<TestCluster['startNode']>[1] = {},
+): Promise<void> {
+  expect(await cluster.stop(id)).toBe(0);
+  await load.progress();
+  cluster.startNode(id, build);
+  await expect.poll(async () => (await get(id, '/readyz')).status, PATIENCE).toBe(200);
+  await load.progress();
+  await load.whilePaused(expectEqualHashes);
+}
+
+async function expectEqualHashes(): Promise<void> {
+  expect(new Set((await cluster.settled()).map(({ stateHash }) => stateHash)).size).toBe(1);
+  for (const id of cluster.runningIds) {
+    expect(await (await get(id, '/metrics')).text()).toMatch(/^latchkey_state_hash_mismatches_total 0$/m);
+  }
+}
+
+describe('a cluster of the released build', { timeout: 600_000 }, () => {
+  it('is upgraded node by node under load, with a rollback midway', async () => {
+    await using load = new UpgradeLoad();
+    await load.addClient((await importReleasedSdk()).connect, cluster.endpoints);
+    await load.addClient(connect, cluster.endpoints);
+    await load.progress();
+
+    await replace(load, 'n1');
+    await lead('n1');
+    await replace(load, 'n2');
+    await expect
+      .poll(async () => (await get('n2', '/readyz')).json(), PATIENCE)
+      .toEqual({
+        status: 'ready',
+        versionSkew: { clusterVersion: 4, supportedClusterVersion: 5, laggingMembers: ['n3'] },
+      });
+    expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('the cluster version is 4; 5 waits for n3');
+
+    // Even with all nodes upgraded, one setting keeps the way back open.
+    await replace(load, 'n3', { settings: { LATCHKEY_MAX_CLUSTER_VERSION: '4' } });
+    await replace(load, 'n1', OLD);
+    await lead('n1');
+    await replace(load, 'n3');
+    await expect
+      .poll(() => cluster.status('n3'), PATIENCE)
+      .toMatchObject({ clusterVersion: 4, laggingMembers: ['n1'] });
+
+    await replace(load, 'n1');
+    for (const id of cluster.ids) {
+      await expect.poll(() => cluster.status(id), PATIENCE).toMatchObject({ clusterVersion: 5, laggingMembers: [] });
+    }
+    await load.progress();
+    await load.stopAndCheck();
+    await expectEqualHashes();
+  });
+});
