@@ -6,7 +6,7 @@ import { freezeFaults, rewriteSettings, type Serving } from './liveness-topology
 import type { SimulatedNode } from './node/simulated-node.js';
 import type { World } from './world/world.js';
 
-/** Source: TESTING, phase 2. */
+/** See docs/simulation.md. */
 const ELECTION_TIMEOUTS_ALLOWED = 10;
 /** The driver's longest pause between two attempts to load a store that had failed. */
 const STORE_RELOAD_PAUSE_MS = 2_000;
