@@ -26,6 +26,7 @@ import type { MeasuredPath } from './measured-path.js';
 import { SYSTEM_RANDOM } from '../../apps/server/src/cluster/system-random.js';
 import { StandingClock } from './standing-clock.js';
 import { BATCH, KEYS, keyTextAt, SESSION, SESSION_TTL_MS, valueAt } from './work-load.js';
+import { EvictionWatches } from '../../libs/node-service/src/locks/eviction-watches.js';
 
 const FRAMES_PER_RUN = 64;
 const MAX_VALUE_BYTES = 512 * 1024;
@@ -84,7 +85,10 @@ function connectionTo(link: ClientLink): ClientConnection {
     },
   });
   const watches = new WatchOpener(new WatchHub({ clock, reader, past }), () => replica, reader);
-  return new ClientConnection({ executor, watches, limits: { maxValueBytes: MAX_VALUE_BYTES } }, link);
+  return new ClientConnection(
+    { executor, watches, evictions: new EvictionWatches(reader), limits: { maxValueBytes: MAX_VALUE_BYTES } },
+    link,
+  );
 }
 
 function nothingOld(): never {

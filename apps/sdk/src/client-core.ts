@@ -74,6 +74,7 @@ export class ClientCore {
         },
         watch: (frame) => {
           this.#heard();
+          this.claims.evictions.frame(frame);
           this.watches.frame(frame);
         },
       },
@@ -89,7 +90,8 @@ export class ClientCore {
     this.watches = new WatchHub(this.requests, clock, (reason) => this.#historyChanged(reason));
     this.#probe = new LivenessProbe({
       clock,
-      traffic: () => (this.requests.awaitsAnswers ? 'requests' : this.watches.size > 0 ? 'watches' : 'none'),
+      traffic: () =>
+        this.requests.awaitsAnswers ? 'requests' : this.watches.size + this.claims.heldCount > 0 ? 'watches' : 'none',
       receivedBytes: () => this.#connection.receivedBytes,
       ask: () => {
         void this.requests.call({ op: 'status' }).catch(() => undefined);
@@ -113,7 +115,14 @@ export class ClientCore {
       failed: (error) => this.#rejectOpening(error),
     });
     const { requests, watches } = this;
-    this.claims = new Claims({ requests, watches, clock, turns: new LocalTurns(clock), sessions: this.#sessions });
+    this.claims = new Claims({
+      requests,
+      watches,
+      clock,
+      turns: new LocalTurns(clock),
+      sessions: this.#sessions,
+      sessionTtlMs: settings.sessionTtlMs,
+    });
   }
 
   get session(): KeptLease | null {
@@ -211,12 +220,14 @@ export class ClientCore {
     this.#probe.start();
     this.requests.connected();
     this.watches.connected();
+    this.claims.evictions.connected();
     this.events.emit('connected', { endpoint });
   }
 
   #disconnected(endpoint: string, reason: string): void {
     this.#probe.stop();
     this.watches.disconnected();
+    this.claims.evictions.disconnected();
     this.requests.disconnected();
     this.events.emit('disconnected', { endpoint, reason });
   }

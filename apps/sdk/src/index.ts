@@ -4,7 +4,10 @@ export type { ClientStatus } from './latchkey.js';
 export { Latchkey } from './latchkey.js';
 export type { ClientEvents } from './client-core.js';
 
-export type { AcquireOptions, LockContext } from './locks/lock-handle.js';
+export type { AcquireOptions, LockContext, SemaphoreAcquireOptions } from './locks/lock-handle.js';
+export type { LockOptions, ReadWriteLock, SemaphoreOptions } from './locks/lock-kinds.js';
+export type { LockHold } from '@latchkey/contracts';
+export { detached } from './locks/call-chain.js';
 export { LockHandle } from './locks/lock-handle.js';
 export { Lock } from './locks/lock.js';
 
@@ -43,6 +46,7 @@ export type { LatchkeyErrorCode } from './errors/latchkey-error.js';
 export {
   ClientClosedError,
   CompactedError,
+  DeadlockError,
   InvalidArgumentError,
   LatchkeyError,
   LockHeldError,

@@ -5,7 +5,16 @@ import { LayeredConfig } from './config/layers/layered-config.js';
 import { ElectionHandle } from './elections/election-handle.js';
 import { KvClient } from './kv/kv-client.js';
 import { Lease } from './leases/lease.js';
-import { LockHandle } from './locks/lock-handle.js';
+import type { LockHandle, SemaphoreAcquireOptions } from './locks/lock-handle.js';
+import {
+  exclusiveLock,
+  multiLock,
+  readWriteLock,
+  semaphore,
+  type LockOptions,
+  type ReadWriteLock,
+  type SemaphoreOptions,
+} from './locks/lock-kinds.js';
 import { optionCheck } from './option-warnings.js';
 
 const checkLease = optionCheck<{ readonly ttlMs: number }>('lease', { ttlMs: true });
@@ -31,13 +40,34 @@ export class Latchkey implements AsyncDisposable {
     this.kv = new KvClient(core.requests, core.watches);
   }
 
-  lock(name: string): LockHandle {
-    return new LockHandle(name, this.core.claims, this.core.requests);
+  /** An exclusive lock. */
+  lock(name: string, options: LockOptions = {}): LockHandle {
+    return exclusiveLock(this.core, name, options);
+  }
+
+  /** Any number of readers or one writer, in order of arrival. `lock(name)` counts as a writer. */
+  rwLock(name: string, options: LockOptions = {}): ReadWriteLock {
+    return readWriteLock(this.core, name, options);
+  }
+
+  /** Admits holders, in order of arrival, while their weights fit into `permits`. */
+  semaphore(name: string, options: SemaphoreOptions): LockHandle<SemaphoreAcquireOptions> {
+    return semaphore(this.core, name, options);
+  }
+
+  /** Up to 64 exclusive locks, granted together under one fencing token. `name`, `inspect` and `history` refer to the first. */
+  lockAll(names: readonly string[], options: LockOptions = {}): LockHandle {
+    return multiLock(this.core, names, options);
   }
 
   /** Every lock that is held or waited for and whose name begins with `prefix`. */
   async locks(prefix = ''): Promise<readonly WireLock[]> {
-    return (await this.core.requests.call({ op: 'lockList', space: 'locks', prefix })).locks;
+    return (await this.listLocks(prefix)).locks;
+  }
+
+  /** As `locks`, with `more` set if the list was cut at 10,000 locks or 3 MiB. */
+  listLocks(prefix: string = ''): Promise<{ readonly locks: readonly WireLock[]; readonly more?: true }> {
+    return this.core.requests.call({ op: 'lockList', space: 'locks', prefix });
   }
 
   election(name: string): ElectionHandle {

@@ -11,7 +11,7 @@ import { CLOCK } from './cluster/tokens.js';
 import { ApiDocs } from './docs/api-docs.js';
 import { ClientGateway } from './gateway/client.gateway.js';
 import { configureHttp } from './http/configure-http.js';
-import { LocksController } from './http/locks.controller.js';
+import { WaitingAcquires } from './http/waiting-acquires.js';
 import { NestLogger } from './logging/nest-logger.js';
 import { Metrics } from './metrics/metrics.js';
 import type { NodeSettings } from './settings/settings.js';
@@ -101,7 +101,7 @@ async function stopNode(
   // While clients are still connected: what they ask meanwhile is answered by way of the new leader.
   await clusterNode.handOverLeadership();
   app.get(ClientGateway).disconnectAll();
-  app.get(LocksController).endWaits();
+  app.get(WaitingAcquires).endWaits();
   await closedOrLate(sockets);
   server.closeIdleConnections();
   app.get(Metrics).stop();

@@ -66,7 +66,7 @@ describe('bad input', () => {
     ['GET', '/v1/leases/nonsense', undefined, 'id'],
     ['DELETE', '/v1/leases/nonsense', undefined, 'id'],
     ['POST', '/v1/locks/x/acquire', { ...lockBody, waitMs: -1 }, 'waitMs'],
-    ['POST', '/v1/locks/x/acquire', { ...lockBody, mode: 'shared' }, 'mode'],
+    ['POST', '/v1/locks/x/acquire', { ...lockBody, mode: 'upgradable' }, 'mode'],
     ['POST', '/v1/locks/x/acquire', { lease: 1 }, 'lease'],
     ['POST', '/v1/locks/x/acquire', { ...lockBody, priority: 1 }, 'priority'],
     ['POST', `/v1/locks/${'n'.repeat(481)}/acquire`, lockBody, 'name'],

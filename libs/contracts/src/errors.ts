@@ -18,6 +18,10 @@ export type ErrorCode =
   | 'LOCK_NOT_HELD'
   /** The wait ended by `waitMs`; the requester is no longer in the queue. */
   | 'LOCK_WAIT_TIMEOUT'
+  /** Waiting would never end; `details.cycle` names the locks. */
+  | 'DEADLOCK'
+  /** The semaphore is in use with `details.permits`. */
+  | 'PERMITS_MISMATCH'
   | 'REVISION_MISMATCH'
   /** `details.violations` lists the settings, paths and rules. */
   | 'SCHEMA_VIOLATION'
@@ -53,6 +57,8 @@ export const ERROR_TRAITS: Readonly<Record<ErrorCode, ErrorTraits>> = {
   LOCK_HELD: { httpStatus: 409, retry: 'safe' },
   LOCK_NOT_HELD: { httpStatus: 409, retry: 'never' },
   LOCK_WAIT_TIMEOUT: { httpStatus: 409, retry: 'safe' },
+  DEADLOCK: { httpStatus: 409, retry: 'never' },
+  PERMITS_MISMATCH: { httpStatus: 409, retry: 'never' },
   REVISION_MISMATCH: { httpStatus: 412, retry: 'never' },
   SCHEMA_VIOLATION: { httpStatus: 422, retry: 'never' },
   COMPACTED: { httpStatus: 410, retry: 'never' },

@@ -87,7 +87,7 @@ export { CompactBody, GetKeyQuery, ListKeysQuery, PutKeyBody, PutKeyQuery, TxnBo
 export { isBase64Text } from './http/base64-text.js';
 export { GrantLeaseBody } from './http/lease.dto.js';
 export { AddMemberBody, TransferLeadershipBody } from './http/member.dto.js';
-export { AcquireLockBody, ListLocksQuery, ReleaseLockBody } from './http/lock.dto.js';
+export { AcquireAllBody, AcquireLockBody, ListLocksQuery, ReleaseLockBody } from './http/lock.dto.js';
 export { findInexactNumber, isExactNumber } from './validation/exact-number.js';
 export { CONFIG_FORMATS, MAX_CONFIG_FILE_BYTES } from './config-limits.js';
 export type {
@@ -108,3 +108,6 @@ export {
   ConfigSchemaBody,
   NamespaceRollbackBody,
 } from './http/config-change.dto.js';
+export type { LockHold, LockKindFields } from './lock-requests.js';
+export { hasLockKind } from './validation/check-lock-kind.js';
+export { CampaignBody, ProclaimBody, ResignBody } from './http/election.dto.js';

@@ -15,21 +15,35 @@ export type WireRecord = {
 export type WireRange =
   { readonly key: string } | { readonly prefix: string } | { readonly from: string; readonly to: string };
 
+export type LockMode = 'exclusive' | 'shared' | 'semaphore';
+
 export type WireQueueEntry = {
   readonly lease: string;
   /** JSON given at acquire; null when there was none. */
   readonly owner: unknown;
-  readonly mode: 'exclusive';
+  readonly mode: LockMode;
+  /** Which caller of the lease; absent for a plain exclusive lock. */
+  readonly caller?: string;
+  /** Semaphores only. */
+  readonly weight?: number;
+  readonly lockDelayMs?: number;
   readonly fencingToken: number;
 };
 
-export type WireHolder = WireQueueEntry & { readonly sinceMs: number };
+export type WireHolder = WireQueueEntry & {
+  readonly sinceMs: number;
+  /** The lease expired `sinceMs` ago. The entry keeps others out until `lockDelayMs` has passed. */
+  readonly delayed?: true;
+};
 export type WireWaiter = WireQueueEntry & { readonly position: number; readonly waitedMs: number };
 
 /** `GET /v1/locks/{name}`. `sinceMs` and `waitedMs` are lengths of time, by the leader's clock at the entry and the answering node's now. */
 export type WireLock = {
   readonly name: string;
+  /** The permits of a semaphore; otherwise 1. */
   readonly limit: number;
   readonly holders: readonly WireHolder[];
   readonly queue: readonly WireWaiter[];
+  /** Further holders or waiters did not fit into the response. */
+  readonly more?: true;
 };

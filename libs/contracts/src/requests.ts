@@ -1,6 +1,7 @@
 import type { WireLock, WireRange, WireRecord } from './records.js';
 import type { WatchRequest } from './watch.js';
 import type { ConfigOperations } from './config-requests.js';
+import type { LockKindFields, LockOperations } from './lock-requests.js';
 
 export type Consistency = 'linearizable' | 'serializable';
 export type WireQueueSpace = 'locks' | 'elections';
@@ -77,7 +78,7 @@ export type LeaseResult = {
   readonly remainingMs: number;
 };
 
-export type AcquireRequest = {
+export type AcquireRequest = LockKindFields & {
   readonly space: WireQueueSpace;
   readonly name: string;
   readonly lease: string;
@@ -170,7 +171,7 @@ export type HistoryResult = {
 };
 
 /** Every operation of the client wire: what is asked, and what is answered. */
-export interface Operations extends ConfigOperations {
+export interface Operations extends ConfigOperations, LockOperations {
   put: { request: PutRequest; result: PutResult };
   delete: { request: DeleteRequest; result: DeleteResult };
   get: { request: GetRequest; result: GetResult };
@@ -193,7 +194,12 @@ export interface Operations extends ConfigOperations {
   /** Answered when granted, refused, timed out or cancelled. Repeating it for the same lease finds the same place in the queue. */
   acquire: { request: AcquireRequest; result: AcquireResult };
   release: {
-    request: { readonly space: WireQueueSpace; readonly name: string; readonly lease: string };
+    request: {
+      readonly space: WireQueueSpace;
+      readonly name: string;
+      readonly lease: string;
+      readonly caller?: string;
+    };
     result: { readonly revision: number };
   };
   forceRelease: {
@@ -203,7 +209,8 @@ export interface Operations extends ConfigOperations {
   lockInspect: { request: { readonly space: WireQueueSpace; readonly name: string }; result: WireLock };
   lockList: {
     request: { readonly space: WireQueueSpace; readonly prefix?: string };
-    result: { readonly locks: readonly WireLock[] };
+    /** `more`: further locks did not fit into the response. */
+    result: { readonly locks: readonly WireLock[]; readonly more?: true };
   };
   /** Ends a waiting `acquire` of this connection by its request id; that request answers CANCELLED, or its grant if that came first. */
   cancel: { request: { readonly request: number }; result: Record<never, never> };

@@ -26,6 +26,7 @@ import { LocalReads } from './requests/local-reads.js';
 import { RequestExecutor, type ExecutorParts } from './requests/request-executor.js';
 import { WatchHub } from './watch/watch-hub.js';
 import { WatchOpener } from './watch/watch-opener.js';
+import { EvictionWatches } from './locks/eviction-watches.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -86,6 +87,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
 
   // Apply listeners run in this order. A waiter that is woken reads the lease's remaining time and the queue's times.
   const leases = attachLeaseClient(core);
+  const evictions = attachEvictions(core);
   const acquisitions = attachLocks(core, leases);
   attachCompactor(core);
   attachLessor(core);
@@ -95,7 +97,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const executor = new RequestExecutor({
     replica,
     ...configParts(core, past, parts.configFiles),
-    reads: new LocalReads(reader, acquisitions.view, past),
+    reads: new LocalReads(reader, acquisitions.view, past, (feature) => node.clusterVersion.require(feature)),
     leases,
     acquisitions,
     clock,
@@ -113,7 +115,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     administration: attachAdministration(core, status),
     start: () => node.start(),
     stop: () => node.stop(),
-    connect: (link) => new ClientConnection({ executor, watches, limits: options }, link),
+    connect: (link) => new ClientConnection({ executor, watches, evictions, limits: options }, link),
   };
 }
 
@@ -162,6 +164,14 @@ function attachLocks({ node, clock, proposer }: Core, leases: LeaseClient): Acqu
     propose: (commands) => proposer.propose(commands),
     remainingMs: (leaseId) => remainingMsOf(leases, leaseId),
   };
+}
+
+function attachEvictions({ node }: Core): EvictionWatches {
+  const evictions = new EvictionWatches(node.state.reader);
+  node.state.onApply((result) => evictions.applied(result));
+  node.state.onReplaced(() => evictions.replaced());
+  node.awaitCommitsWhile(() => !evictions.isEmpty);
+  return evictions;
 }
 
 function attachCompactor({ node, clock, events, proposer, options }: Core): void {

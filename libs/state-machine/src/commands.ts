@@ -1,6 +1,7 @@
 import type { Key, LeaseId, Revision } from './ids.js';
 import type { KeyRange } from './mvcc/key-range.js';
 import type { ConfigCommand } from './config/config-commands.js';
+import type { LockCommand } from './locks/lock-commands.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
 export type QueueSpace = 'locks' | 'elections';
@@ -60,6 +61,7 @@ export type Command =
   | DeleteOperation
   | TransactionOperation
   | ConfigCommand
+  | LockCommand
   /** Refused as LEASE_EXISTS when the id is or was taken: whoever repeats its own grant sees that it worked, if it lives still. */
   | { readonly type: 'leaseGrant'; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly type: 'leaseRevoke'; readonly leaseId: LeaseId }
@@ -99,7 +101,7 @@ export type Command =
       readonly leaseId: LeaseId;
       readonly onlyIfWaiting: boolean;
     }
-  /** Removes the holder, whoever it is. */
+  /** Removes all holders. */
   | { readonly type: 'queueEvict'; readonly space: QueueSpace; readonly name: string }
   /** Raises the cluster version, which never goes down, and sets the quota (0: unlimited). Proposed by the leader. */
   | { readonly type: 'clusterUpdate'; readonly version: number; readonly quotaBytes: number }

@@ -28,6 +28,7 @@ export type QueueGrant = {
   readonly space: QueueSpace;
   readonly name: string;
   readonly leaseId: LeaseId;
+  readonly caller?: string | undefined;
   readonly fencingToken: Revision;
 };
 

@@ -76,3 +76,6 @@ export {
 } from './config/config-commands.js';
 export { MAX_SCHEMAS, type StoredSchema } from './config/config-schemas.js';
 export { settingValuesOf, type SettingValue } from './config/schema-guard.js';
+export { valueOfHold } from './locks/hold.js';
+export { DEFAULT_CALLER, type LockEnterCommand } from './locks/lock-commands.js';
+export { queueKey, type QueuePlace } from './locks/queue-key.js';

@@ -31,6 +31,10 @@ export type RefusalCode =
    * `createRevision`, which would pass everybody who entered since: delete it and enter again.
    */
   | 'QUEUE_PLACE_LOST'
+  /** The semaphore is in use with the permit count in `revisionDetail`. */
+  | 'PERMITS_MISMATCH'
+  /** The caller holds or awaits the lock through a different request. */
+  | 'LOCK_TERMS_DIFFER'
   | 'SCHEMA_VIOLATION'
   /** The node validated the write against schemas that are no longer current. */
   | 'SCHEMA_CHANGED'
@@ -104,6 +108,8 @@ export type Outcome =
       readonly left: boolean;
       readonly fencingToken: Revision | null;
     }
+  /** Nothing was written: waiting would have closed a cycle through these locks. */
+  | { readonly type: 'deadlock'; readonly revision: Revision; readonly cycle: readonly string[] }
   | { readonly type: 'evicted'; readonly revision: Revision; readonly holder: QueueHolder | null }
   | { readonly type: 'compacted'; readonly revision: Revision; readonly compactRevision: Revision }
   | { readonly type: 'clusterUpdated'; readonly revision: Revision }

@@ -7,6 +7,8 @@ import type { QueueSpace } from './commands.js';
 import type { Behaviour } from './behaviour-flags.js';
 import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
+import type { LockTerms } from './locks/lock-commands.js';
+import type { LockHistoryReader } from './locks/lock-history.js';
 
 /** Everything one log entry did. */
 export type ApplyResult = {
@@ -15,6 +17,8 @@ export type ApplyResult = {
   /** One per transaction that wrote, in revision order. */
   readonly revisions: readonly RevisionEvents[];
   readonly grants: readonly QueueGrant[];
+  /** Queue keys of holders that were removed by anything but their own session or the end of their lease. */
+  readonly evictions?: readonly KeyRecord[];
   readonly leaseChanges: readonly LeaseChange[];
 };
 
@@ -32,6 +36,14 @@ export type QueueEntry = {
   readonly holding: boolean;
   /** 0 for the front. */
   readonly position: number;
+};
+
+export type QueueKeyDetails = {
+  readonly caller: string | undefined;
+  readonly terms: LockTerms;
+  readonly fencingToken: Revision;
+  /** Null while it waits, and for most keys that were granted when they were written. */
+  readonly grantedAtMs: number | null;
 };
 
 export type RangeQuery = {
@@ -69,10 +81,12 @@ export interface StateReader {
   /** The size that the quota limits. */
   readonly dataBytes: number;
   readonly keyCount: number;
+  readonly leaseCount: number;
   /** 16 hex digits; equal on all nodes that have applied the same entries. */
   readonly stateHash: string;
   readonly configHistory: ConfigHistoryReader;
   readonly configSchemas: ConfigSchemasReader;
+  readonly lockHistory: LockHistoryReader;
   get(key: Key): KeyRecord | null;
   /** Refused as COMPACTED or FUTURE_REVISION when `revision` cannot be read. */
   getAt(key: Key, revision: Revision): PastRecord | null | Refusal;
@@ -101,7 +115,10 @@ export interface StateReader {
     space: QueueSpace,
     name: string,
     leaseId: LeaseId,
+    caller?: string,
   ): { readonly holding: boolean; readonly record: KeyRecord } | null;
+  /** Null for a key that stands in no queue. */
+  queueKeyDetails(key: string): QueueKeyDetails | null;
   /** Names of the queues that are not empty and begin with `prefix`, in key order. */
   queueNames(space: QueueSpace, prefix: string): readonly string[];
 }

@@ -17,6 +17,7 @@ import type {
   LeaseInfo,
   PastRangeResult,
   QueueEntry,
+  QueueKeyDetails,
   RangeQuery,
   RangeResult,
   StateReader,
@@ -26,6 +27,8 @@ import type { StateChanges } from './rows/state-rows.js';
 import { dataBytes } from './cluster/quota.js';
 import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
+import type { LockHistoryReader } from './locks/lock-history.js';
+import { termsOf } from './locks/queue.js';
 
 /** Where an entry stands in the log. */
 export type EntryMeta = {
@@ -123,11 +126,14 @@ export class StateMachine implements StateReader {
       proposedAtMs,
       revisions: [],
       grants: [],
+      evictions: [],
+      session: batch?.origin.type === 'session' ? batch.origin.leaseId : null,
       leaseChanges: [],
     };
     const outcomes = batch === null ? [refusal('MALFORMED')] : executeBatch(context, batch);
     this.#isUntidy = true;
-    const { revisions, grants, leaseChanges } = context;
+    const { revisions, grants, leaseChanges, evictions } = context;
+    if (evictions.length > 0) return { outcomes, revisions, grants, leaseChanges, evictions };
     return { outcomes, revisions, grants, leaseChanges };
   }
 
@@ -191,6 +197,10 @@ export class StateMachine implements StateReader {
     return dataBytes(this.#state);
   }
 
+  get leaseCount(): number {
+    return this.#state.leases.size;
+  }
+
   get keyCount(): number {
     return this.#state.keySpace.liveCount({ start: '', end: null });
   }
@@ -205,6 +215,10 @@ export class StateMachine implements StateReader {
 
   get configSchemas(): ConfigSchemasReader {
     return this.#state.configSchemas;
+  }
+
+  get lockHistory(): LockHistoryReader {
+    return this.#state.lockHistory;
   }
 
   get(key: Key): KeyRecord | null {
@@ -263,9 +277,21 @@ export class StateMachine implements StateReader {
     space: QueueSpace,
     name: string,
     leaseId: LeaseId,
+    caller?: string,
   ): { readonly holding: boolean; readonly record: KeyRecord } | null {
-    const member = this.#state.queues.find({ space, name, leaseId });
+    const member = this.#state.queues.find({ space, name, leaseId, caller });
     return member === null ? null : { holding: member.holding, record: member.record };
+  }
+
+  queueKeyDetails(key: string): QueueKeyDetails | null {
+    const member = this.#state.queues.member(key);
+    if (member === null) return null;
+    return {
+      caller: member.place.caller,
+      terms: termsOf(member),
+      fencingToken: member.record.createRevision,
+      grantedAtMs: member.granted?.atMs ?? null,
+    };
   }
 
   queueNames(space: QueueSpace, prefix: string): readonly string[] {

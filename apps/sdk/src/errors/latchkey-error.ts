@@ -31,9 +31,26 @@ export class LockHeldError extends LatchkeyError {
   override readonly name = 'LockHeldError';
   readonly holder: unknown;
 
-  constructor(message: string, info: ErrorInfo & { readonly code?: 'LOCK_HELD' | 'LOCK_WAIT_TIMEOUT' } = {}) {
+  constructor(
+    message: string,
+    info: ErrorInfo & { readonly code?: 'LOCK_HELD' | 'LOCK_WAIT_TIMEOUT' | 'DEADLOCK' } = {},
+  ) {
     super(info.code ?? 'LOCK_HELD', message, { retry: 'safe', ...info });
     this.holder = this.details['holder'] ?? null;
+  }
+}
+
+/** Waiting would never end. It is a kind of `LockHeldError`, which the same call gets when its `waitMs` runs out. */
+export class DeadlockError extends LockHeldError {
+  /** Lock names, from the one requested to one that the caller holds. */
+  readonly cycle: readonly string[];
+
+  constructor(message: string, info: ErrorInfo = {}) {
+    super(message, { retry: 'never', ...info, code: 'DEADLOCK' });
+    // The inherited type of `name` is a literal that programs may rely on.
+    Object.defineProperty(this, 'name', { value: 'DeadlockError' });
+    const { cycle } = this.details;
+    this.cycle = Array.isArray(cycle) ? cycle : [];
   }
 }
 
@@ -136,6 +153,8 @@ export function errorFromBody(body: ErrorBody): LatchkeyError {
     case 'LOCK_HELD':
     case 'LOCK_WAIT_TIMEOUT':
       return new LockHeldError(message, { code, retry, details });
+    case 'DEADLOCK':
+      return new DeadlockError(message, { retry, details });
     case 'UNAVAILABLE':
     case 'OVERLOADED':
       return new UnavailableError(message, { code, retry, details });

@@ -1,10 +1,11 @@
-import type { WireQueueSpace } from '@latchkey/contracts';
+import type { LockKindFields, WireQueueSpace } from '@latchkey/contracts';
 import { LockNotHeldError, SessionLostError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
 
 export type ClaimParts = {
   readonly space: WireQueueSpace;
   readonly name: string;
+  readonly kind: LockKindFields | undefined;
   readonly lease: KeptLease;
   readonly fencingToken: number;
   /** Gives the place back on the cluster. */
@@ -18,6 +19,8 @@ export class Claim {
   readonly fencingToken: number;
   /** Where `HeldClaims` has it. */
   place = -1;
+  /** How many `Lock` objects share it through re-entrance. */
+  users = 0;
   #state: 'held' | 'released' | 'lost' = 'held';
   /** Null after a release: an error is made for who asks, because its stack costs more than the rest of a release. */
   #loss: Error | null = null;
@@ -33,6 +36,10 @@ export class Claim {
     this.#controller ??= new AbortController();
     if (this.#state !== 'held' && !this.#controller.signal.aborted) this.#controller.abort(this.#whyEnded());
     return this.#controller.signal;
+  }
+
+  get isReleased(): boolean {
+    return this.#state === 'released';
   }
 
   get remainingMs(): number {

@@ -1,6 +1,12 @@
-import type { ClientRequest, WireQueueSpace } from '@latchkey/contracts';
-import { ClientClosedError, LockHeldError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
-import type { Clock } from '../ports/clock.js';
+import type { ClientRequest } from '@latchkey/contracts';
+import {
+  ClientClosedError,
+  LatchkeyError,
+  LockHeldError,
+  UnavailableError,
+  hasCode,
+} from '../errors/latchkey-error.js';
+import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { SessionKeeper } from '../session/session-keeper.js';
@@ -9,40 +15,72 @@ import { Claim } from './claim.js';
 import { HeldClaims } from './held-claims.js';
 import type { LocalTurns, Turn } from './local-turns.js';
 import { PlaceWatches } from './place-watches.js';
+import { acquireRequest, MAX_WAIT_MS, releaseRequest, type ClaimPlace, type ClaimRequest } from './claim-request.js';
+import { EvictionWatch } from './eviction-watch.js';
+import { warnOfSelfWait } from './self-wait-warning.js';
 
 /** After `waitMs` the node's answer is waited for so long. */
 export const WAIT_ANSWER_GRACE_MS = 1_000;
 
-/** The longest wait that a node accepts. */
-const MAX_WAIT_MS = 24 * 60 * 60 * 1000;
+/** Refusals after which the request has no queue entry. */
+const CLEAN_REFUSALS = [
+  'LOCK_HELD',
+  'LOCK_WAIT_TIMEOUT',
+  'INVALID_ARGUMENT',
+  'TOO_LARGE',
+  'CLIENT_CLOSED',
+  'DEADLOCK',
+  'PERMITS_MISMATCH',
+  'UPGRADE_REQUIRED',
+] as const;
 
-export type ClaimRequest = {
-  readonly space: WireQueueSpace;
-  readonly name: string;
-  /** 0 = only if it is free; absent = as long as it takes. Counts the wait inside this client too. */
-  readonly waitMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-  readonly owner?: unknown;
-  readonly value?: Uint8Array;
-};
+/** For a caller with a queue entry of its own, which need not wait for the client's other callers. */
+const NO_TURN: Turn = { state: 'asking', leave: () => undefined };
 
 export type ClaimsParts = {
   readonly requests: RequestPort;
   readonly watches: WatchHub;
   readonly clock: Clock;
   readonly turns: LocalTurns;
+  readonly sessionTtlMs: number;
   readonly sessions: Pick<SessionKeeper, 'live' | 'whenReady'>;
 };
 
 /** Takes and gives back places at the front of queues (locks, elections). */
 export class Claims {
+  readonly evictions: EvictionWatch;
+  #callerCount = 0;
   readonly #held = new HeldClaims();
   /** Under which the last claim was granted. */
   #lease: KeptLease | null = null;
   readonly #places: PlaceWatches;
 
   constructor(private readonly parts: ClaimsParts) {
-    this.#places = new PlaceWatches({ ...parts, held: () => this.#held });
+    this.#places = new PlaceWatches({ ...parts, held: () => (this.evictions.isRefused ? this.#held : []) });
+    this.evictions = new EvictionWatch({
+      requests: parts.requests,
+      held: this.#held,
+      refused: () => this.#places.start(),
+    });
+  }
+
+  get heldCount(): number {
+    return this.#held.size;
+  }
+
+  nowMs(): number {
+    return this.parts.clock.nowMs();
+  }
+
+  /** An id that no other queue entry of this client has had. */
+  newCaller(): string {
+    this.#callerCount += 1;
+    return this.#callerCount.toString(36);
+  }
+
+  /** Whether another caller is using the session's own entry in this queue. */
+  hasTurnTaken({ space, name }: ClaimPlace): boolean {
+    return this.parts.turns.stateOf(`${space}/${name}`) !== null;
   }
 
   /**
@@ -73,15 +111,18 @@ export class Claims {
   /** Ends everything that is held; the session that is revoked with it frees the places. */
   close(): void {
     this.#places.stop();
+    this.evictions.disconnected();
     for (const claim of this.#held) claim.lose(new ClientClosedError());
   }
 
   async #acquire(request: ClaimRequest): Promise<Claim> {
     const { waitMs } = request;
     const waitUntilMs = waitMs === undefined ? Number.POSITIVE_INFINITY : this.parts.clock.nowMs() + waitMs;
-    const turn = await this.#enterTurn(request, waitUntilMs);
+    const warning = this.#watchSelfWait(request);
+    let turn = NO_TURN;
     let leaveTurn = true;
     try {
+      if (request.kind === undefined) turn = await this.#enterTurn(request, waitUntilMs);
       for (;;) {
         const lease = this.parts.sessions.live ?? (await this.#nextSession(request, waitUntilMs));
         const outcome = await this.#askOnce({ request, lease, waitUntilMs, turn });
@@ -98,8 +139,16 @@ export class Claims {
       }
       throw error;
     } finally {
+      warning?.cancel();
       if (leaveTurn) turn.leave();
     }
+  }
+
+  #watchSelfWait(request: ClaimRequest): Timer | null {
+    const { clock, sessionTtlMs } = this.parts;
+    if (request.space !== 'locks' || (request.waitMs ?? Number.POSITIVE_INFINITY) <= sessionTtlMs) return null;
+    const mayWaitForSelf = this.#callerCount > 0 || this.hasTurnTaken(request);
+    return mayWaitForSelf ? warnOfSelfWait(request, this.#held, clock, sessionTtlMs) : null;
   }
 
   /** That another caller of this client has the turn does not yet say that the lock is held: the cluster may be down. */
@@ -170,7 +219,7 @@ export class Claims {
       if (signal?.aborted === true) call.cancel();
       const { fencingToken } = await call.result;
       // Answered, but too late to be relied on.
-      if (!lease.isLive) return 'askAgain';
+      if (!lease.isLive || this.evictions.isEvicted(lease, fencingToken)) return 'askAgain';
       return this.#hold(request, lease, { fencingToken, turn });
     } catch (error) {
       if (hasCode(error, 'SESSION_LOST', 'LEASE_NOT_FOUND')) {
@@ -183,8 +232,13 @@ export class Claims {
       if (hasCode(error, 'LOCK_WAIT_TIMEOUT') && (request.waitMs ?? 0) > MAX_WAIT_MS) {
         if (this.parts.clock.nowMs() < waitUntilMs) return 'askAgain';
       }
-      if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'INVALID_ARGUMENT', 'TOO_LARGE', 'CLIENT_CLOSED'))
-        throw error;
+      if (request.kind !== undefined && isFromOldNode(error))
+        throw new LatchkeyError(
+          'UPGRADE_REQUIRED',
+          `${request.name}: this kind of lock needs Latchkey 0.2 on every node`,
+          { cause: error },
+        );
+      if (hasCode(error, ...CLEAN_REFUSALS)) throw error;
       if (signal?.aborted === true) throw new UnsettledClaim(lease, signal.reason);
       // Taken away while it waited; or the answer to an earlier sending was lost, and said that the wait was over.
       if (hasCode(error, 'LOCK_NOT_HELD') && error.retry === 'safe') return 'askAgain';
@@ -205,6 +259,7 @@ export class Claims {
     const claim = new Claim({
       space,
       name,
+      kind: request.kind,
       lease,
       fencingToken: grant.fencingToken,
       giveBack: (given) => this.#giveBack(given, grant.turn),
@@ -216,7 +271,7 @@ export class Claims {
     grant.turn.state = 'held';
     this.#endWithLease(lease);
     this.#held.add(claim);
-    this.#places.start();
+    if (this.evictions.isRefused) this.#places.start();
     return claim;
   }
 
@@ -224,6 +279,7 @@ export class Claims {
   #endWithLease(lease: KeptLease): void {
     if (this.#lease === lease) return;
     this.#lease = lease;
+    this.evictions.follow(lease);
     lease.onLost((error) => {
       for (const claim of this.#held) if (claim.parts.lease === lease) claim.lose(error);
     });
@@ -232,15 +288,15 @@ export class Claims {
   async #giveBack(claim: Claim, turn: Turn): Promise<void> {
     this.#held.delete(claim);
     turn.state = 'asking';
-    const { space, name, lease } = claim.parts;
+    const { lease } = claim.parts;
     // Lost while the signal was heard. All requests under it are settled, and nobody would settle one more.
     if (!lease.isLive) return turn.leave();
     try {
-      await this.parts.requests.call({ op: 'release', space, name, lease: lease.id }, { session: lease.id });
+      await this.parts.requests.call(releaseRequest(claim.parts, lease), { session: lease.id });
     } catch (error) {
       if (isGoneAnyway(error)) return turn.leave();
       // The next caller's turn comes when it is certain that this one's place is gone.
-      void this.#leaveQueue({ space, name }, lease, turn);
+      void this.#leaveQueue(claim.parts, lease, turn);
       throw error;
     }
     turn.leave();
@@ -250,17 +306,20 @@ export class Claims {
    * Repeats the release until it is answered or the session is over. It comes after the request whose place it gives back, even if that is still on
    * its way by a leader that hung; otherwise "not held" would be true only until it arrives.
    */
-  async #leaveQueue(place: Pick<ClaimRequest, 'space' | 'name'>, lease: KeptLease, turn: Turn): Promise<void> {
-    const { space, name } = place;
+  async #leaveQueue(place: ClaimPlace, lease: KeptLease, turn: Turn): Promise<void> {
+    const { name } = place;
     turn.state = 'leaving';
     try {
       if (!lease.isLive) return;
-      await this.parts.requests.call(
-        { op: 'release', space, name, lease: lease.id },
-        { session: lease.id, deadlineMs: Number.POSITIVE_INFINITY, afterAllEarlier: true },
-      );
+      await this.parts.requests.call(releaseRequest(place, lease), {
+        session: lease.id,
+        deadlineMs: Number.POSITIVE_INFINITY,
+        afterAllEarlier: true,
+      });
     } catch (error) {
       if (isGoneAnyway(error) || !lease.isLive) return;
+      // Where the release is not understood, the acquire was not either.
+      if (hasCode(error, 'UPGRADE_REQUIRED', 'INVALID_ARGUMENT') && place.kind !== undefined) return;
       // A refusal of this kind would come again. Only the end of the session can free the place for sure.
       lease.lose(`${name} could not be released: ${String(error)}`);
     } finally {
@@ -283,23 +342,6 @@ function isGoneAnyway(error: unknown): boolean {
   return hasCode(error, 'LOCK_NOT_HELD', 'SESSION_LOST', 'LEASE_NOT_FOUND', 'CLIENT_CLOSED');
 }
 
-function acquireRequest(
-  request: ClaimRequest,
-  lease: KeptLease,
-  leftMs: number,
-): ClientRequest & { readonly op: 'acquire' } {
-  const { space, name, owner, value } = request;
-  const waitMs = request.waitMs === Number.POSITIVE_INFINITY ? undefined : request.waitMs;
-  // A repeat of a waiting request never says 0: that would ask another question than the one that may have been queued already.
-  const wait =
-    waitMs === undefined ? {} : { waitMs: waitMs === 0 ? 0 : Math.min(MAX_WAIT_MS, Math.max(1, Math.ceil(leftMs))) };
-  return {
-    op: 'acquire',
-    space,
-    name,
-    lease: lease.id,
-    ...wait,
-    ...(owner === undefined ? {} : { owner }),
-    ...(value === undefined ? {} : { value }),
-  };
+function isFromOldNode(error: unknown): boolean {
+  return hasCode(error, 'INVALID_ARGUMENT') && error.message.endsWith('unknown field');
 }

@@ -7,6 +7,10 @@ import type { Claim } from './claim.js';
 export class HeldClaims implements Iterable<Claim> {
   readonly #claims: Claim[] = [];
 
+  get size(): number {
+    return this.#claims.length;
+  }
+
   add(claim: Claim): void {
     claim.place = this.#claims.length;
     this.#claims.push(claim);

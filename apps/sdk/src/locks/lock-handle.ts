@@ -1,10 +1,14 @@
-import type { WireLock } from '@latchkey/contracts';
+import type { LockHold, LockKindFields, WireLock } from '@latchkey/contracts';
 import { fromJsonBytes, toJsonBytes } from '../kv/text-codec.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { optionCheck, warnOnce } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { Claims } from './claims.js';
 import { Lock } from './lock.js';
+import { enclosingClaims, runHolding } from './call-chain.js';
+import type { ClaimRequest } from './claim-request.js';
+import type { Claim } from './claim.js';
+import { acquireNested, covers } from './nested-acquire.js';
 
 export type AcquireOptions = {
   /** How long to wait for others; 0 = not at all; absent = as long as it takes. Waiting inside this client counts. */
@@ -15,36 +19,54 @@ export type AcquireOptions = {
   readonly owner?: unknown;
 };
 
+export type SemaphoreAcquireOptions = AcquireOptions & {
+  /** How many permits to take. Default: 1. */
+  readonly weight?: number;
+};
+
+/** What a handle acquires. `kind` is absent for a plain exclusive lock. */
+export type LockSpec = {
+  readonly reentrant: boolean;
+  readonly kind: LockKindFields | undefined;
+  readonly defaults: AcquireOptions | undefined;
+};
+
 export type LockContext = { readonly signal: AbortSignal; readonly fencingToken: number; readonly lock: Lock };
 
 const checkAcquire = optionCheck<AcquireOptions>('acquire', { waitMs: true, signal: true, owner: true });
+const checkWeighted = optionCheck<SemaphoreAcquireOptions>('acquire', {
+  waitMs: true,
+  signal: true,
+  owner: true,
+  weight: true,
+});
 
-/** A lock by its name: `latchkey.lock('orders/42')`. Costs nothing until it is used. */
-export class LockHandle {
+/** A lock of any kind, by its name: `latchkey.lock('orders/42')`. Costs nothing until it is used. */
+export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
   constructor(
     readonly name: string,
     private readonly claims: Claims,
     private readonly requests: RequestPort,
+    private readonly spec: LockSpec,
   ) {}
 
   /**
    * Waits in line, first come first served. Survives the loss of nodes and, while it waits, of the session.
-   * @throws LockHeldError when `waitMs` is over; UnavailableError when no node answers; the signal's reason when it aborts
+   * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node answers; the signal's reason when it aborts
    */
-  async acquire(options: AcquireOptions = {}): Promise<Lock> {
-    checkAcquire(options);
-    const { name } = this;
-    const { waitMs, signal } = options;
-    const owner = options.owner === undefined ? undefined : plainJson(options.owner);
-    return new Lock(name, await this.claims.acquire({ space: 'locks', name, waitMs, signal, owner }));
+  async acquire(options?: Options): Promise<Lock> {
+    const claim = this.#claim(options);
+    return new Lock(this.name, claim instanceof Promise ? await claim : claim);
   }
 
   /** The lock if it is free now, else null. */
-  async tryAcquire(options: Omit<AcquireOptions, 'waitMs'> = {}): Promise<Lock | null> {
-    if (Object.hasOwn(options, 'waitMs'))
+  async tryAcquire(options?: Omit<Options, 'waitMs'>): Promise<Lock | null> {
+    const given: object = options ?? {};
+    if (Object.hasOwn(given, 'waitMs'))
       warnOnce('LATCHKEY_UNKNOWN_OPTION', 'tryAcquire() ignores "waitMs"; use acquire() to wait');
     try {
-      return await this.acquire({ ...options, waitMs: 0 });
+      const claim = this.#claim({ ...given, waitMs: 0 });
+      return new Lock(this.name, claim instanceof Promise ? await claim : claim);
     } catch (error) {
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) return null;
       throw error;
@@ -55,13 +77,14 @@ export class LockHandle {
    * Acquires, runs, releases. The function must watch `signal`: it aborts when the lock is lost. An error of the function is thrown
    * as it is, whatever release does; a release that cannot be confirmed goes on in the background.
    */
-  async run<Result>(
-    work: (context: LockContext) => Promise<Result> | Result,
-    options: AcquireOptions = {},
-  ): Promise<Result> {
-    const lock = await this.acquire(options);
+  async run<Result>(work: (context: LockContext) => Promise<Result> | Result, options?: Options): Promise<Result> {
+    const pending = this.#claim(options);
+    const claim = pending instanceof Promise ? await pending : pending;
+    const lock = new Lock(this.name, claim);
     try {
-      return await work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
+      return await runHolding(this.claims, claim, () =>
+        work({ signal: lock.signal, fencingToken: lock.fencingToken, lock }),
+      );
     } finally {
       await lock[Symbol.asyncDispose]();
     }
@@ -70,6 +93,38 @@ export class LockHandle {
   /** Who holds it, who waits, since when. */
   inspect(): Promise<WireLock> {
     return this.requests.call({ op: 'lockInspect', space: 'locks', name: this.name });
+  }
+
+  /** Who holds and held it, when, and why each hold ended; newest first. At most the last 100 finished holds. */
+  async history(): Promise<readonly LockHold[]> {
+    return (await this.requests.call({ op: 'lockHistory', name: this.name })).holds;
+  }
+
+  /** A re-entered claim is returned synchronously: the outer call could release it during an `await`. */
+  #claim(options: SemaphoreAcquireOptions = {}): Claim | Promise<Claim> {
+    const { defaults } = this.spec;
+    const request = this.#request(defaults === undefined ? options : { ...defaults, ...options });
+    const chain = enclosingClaims(this.claims);
+    const held = this.spec.reentrant ? chain.find(({ parts }) => covers(parts, request)) : undefined;
+    if (held !== undefined) {
+      request.signal?.throwIfAborted();
+      held.assertHeld();
+      return held;
+    }
+    return chain.length === 0 || request.waitMs === 0
+      ? this.claims.acquire(request)
+      : acquireNested(this.claims, request, chain);
+  }
+
+  #request(options: SemaphoreAcquireOptions): ClaimRequest {
+    const isSemaphore = this.spec.kind?.mode === 'semaphore';
+    (isSemaphore ? checkWeighted : checkAcquire)(options);
+    const { waitMs, signal, weight = 1 } = options;
+    const owner = options.owner === undefined ? undefined : plainJson(options.owner);
+    const kind =
+      this.spec.kind &&
+      Object.assign({ caller: this.claims.newCaller() }, this.spec.kind, isSemaphore ? { weight } : null);
+    return { space: 'locks', name: this.name, waitMs, signal, owner, kind };
   }
 }
 

@@ -21,6 +21,7 @@ export type PlaceWatchesParts = {
 };
 
 /**
+ * The fallback for a node that does not push evictions.
  * Notices that a place was taken away while its lease lives on: by a forced release, or by whoever deleted or overwrote its key. Locks come and
  * go by the thousand in a second, so one costs nothing here until it has been held for a while; what happened to it until then is found out then.
  */
@@ -72,7 +73,8 @@ export class PlaceWatches {
   /** Resolves when it is, or when the claim has ended in another way. */
   async #isTakenAway({ parts, fencingToken, signal }: Claim): Promise<boolean> {
     const { requests, watches } = this.parts;
-    const key = `${parts.space}/${parts.name}/${parts.lease.id}`;
+    const suffix = parts.kind?.caller === undefined ? '' : `.${parts.kind.caller}`;
+    const key = `${parts.space}/${parts.name}/${parts.lease.id}${suffix}`;
     const isPlace = (record: WireRecord): boolean =>
       record.createRevision === fencingToken && record.lease === parts.lease.id;
     // Read first: a watch from the grant on would have the node search all that was written since.

@@ -36,6 +36,8 @@ export const OPERATION_KINDS: Readonly<Record<OperationName, OperationKind>> = {
   leaseList: 'read',
   lockInspect: 'read',
   lockList: 'read',
+  lockHistory: 'read',
+  watchEvictions: 'connection',
   status: 'read',
   cancel: 'connection',
   watch: 'connection',

@@ -17,7 +17,9 @@ const ANY_JSON = {
 const LIST_OF_OBJECTS = { type: 'array', items: { type: 'object', additionalProperties: true } };
 
 /** What a validation rule says about a property, in the words of OpenAPI. */
-function schemaOf(rules: readonly { readonly name?: string; readonly constraints?: unknown }[]): object {
+function schemaOf(
+  rules: readonly { readonly name?: string; readonly constraints?: unknown; readonly each?: boolean }[],
+): object {
   let type: 'string' | 'integer' | null = null;
   const limits: Record<string, unknown> = {};
   for (const { name, constraints } of rules) {
@@ -31,6 +33,7 @@ function schemaOf(rules: readonly { readonly name?: string; readonly constraints
     if (name === 'isIn') limits['enum'] = first;
     if (name === 'matches' && first instanceof RegExp) limits['pattern'] = first.source;
   }
+  if (rules.some(({ each }) => each) && type !== null) return { type: 'array', items: { ...limits, type } };
   return type === null ? ANY_JSON : { ...limits, type };
 }
 

@@ -59,8 +59,8 @@ describe('the description of the HTTP interface', () => {
     expect(AcquireLockBody?.properties['owner']).toEqual(ANY_JSON);
   });
 
-  it('lists schemas, and no elections', () => {
-    expect(document.info.description).not.toContain('election');
+  it('lists schemas and elections', () => {
+    expect(Object.keys(document.paths)).toContain('/v1/elections/{name}/campaign');
     expect(Object.keys(document.paths)).toContain('/v1/config/{namespace}/schema');
   });
 });

@@ -11,8 +11,8 @@ export function buildOpenApiDocument(app: INestApplication): object {
   const config = new DocumentBuilder()
     .setTitle('Latchkey')
     .setDescription(
-      'Locks with fencing tokens, leases and live configuration. Errors are {code, message, retry, details}. ' +
-        'Keys and lock names may contain slashes. To pass any name unambiguously, put - in the path and the name in ?key= (locks: ?name=).',
+      'Locks with fencing tokens, elections, leases and live configuration. Errors are {code, message, retry, details}. ' +
+        'Keys and lock names may contain slashes. To pass any name unambiguously, put - in the path and the name in ?key= (locks and elections: ?name=).',
     )
     .setVersion(VERSION)
     .build();

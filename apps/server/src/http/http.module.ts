@@ -16,6 +16,9 @@ import { OpenStreams } from './open-streams.js';
 import { StatusController } from './status.controller.js';
 import { UnreadAnswers } from './unread-answers.js';
 import { WatchController } from './watch.controller.js';
+import { ElectionsController } from './elections.controller.js';
+import { WaitingAcquires } from './waiting-acquires.js';
+import { LeaderStreams } from './leader-streams.js';
 
 @Module({
   imports: [MetricsModule],
@@ -30,9 +33,12 @@ import { WatchController } from './watch.controller.js';
     LayersController,
     LeasesController,
     LocksController,
+    ElectionsController,
   ],
   providers: [
     HttpRequests,
+    LeaderStreams,
+    WaitingAcquires,
     { provide: UnreadAnswers, useFactory: () => new UnreadAnswers() },
     {
       provide: OpenStreams,

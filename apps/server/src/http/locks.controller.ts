@@ -1,35 +1,25 @@
 import type { ServerResponse } from 'node:http';
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
-import { AcquireLockBody, ListLocksQuery, ReleaseLockBody, type WireLock } from '@latchkey/contracts';
-import { wireError, type Acquisition } from '@latchkey/node-service';
+import { AcquireAllBody, AcquireLockBody, ListLocksQuery, ReleaseLockBody, type WireLock } from '@latchkey/contracts';
 import { HttpRequests } from './http-requests.js';
 import { forceRelease } from './preconditions/conditional-release.js';
 import { ABSENT, type WriteHeaders } from './preconditions/entity-tags.js';
 import { ConditionalWrite, EntityTag } from './preconditions/preconditions.interceptor.js';
 import { validated } from './validated.js';
+import { WaitingAcquires } from './waiting-acquires.js';
 
 const SPACE = 'locks';
 
 @Controller('v1/locks')
 export class LocksController {
-  private readonly waiting = new Set<Acquisition>();
-  private isStopping = false;
-
-  constructor(@Inject(HttpRequests) private readonly requests: HttpRequests) {}
-
-  /**
-   * From here on nobody waits for a lock at this node. To be called while it still reaches its clients and the log: who is only cut off
-   * leaves a place behind, and may be granted a lock without knowing.
-   */
-  endWaits(): void {
-    this.isStopping = true;
-    for (const acquisition of this.waiting) acquisition.cancel('UNAVAILABLE');
-  }
+  constructor(
+    @Inject(HttpRequests) private readonly requests: HttpRequests,
+    @Inject(WaitingAcquires) private readonly waiting: WaitingAcquires,
+  ) {}
 
   @Get()
   async list(@Query(validated(ListLocksQuery)) { prefix }: ListLocksQuery): Promise<{ locks: readonly WireLock[] }> {
-    const { locks } = await this.requests.ask('lockList', { space: SPACE, prefix });
-    return { locks };
+    return this.requests.ask('lockList', { space: SPACE, prefix });
   }
 
   @Get(':name')
@@ -38,47 +28,51 @@ export class LocksController {
     return this.requests.ask('lockInspect', { space: SPACE, name });
   }
 
+  @Get(':name/history')
+  async history(@Param('name') name: string): Promise<object> {
+    return this.requests.ask('lockHistory', { name });
+  }
+
+  /** Releasing any one of the locks releases all. */
+  @Post('-/acquire-all')
+  @HttpCode(200)
+  async acquireAll(
+    @Body(validated(AcquireAllBody)) { names: [name, ...otherNames], ...fields }: AcquireAllBody,
+    @Headers('idempotency-key') idempotencyKey: string | undefined,
+    @Res({ passthrough: true }) response: ServerResponse,
+  ): Promise<object> {
+    return this.waiting.acquire({ ...fields, space: SPACE, name, otherNames }, idempotencyKey, response);
+  }
+
   /** Waits at most `waitMs`. A client that hangs up does not wait any longer. */
   @Post(':name/acquire')
   @HttpCode(200)
   async acquire(
     @Param('name') name: string,
-    @Body(validated(AcquireLockBody)) { lease, waitMs, owner }: AcquireLockBody,
+    @Body(validated(AcquireLockBody)) { mode, ...fields }: AcquireLockBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
     @Res({ passthrough: true }) response: ServerResponse,
   ): Promise<object> {
-    // It may have hung up while its body was unpacked: nothing would end its wait any more.
-    if (response.destroyed) throw wireError('CANCELLED', 'the client disconnected; request not executed');
-    return this.requests.ask(
-      'acquire',
-      { space: SPACE, name, lease, waitMs: waitMs ?? 0, owner: owner ?? undefined },
-      { idempotencyKey, onWaiting: (acquisition) => this.waitFor(acquisition, response) },
-    );
+    const implied = typeof fields.permits === 'number' ? 'semaphore' : null;
+    // An explicit `exclusive` is the plain lock, which every cluster version has.
+    const kind = mode === 'exclusive' ? null : (mode ?? implied);
+    return this.waiting.acquire({ ...fields, space: SPACE, name, mode: kind }, idempotencyKey, response);
   }
 
   @Post(':name/release')
   @HttpCode(200)
   async release(
     @Param('name') name: string,
-    @Body(validated(ReleaseLockBody)) { lease }: ReleaseLockBody,
+    @Body(validated(ReleaseLockBody)) { lease, caller }: ReleaseLockBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    return this.requests.ask('release', { space: SPACE, name, lease }, { idempotencyKey });
+    return this.requests.ask('release', { space: SPACE, name, lease, caller: caller ?? undefined }, { idempotencyKey });
   }
 
-  /** Takes the lock from its holder; with `If-Match`, only from the holder with that fencing token. */
+  /** Takes the lock from all of its holders; with `If-Match`, only from the holder with that fencing token. */
   @Delete(':name')
   @ConditionalWrite()
   async forceRelease(@Param('name') name: string, @Headers() headers: WriteHeaders): Promise<object> {
     return forceRelease(this.requests, name, headers);
-  }
-
-  private waitFor(acquisition: Acquisition, response: ServerResponse): void {
-    this.waiting.add(acquisition);
-    if (this.isStopping) acquisition.cancel('UNAVAILABLE');
-    response.once('close', () => {
-      this.waiting.delete(acquisition);
-      acquisition.cancel();
-    });
   }
 }

@@ -19,7 +19,8 @@ const NAMED_ROUTES: readonly NamedRoutes[] = [
     actions: ['history', 'rollback'],
     reserved: ['watch', 'schema'],
   },
-  { base: /^\/v1\/locks\//i, parameter: 'name', actions: ['acquire', 'release'] },
+  { base: /^\/v1\/locks\//i, parameter: 'name', actions: ['acquire', 'release', 'history'] },
+  { base: /^\/v1\/elections\//i, parameter: 'name', actions: ['campaign', 'proclaim', 'resign', 'watch'] },
 ];
 
 const PLACEHOLDER = '-';

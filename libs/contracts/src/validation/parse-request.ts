@@ -20,13 +20,15 @@ import {
 import { InvalidRequest, refuse } from './invalid-request.js';
 import type { RequestLimits } from './request-limits.js';
 import { CONFIG_CHECKS } from './check-config.js';
+import { checkCaller, checkLockKind, hasLockKind, LOCK_KIND_FIELDS } from './check-lock-kind.js';
 
 type Check = (fields: Fields, limits: RequestLimits) => void;
 
 const LEASE_TTLS = { min: MIN_LEASE_TTL_MS, max: MAX_LEASE_TTL_MS };
 const WAITS = { min: 0, max: MAX_WAIT_MS };
 const SPACES = ['locks', 'elections'];
-const ACQUIRE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'waitMs', 'owner', 'value']);
+const ACQUIRE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'waitMs', 'owner', 'value', ...LOCK_KIND_FIELDS]);
+const RELEASE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'caller']);
 const WATCH_FIELDS = new Set(['op', 'range', 'fromRevision', 'previous']);
 const LIST_FIELDS = new Set(['op', 'space', 'prefix']);
 const HISTORY_FIELDS = new Set(['op', 'key', 'beforeRevision']);
@@ -49,6 +51,7 @@ function checkAcquire(fields: Fields, limits: RequestLimits): void {
   checkSpace(fields['space'], 'space');
   checkQueueName(fields['name'], 'name');
   checkLeaseId(fields['lease'], 'lease');
+  if (hasLockKind(fields)) checkLockKind(fields);
   if (fields['waitMs'] !== undefined) checkInteger(fields['waitMs'], 'waitMs', WAITS);
   if (fields['owner'] !== undefined) {
     if (fields['space'] !== 'locks') refuse('owner', 'is for locks; an election has a value');
@@ -83,7 +86,15 @@ const CHECKS: Readonly<Record<OperationName, Check>> = {
   leaseInfo: exactly({ id: checkLeaseId }),
   leaseList: exactly({}),
   acquire: checkAcquire,
-  release: exactly({ space: checkSpace, name: checkQueueName, lease: checkLeaseId }),
+  release: (fields) => {
+    checkNoOthers(fields, RELEASE_FIELDS, '');
+    checkSpace(fields['space'], 'space');
+    checkQueueName(fields['name'], 'name');
+    checkLeaseId(fields['lease'], 'lease');
+    checkCaller(fields, fields['name']);
+  },
+  lockHistory: exactly({ name: checkQueueName }),
+  watchEvictions: exactly({ lease: checkLeaseId }),
   forceRelease: exactly({ space: checkSpace, name: checkQueueName }),
   lockInspect: exactly({ space: checkSpace, name: checkQueueName }),
   lockList: (fields) => {

@@ -363,7 +363,7 @@ describe('looking at a lock', () => {
     expect(after.holders.map(({ lease }) => lease)).toEqual([WAITER]);
     // It holds since the release, which is later than when it began to wait.
     expect(after.holders[0]?.sinceMs).toBeLessThan(before.queue[0]?.waitedMs ?? 0);
-    expect(view.list('locks', 'orders/')).toEqual([after]);
-    expect(view.list('locks', 'other')).toEqual([]);
+    expect(view.list('locks', 'orders/')).toEqual({ locks: [after] });
+    expect(view.list('locks', 'other')).toEqual({ locks: [] });
   });
 });

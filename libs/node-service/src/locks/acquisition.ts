@@ -1,20 +1,14 @@
 import { errorBody, type AcquireRequest, type AcquireResult, type ErrorBody } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
-import {
-  leaseId,
-  type ApplyResult,
-  type Command,
-  type LeaseId,
-  type Outcome,
-  type StateReader,
-} from '@latchkey/state-machine';
-import { bytesOfText } from '../wire/key-text.js';
+import type { ApplyResult, Command, LeaseId, Outcome, StateReader } from '@latchkey/state-machine';
+import { textOfBytes } from '../wire/key-text.js';
 import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
 import { leaveQueue } from './leave-queue.js';
 import type { LockView } from './lock-view.js';
 import { hadLock } from './past-holding.js';
 import type { QueuePlace } from './queue-place.js';
 import type { Waiter, Waiters } from './waiters.js';
+import { placeOfAcquire } from './lock-command.js';
 
 export type AcquireReply = {
   readonly granted: (result: AcquireResult) => void;
@@ -60,10 +54,10 @@ export class Acquisition implements Waiter {
 
   constructor(
     private readonly parts: AcquisitionParts,
-    request: AcquireRequest,
+    private readonly request: AcquireRequest,
     private readonly reply: AcquireReply,
   ) {
-    this.place = { space: request.space, name: bytesOfText(request.name), leaseId: leaseId(request.lease) };
+    this.place = placeOfAcquire(request);
     this.waitMs = request.waitMs ?? null;
   }
 
@@ -76,6 +70,8 @@ export class Acquisition implements Waiter {
     const { space, name, leaseId: lease } = this.place;
     const { reader } = this.parts;
     if (this.waitMs !== null && this.waitMs < MIN_PATIENT_WAIT_MS) return false;
+    // Others in the queue need not be in its way.
+    if (this.place.caller !== undefined) return false;
     return reader.queueLength(space, name) > 0 && reader.queueEntry(space, name, lease) === null;
   }
 
@@ -84,11 +80,18 @@ export class Acquisition implements Waiter {
     if (this.isAnswered) return;
     switch (outcome.type) {
       case 'refused':
-        return this.fail(errorBodyOfRefusal(outcome));
+        return this.fail(
+          outcome.code === 'PERMITS_MISMATCH'
+            ? permitsMismatch(this.request, outcome.revisionDetail)
+            : errorBodyOfRefusal(outcome),
+        );
+      case 'deadlock':
+        return this.fail(deadlock(outcome.cycle.map(textOfBytes)));
       case 'held': {
         const holder = this.parts.view.holder(this.place.space, this.place.name, outcome.holder);
+        const other = holder.lease === this.place.leaseId ? 'caller' : 'lease';
         return this.fail(
-          errorBody('LOCK_HELD', 'the lock is held by another lease', { holder, currentRevision: outcome.revision }),
+          errorBody('LOCK_HELD', `the lock is held by another ${other}`, { holder, currentRevision: outcome.revision }),
         );
       }
       case 'acquired':
@@ -111,7 +114,7 @@ export class Acquisition implements Waiter {
       outcome.type === 'held'
         ? outcome.revision < reader.revision
         : outcome.type === 'queued' &&
-          reader.queueEntry(space, name, lease) === null &&
+          reader.queueEntry(space, name, lease, this.place.caller) === null &&
           hadLock(reader, this.place, outcome.createRevision) === false;
     if (isOutdated && this.cancelledAs === null) void this.enterAnew(command);
     else this.entered(outcome);
@@ -131,7 +134,7 @@ export class Acquisition implements Waiter {
   recheck(): void {
     if (this.isAnswered) return;
     const { space, name, leaseId: lease } = this.place;
-    const entry = this.parts.reader.queueEntry(space, name, lease);
+    const entry = this.parts.reader.queueEntry(space, name, lease, this.place.caller);
     if (entry === null) {
       // While leaving, the outcome of that tells why the place is gone.
       if (this.phase !== 'leaving') this.fail(this.lostPlace());
@@ -216,4 +219,16 @@ export class Acquisition implements Waiter {
     this.timer = null;
     this.parts.waiters.remove(this);
   }
+}
+
+function permitsMismatch({ name, permits: requested }: AcquireRequest, permits: number | null): ErrorBody {
+  const message = `semaphore ${JSON.stringify(name)} is in use with ${permits} permits, not ${requested}; the count can change once it has no holders or waiters`;
+  return errorBody('PERMITS_MISMATCH', message, { permits, requested });
+}
+
+function deadlock(cycle: readonly string[]): ErrorBody {
+  const path = [cycle.at(-1), ...cycle].map((name) => JSON.stringify(name)).join(' -> ');
+  return errorBody('DEADLOCK', `deadlock: waiting would close the cycle ${path}; release the locks held and retry`, {
+    cycle,
+  });
 }

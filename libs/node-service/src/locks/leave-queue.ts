@@ -2,6 +2,7 @@ import { ReplicaError, type Clock } from '@latchkey/replica';
 import type { ApplyResult, Command, Outcome, StateReader } from '@latchkey/state-machine';
 import type { QueuePlace } from './queue-place.js';
 import type { Waiters } from './waiters.js';
+import { leaveCommand } from './lock-command.js';
 
 export type LeavingParts = {
   readonly clock: Clock;
@@ -30,11 +31,11 @@ export async function leaveQueue(
   onFailed: () => void,
 ): Promise<Outcome | null> {
   const placedAt = (): number | undefined =>
-    reader.queueEntry(place.space, place.name, place.leaseId)?.record.createRevision;
+    reader.queueEntry(place.space, place.name, place.leaseId, place.caller)?.record.createRevision;
   let leavingPlacedAt = placedAt();
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
     try {
-      const { outcomes } = await propose([{ type: 'queueLeave', ...place, onlyIfWaiting: true }]);
+      const { outcomes } = await propose([leaveCommand(place, true)]);
       return outcomes[0] ?? null;
     } catch (error) {
       if (!(error instanceof ReplicaError)) throw error;

@@ -34,7 +34,8 @@ describe('elections whose candidates proclaim much', () => {
 
   it('are listed as far as they fit in an answer', () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
-    const locks = contested(...names).list('elections', '');
+    const { locks, more } = contested(...names).list('elections', '');
+    expect([more, locks[0]?.more]).toEqual([true, true]);
     const entries = locks.flatMap(({ holders, queue }) => [...holders, ...queue]);
     expect(entries.length).toBeGreaterThan(0);
     expect(entries.length * VALUE_BYTES).toBeLessThan(MAX_ANSWER_BYTES);

@@ -6,10 +6,11 @@ import { placeKey, type QueuePlace } from './queue-place.js';
  * @param createRevision of the place: its lease may have been in this queue several times
  */
 export function hadLock(
-  reader: Pick<StateReader, 'history' | 'range'>,
+  reader: Pick<StateReader, 'history' | 'range' | 'lockHistory'>,
   place: QueuePlace,
   createRevision: Revision,
 ): boolean | null {
+  if (place.caller !== undefined) return reader.lockHistory.wasHeld(place.name, createRevision);
   const versions = reader.history(key(placeKey(place)));
   const first = versions.findIndex(({ record }) => record?.createRevision === createRevision);
   const end = first === -1 ? undefined : versions.slice(first).find(({ record }) => record === null);

@@ -1,11 +1,6 @@
-import type { LeaseId, QueueSpace } from '@latchkey/state-machine';
-
-/** One lease's place in one queue. `name` as bytes (see `key-text.ts`). */
-export type QueuePlace = { readonly space: QueueSpace; readonly name: string; readonly leaseId: LeaseId };
+export { queueKey as placeKey, type QueuePlace } from '@latchkey/state-machine';
 
 const LEASE_ID_DIGITS = 16;
-
-export const placeKey = ({ space, name, leaseId }: QueuePlace): string => `${space}/${name}/${leaseId}`;
 
 export const isQueueKey = (key: string): boolean => key.startsWith('locks/') || key.startsWith('elections/');
 

@@ -18,6 +18,8 @@ export class QueueTimes {
     if (first === undefined) return;
     // Before the events: whoever has held and left within this entry is to be forgotten.
     for (const grant of grants) {
+      // The state has the grant times of these.
+      if (grant.caller !== undefined) continue;
       const createRevision = grant.fencingToken;
       if (createRevision < first.revision) this.times.set(placeKey(grant), { createRevision, atMs: proposedAtMs });
     }

@@ -10,6 +10,8 @@ export function answerBytes(result: ClientResult): number {
   if ('records' in result) return sum(result.records, recordBytes);
   if ('versions' in result) return sum(result.versions, ({ record }) => recordBytes(record));
   if ('holders' in result) return lockBytes(result);
+  if ('holds' in result) return JSON.stringify(result.holds).length;
+  if ('fencingTokens' in result) return 8 * (result.fencingTokens?.length ?? 0);
   if ('locks' in result) return sum(result.locks, lockBytes);
   if ('leases' in result) return result.leases.length * RECORD_OVERHEAD_BYTES;
   if ('keys' in result) return sum(result.keys, (key) => key.length);

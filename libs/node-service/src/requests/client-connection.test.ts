@@ -14,6 +14,7 @@ import type { Acquisition } from '../locks/acquisition.js';
 import type { WatchOpener } from '../watch/watch-opener.js';
 import { answerBytes } from './answer-bytes.js';
 import { ClientConnection } from './client-connection.js';
+import type { EvictionWatches } from '../locks/eviction-watches.js';
 
 const VALUE_BYTES = 512 * 1024;
 const REQUESTS = 100;
@@ -41,7 +42,11 @@ class TestConnection {
 
   constructor(execute: Execute) {
     // No watch is opened, and of the executor a connection knows this alone.
-    const parts = { executor: { execute } as RequestExecutor, watches: {} as WatchOpener };
+    const parts = {
+      executor: { execute } as RequestExecutor,
+      watches: {} as WatchOpener,
+      evictions: {} as EvictionWatches,
+    };
     this.#connection = new ClientConnection(
       { ...parts, limits: { maxValueBytes: VALUE_BYTES } },
       {

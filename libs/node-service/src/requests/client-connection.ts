@@ -18,6 +18,7 @@ import type { SharedMessage } from '../watch/shared-message.js';
 import type { Watch, WatchSink } from '../watch/watch.js';
 import type { WatchOpener } from '../watch/watch-opener.js';
 import { answerBytes, refusalBytes } from './answer-bytes.js';
+import type { EvictionWatch, EvictionWatches } from '../locks/eviction-watches.js';
 
 type Response = ResponseFrame[number];
 
@@ -36,6 +37,7 @@ export interface ClientLink {
 export type ConnectionParts = {
   readonly executor: RequestExecutor;
   readonly watches: WatchOpener;
+  readonly evictions: EvictionWatches;
   readonly limits: RequestLimits;
 };
 
@@ -56,6 +58,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
   /** Acquires that are not answered; null until the executor has taken them. */
   private readonly waiting = new Map<number, Acquisition | null>();
   private readonly watches = new Map<number, Watch | 'opening'>();
+  private evictionWatch: EvictionWatch | null = null;
   private responses: Response[] = [];
   private watchEntries: (readonly [number, SharedMessage])[] = [];
   private gatheredWatchBytes = 0;
@@ -100,6 +103,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
         );
       else if (request.op === 'cancel') this.cancel(id, request.request);
       else if (request.op === 'watch') void this.watch(id, request);
+      else if (request.op === 'watchEvictions') this.watchEvictions(id, request.lease);
       else if (request.op === 'unwatch') this.unwatch(id, request.watchId);
       else {
         if (request.op === 'acquire') this.waiting.set(id, null);
@@ -127,7 +131,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
     this.waiting.set(id, acquisition);
   }
 
-  deliver(watch: Watch, message: SharedMessage): void {
+  deliver(watch: Pick<Watch, 'id'>, message: SharedMessage): void {
     if (this.isClosed) return;
     this.gatheredWatchBytes += this.link.sizeOf(message);
     this.watchEntries.push([watch.id, message]);
@@ -140,6 +144,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
     this.isClosed = true;
     for (const acquisition of this.waiting.values()) acquisition?.abandon();
     for (const watch of this.watches.values()) if (watch !== 'opening') this.parts.watches.close(watch);
+    if (this.evictionWatch !== null) this.parts.evictions.close(this.evictionWatch);
     this.waiting.clear();
     this.watches.clear();
     this.responses = [];
@@ -167,6 +172,14 @@ export class ClientConnection implements AnswerSink, WatchSink {
     this.succeed(id, { watchId: id, revision: opening.revision });
     const watch = opening.open(id, this);
     if (!watch.isOver) this.watches.set(id, watch);
+  }
+
+  private watchEvictions(id: number, lease: string): void {
+    if (this.isClosed || this.isOverloaded)
+      return this.fail(id, errorBody('OVERLOADED', 'response buffer full; retry later'));
+    if (this.evictionWatch !== null) this.parts.evictions.close(this.evictionWatch);
+    this.evictionWatch = { leaseId: leaseId(lease), deliver: (message) => this.deliver({ id }, message) };
+    this.succeed(id, this.parts.evictions.open(this.evictionWatch));
   }
 
   private unwatch(id: number, watchId: number): void {

@@ -19,6 +19,8 @@ export class LocalReads {
     private readonly reader: StateReader,
     private readonly locks: LockView,
     private readonly past: PastValues,
+    /** Resolves once the cluster has the current version. @throws WireError */
+    private readonly requireUpgrade: (feature: string) => Promise<void> = () => Promise.resolve(),
   ) {}
 
   /** At once, unless old values have to be read first. @throws WireError for a refusal */
@@ -41,8 +43,10 @@ export class LocalReads {
         return { leases: [...reader.leases()].map(({ leaseId: id, ttlMs }) => ({ id, ttlMs })) };
       case 'lockInspect':
         return this.locks.inspect(request.space, request.name);
+      case 'lockHistory':
+        return this.requireUpgrade('lock history').then(() => this.locks.history(request.name));
       case 'lockList':
-        return { locks: this.locks.list(request.space, request.prefix ?? '') };
+        return this.locks.list(request.space, request.prefix ?? '');
     }
   }
 

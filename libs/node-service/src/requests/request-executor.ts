@@ -9,6 +9,7 @@ import type { LeaseClient } from '@latchkey/lessor';
 import type { Clock, Replica } from '@latchkey/replica';
 import {
   leaseId,
+  MAX_LEASES,
   type ApplyResult,
   type Command,
   type CommandOrigin,
@@ -23,7 +24,7 @@ import { leaseIdOfKey, randomLeaseId } from './new-lease-id.js';
 import type { Proposer } from '../cluster/proposer.js';
 import { batchWeight, commandOf } from '../wire/to-command.js';
 import { answerOf } from '../wire/write-answer.js';
-import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
+import { errorBodyOfReplica, TOO_MANY_LEASES, wireError } from '../wire/wire-error.js';
 import { isRead, isWrite, type ReadRequest, type WriteRequest } from '../wire/write-request.js';
 import { quotaExceeded } from '../quota/quota-alarm.js';
 import { isConfigRequest, type ConfigRequests } from '../config/config-requests.js';
@@ -147,7 +148,8 @@ export class RequestExecutor {
           }
         }
         const answer = answerOf(request, outcome, (ttlMs) => this.remainingSince(sentAtMs, ttlMs));
-        if ('error' in answer) sink.fail(id, answer.error);
+        if ('error' in answer)
+          sink.fail(id, this.isLeaseLimit(request, answer.error, origin) ? TOO_MANY_LEASES : answer.error);
         else sink.succeed(id, answer.result);
       }
     } catch (error) {
@@ -157,6 +159,12 @@ export class RequestExecutor {
         else acquisition.fail(body);
       }
     }
+  }
+
+  /** The state machine has one code for the lease limit and for a session's full window. */
+  private isLeaseLimit({ op }: WriteRequest, { code }: ErrorBody, origin: RequestOrigin): boolean {
+    if (op !== 'leaseGrant' || code !== 'TOO_MANY') return false;
+    return origin.type !== 'session' || this.parts.acquisitions.reader.leaseCount >= MAX_LEASES;
   }
 
   private async propose(writes: readonly Prepared[], origin: RequestOrigin): Promise<ApplyResult> {

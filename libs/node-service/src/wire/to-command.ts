@@ -13,7 +13,6 @@ import {
   type TransactionOperation,
 } from '@latchkey/state-machine';
 import type {
-  AcquireRequest,
   DeleteRequest,
   PutRequest,
   TxnRequest,
@@ -23,9 +22,7 @@ import type {
 } from './write-request.js';
 import { bytesOfText, keyOfText, rangeOfWire } from './key-text.js';
 import { configCommandOf } from '../config/config-command.js';
-
-const EMPTY_VALUE = new Uint8Array(0);
-const LOCK_WITHOUT_OWNER = lockValue(undefined);
+import { enterCommand, leaveCommand } from '../locks/lock-command.js';
 
 /** The command of a request that has passed validation. `newLeaseId` serves a grant that chose no id itself. */
 export function commandOf(request: WriteRequest, newLeaseId: () => LeaseId): Command {
@@ -51,22 +48,11 @@ export function commandOf(request: WriteRequest, newLeaseId: () => LeaseId): Com
     case 'leaseRevoke':
       return { type: 'leaseRevoke', leaseId: leaseId(request.id) };
     case 'acquire':
-      return {
-        type: 'queueEnter',
-        space: request.space,
-        name: bytesOfText(request.name),
-        leaseId: leaseId(request.lease),
-        wait: request.waitMs !== 0,
-        value: queueValue(request),
-      };
-    case 'release':
-      return {
-        type: 'queueLeave',
-        space: request.space,
-        name: bytesOfText(request.name),
-        leaseId: leaseId(request.lease),
-        onlyIfWaiting: false,
-      };
+      return enterCommand(request);
+    case 'release': {
+      const { space, name, lease, caller } = request;
+      return leaveCommand({ space, name: bytesOfText(name), leaseId: leaseId(lease), caller }, false);
+    }
     case 'forceRelease':
       return { type: 'queueEvict', space: request.space, name: bytesOfText(request.name) };
   }
@@ -87,6 +73,11 @@ export function batchWeight(command: Command): number {
       return command.writes.reduce(
         (sum, { name, value }) => sum + OVERHEAD_BYTES + name.length + (value?.byteLength ?? 0),
         OVERHEAD_BYTES + command.prefix.length + command.comment.length,
+      );
+    case 'lockEnter':
+      return command.names.reduce(
+        (sum, name) => sum + OVERHEAD_BYTES + name.length + command.value.byteLength,
+        8 * command.chain.length,
       );
     case 'queueEnter':
       return OVERHEAD_BYTES + command.name.length + command.value.byteLength;
@@ -186,14 +177,4 @@ function comparisonOf(comparison: WireComparison): Comparison {
     default:
       return { range, result, target: comparison.target, operand: comparison.operand };
   }
-}
-
-/** A lock's value says how it is held and by whom; an election's is what the candidate proclaims. */
-function queueValue(request: AcquireRequest): Uint8Array {
-  if (request.space === 'elections') return request.value ?? EMPTY_VALUE;
-  return request.owner === undefined ? LOCK_WITHOUT_OWNER : lockValue(request.owner);
-}
-
-function lockValue(owner: unknown): Uint8Array {
-  return Buffer.from(JSON.stringify({ mode: 'exclusive', owner }), 'utf8');
 }

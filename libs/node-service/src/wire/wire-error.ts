@@ -66,6 +66,9 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   IDEMPOTENCY_KEY_REUSED: 'the idempotency key was used before, for another request',
   INVALID_TTL: 'ttlMs: outside the allowed range',
   QUEUE_PLACE_LOST: 'the queue key was detached from its lease; delete it and acquire again',
+  PERMITS_MISMATCH: 'the semaphore is in use with another permit count',
+  LOCK_TERMS_DIFFER:
+    'this lease already holds or awaits the lock with other options; release it first, or pass another caller',
   SCHEMA_VIOLATION: 'refused by the schema',
   SCHEMA_CHANGED: 'the schemas kept changing while the write was validated; nothing was written, retry later',
   BASIS_CHANGED: 'the settings changed meanwhile; nothing was written, retry later',
@@ -82,6 +85,7 @@ export const TOO_MANY_LEASES: ErrorBody = errorBody(
 /** Refusals that the wire calls by another name. */
 const WIRE_CODES: Readonly<Partial<Record<RefusalCode, ErrorCode>>> = {
   INVALID_TTL: 'INVALID_ARGUMENT',
+  LOCK_TERMS_DIFFER: 'INVALID_ARGUMENT',
   QUEUE_PLACE_LOST: 'LOCK_NOT_HELD',
   ANSWER_FORGOTTEN: 'OUTCOME_UNKNOWN',
   SCHEMA_CHANGED: 'OVERLOADED',

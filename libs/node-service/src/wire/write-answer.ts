@@ -2,7 +2,7 @@ import type { ClientResult, ErrorBody } from '@latchkey/contracts';
 import { errorBody } from '@latchkey/contracts';
 import type { Outcome } from '@latchkey/state-machine';
 import { deleteResult, putResult, txnResult } from './to-result.js';
-import { errorBodyOfRefusal, TOO_MANY_LEASES } from './wire-error.js';
+import { errorBodyOfRefusal } from './wire-error.js';
 import type { WriteRequest } from './write-request.js';
 
 export type Answer = { readonly result: ClientResult } | { readonly error: ErrorBody };
@@ -11,8 +11,6 @@ type SimpleWrite = Exclude<WriteRequest, { readonly op: 'acquire' }>;
 
 /** What an outcome means to the client that asked. `leaseRemainingMs`: for a grant, what is left of it at least. */
 export function answerOf(request: SimpleWrite, outcome: Outcome, leaseRemainingMs: (ttlMs: number) => number): Answer {
-  if (outcome.type === 'refused' && outcome.code === 'TOO_MANY' && request.op === 'leaseGrant')
-    return { error: TOO_MANY_LEASES };
   if (outcome.type === 'refused') return { error: errorBodyOfRefusal(outcome) };
   const { revision } = outcome;
   switch (request.op) {

@@ -1,13 +1,6 @@
 import type { ClientRequest, OperationName } from '@latchkey/contracts';
 
-export type {
-  AcquireRequest,
-  DeleteRequest,
-  PutRequest,
-  TxnRequest,
-  WireComparison,
-  WireOperation,
-} from '@latchkey/contracts';
+export type { DeleteRequest, PutRequest, TxnRequest, WireComparison, WireOperation } from '@latchkey/contracts';
 
 const WRITE_OPERATIONS = [
   'put',
@@ -30,6 +23,7 @@ const READ_OPERATIONS = [
   'leaseList',
   'lockInspect',
   'lockList',
+  'lockHistory',
 ] as const satisfies readonly OperationName[];
 
 /** Becomes a command in the log. */

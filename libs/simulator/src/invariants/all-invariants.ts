@@ -38,6 +38,7 @@ import { SilentWhenLost } from './silent-when-lost.js';
 import { StateMachineSafety } from './state-machine-safety.js';
 import { VoteDurability } from './vote-durability.js';
 import { WatchOrder } from './watch-order.js';
+import { LockKinds } from './lock-kinds.js';
 
 export type Violation = {
   readonly invariant: string;
@@ -86,6 +87,7 @@ export class AllInvariants implements Required<Omit<Invariant, 'name'>> {
       new BoundedResources(as('boundedResources'), limits),
       new FreshReads(as('freshReads')),
       new OneLockHolder(as('oneLockHolder')),
+      new LockKinds(as),
       new GrowingTokens(as('growingTokens')),
       new LeaseLifetime(as('leaseLifetime'), beliefs),
       new LockBeliefs(as('lockBelief'), beliefs),

@@ -16,7 +16,9 @@ export class OneLockHolder implements Invariant {
     for (const { events } of result.revisions) {
       for (const event of events) if (event.type === 'delete') deleted.add(event.key);
     }
-    for (const { space, name, leaseId } of result.grants) {
+    for (const { space, name, leaseId, caller } of result.grants) {
+      // `LockKinds` checks these.
+      if (caller !== undefined) continue;
       const lock = `${space}/${name}`;
       const holder = this.holders.get(lock);
       if (holder !== undefined && holder !== leaseId && !deleted.has(`${lock}/${holder}`)) {

@@ -4,6 +4,7 @@ import { Interrupted, ScenarioRun, WrongResult, type Scenario, type ScenarioWorl
 import { WireClient } from './wire-client.js';
 import { repeatWrite, transact, useLease, watchKey } from './write-scenarios.js';
 import { raceSchema, rollBackConfig } from './config-scenarios.js';
+import { evictHolder, mixLockKinds } from './lock-kind-scenarios.js';
 
 /** Together they use every operation of the client wire (test/simulation/operations.test.ts). */
 const SCENARIOS: readonly Scenario[] = [
@@ -18,6 +19,8 @@ const SCENARIOS: readonly Scenario[] = [
   watchKey,
   contend,
   repeatAcquire,
+  mixLockKinds,
+  evictHolder,
   rollBackConfig,
   raceSchema,
 ];

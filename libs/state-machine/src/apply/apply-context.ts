@@ -10,12 +10,18 @@ import { ClusterSettings } from '../cluster/cluster-settings.js';
 import type { ChangeNote } from '../config/config-commands.js';
 import { ConfigHistory, NO_NOTE } from '../config/config-history.js';
 import { ConfigSchemas } from '../config/config-schemas.js';
+import type { LeaseId } from '../ids.js';
+import { holdOf, type EndReason } from '../locks/hold.js';
+import { LockHistory } from '../locks/lock-history.js';
+import type { QueueMember } from '../locks/queue.js';
+import type { KeyRecord } from '../mvcc/key-record.js';
 
-/** Everything that is replicated, by section. `queues` follows from `keySpace`; all others stand for themselves. */
+/** Everything that is replicated, by section. */
 export type ReplicatedState = {
   readonly keySpace: KeySpace;
   readonly leases: Leases;
   readonly queues: Queues;
+  readonly lockHistory: LockHistory;
   readonly sessions: Sessions;
   readonly idempotencyKeys: IdempotencyKeys;
   readonly cluster: ClusterSettings;
@@ -29,6 +35,7 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
   keySpace: KeySpace.empty(maxHotHistoryBytes),
   leases: new Leases(),
   queues: new Queues(),
+  lockHistory: new LockHistory(),
   sessions: new Sessions(),
   idempotencyKeys: new IdempotencyKeys(),
   cluster: new ClusterSettings(),
@@ -46,14 +53,18 @@ export type ApplyContext = {
   readonly proposedAtMs: number;
   readonly revisions: RevisionEvents[];
   readonly grants: QueueGrant[];
+  readonly evictions: KeyRecord[];
+  /** The session that sent the entry. */
+  readonly session: LeaseId | null;
   readonly leaseChanges: LeaseChange[];
 };
 
 /**
  * Ends the revision that was written, if anything was: leases and queues follow its events, and whoever now stands in
  * front holds, in this same step of the log (FAILURE-MODES 37).
+ * @param reason why the holders whose keys it removes lose their locks
  */
-export function commitRevision(context: ApplyContext, note: ChangeNote = NO_NOTE): void {
+export function commitRevision(context: ApplyContext, note: ChangeNote = NO_NOTE, reason: EndReason = 'forced'): void {
   const { keySpace, leases, queues, configHistory, hash } = context.state;
   const written = keySpace.commit(context.proposedAtMs);
   if (written === null) return;
@@ -66,15 +77,29 @@ export function commitRevision(context: ApplyContext, note: ChangeNote = NO_NOTE
       if (leaseId !== null && event.type === 'put') leases.attach(leaseId, event.record.key);
     }
     hash.mixEvent(event);
-    queues.follow(event);
+    const ended = queues.follow(event);
+    if (ended !== null) endHold(context, ended, written, reason);
     if (context.behaviour >= BEHAVIOURS.clusterVersion) configHistory.follow(event, written, note);
   }
-  for (const grant of queues.settle()) {
+  for (const grant of queues.settle(context.behaviour >= BEHAVIOURS.clusterVersion ? written : null)) {
     context.grants.push(grant);
     hash.mixText(grant.name);
     hash.mixText(grant.leaseId);
     hash.mixNumber(grant.fencingToken);
   }
+  // A write to one key of a request for several locks ends the whole request.
+  const orphans = queues.takeOrphans();
+  if (orphans.length === 0) return;
+  for (const { record } of orphans) keySpace.delete(record.key, context.proposedAtMs);
+  commitRevision(context);
+}
+
+function endHold(context: ApplyContext, member: QueueMember, written: RevisionEvents, reason: EndReason): void {
+  const { space, leaseId } = member.place;
+  if (reason === 'forced' || (reason === 'released' && leaseId !== context.session))
+    context.evictions.push(member.record);
+  if (space === 'locks' && context.behaviour >= BEHAVIOURS.clusterVersion)
+    context.state.lockHistory.add(holdOf(member, written, reason));
 }
 
 export function changeLease(context: ApplyContext, change: LeaseChange): void {

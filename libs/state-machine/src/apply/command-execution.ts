@@ -15,6 +15,7 @@ import { executeTransaction } from './transaction.js';
 import { executeClusterUpdate } from '../cluster/cluster-update.js';
 import { executeConfigChange, executeHistoryCut } from '../config/config-change.js';
 import { enforceSchemas, executeConfigSchema } from '../config/schema-guard.js';
+import { executeLockEnter } from '../locks/lock-enter.js';
 
 /** Executes one command: it takes effect as a whole, under at most one revision, or is refused. */
 export function executeCommand(context: ApplyContext, command: Command): Outcome {
@@ -41,6 +42,9 @@ function dispatch(context: ApplyContext, command: Command): Outcome {
       return executeLeaseRenew(context, command);
     case 'queueEnter':
       return executeQueueEnter(context, command);
+    case 'lockEnter':
+      return executeLockEnter(context, command);
+    case 'lockLeave':
     case 'queueLeave':
       return executeQueueLeave(context, command);
     case 'queueEvict':

@@ -4,6 +4,7 @@ import type { LeaseId } from '../ids.js';
 import { MAX_LEASES, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
+import { startLockDelays } from '../locks/lock-delay.js';
 
 type CommandOf<Type extends Command['type']> = Extract<Command, { readonly type: Type }>;
 
@@ -59,9 +60,10 @@ function endLease(
   if (keys === null) return null;
   sessions.end(leaseId);
   changeLease(context, { type: 'ended', leaseId, reason });
-  for (const key of keys) keySpace.delete(key, context.proposedAtMs);
-  commitRevision(context);
-  return { type: 'leaseEnded', revision: keySpace.revision, leaseId, deletedCount: keys.length };
+  const deleted = reason === 'expired' ? startLockDelays(context, keys) : keys;
+  for (const key of deleted) keySpace.delete(key, context.proposedAtMs);
+  commitRevision(context, undefined, reason);
+  return { type: 'leaseEnded', revision: keySpace.revision, leaseId, deletedCount: deleted.length };
 }
 
 const updated = (context: ApplyContext, changed: boolean): Outcome => ({

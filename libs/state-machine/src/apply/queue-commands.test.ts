@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import { key } from '../ids.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
-import { longestCompatiblePrefix } from '../locks/queue-holders.js';
 import { compact, del, enter, evict, grant, lease, leave, put, revoke, text, txn } from '../test-support/commands.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
@@ -245,10 +244,5 @@ describe('queues as a whole', () => {
       all.filter((number) => number % 2 === 1 && number > 1).map(lease),
     );
     expect(machine.state.queue('locks', 'x')).toEqual([]);
-  });
-
-  it('are held by their first alone, whoever stands behind', () => {
-    expect(longestCompatiblePrefix(['a', 'b', 'c'])).toEqual(['a']);
-    expect(longestCompatiblePrefix([])).toEqual([]);
   });
 });

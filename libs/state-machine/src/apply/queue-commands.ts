@@ -5,10 +5,12 @@ import { key } from '../ids.js';
 import { invariant } from '../invariant.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import type { Outcome, QueueHolder } from '../outcomes.js';
-import { queueKey } from '../locks/queue-key.js';
+import { queueKey, type QueuePlace } from '../locks/queue-key.js';
 import type { QueueMember } from '../locks/queue.js';
 import { refusal } from '../refusal.js';
 import { isOverQuota } from '../cluster/quota.js';
+import type { EndReason } from '../locks/hold.js';
+import { DEFAULT_CALLER } from '../locks/lock-commands.js';
 
 type CommandOf<Type extends Command['type']> = Extract<Command, { readonly type: Type }>;
 
@@ -21,6 +23,7 @@ export function executeQueueEnter(context: ApplyContext, command: CommandOf<'que
   if (!leases.has(leaseId)) return refusal('LEASE_NOT_FOUND');
   const place = queues.find(command);
   const holder = queues.holder(command.space, command.name);
+  if (holder !== null && defaultTicket(context, command) !== null) return refusal('LOCK_TERMS_DIFFER');
   if (!command.wait && holder !== null && place?.holding !== true) {
     return { type: 'held', revision: keySpace.revision, holder: describe(holder) };
   }
@@ -34,44 +37,56 @@ export function executeQueueEnter(context: ApplyContext, command: CommandOf<'que
   return placed(context, entered);
 }
 
-export function executeQueueLeave(context: ApplyContext, command: CommandOf<'queueLeave'>): Outcome {
+export function executeQueueLeave(context: ApplyContext, command: CommandOf<'queueLeave' | 'lockLeave'>): Outcome {
   const { keySpace, queues } = context.state;
-  const place = queues.find(command);
+  const place =
+    command.type === 'lockLeave'
+      ? queues.find({ space: 'locks', name: command.name, leaseId: command.leaseId, caller: command.caller })
+      : (queues.find(command) ?? (command.onlyIfWaiting ? null : defaultTicket(context, command)));
   if (place === null) return { type: 'queueLeft', revision: keySpace.revision, left: false, fencingToken: null };
   if (command.onlyIfWaiting && place.holding) {
     const fencingToken = place.record.createRevision;
     return { type: 'queueLeft', revision: keySpace.revision, left: false, fencingToken };
   }
-  removeFromQueue(context, place);
+  removeFromQueue(context, [place], 'released');
   return { type: 'queueLeft', revision: keySpace.revision, left: true, fencingToken: null };
 }
 
 export function executeQueueEvict(context: ApplyContext, command: CommandOf<'queueEvict'>): Outcome {
   const { keySpace, queues } = context.state;
   const evicted = queues.holder(command.space, command.name);
-  if (evicted === null) return { type: 'evicted', revision: keySpace.revision, holder: null };
+  if (evicted?.holding !== true) return { type: 'evicted', revision: keySpace.revision, holder: null };
   const holder = describe(evicted);
-  removeFromQueue(context, evicted);
+  removeFromQueue(context, evicted.queue.holders(), 'forced');
   return { type: 'evicted', revision: keySpace.revision, holder };
 }
 
 /** One revision, in which the next in line is granted as well. */
-function removeFromQueue(context: ApplyContext, member: QueueMember): void {
+function removeFromQueue(context: ApplyContext, members: readonly QueueMember[], reason: EndReason): void {
   const { keySpace, queues } = context.state;
-  const other = context.behaviour >= BEHAVIOURS.leavesWithBothKeys ? queues.otherPlaceOf(member) : null;
-  keySpace.delete(member.record.key, context.proposedAtMs);
-  if (other !== null) keySpace.delete(other.record.key, context.proposedAtMs);
-  commitRevision(context);
+  for (const member of members) {
+    if (member.ticket !== null) {
+      for (const { record } of member.ticket.members) keySpace.delete(record.key, context.proposedAtMs);
+      continue;
+    }
+    const other = context.behaviour >= BEHAVIOURS.leavesWithBothKeys ? queues.otherPlaceOf(member) : null;
+    keySpace.delete(member.record.key, context.proposedAtMs);
+    if (other !== null) keySpace.delete(other.record.key, context.proposedAtMs);
+  }
+  commitRevision(context, undefined, reason);
 }
 
-function placed(context: ApplyContext, member: QueueMember): Outcome {
+const defaultTicket = ({ state }: ApplyContext, { space, name, leaseId }: QueuePlace): QueueMember | null =>
+  state.queues.find({ space, name, leaseId, caller: DEFAULT_CALLER });
+
+export function placed(context: ApplyContext, member: QueueMember): Outcome {
   const { revision } = context.state.keySpace;
   const { createRevision } = member.record;
   if (member.holding) return { type: 'acquired', revision, fencingToken: createRevision };
   return { type: 'queued', revision, createRevision, position: member.queue.positionOf(member) };
 }
 
-const describe = ({ place, record }: QueueMember): QueueHolder => ({
+export const describe = ({ place, record }: QueueMember): QueueHolder => ({
   key: record.key,
   leaseId: place.leaseId,
   record,

@@ -86,6 +86,7 @@ export class NewClusterRows {
       case SECTIONS.versions:
         if (!this.#attached.has(attachmentOf(row).key)) taken.push(row);
         return;
+      case SECTIONS.lockHolds:
       case SECTIONS.idempotencyKeys:
         taken.push(row);
         return;
@@ -95,6 +96,7 @@ export class NewClusterRows {
       case SECTIONS.configSchemas:
         taken.push(withoutHistoryId(row));
         return;
+      case SECTIONS.lockEntries:
       case SECTIONS.sessions:
       case SECTIONS.sessionOutcomes:
         return;

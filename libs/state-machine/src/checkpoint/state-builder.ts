@@ -64,6 +64,10 @@ export class StateBuilder {
         return this.#addSessionOutcome(row);
       case SECTIONS.idempotencyKeys:
         return this.#addIdempotencyKey(row);
+      case SECTIONS.lockEntries:
+        return this.#state.queues.restoredEntries.add(row);
+      case SECTIONS.lockHolds:
+        return this.#state.lockHistory.restore(row);
       case SECTIONS.cluster:
         return this.#state.cluster.restore(row);
       case SECTIONS.settingVersions:

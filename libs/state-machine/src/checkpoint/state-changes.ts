@@ -32,6 +32,8 @@ type CapturedChanges = {
   readonly leases: LeaseChanges;
   readonly sessions: SessionChanges;
   readonly idempotencyKeys: IdempotencyKeyChanges;
+  readonly lockEntries: Iterable<StateRowChange>;
+  readonly lockHistory: Iterable<StateRowChange>;
   readonly configHistory: Iterable<StateRowChange>;
   readonly configSchemas: readonly StateRowChange[];
   readonly cluster: readonly StateRowChange[];
@@ -50,6 +52,8 @@ export function takeStateChanges(state: ReplicatedState, position: AppliedPositi
     leases: leases.takeChanges(),
     sessions: sessions.takeChanges(),
     idempotencyKeys: idempotencyKeys.takeChanges(),
+    lockEntries: state.queues.takeChanges(),
+    lockHistory: state.lockHistory.takeChanges(),
     configHistory: state.configHistory.takeChanges(),
     configSchemas: state.configSchemas.takeChanges(),
     cluster: state.cluster.takeChanges(),
@@ -81,6 +85,8 @@ function* rowsOf(changes: CapturedChanges, versions: TakenVersions): IterableIte
   yield* sessionRows(changes.sessions);
   yield* idempotencyRows(changes.idempotencyKeys);
   yield* changes.cluster;
+  yield* changes.lockEntries;
+  yield* changes.lockHistory;
   yield* changes.configHistory;
   yield* changes.configSchemas;
 }

@@ -16,6 +16,7 @@ import { isSingleKey, singleKey, type KeyRange } from '../mvcc/key-range.js';
 import { MAX_KEY_BYTES } from '../limits.js';
 import { decodeConfigChange, decodeConfigCommand } from '../config/config-codec.js';
 import type { ValueCommand } from '../config/config-commands.js';
+import { decodeLockCommand } from '../locks/lock-codec.js';
 
 const KEY_LENGTH = { minLength: 1, maxLength: MAX_KEY_BYTES };
 /** The bound right after the longest key is one byte longer. */
@@ -59,6 +60,9 @@ export function decodeCommand(source: ByteSource): Command {
         leaseId: source.leaseId(),
         onlyIfWaiting: decodeFlag(source),
       };
+    case 'lockEnter':
+    case 'lockLeave':
+      return decodeLockCommand(source, type);
     case 'queueEvict':
       return { type, space: decodeSpace(source), name: source.text(KEY_LENGTH) };
     case 'clusterUpdate':

@@ -20,6 +20,7 @@ import {
 import { assertNever } from '../invariant.js';
 import { isSingleKey, type KeyRange } from '../mvcc/key-range.js';
 import { encodeConfigCommand } from '../config/config-codec.js';
+import { encodeLockCommand } from '../locks/lock-codec.js';
 
 /** Writes one command: its type, then its parts. */
 export function encodeCommand(sink: ByteSink, command: Command | Operation): void {
@@ -57,6 +58,9 @@ export function encodeCommand(sink: ByteSink, command: Command | Operation): voi
       encodeQueue(sink, command);
       sink.leaseId(command.leaseId);
       return sink.byte(Number(command.onlyIfWaiting));
+    case 'lockEnter':
+    case 'lockLeave':
+      return encodeLockCommand(sink, command);
     case 'queueEvict':
       return encodeQueue(sink, command);
     case 'clusterUpdate':

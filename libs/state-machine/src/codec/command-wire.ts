@@ -19,6 +19,8 @@ export const COMMAND_TAGS = {
   compact: 12,
   // From here on, cluster version 5.
   clusterUpdate: 24,
+  lockEnter: 32,
+  lockLeave: 33,
   configChange: 48,
   schemaChecked: 49,
   configSchema: 50,

@@ -5,6 +5,7 @@ import type { KeyRecord } from '../mvcc/key-record.js';
 import { MAX_KEY_BYTES, MAX_TRANSACTION_DEPTH } from '../limits.js';
 import { OUTCOME_TYPES, REFUSAL_CODES } from './outcome-wire.js';
 import type { OperationOutcome, Outcome, QueueHolder } from '../outcomes.js';
+import { decodeNames } from '../locks/lock-codec.js';
 
 type AnyOutcome = Outcome | OperationOutcome;
 
@@ -63,6 +64,8 @@ function decodeOther(source: ByteSource, type: OtherType, at: Revision): Outcome
       return { type, revision: at, holder: decodeHolder(source) };
     case 'queueLeft':
       return { type, revision: at, left: decodeFlag(source), fencingToken: decodeRevisionOrNone(source) };
+    case 'deadlock':
+      return { type, revision: at, cycle: decodeNames(source) };
     case 'evicted':
       return { type, revision: at, holder: decodeFlag(source) ? decodeHolder(source) : null };
     case 'clusterUpdated':

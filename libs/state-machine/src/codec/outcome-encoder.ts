@@ -4,6 +4,7 @@ import { assertNever } from '../invariant.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
 import { OUTCOME_TYPES, REFUSAL_CODES } from './outcome-wire.js';
 import type { OperationOutcome, Outcome, QueueHolder } from '../outcomes.js';
+import { encodeNames } from '../locks/lock-codec.js';
 
 /**
  * Writes an outcome as it is remembered for exactly-once: its type, then its parts. The records in it are written in
@@ -49,6 +50,8 @@ export function encodeOutcome(sink: ByteSink, outcome: Outcome | OperationOutcom
     case 'queueLeft':
       sink.byte(Number(outcome.left));
       return encodeRevisionOrNone(sink, outcome.fencingToken);
+    case 'deadlock':
+      return encodeNames(sink, outcome.cycle);
     case 'evicted':
       sink.byte(Number(outcome.holder !== null));
       if (outcome.holder !== null) encodeHolder(sink, outcome.holder);

@@ -17,6 +17,7 @@ export const OUTCOME_TYPES = {
   compacted: 12,
   refused: 13,
   clusterUpdated: 24,
+  deadlock: 32,
   configChanged: 48,
 } as const satisfies Record<(Outcome | OperationOutcome)['type'], number>;
 
@@ -39,6 +40,8 @@ export const REFUSAL_CODES = {
   MALFORMED: 15,
   ANSWER_FORGOTTEN: 16,
   QUOTA_EXCEEDED: 24,
+  PERMITS_MISMATCH: 32,
+  LOCK_TERMS_DIFFER: 33,
   SCHEMA_VIOLATION: 48,
   SCHEMA_CHANGED: 49,
   BASIS_CHANGED: 50,

@@ -6,6 +6,7 @@ import { prefixRange } from '../mvcc/key-range.js';
 import type { Outcome, Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { CONFIG_PREFIX, type ConfigChangeCommand, type ConfigCommand } from './config-commands.js';
+import { isDelayed } from '../locks/queue.js';
 
 export const configChanged = ({ keySpace }: ReplicatedState, count: number): Outcome => ({
   type: 'configChanged',
@@ -74,9 +75,6 @@ function isHeld(
   { queues }: ReplicatedState,
   { name, fencingToken }: NonNullable<ConfigChangeCommand['lock']>,
 ): boolean {
-  for (const { holding, record } of queues.queue('locks', name)?.members() ?? []) {
-    if (!holding) break;
-    if (record.createRevision === fencingToken) return true;
-  }
-  return false;
+  const holders = queues.queue('locks', name)?.holders() ?? [];
+  return holders.some((holder) => holder.record.createRevision === fencingToken && !isDelayed(holder));
 }

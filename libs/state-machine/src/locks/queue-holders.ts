@@ -1,16 +1,10 @@
-/**
- * Who holds: the longest prefix of the queue whose members can hold together. A pure function of the ordered queue, so
- * every node, and everybody who can list the keys, comes to the same answer. Reads no further than that prefix.
- * Source: ARCHITECTURE §1.
- */
-export function longestCompatiblePrefix<Member>(queue: Iterable<Member>): Member[] {
-  const holders: Member[] = [];
-  for (const member of queue) {
-    if (!canJoin(holders)) break;
-    holders.push(member);
-  }
-  return holders;
-}
+import type { LockTerms } from './lock-commands.js';
 
-/** Whether the next in line may hold beside those before it. Every mode known so far is exclusive. */
-const canJoin = (holders: readonly unknown[]): boolean => holders.length === 0;
+/**
+ * Whether a request can hold beside the present holders, of which `holder` is any one. A lock is held by the longest prefix of its
+ * queue for which this is true, so no request overtakes an earlier one.
+ */
+export function canJoin(next: LockTerms, holder: LockTerms, heldWeight: number): boolean {
+  if (next.mode !== holder.mode || next.mode === 'exclusive') return false;
+  return next.mode === 'shared' || heldWeight + next.weight <= next.permits;
+}

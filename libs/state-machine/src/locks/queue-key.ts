@@ -1,12 +1,28 @@
 import type { QueueSpace } from '../commands.js';
-import type { LeaseId } from '../ids.js';
+import { isLeaseId, type LeaseId } from '../ids.js';
 
 const SPACES: readonly QueueSpace[] = ['locks', 'elections'];
 
-export type QueuePlace = { readonly space: QueueSpace; readonly name: string; readonly leaseId: LeaseId };
+export type QueuePlace = {
+  readonly space: QueueSpace;
+  readonly name: string;
+  readonly leaseId: LeaseId;
+  /** Set for a ticket: one lease can have many in a queue. */
+  readonly caller?: string | undefined;
+};
 
 /** The key by which a lease stands in a queue. */
-export const queueKey = (place: QueuePlace): string => `${place.space}/${place.name}/${place.leaseId}`;
+export const queueKey = (place: QueuePlace): string =>
+  place.caller === undefined
+    ? `${place.space}/${place.name}/${place.leaseId}`
+    : `${place.space}/${place.name}/${place.leaseId}.${place.caller}`;
+
+/** The inverse of `queueKey`, for a key that is known to stand or have stood in a lock's queue. */
+export function parseLockKey(key: string): QueuePlace | null {
+  const [, name, digits = '', caller] = /^locks\/(.+)\/([0-9a-f]+)(?:\.([\w-]+))?$/s.exec(key) ?? [];
+  const leaseId = digits.padStart(16, '0');
+  return name !== undefined && isLeaseId(leaseId) ? { space: 'locks', name, leaseId, caller } : null;
+}
 
 /** The same place as other etcd clients write it (`%x`): no leading zeros in the lease id. */
 export const unpaddedQueueKey = (place: QueuePlace): string =>

@@ -1,5 +1,5 @@
 import type { QueueSpace } from '../commands.js';
-import type { KeyEvent, QueueGrant } from '../events.js';
+import type { KeyEvent, QueueGrant, RevisionEvents } from '../events.js';
 import type { LeaseId } from '../ids.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import { StateInvariantViolation } from '../invariant.js';
@@ -7,10 +7,14 @@ import { KeyIndex } from '../mvcc/key-index.js';
 import { KeyMap } from '../mvcc/key-map.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
-import { longestCompatiblePrefix } from './queue-holders.js';
-import { placeOfKey, queueKey, unpaddedQueueKey, type QueuePlace } from './queue-key.js';
-import { Queue, type QueueMember } from './queue.js';
+import { ChangedRows } from '../rows/changed-rows.js';
+import type { StateRowChange } from '../rows/state-rows.js';
+import { entryRow, hasRow, RestoredEntries } from './entry-rows.js';
+import { NestedWaits } from './nested-waits.js';
+import { parseLockKey, placeOfKey, queueKey, unpaddedQueueKey, type QueuePlace } from './queue-key.js';
+import { isDelayed, Queue, type QueueMember, type Ticket } from './queue.js';
 
+const NO_MEMBERS: readonly QueueMember[] = [];
 const NO_GRANTS: readonly QueueGrant[] = [];
 
 /** Take a millisecond or two, unless they are all in one queue. */
@@ -19,9 +23,15 @@ const MEMBERS_PER_STEP = 2_048;
 /**
  * Locks and elections, derived from the key space: a key `<space>/<name>/<lease>` that is attached to that very lease
  * stands in the queue, whoever wrote it. It enters when it is created and leaves when it is deleted or detached, so a
- * queue only ever grows at its end.
+ * queue only ever grows at its end. The keys of a ticket, `locks/<name>/<lease>.<caller>`, enter only through `lockEnter`.
  */
 export class Queues {
+  readonly nestedWaits = new NestedWaits();
+  readonly restoredEntries = new RestoredEntries();
+  readonly #changedRows = new ChangedRows<string>();
+  #entering: { readonly ticket: Ticket; readonly places: readonly QueuePlace[] } | null = null;
+  /** Tickets for several locks that lost a key in this revision. */
+  readonly #broken = new Set<Ticket>();
   readonly #members = new KeyMap<string, QueueMember>();
   readonly #queues: Record<QueueSpace, KeyMap<string, Queue>> = { locks: new KeyMap(), elections: new KeyMap() };
   readonly #names: Record<QueueSpace, KeyIndex<string>> = { locks: new KeyIndex(), elections: new KeyIndex() };
@@ -32,16 +42,24 @@ export class Queues {
     return this.#queues[space].get(name) ?? null;
   }
 
-  /** Whoever holds and came first. */
+  member(key: string): QueueMember | null {
+    return this.#members.get(key) ?? null;
+  }
+
+  /** The front of the queue: a holder, or a request for several locks that waits for its others. */
   holder(space: QueueSpace, name: string): QueueMember | null {
     return this.queue(space, name)?.head ?? null;
   }
 
   /** Where the lease stands; the older place when both spellings of its key are there. */
   find(place: QueuePlace): QueueMember | null {
+    if (place.caller !== undefined) {
+      const member = this.member(queueKey(place));
+      return member === null || isDelayed(member) ? null : member;
+    }
     // Mostly the lock is free or its holder asks, and no key need be put together.
     const holder = this.holder(place.space, place.name);
-    if (holder === null || holder.place.leaseId === place.leaseId) return holder;
+    if (holder === null || (holder.ticket === null && holder.place.leaseId === place.leaseId)) return holder;
     const padded = this.#members.get(queueKey(place)) ?? null;
     if (!place.leaseId.startsWith('0')) return padded;
     const unpadded = this.#members.get(unpaddedQueueKey(place)) ?? null;
@@ -60,38 +78,78 @@ export class Queues {
     return this.#names[space].keys(prefixRange(prefix), 0);
   }
 
-  /** Takes part in a change of the key space. The grants follow from `settle`, after the last event of the revision. */
-  follow(event: KeyEvent): void {
+  /** The next revision creates the keys of this ticket, in this order, and nothing else. */
+  expect(ticket: Ticket, places: readonly QueuePlace[]): void {
+    this.#entering = { ticket, places };
+  }
+
+  /**
+   * Takes part in a change of the key space. The grants follow from `settle`, after the last event of the revision.
+   * @returns the member whose hold the event ended
+   */
+  follow(event: KeyEvent): QueueMember | null {
     const record = event.type === 'put' ? event.record : null;
     const leaseId = record?.leaseId ?? null;
     const previousLeaseId = event.previous?.leaseId ?? null;
-    if (leaseId === null && previousLeaseId === null) return;
+    if (leaseId === null && previousLeaseId === null) return null;
     const key = record?.key ?? event.previous?.key ?? '';
     const member = this.#members.get(key);
     if (member === undefined) {
       if (record !== null && leaseId !== null) this.#enter(record, leaseId);
-    } else if (record !== null && leaseId === member.place.leaseId) member.record = record;
+      return null;
+    }
+    const endsHold = member.holding && !isDelayed(member) && leaseId !== previousLeaseId;
+    if (record !== null && leaseId === (member.ticket?.attachedTo ?? member.place.leaseId)) member.record = record;
     else this.#leave(key, member);
+    return endsHold ? member : null;
   }
 
-  /** Whoever became a holder by the revision's events, each told once. */
-  settle(): readonly QueueGrant[] {
+  /**
+   * The members that became holders by the revision's events.
+   * @param written the revision, if the time of its grants is to be stored
+   */
+  settle(written: RevisionEvents | null = null): readonly QueueGrant[] {
     if (this.#touched.length === 0) return NO_GRANTS;
+    this.#entering = null;
     const grants: QueueGrant[] = [];
     for (const queue of this.#takeTouched()) {
-      for (const { place, record } of newHolders(queue)) {
+      for (const member of this.#newHolders(queue)) {
         // Not `...place`: see "No spread" in docs/performance.md.
-        const { space, name, leaseId } = place;
-        grants.push({ space, name, leaseId, fencingToken: record.createRevision });
+        const { space, name, leaseId, caller } = member.place;
+        grants.push({ space, name, leaseId, caller, fencingToken: member.record.createRevision });
+        if (written !== null && space === 'locks') this.#noteGrant(member, written);
       }
     }
     return grants;
   }
 
+  /** The remaining members of the tickets that have lost a key. */
+  takeOrphans(): readonly QueueMember[] {
+    if (this.#broken.size === 0) return NO_MEMBERS;
+    const members = [...this.#broken].flatMap((ticket) => ticket.members);
+    this.#broken.clear();
+    return members.filter((member) => this.member(member.record.key) === member);
+  }
+
+  /** The entry rows that changed since the last call. They are encoded when the result is iterated. */
+  takeChanges(): Iterable<StateRowChange> {
+    const entries = this.#changedRows.take().map((key) => {
+      const member = this.member(key);
+      return { key, ticket: member?.ticket ?? null, granted: member?.granted ?? null };
+    });
+    return {
+      *[Symbol.iterator]() {
+        for (const entry of entries) yield entryRow(entry.key, entry);
+      },
+    };
+  }
+
   /** As `follow`, for a key of a restored state. They may come in any order, until `settleRestored`. */
   enterRestored(record: KeyRecord, leaseId: LeaseId): void {
-    const place = placeOfKey(record.key, leaseId);
-    if (place !== null && this.#members.get(record.key) === undefined) this.#append(place, record);
+    if (this.member(record.key) !== null) return;
+    const { ticket, granted } = this.restoredEntries.take(record, leaseId);
+    const place = ticket === null ? placeOfKey(record.key, leaseId) : parseLockKey(record.key);
+    if (place !== null) this.#append(place, record, ticket).granted = granted;
   }
 
   /**
@@ -100,15 +158,39 @@ export class Queues {
    * @throws CorruptStateRows
    */
   *settleRestored(): Generator<undefined, void> {
+    this.restoredEntries.finish();
     let inStep = 0;
     for (const queue of this.#takeTouched()) {
       checkRows(queue.sort(), `two keys of one queue were created in one revision: ${queue.head?.place.name ?? ''}`);
-      newHolders(queue);
+      this.#newHolders(queue);
       inStep += queue.size;
       if (inStep < MEMBERS_PER_STEP) continue;
       inStep = 0;
       yield;
     }
+  }
+
+  /** Makes holders of those who can hold and do not yet. */
+  #newHolders(queue: Queue): readonly QueueMember[] {
+    const holders: QueueMember[] = [];
+    for (let member = queue.admitNext(); member !== null; member = queue.admitNext()) {
+      const { ticket } = member;
+      if (ticket === null) holders.push(member);
+      else if (ticket.members.every(({ isAdmitted }) => isAdmitted)) {
+        holders.push(...ticket.members);
+        this.nestedWaits.delete(ticket);
+      }
+    }
+    for (const holder of holders) holder.holding = true;
+    return holders;
+  }
+
+  #noteGrant(member: QueueMember, { revision, proposedAtMs }: RevisionEvents): void {
+    const { key, createRevision } = member.record;
+    if (member.ticket !== null) this.#changedRows.changed(key);
+    else if (createRevision === revision) return;
+    else this.#changedRows.created(key);
+    member.granted = { revision, atMs: proposedAtMs };
   }
 
   #touch(queue: Queue): void {
@@ -125,23 +207,31 @@ export class Queues {
   }
 
   #enter(record: KeyRecord, leaseId: LeaseId): void {
-    const place = placeOfKey(record.key, leaseId);
+    const ticket = this.#entering?.ticket ?? null;
+    const place = this.#entering?.places[this.#entering.ticket.members.length] ?? placeOfKey(record.key, leaseId);
     if (place === null) return;
     const lastEntered = this.#queues[place.space].get(place.name)?.tail?.record.createRevision ?? 0;
     if (record.createRevision <= lastEntered) {
       throw new StateInvariantViolation(`${record.key} would pass those who entered before it`);
     }
-    this.#append(place, record);
+    this.#append(place, record, ticket);
+    if (ticket !== null) this.#changedRows.created(record.key);
   }
 
-  #append(place: QueuePlace, record: KeyRecord): void {
+  #append(place: QueuePlace, record: KeyRecord, ticket: Ticket | null): QueueMember {
     const queue = this.#queueFor(place);
-    this.#members.set(record.key, queue.append(place, record));
+    const member = queue.append(place, record, ticket);
+    this.#members.set(record.key, member);
     this.#touch(queue);
+    if (ticket?.members.push(member) === 1) this.nestedWaits.add(ticket);
+    return member;
   }
 
   #leave(key: string, member: QueueMember): void {
-    const { queue, place } = member;
+    const { queue, place, ticket } = member;
+    if (hasRow(member)) this.#changedRows.deleted(key);
+    if (ticket !== null) this.nestedWaits.delete(ticket);
+    if (ticket !== null && ticket.lockCount > 1) this.#broken.add(ticket);
     queue.remove(member);
     this.#members.delete(key);
     if (queue.size > 0) return this.#touch(queue);
@@ -157,11 +247,4 @@ export class Queues {
     this.#names[place.space].add(place.name);
     return queue;
   }
-}
-
-/** Makes holders of those who can hold and do not yet. */
-function newHolders(queue: Queue): readonly QueueMember[] {
-  const members = longestCompatiblePrefix(queue.members()).filter(({ holding }) => !holding);
-  for (const member of members) member.holding = true;
-  return members;
 }

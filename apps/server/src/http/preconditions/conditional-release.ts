@@ -3,7 +3,7 @@ import { WireError, wireError } from '@latchkey/node-service';
 import type { HttpRequests } from '../http-requests.js';
 import { ABSENT, allows, onlyRevision, preconditionOf, type WriteHeaders } from './entity-tags.js';
 
-type Holder = Pick<WireHolder, 'lease' | 'fencingToken'>;
+type Holder = Pick<WireHolder, 'lease' | 'fencingToken' | 'caller'>;
 
 const SPACE = 'locks';
 
@@ -40,7 +40,15 @@ export async function forceRelease(
 }
 
 /** A queue key spells its lease id with or without leading zeros; a lease leaves the queue with both. */
-function eviction(name: string, { lease, fencingToken }: Holder): TxnRequest {
+function eviction(name: string, { lease, fencingToken, caller }: Holder): TxnRequest {
+  if (caller !== undefined) {
+    const range = { key: `${SPACE}/${name}/${lease}.${caller}` };
+    return {
+      compare: [{ range, target: 'createRevision', result: 'equal', operand: fencingToken }],
+      success: [{ op: 'delete', range }],
+      failure: [],
+    };
+  }
   const padded = `${SPACE}/${name}/${lease}`;
   const unpadded = `${SPACE}/${name}/${lease.replace(/^0+/, '')}`;
   const ifHeldBy = (key: string): TxnRequest => ({
@@ -68,7 +76,9 @@ async function formerHolder(requests: HttpRequests, name: string, fencingToken =
     );
     if (entry === undefined || entry.lease === null) return undefined;
     const { record } = await requests.ask('get', { key: entry.key });
-    return record?.createRevision === fencingToken ? undefined : { lease: entry.lease, fencingToken };
+    if (record?.createRevision === fencingToken) return undefined;
+    const [, caller] = entry.key.slice(range.prefix.length).split('.');
+    return { lease: entry.lease, fencingToken, ...(caller === undefined ? {} : { caller }) };
   } catch (error) {
     if (error instanceof WireError && ['COMPACTED', 'FUTURE_REVISION'].includes(error.body.code)) return undefined;
     throw error;

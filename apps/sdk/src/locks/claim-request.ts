@@ -1,0 +1,48 @@
+import type { ClientRequest, LockKindFields, WireQueueSpace } from '@latchkey/contracts';
+import type { KeptLease } from '../session/kept-lease.js';
+
+/** The longest wait that a node accepts. */
+export const MAX_WAIT_MS = 24 * 60 * 60 * 1000;
+
+export type ClaimRequest = {
+  readonly space: WireQueueSpace;
+  readonly name: string;
+  /** 0 = only if it is free; absent = as long as it takes. Counts the wait inside this client too. */
+  readonly waitMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly owner?: unknown;
+  readonly value?: Uint8Array;
+  /** With this, the caller gets a queue entry of its own. Without, callers take turns at the session's one entry. */
+  readonly kind?: LockKindFields | undefined;
+};
+
+export type ClaimPlace = Pick<ClaimRequest, 'space' | 'name' | 'kind'>;
+
+export const namesOf = ({ name, kind }: ClaimPlace): readonly string[] => [name, ...(kind?.otherNames ?? [])];
+
+export function acquireRequest(
+  request: ClaimRequest,
+  lease: KeptLease,
+  leftMs: number,
+): ClientRequest & { readonly op: 'acquire' } {
+  const { space, name, owner, value, kind } = request;
+  const waitMs = request.waitMs === Number.POSITIVE_INFINITY ? undefined : request.waitMs;
+  // A repeat of a waiting request never says 0: that would ask another question than the one that may have been queued already.
+  const wait =
+    waitMs === undefined ? {} : { waitMs: waitMs === 0 ? 0 : Math.min(MAX_WAIT_MS, Math.max(1, Math.ceil(leftMs))) };
+  const wire = {
+    op: 'acquire' as const,
+    space,
+    name,
+    lease: lease.id,
+    ...wait,
+    ...(owner === undefined ? {} : { owner }),
+    ...(value === undefined ? {} : { value }),
+  };
+  return kind === undefined ? wire : Object.assign(wire, kind);
+}
+
+export function releaseRequest({ space, name, kind }: ClaimPlace, { id: lease }: KeptLease): ClientRequest {
+  const caller = kind?.caller;
+  return caller === undefined ? { op: 'release', space, name, lease } : { op: 'release', space, name, lease, caller };
+}

@@ -1,0 +1,90 @@
+import type { LockKindFields } from '@latchkey/contracts';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { optionCheck } from '../option-warnings.js';
+import type { RequestPort } from '../requests/request-port.js';
+import type { Claims } from './claims.js';
+import { LockHandle, type AcquireOptions, type LockSpec, type SemaphoreAcquireOptions } from './lock-handle.js';
+import type { Lock } from './lock.js';
+
+export type LockOptions = {
+  /** Inside a `run` that already holds the lock, share that hold instead of waiting for it. */
+  readonly reentrant?: boolean | undefined;
+  /** Keeps the lock unavailable for this long if the holder's session expires: 100 to 60,000, or 0 (the default). */
+  readonly lockDelayMs?: number | undefined;
+};
+
+export type SemaphoreOptions = LockOptions & {
+  /** The total weight that may hold at once. All users of the name must give the same number. */
+  readonly permits: number;
+};
+
+/** Each side is a handle. Awaiting it acquires it with the given options, so `await rw.read()` never goes on without the lock. */
+export type ReadWriteLock = {
+  read(options?: AcquireOptions): LockHandle & PromiseLike<Lock>;
+  write(options?: AcquireOptions): LockHandle & PromiseLike<Lock>;
+};
+
+type Client = { readonly claims: Claims; readonly requests: RequestPort };
+
+const KNOWN = { reentrant: true, lockDelayMs: true } as const;
+const checkLock = optionCheck<LockOptions>('lock', KNOWN);
+const checkReadWrite = optionCheck<LockOptions>('rwLock', KNOWN);
+const checkLockAll = optionCheck<LockOptions>('lockAll', KNOWN);
+const checkSemaphore = optionCheck<SemaphoreOptions>('semaphore', { permits: true, ...KNOWN });
+
+export function exclusiveLock({ claims, requests }: Client, name: string, options: LockOptions): LockHandle {
+  checkLock(options);
+  return new LockHandle(name, claims, requests, specOf(options));
+}
+
+export function readWriteLock(client: Client, name: string, options: LockOptions): ReadWriteLock {
+  checkReadWrite(options);
+  return {
+    read: (defaults) => new AwaitableHandle(client, name, specOf(options, { mode: 'shared' }, defaults)),
+    write: (defaults) => new AwaitableHandle(client, name, specOf(options, { mode: 'exclusive' }, defaults)),
+  };
+}
+
+export function semaphore(
+  { claims, requests }: Client,
+  name: string,
+  options: SemaphoreOptions,
+): LockHandle<SemaphoreAcquireOptions> {
+  checkSemaphore(options);
+  return new LockHandle(name, claims, requests, specOf(options, { mode: 'semaphore', permits: options.permits }));
+}
+
+export function multiLock({ claims, requests }: Client, names: readonly string[], options: LockOptions): LockHandle {
+  checkLockAll(options);
+  const [name, ...otherNames] = new Set<string>(Array.isArray(names) ? names : []);
+  if (name === undefined)
+    throw new InvalidArgumentError('lockAll() takes an array of at least one lock name', {
+      details: { field: 'names' },
+    });
+  return new LockHandle(name, claims, requests, specOf(options, { mode: 'exclusive', otherNames }));
+}
+
+function specOf(
+  { reentrant, lockDelayMs = 0 }: LockOptions,
+  kind?: LockKindFields,
+  defaults?: AcquireOptions,
+): LockSpec {
+  return { reentrant: reentrant === true, kind: lockDelayMs === 0 ? kind : { ...kind, lockDelayMs }, defaults };
+}
+
+class AwaitableHandle extends LockHandle implements PromiseLike<Lock> {
+  #acquired: Promise<Lock> | null = null;
+
+  constructor({ claims, requests }: Client, name: string, spec: LockSpec) {
+    super(name, claims, requests, spec);
+  }
+
+  // oxlint-disable-next-line no-thenable -- see ReadWriteLock
+  then<Granted = Lock, Failed = never>(
+    granted?: ((lock: Lock) => Granted | PromiseLike<Granted>) | null,
+    failed?: ((reason: unknown) => Failed | PromiseLike<Failed>) | null,
+  ): Promise<Granted | Failed> {
+    this.#acquired ??= this.acquire();
+    return this.#acquired.then(granted, failed);
+  }
+}

@@ -1,0 +1,22 @@
+import { warnOnce } from '../option-warnings.js';
+import type { Clock, Timer } from '../ports/clock.js';
+import { namesOf, type ClaimPlace } from './claim-request.js';
+import type { Claim } from './claim.js';
+
+/** Until it is cancelled, checks once per session TTL whether the request waits for a lock that its own client holds. */
+export function warnOfSelfWait(request: ClaimPlace, held: Iterable<Claim>, clock: Clock, ttlMs: number): Timer {
+  const check = (): void => {
+    const wanted = namesOf(request);
+    for (const { parts } of held) {
+      const name = parts.space === 'locks' ? namesOf(parts).find((each) => wanted.includes(each)) : undefined;
+      if (name === undefined) continue;
+      return warnOnce(
+        'LATCHKEY_SELF_WAIT',
+        `a caller has waited longer than the session TTL for the lock ${JSON.stringify(name)}, which the same client holds; if the calls are nested, pass { reentrant: true }`,
+      );
+    }
+    timer = clock.setTimer(ttlMs, check);
+  };
+  let timer = clock.setTimer(ttlMs, check);
+  return { cancel: () => timer.cancel() };
+}

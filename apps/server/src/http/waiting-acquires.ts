@@ -1,0 +1,43 @@
+import type { ServerResponse } from 'node:http';
+import { Inject, Injectable } from '@nestjs/common';
+import type { AcquireResult } from '@latchkey/contracts';
+import { wireError, type Acquisition } from '@latchkey/node-service';
+import { HttpRequests } from './http-requests.js';
+
+/** HTTP requests that wait for a lock or for leadership. A client that disconnects leaves the queue. */
+@Injectable()
+export class WaitingAcquires {
+  private readonly waiting = new Set<Acquisition>();
+  private isStopping = false;
+
+  constructor(@Inject(HttpRequests) private readonly requests: HttpRequests) {}
+
+  /** Fields that are null count as absent. @throws WireError */
+  acquire(fields: object, idempotencyKey: string | undefined, response: ServerResponse): Promise<AcquireResult> {
+    // It may have hung up while its body was unpacked: nothing would end its wait any more.
+    if (response.destroyed) throw wireError('CANCELLED', 'the client disconnected; request not executed');
+    const given = Object.fromEntries(
+      Object.entries(fields).filter(([, value]) => value !== null && value !== undefined),
+    );
+    return this.requests.ask(
+      'acquire',
+      { waitMs: 0, ...given },
+      { idempotencyKey, onWaiting: (acquisition) => this.waitFor(acquisition, response) },
+    );
+  }
+
+  /** Call while the node still reaches the log: a client that is merely cut off keeps its queue entry, and may be granted the lock. */
+  endWaits(): void {
+    this.isStopping = true;
+    for (const acquisition of this.waiting) acquisition.cancel('UNAVAILABLE');
+  }
+
+  private waitFor(acquisition: Acquisition, response: ServerResponse): void {
+    this.waiting.add(acquisition);
+    if (this.isStopping) acquisition.cancel('UNAVAILABLE');
+    response.once('close', () => {
+      this.waiting.delete(acquisition);
+      acquisition.cancel();
+    });
+  }
+}

@@ -1,0 +1,69 @@
+import { errorBody, type ErrorBody, type ResultOf, type WireEvent } from '@latchkey/contracts';
+import type { ApplyResult, LeaseId, StateReader } from '@latchkey/state-machine';
+import { SharedMessage } from '../watch/shared-message.js';
+import { wireRecord } from '../wire/to-result.js';
+
+export type EvictionWatch = { readonly leaseId: LeaseId; readonly deliver: (message: SharedMessage) => void };
+
+/** Beyond this many evictions in one log entry, the client reads its remaining entries instead. */
+const MAX_EVENTS = 1_000;
+const NO_VALUE = new Uint8Array(0);
+const RESYNC = errorBody('UNAVAILABLE', 'evictions were skipped; open the watch again');
+
+/** Tells clients at once when a lock is taken from their lease. An ordinary acquire or release costs nothing here. */
+export class EvictionWatches {
+  private readonly byLease = new Map<LeaseId, Set<EvictionWatch>>();
+
+  constructor(private readonly reader: StateReader) {}
+
+  get isEmpty(): boolean {
+    return this.byLease.size === 0;
+  }
+
+  /** Needs no read barrier: a node that is behind reports an older revision, and pushes the rest as it catches up. */
+  open(watch: EvictionWatch): ResultOf<'watchEvictions'> {
+    const { reader, byLease } = this;
+    byLease.set(watch.leaseId, (byLease.get(watch.leaseId) ?? new Set<EvictionWatch>()).add(watch));
+    const tokens = reader.lease(watch.leaseId)?.keys.flatMap((key) => reader.queueKeyDetails(key)?.fencingToken ?? []);
+    return { revision: reader.revision, fencingTokens: tokens ?? null };
+  }
+
+  close(watch: EvictionWatch): void {
+    const watches = this.byLease.get(watch.leaseId);
+    watches?.delete(watch);
+    if (watches?.size === 0) this.byLease.delete(watch.leaseId);
+  }
+
+  applied({ evictions, leaseChanges }: ApplyResult): void {
+    for (const { type, leaseId } of leaseChanges)
+      if (type === 'ended') this.end(leaseId, errorBody('LEASE_NOT_FOUND', 'the lease has ended'));
+    if (evictions === undefined) return;
+    const { revision } = this.reader;
+    const eventsByLease = new Map<LeaseId, WireEvent[]>();
+    for (const record of evictions) {
+      if (record.leaseId === null || !this.byLease.has(record.leaseId)) continue;
+      const previous = { ...wireRecord(record), value: NO_VALUE };
+      const events = eventsByLease.get(record.leaseId) ?? [];
+      events.push({ type: 'delete', key: previous.key, revision, previous });
+      eventsByLease.set(record.leaseId, events);
+    }
+    for (const [leaseId, events] of eventsByLease) {
+      if (events.length > MAX_EVENTS) this.end(leaseId, RESYNC);
+      else this.tell(leaseId, new SharedMessage({ type: 'events', revision, events }));
+    }
+  }
+
+  /** A snapshot has replaced the state. */
+  replaced(): void {
+    for (const leaseId of this.byLease.keys()) this.end(leaseId, RESYNC);
+  }
+
+  private end(leaseId: LeaseId, error: ErrorBody): void {
+    this.tell(leaseId, new SharedMessage({ type: 'ended', error }));
+    this.byLease.delete(leaseId);
+  }
+
+  private tell(leaseId: LeaseId, message: SharedMessage): void {
+    for (const watch of this.byLease.get(leaseId) ?? []) watch.deliver(message);
+  }
+}

@@ -1,0 +1,58 @@
+import { hasLockKind, type AcquireRequest } from '@latchkey/contracts';
+import { DEFAULT_CALLER, leaseId, type Command, type LockEnterCommand, type QueuePlace } from '@latchkey/state-machine';
+import { bytesOfText } from '../wire/key-text.js';
+
+const lockValue = (mode: string, owner?: unknown): Uint8Array => Buffer.from(JSON.stringify({ mode, owner }), 'utf8');
+
+const EMPTY_VALUE = new Uint8Array(0);
+const WITHOUT_OWNER = {
+  exclusive: lockValue('exclusive'),
+  shared: lockValue('shared'),
+  semaphore: lockValue('semaphore'),
+};
+
+/** For several locks, the entry in the first one's queue: all are granted and removed together. */
+export function placeOfAcquire(request: AcquireRequest): QueuePlace {
+  const caller = hasLockKind(request) ? (request.caller ?? DEFAULT_CALLER) : undefined;
+  return { space: request.space, name: bytesOfText(request.name), leaseId: leaseId(request.lease), caller };
+}
+
+/** Plain locks and elections use the command that every cluster version knows. */
+export function enterCommand(request: AcquireRequest): Command {
+  if (hasLockKind(request)) return lockEnter(request);
+  const { space, name, lease, waitMs } = request;
+  return {
+    type: 'queueEnter',
+    space,
+    name: bytesOfText(name),
+    leaseId: leaseId(lease),
+    wait: waitMs !== 0,
+    value: queueValue(request),
+  };
+}
+
+export function leaveCommand({ space, name, leaseId: lease, caller }: QueuePlace, onlyIfWaiting: boolean): Command {
+  return caller === undefined
+    ? { type: 'queueLeave', space, name, leaseId: lease, onlyIfWaiting }
+    : { type: 'lockLeave', name, leaseId: lease, caller, onlyIfWaiting };
+}
+
+function lockEnter(request: AcquireRequest): LockEnterCommand {
+  const { name, otherNames, mode = 'exclusive', weight = 1, permits = 1, lockDelayMs = 0 } = request;
+  return {
+    type: 'lockEnter',
+    names: (otherNames === undefined ? [name] : [...new Set([name, ...otherNames])]).map(bytesOfText),
+    leaseId: leaseId(request.lease),
+    caller: request.caller ?? DEFAULT_CALLER,
+    terms: { mode, weight, permits, delayMs: lockDelayMs },
+    chain: request.holding ?? [],
+    wait: request.waitMs !== 0,
+    value: queueValue(request),
+  };
+}
+
+/** A lock's value says how it is held and by whom; an election's is what the candidate proclaims. */
+function queueValue({ space, value, mode = 'exclusive', owner }: AcquireRequest): Uint8Array {
+  if (space === 'elections') return value ?? EMPTY_VALUE;
+  return owner === undefined ? WITHOUT_OWNER[mode] : lockValue(mode, owner);
+}

@@ -1,0 +1,134 @@
+import type { LockEnterCommand, LockTerms } from './lock-commands.js';
+import { canJoin } from './queue-holders.js';
+import { termsOf, type QueueMember, type Ticket } from './queue.js';
+import type { Queues } from './queues.js';
+
+/** Bounds the time of one command. A search that needs more reports nothing. */
+const MAX_SEARCH_STEPS = 50_000;
+const MAX_REPORTED_NAMES = 16;
+
+type Waiter = { readonly terms: LockTerms; readonly names: readonly string[]; isServed: boolean };
+/** A holder that does not release before these requests of its call chain are served. */
+type BlockedHolder = { readonly terms: LockTerms; readonly waitsFor: readonly Waiter[] };
+/** `waiters`: the front of the queue last. */
+type Line = { readonly holders: readonly BlockedHolder[]; readonly waiters: Waiter[] };
+
+/**
+ * The cycle that the request would close by waiting: lock names from one that it asks for to one that its call chain holds.
+ *
+ * A cycle in the wait-for graph is not enough, because another holder of a semaphore may free the permits. So the queues are first
+ * played forward, with every holder releasing as soon as it can. Only a request that is still not served is deadlocked.
+ */
+export function findDeadlock(queues: Queues, command: LockEnterCommand): readonly string[] | null {
+  return command.chain.length === 0 ? null : new DeadlockSearch(queues, command).run();
+}
+
+class DeadlockSearch {
+  readonly #queues: Queues;
+  readonly #command: LockEnterCommand;
+  readonly #request: Waiter;
+  readonly #names: Set<string>;
+  readonly #lines = new Map<string, Line>();
+  readonly #waiters = new Map<Ticket, Waiter>();
+  #steps = 0;
+
+  constructor(queues: Queues, command: LockEnterCommand) {
+    this.#queues = queues;
+    this.#command = command;
+    this.#request = { terms: command.terms, names: command.names, isServed: false };
+    this.#names = new Set(command.names);
+  }
+
+  get #isExhausted(): boolean {
+    return this.#steps > MAX_SEARCH_STEPS;
+  }
+
+  run(): readonly string[] | null {
+    // The set grows while it is iterated.
+    for (const name of this.#names) if (!this.#isExhausted) this.#addLine(name);
+    while (!this.#request.isServed && this.#serveWaiters());
+    return this.#request.isServed ? null : this.#shortestCycle();
+  }
+
+  #addLine(name: string): void {
+    const queue = this.#queues.queue('locks', name);
+    if (queue === null) return;
+    const holders: BlockedHolder[] = [];
+    const waiters: Waiter[] = [];
+    for (const member of queue.members()) {
+      // The usual case: this queue drains by itself, however long it is.
+      if (this.#isExhausted || (!member.holding && holders.length === 0 && !queue.hasMultiLocks)) return;
+      const waitsFor = member.holding ? this.#awaitedBy(member) : [];
+      this.#steps += 1 + waitsFor.length;
+      if (waitsFor.length > 0) holders.push({ terms: termsOf(member), waitsFor });
+      if (member.holding) continue;
+      waiters.push(
+        member.ticket === null
+          ? { terms: termsOf(member), names: [name], isServed: false }
+          : this.#waiterOf(member.ticket),
+      );
+    }
+    if (this.#request.names.includes(name)) waiters.push(this.#request);
+    this.#lines.set(name, { holders, waiters: waiters.reverse() });
+  }
+
+  #awaitedBy(holder: QueueMember): Waiter[] {
+    const { leaseId, chain } = this.#command;
+    const waiters = this.#queues.nestedWaits.of(holder).map((ticket) => this.#waiterOf(ticket));
+    if (holder.record.leaseId === leaseId && chain.includes(holder.record.createRevision)) waiters.push(this.#request);
+    return waiters;
+  }
+
+  #waiterOf(ticket: Ticket): Waiter {
+    const known = this.#waiters.get(ticket);
+    if (known !== undefined) return known;
+    const waiter = { terms: ticket.terms, names: ticket.members.map(({ place }) => place.name), isServed: false };
+    this.#waiters.set(ticket, waiter);
+    for (const name of waiter.names) this.#names.add(name);
+    return waiter;
+  }
+
+  /** One pass. Returns whether any waiter was served. */
+  #serveWaiters(): boolean {
+    let hasServed = false;
+    for (const { waiters } of this.#lines.values()) while (this.#serve(waiters.at(-1))) hasServed = true;
+    for (const waiter of this.#waiters.values()) if (this.#serve(waiter)) hasServed = true;
+    return hasServed;
+  }
+
+  #serve(waiter: Waiter | undefined): boolean {
+    this.#steps += 1;
+    if (waiter === undefined || waiter.isServed || this.#isExhausted) return false;
+    if (waiter.names.some((name) => this.#blockers(waiter, name).length > 0)) return false;
+    waiter.isServed = true;
+    for (const name of waiter.names) this.#lines.get(name)?.waiters.pop();
+    return true;
+  }
+
+  /** The unserved requests that keep the waiter from this lock. */
+  #blockers(waiter: Waiter, name: string): readonly Waiter[] {
+    const line = this.#lines.get(name);
+    const front = line?.waiters.at(-1);
+    if (line === undefined || front === undefined) return [];
+    if (front !== waiter) return [front];
+    for (const { waitsFor } of line.holders) this.#steps += waitsFor.length;
+    const holders = line.holders.filter(({ waitsFor }) => waitsFor.some(({ isServed }) => !isServed));
+    const heldWeight = holders.reduce((sum, { terms }) => sum + terms.weight, 0);
+    if (holders[0] === undefined || canJoin(waiter.terms, holders[0].terms, heldWeight)) return [];
+    return holders.flatMap(({ waitsFor }) => waitsFor.filter(({ isServed }) => !isServed));
+  }
+
+  #shortestCycle(): readonly string[] | null {
+    const paths = new Map<Waiter, readonly string[]>([[this.#request, []]]);
+    for (const [waiter, before] of paths) {
+      for (const name of waiter.names) {
+        if (this.#isExhausted) return null;
+        const path = before.at(-1) === name ? before : [...before.slice(0, MAX_REPORTED_NAMES - 1), name];
+        const blockers = this.#blockers(waiter, name);
+        if (blockers.includes(this.#request)) return path;
+        for (const blocker of blockers) if (!paths.has(blocker)) paths.set(blocker, path);
+      }
+    }
+    return null;
+  }
+}

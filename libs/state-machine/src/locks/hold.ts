@@ -1,0 +1,89 @@
+import { SMALL_VALUE_BYTES, textAt } from '../codec/byte-source.js';
+import type { RevisionEvents } from '../events.js';
+import { contentOf } from '../mvcc/stored-record.js';
+import { copyValue, lengthOfValue, NO_VALUE, packValue, readValue, type StoredValue } from '../mvcc/stored-value.js';
+import { checkRows } from '../rows/corrupt-state-rows.js';
+import { LOCK_MODES, type LockTerms } from './lock-commands.js';
+import { modeAt, NUMBER_BYTES, numberAt, numbersValue } from './lock-rows.js';
+import { parseLockKey, queueKey, type QueuePlace } from './queue-key.js';
+import { termsOf, type QueueMember } from './queue.js';
+
+/** The positions stand in rows. `forced` includes deleting or detaching the queue key. */
+const END_REASONS = ['released', 'forced', 'expired', 'revoked'] as const;
+/** More than any acquire writes. */
+const MAX_KEPT_VALUE_BYTES = 16 * 1024;
+const KEY_OFFSET = 9 * NUMBER_BYTES;
+
+export type EndReason = (typeof END_REASONS)[number];
+
+/** A finished period in which a lock was held. */
+export type Hold = {
+  readonly place: QueuePlace;
+  readonly mode: LockTerms['mode'];
+  readonly weight: number;
+  readonly fencingToken: number;
+  readonly fromRevision: number;
+  readonly fromMs: number;
+  readonly untilRevision: number;
+  readonly untilMs: number;
+  readonly reason: EndReason;
+  readonly content: StoredValue;
+};
+
+export const valueOfHold = (hold: Hold): Uint8Array => readValue(hold.content);
+
+export function holdOf(member: QueueMember, end: RevisionEvents, reason: EndReason): Hold {
+  const { place, record, granted } = member;
+  const { mode, weight } = termsOf(member);
+  return {
+    place,
+    mode,
+    weight,
+    fencingToken: record.createRevision,
+    fromRevision: granted?.revision ?? record.createRevision,
+    fromMs: granted?.atMs ?? record.updatedAtMs,
+    untilRevision: end.revision,
+    untilMs: end.proposedAtMs,
+    reason,
+    content: keptValue(contentOf(record)),
+  };
+}
+
+/** The layout is in rows/state-rows.ts. */
+export function encodeHold(hold: Hold): Uint8Array {
+  const { fromRevision, fromMs, weight, fencingToken, untilRevision, untilMs, content } = hold;
+  const key = queueKey(hold.place);
+  const mode = LOCK_MODES.indexOf(hold.mode);
+  const reason = END_REASONS.indexOf(hold.reason);
+  const numbers = [fromRevision, fromMs, mode, weight, fencingToken, untilRevision, untilMs, reason, key.length];
+  const value = numbersValue(numbers, key.length + lengthOfValue(content));
+  for (let index = 0; index < key.length; index += 1) value[KEY_OFFSET + index] = key.charCodeAt(index);
+  copyValue(content, value, KEY_OFFSET + key.length);
+  return value;
+}
+
+/** @throws CorruptStateRows */
+export function decodeHold(value: Uint8Array): Hold {
+  const reason = END_REASONS[numberAt(value, 7)];
+  const keyLength = numberAt(value, 8);
+  const place = KEY_OFFSET + keyLength <= value.length ? parseLockKey(textAt(value, KEY_OFFSET, keyLength)) : null;
+  checkRows(place !== null && reason !== undefined, 'a row of the lock history is invalid');
+  return {
+    place,
+    mode: modeAt(value, 2),
+    weight: numberAt(value, 3),
+    fencingToken: numberAt(value, 4),
+    fromRevision: numberAt(value, 0),
+    fromMs: numberAt(value, 1),
+    untilRevision: numberAt(value, 5),
+    untilMs: numberAt(value, 6),
+    reason,
+    content: packValue(value, KEY_OFFSET + keyLength),
+  };
+}
+
+function keptValue(content: StoredValue): StoredValue {
+  if (typeof content === 'string' || content.length <= SMALL_VALUE_BYTES) return content;
+  // A copy: a longer value may be a view that keeps a whole log entry in memory.
+  return content.length > MAX_KEPT_VALUE_BYTES ? NO_VALUE : packValue(content);
+}

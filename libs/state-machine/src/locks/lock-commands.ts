@@ -1,0 +1,47 @@
+import type { LeaseId } from '../ids.js';
+
+/** The positions stand in logs and rows: never reordered. */
+export const LOCK_MODES = ['exclusive', 'shared', 'semaphore'] as const;
+
+/** Stands for the lease itself: `queueLeave` also releases this caller's ticket. */
+export const DEFAULT_CALLER = '0';
+export const MAX_LOCK_NAMES = 64;
+export const MAX_CHAIN_TOKENS = 64;
+export const MAX_PERMITS = 1_000_000;
+export const MAX_LOCK_DELAY_MS = 60_000;
+
+/** How a lock is held. `weight` and `permits` are 1 unless it is a semaphore. */
+export type LockTerms = {
+  readonly mode: (typeof LOCK_MODES)[number];
+  readonly weight: number;
+  readonly permits: number;
+  /** How long the lock stays unavailable after the holder's lease has expired. */
+  readonly delayMs: number;
+};
+
+export const PLAIN_TERMS: LockTerms = { mode: 'exclusive', weight: 1, permits: 1, delayMs: 0 };
+
+/** Enters all named queues in one revision, or finds the ticket that this caller of the lease already has. */
+export type LockEnterCommand = {
+  readonly type: 'lockEnter';
+  /** More than one only in exclusive mode. */
+  readonly names: readonly string[];
+  readonly leaseId: LeaseId;
+  readonly caller: string;
+  readonly terms: LockTerms;
+  /** Fencing tokens of the lease's locks that will not be released while this request waits. */
+  readonly chain: readonly number[];
+  readonly wait: boolean;
+  readonly value: Uint8Array;
+};
+
+/** Removes a ticket from all of its queues. `name` is any one of them. */
+export type LockLeaveCommand = {
+  readonly type: 'lockLeave';
+  readonly name: string;
+  readonly leaseId: LeaseId;
+  readonly caller: string;
+  readonly onlyIfWaiting: boolean;
+};
+
+export type LockCommand = LockEnterCommand | LockLeaveCommand;

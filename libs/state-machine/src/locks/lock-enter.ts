@@ -1,0 +1,102 @@
+import { commitRevision, type ApplyContext } from '../apply/apply-context.js';
+import { describe, placed } from '../apply/queue-commands.js';
+import { at } from '../at.js';
+import { isOverQuota } from '../cluster/quota.js';
+import { key, revision, type Key } from '../ids.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES, MIN_LEASE_TTL_MS } from '../limits.js';
+import type { Outcome } from '../outcomes.js';
+import { refusal } from '../refusal.js';
+import { findDeadlock } from './deadlock.js';
+import {
+  DEFAULT_CALLER,
+  MAX_CHAIN_TOKENS,
+  MAX_LOCK_DELAY_MS,
+  MAX_LOCK_NAMES,
+  MAX_PERMITS,
+  type LockEnterCommand,
+} from './lock-commands.js';
+import { queueKey, type QueuePlace } from './queue-key.js';
+import { isDelayed, termsOf, type QueueMember, type Ticket } from './queue.js';
+
+const CALLER = /^[\w-]+$/;
+
+export function executeLockEnter(context: ApplyContext, command: LockEnterCommand): Outcome {
+  const { keySpace, leases, queues, hash } = context.state;
+  const { names, leaseId, caller, terms, chain, value } = command;
+  if (!isWellFormed(command)) return refusal('MALFORMED');
+  const places = (names.length > 1 ? [...names].sort() : names).map((name): QueuePlace => ({
+    space: 'locks',
+    name,
+    leaseId,
+    caller,
+  }));
+  const keys = places.map((place) => key(queueKey(place)));
+  if (keys.some(({ length }) => length > MAX_KEY_BYTES) || value.length > MAX_VALUE_BYTES) return refusal('TOO_LARGE');
+  if (!leases.has(leaseId)) return refusal('LEASE_NOT_FOUND');
+  const outcome = answerRepeat(context, command, keys) ?? refuseEntry(context, command);
+  if (outcome !== null) return outcome;
+
+  const ticket: Ticket = { terms, chain, lockCount: keys.length, members: [], attachedTo: leaseId };
+  hash.mixText(terms.mode);
+  hash.mixNumber(terms.weight);
+  hash.mixNumber(terms.permits);
+  hash.mixNumber(terms.delayMs);
+  for (const token of chain) hash.mixNumber(token);
+  queues.expect(ticket, places);
+  for (const each of keys) keySpace.put(each, { content: value, leaseId }, context.proposedAtMs);
+  commitRevision(context);
+  return placed(context, at(ticket.members, 0));
+}
+
+function isWellFormed({ names, caller, chain, terms }: LockEnterCommand): boolean {
+  const { mode, weight, permits, delayMs } = terms;
+  if (names.length === 0 || names.length > MAX_LOCK_NAMES || names.includes('')) return false;
+  if (names.length > 1 && (mode !== 'exclusive' || new Set(names).size < names.length)) return false;
+  if (weight < 1 || weight > permits || permits > (mode === 'semaphore' ? MAX_PERMITS : 1)) return false;
+  if (delayMs !== 0 && (delayMs < MIN_LEASE_TTL_MS || delayMs > MAX_LOCK_DELAY_MS)) return false;
+  return chain.length <= MAX_CHAIN_TOKENS && CALLER.test(caller);
+}
+
+/** The outcome if the caller has one of the keys already; otherwise null. */
+function answerRepeat(context: ApplyContext, command: LockEnterCommand, keys: readonly Key[]): Outcome | null {
+  const { keySpace, queues } = context.state;
+  const existing = keys.find((each) => keySpace.get(each) !== null);
+  if (existing === undefined) return null;
+  const member = queues.member(existing);
+  if (member === null || isDelayed(member)) return refusal('QUEUE_PLACE_LOST');
+  const { mode, permits } = termsOf(member);
+  if (mode === command.terms.mode && permits !== command.terms.permits)
+    return refusal('PERMITS_MISMATCH', revision(permits));
+  if (!isSameRequest(member, command)) return refusal('LOCK_TERMS_DIFFER');
+  const blocker = member.ticket?.members.find(({ isAdmitted }) => !isAdmitted)?.queue.head ?? null;
+  if (command.wait || blocker === null) return placed(context, member);
+  return { type: 'held', revision: keySpace.revision, holder: describe(blocker) };
+}
+
+function isSameRequest({ ticket }: QueueMember, { names, terms }: LockEnterCommand): boolean {
+  if (ticket?.lockCount !== names.length || !ticket.members.every(({ place }) => names.includes(place.name)))
+    return false;
+  const { mode, weight, delayMs } = ticket.terms;
+  return mode === terms.mode && weight === terms.weight && delayMs === terms.delayMs;
+}
+
+function refuseEntry({ state }: ApplyContext, command: LockEnterCommand): Outcome | null {
+  const { keySpace, queues } = state;
+  const { leaseId, caller, terms } = command;
+  let blocker: QueueMember | null = null;
+  for (const name of command.names) {
+    const queue = queues.queue('locks', name);
+    if (queue === null) continue;
+    if (caller === DEFAULT_CALLER && queues.find({ space: 'locks', name, leaseId }) !== null)
+      return refusal('LOCK_TERMS_DIFFER');
+    if (terms.mode === 'semaphore' && queue.permits !== null && queue.permits !== terms.permits)
+      return refusal('PERMITS_MISMATCH', revision(queue.permits));
+    if (!queue.hasRoomFor(terms)) blocker ??= queue.head;
+  }
+  if (blocker !== null) {
+    if (!command.wait) return { type: 'held', revision: keySpace.revision, holder: describe(blocker) };
+    const cycle = findDeadlock(queues, command);
+    if (cycle !== null) return { type: 'deadlock', revision: keySpace.revision, cycle };
+  }
+  return isOverQuota(state) ? refusal('QUOTA_EXCEEDED') : null;
+}
