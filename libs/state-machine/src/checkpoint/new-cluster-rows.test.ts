@@ -53,6 +53,24 @@ function recordsOf(machine: StateMachine) {
 }
 
 describe('the state of a new cluster, made from the rows of an old one', () => {
+  it('keeps the history, retention and schemas of settings', () => {
+    const prefix = 'config/app/';
+    const old = new TestMachine();
+    old.run(put(`${prefix}a`, '1'), put(`${prefix}a`, '2'), { type: 'configRetention', prefix, keptVersions: 7 });
+    const schema = { type: 'configSchema', prefix, schema: '{"type":"integer","minimum":1}' } as const;
+    old.run(
+      { ...schema, step: 'announce', candidateRevision: 0 },
+      { ...schema, step: 'activate', candidateRevision: 1 },
+    );
+    const configOf = ({ state }: TestMachine): object => ({
+      versions: state.configHistory.versions(key(`${prefix}a`)),
+      retention: state.configHistory.retentionOf(prefix),
+      schemas: state.configSchemas.all(),
+    });
+    expect(configOf(old)).toMatchObject({ versions: [{}, {}], retention: { keptVersions: 7 }, schemas: [{}] });
+    expect(configOf(newMachine(newRowsOf(rowsOf(old.state))))).toEqual(configOf(old));
+  });
+
   it('has every key that no lease held, as it was; everything else of the leases is gone', () => {
     fc.assert(
       fc.property(lives(STEPS_BEFORE), (steps) => {

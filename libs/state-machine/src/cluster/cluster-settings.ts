@@ -67,8 +67,9 @@ export class ClusterSettings {
   }
 }
 
-/** The cluster row for a restored cluster, whose first leader then assigns a new history id. */
+/** The cluster row for a restored cluster, whose first leader then assigns a new history id. Other rows are unchanged. */
 export function withoutHistoryId({ key, value }: StateRow): StateRow {
+  if (key[0] !== SECTIONS.cluster) return { key, value };
   return { key, value: Uint8Array.from(value).fill(0, HISTORY_OFFSET, ROW_BYTES) };
 }
 
