@@ -41,6 +41,10 @@ async function cli(...args: string[]): Promise<void> {
   expect({ code, stderr }).toMatchObject({ code: 0 });
 }
 
+async function expectRestoreRefused(args: readonly string[]): Promise<void> {
+  expect((await runCli([cluster.url('n1')], args, RELEASED.cli)).stderr).toContain('unknown section');
+}
+
 async function expectStoreRefused(nodes: TestCluster, id: string): Promise<void> {
   nodes.startNode(id, OLD);
   expect(await nodes.ended(id)).toBe(4);
@@ -73,7 +77,9 @@ describe('a cluster whose version was raised', { timeout: 200_000 }, () => {
   it.each(['old', 'new'])('is restored from its %s backup at the newest version', async (backup) => {
     await using restored = await TestCluster.prepare({ size: 1, settings: { LATCHKEY_CLUSTER_ID: 'restored' } });
     const target = ['--node-id', 'n1', '--cluster-id', 'restored', '--peers', restored.peers];
-    await cli('restore', join(directory, backup), ...target, '--database-url', restored.databaseUrl('n1'));
+    const restore = ['restore', join(directory, backup), ...target, '--database-url', restored.databaseUrl('n1')];
+    if (backup === 'new') await expectRestoreRefused(restore);
+    await cli(...restore);
     if (backup === 'new') await expectStoreRefused(restored, 'n1');
     restored.startNode('n1');
     await expect.poll(() => restored.status('n1'), PATIENCE).toMatchObject({ clusterVersion: 5, role: 'leader' });

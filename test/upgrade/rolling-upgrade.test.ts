@@ -25,6 +25,13 @@ afterAll(async () => {
 
 const get = (id: string, path: string): Promise<Response> => fetch(`${cluster.url(id)}${path}`);
 
+const setSchema = (id: string): Promise<Response> =>
+  fetch(`${cluster.url(id)}/v1/config/app/schema`, {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ prefix: 'limits/', schema: { type: 'object' } }),
+  });
+
 async function lead(to: string): Promise<void> {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ to }) };
   await expect
@@ -69,6 +76,13 @@ describe('a cluster of the released build', { timeout: 600_000 }, () => {
         versionSkew: { clusterVersion: 4, supportedClusterVersion: 5, laggingMembers: ['n3'] },
       });
     expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('the cluster version is 4; 5 waits for n3');
+    await lead('n3');
+    await expect
+      .poll(async () => (await setSchema('n2')).json(), PATIENCE)
+      .toMatchObject({
+        code: 'UPGRADE_REQUIRED',
+        message: expect.stringContaining('n3 must be upgraded') as unknown,
+      });
 
     // Even with all nodes upgraded, one setting keeps the way back open.
     await replace(load, 'n3', { settings: { LATCHKEY_MAX_CLUSTER_VERSION: '4' } });
@@ -84,6 +98,7 @@ describe('a cluster of the released build', { timeout: 600_000 }, () => {
       await expect.poll(() => cluster.status(id), PATIENCE).toMatchObject({ clusterVersion: 5, laggingMembers: [] });
     }
     await load.progress();
+    await expect.poll(async () => (await setSchema('n2')).status, PATIENCE).toBe(200);
     await load.stopAndCheck();
     await expectEqualHashes();
   });
