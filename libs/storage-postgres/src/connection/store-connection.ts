@@ -28,6 +28,7 @@ import { clientConfig, isTlsOptional } from './client-config.js';
 import { parseConnectionString } from './connection-string.js';
 import { refuseSharedSessions } from './pooler-check.js';
 import { isTlsUnsupported } from './setup-advice.js';
+import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** The server gives up a statement after this long. */
@@ -132,6 +133,7 @@ export class StoreConnection {
         CreateLogSegments1766200000000,
         AddLimitedReads1766300000000,
         AddLimitedAnswers1766400000000,
+        AddLockViews1766500000000,
       ],
       migrationsTableName: MIGRATIONS_TABLE,
       installExtensions: false,

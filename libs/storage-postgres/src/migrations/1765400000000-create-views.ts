@@ -110,7 +110,7 @@ const KEY_VIEWS = [
     FROM latchkey.visible_version v`,
 ];
 
-const historyView = (view: string, prefix: string, columns: string) => String.raw`
+export const historyView = (view: string, prefix: string, columns: string) => String.raw`
     CREATE VIEW latchkey.${view} AS
     SELECT i.name, ${columns}, i.lease, i.create_revision AS fencing_token, i.entered_at,
            i.held_from_revision, i.held_from, i.left_revision AS held_until_revision, i.left_at AS held_until,
@@ -118,7 +118,7 @@ const historyView = (view: string, prefix: string, columns: string) => String.ra
     FROM latchkey.queue_interval i
     WHERE i.space = '${prefix}' AND i.held_from_revision < coalesce(i.left_revision, 9223372036854775807)`;
 
-const presentView = (view: string, prefix: string, columns: string) => String.raw`
+export const presentView = (view: string, prefix: string, columns: string) => String.raw`
     CREATE VIEW latchkey.${view} AS
     SELECT q.name, q.place = 0 AS holds, q.place AS position, ${columns}, q.lease, q.create_revision AS fencing_token,
            q.updated_at
@@ -129,7 +129,7 @@ const presentView = (view: string, prefix: string, columns: string) => String.ra
     ) q
     WHERE q.space = '${prefix}'`;
 
-const OWNER = (from: string) => `latchkey.json_of(latchkey.text_of(${from}.value_bytes)) -> 'owner' AS owner`;
+export const OWNER = (from: string) => `latchkey.json_of(latchkey.text_of(${from}.value_bytes)) -> 'owner' AS owner`;
 const PROCLAIMED = (from: string) => `latchkey.text_of(${from}.value_bytes) AS value`;
 
 /**
@@ -209,7 +209,7 @@ const CREATE_READER = `
   EXCEPTION WHEN insufficient_privilege OR duplicate_object OR unique_violation THEN NULL;
   END $$`;
 
-const toReader = (statements: readonly string[]) => `
+export const toReader = (statements: readonly string[]) => `
   DO $$ BEGIN
     IF EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'latchkey_reader') THEN ${statements.join(';')}; END IF;
   END $$`;

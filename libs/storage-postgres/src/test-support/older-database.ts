@@ -13,9 +13,11 @@ import { DropPageStatistics1766100000000 } from '../migrations/1766100000000-dro
 import { CreateLogSegments1766200000000 } from '../migrations/1766200000000-create-log-segments.js';
 import { AddLimitedReads1766300000000 } from '../migrations/1766300000000-add-limited-reads.js';
 import { AddLimitedAnswers1766400000000 } from '../migrations/1766400000000-add-limited-answers.js';
+import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
 
 /** Newest first. */
 const MIGRATIONS = [
+  AddLockViews1766500000000,
   AddLimitedAnswers1766400000000,
   AddLimitedReads1766300000000,
   CreateLogSegments1766200000000,
