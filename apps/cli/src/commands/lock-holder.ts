@@ -9,10 +9,10 @@ const REPORT_HOLDER_AFTER_MS = 1_000;
 type Holder = WireLock['holders'][number];
 
 /** Prints who holds the lock if the wait for it lasts. @returns cancels the note */
-export function noteHolderLater(latchkey: Latchkey, name: string, output: Output): () => void {
+export function noteHolderLater(latchkey: Latchkey, names: readonly string[], output: Output): () => void {
   let isCancelled = false;
   const note = async (): Promise<void> => {
-    const holder = await currentHolder(latchkey, name);
+    const { name, holder } = await firstHeld(latchkey, names);
     if (!isCancelled && holder !== null) output.note(printable(`latchkey: waiting for ${name}, ${heldBy(holder)}`));
   };
   const timer = setTimeout(() => void note(), REPORT_HOLDER_AFTER_MS);
@@ -23,13 +23,23 @@ export function noteHolderLater(latchkey: Latchkey, name: string, output: Output
 }
 
 /** Rethrows a failed acquisition, adding the lock's name and holder to a refusal. */
-export async function rethrowWithHolder(error: unknown, latchkey: Latchkey, name: string): Promise<never> {
+export async function rethrowWithHolder(error: unknown, latchkey: Latchkey, names: readonly string[]): Promise<never> {
   if (!(error instanceof LockHeldError)) throw error;
   // The wire contract of LOCK_HELD. A timeout carries no holder.
-  const holder = (error.holder as Holder | null) ?? (await currentHolder(latchkey, name));
+  const told = error.holder as Holder | null;
+  const { name, holder } =
+    told !== null && names.length === 1 ? { name: names[0], holder: told } : await firstHeld(latchkey, names);
   const code = error.code === 'LOCK_HELD' ? 'LOCK_HELD' : 'LOCK_WAIT_TIMEOUT';
   const subject = code === 'LOCK_HELD' ? `lock ${name} is` : `timed out waiting for lock ${name},`;
   throw new LockHeldError(`${subject} ${heldBy(holder)}`, { code, details: { ...error.details, name, holder } });
+}
+
+async function firstHeld(
+  latchkey: Latchkey,
+  names: readonly string[],
+): Promise<{ readonly name: string; readonly holder: Holder | null }> {
+  const locks = await Promise.all(names.map(async (name) => ({ name, holder: await currentHolder(latchkey, name) })));
+  return locks.find(({ holder }) => holder !== null) ?? { name: names.join(', '), holder: null };
 }
 
 function currentHolder(latchkey: Latchkey, name: string): Promise<Holder | null> {
@@ -45,5 +55,6 @@ function currentHolder(latchkey: Latchkey, name: string): Promise<Holder | null>
 function heldBy(holder: Holder | null): string {
   if (holder === null) return 'held by another client';
   const who = holder.owner === null ? `lease ${holder.lease}` : JSON.stringify(holder.owner);
+  if (holder.delayed === true) return `in its lock delay after ${who} expired ${formatDuration(holder.sinceMs)} ago`;
   return `held by ${who} for ${formatDuration(holder.sinceMs)}`;
 }

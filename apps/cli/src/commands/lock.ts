@@ -12,10 +12,11 @@ import type { Output } from '../output/output.js';
 import { globalOptions } from './global-options.js';
 import { lockEnd } from './lock-end.js';
 import { noteHolderLater, rethrowWithHolder } from './lock-holder.js';
+import { acquirerOf, lockKindOptions, type LockKindFlags } from './lock-kind.js';
 
 const MAX_COMMAND_NAME_CHARACTERS = 200;
 
-type LockFlags = {
+type LockFlags = LockKindFlags & {
   readonly ttl: string;
   readonly wait?: string;
   readonly killAfter: string;
@@ -23,8 +24,9 @@ type LockFlags = {
 };
 
 export function addLockCommand(program: Command, output: Output): void {
-  program
-    .command('lock')
+  const lockCommand = program.command('lock');
+  for (const option of lockKindOptions()) lockCommand.addOption(option);
+  lockCommand
     .argument('<name>', 'lock name')
     .argument('<command...>', 'command to run, after "--"')
     .option('--ttl <duration>', 'lease TTL: the lock expires this long after the last renewal', '10s')
@@ -44,18 +46,18 @@ export function addLockCommand(program: Command, output: Output): void {
       const sessionTtlMs = parseDurationMs(flags.ttl);
       const wait = flags.wait === undefined ? {} : { waitMs: parseDurationMs(flags.wait) };
       const killAfterMs = parseDurationMs(flags.killAfter);
+      const acquire = acquirerOf(name, flags);
+      const names = [name, ...(flags.also ?? [])];
       const interrupt = listenForInterrupt();
       try {
         const status = await withClient(
           options,
           async (latchkey) => {
-            const cancelNote = noteHolderLater(latchkey, name, output);
+            const cancelNote = noteHolderLater(latchkey, names, output);
             const owner = { host: hostname(), user: userName(), pid: process.pid, command: commandName(words) };
-            const handle = latchkey.lock(name);
-            const lock = await handle
-              .acquire({ ...wait, owner, signal: interrupt.signal })
+            const lock = await acquire(latchkey, { ...wait, owner, signal: interrupt.signal })
               .finally(cancelNote)
-              .catch((error: unknown) => rethrowWithHolder(error, latchkey, name));
+              .catch((error: unknown) => rethrowWithHolder(error, latchkey, names));
             const running = runHolding(lock, words, {
               ttlMs: sessionTtlMs,
               killAfterMs,
