@@ -10,6 +10,7 @@ import { stageCommand } from './comparison/stage-command.js';
 import { measureConfig } from './config/measure-config.js';
 import { durabilityCommands } from './durability/durability-commands.js';
 import { positiveNumber } from './option-parsers.js';
+import { measureLocks } from './locks/measure-locks.js';
 
 const program = new Command('bench')
   .description('Measures clusters of three nodes on this machine, fsync on.')
@@ -37,6 +38,10 @@ program
   .option('--seconds <count>', 'of each load', positiveNumber, 10)
   .action((options: { readonly seconds: number }) => measureBarePath(options));
 program.command('config').description('imports, and writes under a schema; about half a minute').action(measureConfig);
+program
+  .command('locks')
+  .description('lock kinds, long queues and 100,000 held locks; about a minute')
+  .action(measureLocks);
 program.command('echo', { hidden: true }).action(serveEcho);
 program.command('bare-member', { hidden: true }).action(serveBareMember);
 program.addCommand(buildsCommand());
