@@ -115,14 +115,9 @@ export class ClientCore {
       failed: (error) => this.#rejectOpening(error),
     });
     const { requests, watches } = this;
-    this.claims = new Claims({
-      requests,
-      watches,
-      clock,
-      turns: new LocalTurns(clock),
-      sessions: this.#sessions,
-      sessionTtlMs: settings.sessionTtlMs,
-    });
+    const { sessionTtlMs } = settings;
+    const turns = new LocalTurns(clock);
+    this.claims = new Claims({ requests, watches, clock, turns, sessions: this.#sessions, sessionTtlMs });
   }
 
   get session(): KeptLease | null {

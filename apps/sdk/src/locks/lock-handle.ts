@@ -60,7 +60,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
   }
 
   /** The lock if it is free now, else null. */
-  async tryAcquire(options?: Omit<Options, 'waitMs'>): Promise<Lock | null> {
+  async tryAcquire(options?: Omit<AcquireOptions, 'waitMs'> & Omit<Options, 'waitMs'>): Promise<Lock | null> {
     const given: object = options ?? {};
     if (Object.hasOwn(given, 'waitMs'))
       warnOnce('LATCHKEY_UNKNOWN_OPTION', 'tryAcquire() ignores "waitMs"; use acquire() to wait');
