@@ -181,7 +181,19 @@ export default {
     mayImportOnly(
       'sdk-is-light',
       '^apps/sdk/',
-      ['apps/sdk/', 'libs/contracts/', ...npm('socket\\.io-client', 'engine\\.io-client', 'msgpackr', '@nestjs')],
+      [
+        'apps/sdk/',
+        'libs/contracts/',
+        ...npm(
+          'socket\\.io-client',
+          'engine\\.io-client',
+          'msgpackr',
+          '@nestjs',
+          'croner',
+          'class-validator',
+          'class-transformer',
+        ),
+      ],
       'What an application must install to use Latchkey stays small.',
     ),
     {

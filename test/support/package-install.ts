@@ -26,6 +26,8 @@ export function checkoutVersions(...names: readonly string[]): Dependencies {
 /** A Nest application's dependencies and tools. Add to these rather than use a set of your own, which is another install. */
 export const DEFAULT_DEPENDENCIES: Dependencies = {
   ...checkoutVersions('@nestjs/common', '@nestjs/core', '@nestjs/platform-express', 'reflect-metadata', 'rxjs'),
+  ...checkoutVersions('@nestjs/config', '@nestjs/terminus', '@nestjs/testing', '@nestjs/typeorm'),
+  ...checkoutVersions('class-transformer', 'class-validator', 'pg', 'typeorm'),
   ...checkoutVersions('@types/node', 'typescript', 'vitest'),
   '@arethetypeswrong/cli': '0.18.5',
   esbuild: '0.28.2',

@@ -1,0 +1,24 @@
+import type { ConfigClient } from '../../config/config-client.js';
+import type { LayeredConfig } from '../../config/layers/layered-config.js';
+import type { LiveConfig, LiveOptions } from '../../config/live-config.js';
+import type { Latchkey } from '../../latchkey.js';
+
+/** One namespace, or layers of which later ones override earlier ones. */
+export type Namespaces = string | readonly string[];
+
+export type LiveConfigOptions<Value extends object = object> = LiveOptions<Value> & {
+  readonly namespace: Namespaces;
+  /** Default: the whole namespace. */
+  readonly path?: string;
+};
+
+export function configOf(client: Latchkey, namespace: Namespaces): ConfigClient | LayeredConfig {
+  return typeof namespace === 'string' ? client.config(namespace) : client.layers(namespace);
+}
+
+export async function openLive<Value extends object>(
+  client: Latchkey,
+  { namespace, path = '', ...options }: LiveConfigOptions<Value>,
+): Promise<LiveConfig<Value>> {
+  return configOf(client, namespace).live(path, options);
+}

@@ -1,0 +1,16 @@
+export { LatchkeyModule } from './latchkey.module.js';
+export type { LatchkeyModuleAsyncOptions, LatchkeyModuleOptions, LatchkeyOptionsFactory } from './module-options.js';
+export { LATCHKEY_OPTIONS } from './module-options.js';
+export { LatchkeyHealthIndicator } from './latchkey.health.js';
+
+export { CurrentLock, currentLock, type HeldLock } from './locks/current-lock.js';
+export { WithLock, type WithLockOptions } from './locks/with-lock.decorator.js';
+export { LeaderOnly, type LeaderOnlyOptions } from './leader/leader-only.decorator.js';
+export type { LeaderContext } from './leader/campaign.js';
+export { CronOnce, type CronOnceOptions } from './cron/cron-once.decorator.js';
+export type { CronContext } from './cron/cron-job.js';
+
+export type { LiveConfigOptions } from './config/config-source.js';
+export { LiveConfig, getLiveConfigToken } from './config/live-config.decorator.js';
+export { OnConfigChange } from './config/on-config-change.decorator.js';
+export { latchkeyConfigLoader } from './config/config-loader.js';

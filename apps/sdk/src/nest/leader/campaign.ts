@@ -1,0 +1,86 @@
+import { once } from 'node:events';
+import type { ElectionHandle } from '../../elections/election-handle.js';
+import type { Leadership } from '../../elections/leadership.js';
+import { hasCode } from '../../errors/latchkey-error.js';
+import type { HeldLock } from '../locks/current-lock.js';
+import { logFailure, logger } from '../logging.js';
+import { RunningWork, sleep, TIMED_OUT, withTimeout } from '../waiting.js';
+
+const RETRY_DELAY_MS = 1_000;
+const SLOW_STOP_MS = 10_000;
+
+/** Its signal aborts when leadership is lost, when a method of the same election fails, and on shutdown. */
+export type LeaderContext = HeldLock & { readonly leadership: Leadership };
+type Task = (context: LeaderContext) => unknown;
+
+/** One application's candidacy in one election, shared by all methods that name it. */
+export class Campaign {
+  readonly #tasks: { readonly label: string; readonly task: Task }[] = [];
+  readonly #work = new RunningWork();
+  #context: LeaderContext | null = null;
+
+  constructor(
+    private readonly election: ElectionHandle,
+    private readonly stopping: AbortSignal,
+  ) {}
+
+  onElected(label: string, task: Task): void {
+    this.#tasks.push({ label, task });
+  }
+
+  async ifLeading(label: string, work: (context: LeaderContext) => Promise<unknown>): Promise<unknown> {
+    const context = this.#context;
+    // After a pause of the process, the deadline passes before the signal's timer fires.
+    if (context === null || context.signal.aborted || context.leadership.remainingMs <= 0) return undefined;
+    return this.#work.track(label, work(context));
+  }
+
+  /** Campaigns and leads in turn until shutdown. */
+  async run(value: unknown): Promise<void> {
+    const { election, stopping } = this;
+    while (!stopping.aborted) {
+      try {
+        await using leadership = await election.campaign(value, { signal: stopping });
+        const hasFailed = await this.#lead(leadership);
+        if (!hasFailed) continue;
+      } catch (error) {
+        if (stopping.aborted || hasCode(error, 'CLIENT_CLOSED')) return;
+        logFailure(`campaign for ${election.name} failed`, error);
+      }
+      await sleep(RETRY_DELAY_MS, stopping);
+    }
+  }
+
+  /** Resolves when the term is over and its methods have returned; to true if one of them ended it by failing. */
+  async #lead(leadership: Leadership): Promise<boolean> {
+    this.stopping.throwIfAborted();
+    leadership.assertHeld();
+    const { name, fencingToken } = leadership;
+    const term = new AbortController();
+    const { signal } = term;
+    const ended = once(signal, 'abort');
+    const causes = [leadership.signal, this.stopping];
+    const end = (): void => term.abort(causes.find((cause) => cause.aborted)?.reason);
+    for (const cause of causes) cause.addEventListener('abort', end);
+    this.#context = { signal, fencingToken, leadership };
+    logger.log(`leading ${name} with fencing token ${fencingToken}`);
+    for (const { label, task } of this.#tasks) {
+      this.ifLeading(label, async (context) => task(context)).catch((error: unknown) => {
+        if (!isCausedBy(signal, error)) logFailure(`${label} failed`, error);
+        term.abort(error);
+      });
+    }
+    await ended;
+    for (const cause of causes) cause.removeEventListener('abort', end);
+    logger.log(`no longer leading ${name}: ${String(signal.reason)}`);
+    if (!this.stopping.aborted && (await withTimeout(this.#work.settled(), SLOW_STOP_MS)) === TIMED_OUT)
+      logger.warn(
+        `cannot campaign for ${name} until ${this.#work.labels.join(', ')} returns; it must stop when its signal aborts`,
+      );
+    await this.#work.settled();
+    return !leadership.signal.aborted;
+  }
+}
+
+const isCausedBy = (signal: AbortSignal, error: unknown): boolean =>
+  signal.aborted && (error === signal.reason || Object(error).name === 'AbortError');

@@ -1,0 +1,66 @@
+import { Scope } from '@nestjs/common';
+import { describe, expect, it } from 'vitest';
+import { Latchkey } from '../../index.js';
+import { currentLock, LeaderOnly, type LeaderContext } from '../index.js';
+import { cluster, eventually, Gate, logged, startReplica } from '../test-support/replicas.js';
+
+class Consumer {
+  readonly terms: LeaderContext[] = [];
+
+  @LeaderOnly('consumer')
+  async consume(context: LeaderContext): Promise<void> {
+    this.terms.push(context);
+  }
+
+  @LeaderOnly('consumer', { autoStart: false })
+  async poll(gate?: Gate): Promise<number | undefined> {
+    await gate?.pass();
+    return currentLock().fencingToken;
+  }
+}
+
+const elected = (consumer: Consumer, times: number): Promise<unknown> =>
+  eventually(() => expect(consumer.terms).toHaveLength(times));
+
+describe('@LeaderOnly', () => {
+  it('runs on one replica, campaigns again after a loss, and resigns after its work on shutdown', async () => {
+    const first = await startReplica({ providers: [Consumer, { provide: 'alias', useExisting: Consumer }] });
+    await elected(first.get(Consumer), 1);
+    const second = await startReplica({ providers: [Consumer] });
+    const [a, b, gate] = [first.get(Consumer), second.get(Consumer), new Gate()];
+    await cluster.advanceTime(100);
+    await cluster.killLeader();
+    expect([await a.poll(), await b.poll()]).toEqual([a.terms[0]?.fencingToken, undefined]);
+
+    await cluster.expireSession(first.get(Latchkey));
+    await elected(b, 1);
+    expect([a.terms[0]?.signal.aborted, await a.poll()]).toEqual([true, undefined]);
+
+    const [polled, closed] = [b.poll(gate), second.close()];
+    await cluster.advanceTime(2_000);
+    expect([b.terms[0]?.signal.aborted, a.terms.length]).toEqual([true, 1]);
+    gate.open();
+    await closed;
+    await elected(a, 2);
+    expect(await a.poll()).toBeGreaterThan(Number(await polled));
+    expect(logged).toEqual([]);
+  });
+
+  it('logs a failure and starts a new term', async () => {
+    class Failing extends Consumer {
+      override async consume(context: LeaderContext): Promise<void> {
+        if (this.terms.push(context) === 1) throw new Error('broker down');
+      }
+    }
+    const consumer = (await startReplica({ providers: [Failing] })).get(Failing);
+    await elected(consumer, 2);
+    expect(consumer.terms.map(({ signal }) => signal.aborted)).toEqual([true, false]);
+    expect(logged).toEqual(['Failing.consume failed: Error: broker down']);
+  });
+
+  it.each([Scope.REQUEST, Scope.TRANSIENT])('refuses a provider of scope %i', async (scope) => {
+    await expect(startReplica({ providers: [{ provide: Consumer, useClass: Consumer, scope }] })).rejects.toThrow(
+      'Consumer.consume needs a singleton',
+    );
+  });
+});

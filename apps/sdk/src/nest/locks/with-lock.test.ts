@@ -1,0 +1,165 @@
+import { Param, Scope, SetMetadata } from '@nestjs/common';
+import { of } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { Latchkey, LockHeldError } from '../../index.js';
+import { CurrentLock, currentLock, WithLock, type HeldLock } from '../index.js';
+import { cluster, eventually, Gate, logged, startReplica } from '../test-support/replicas.js';
+import { compileName } from './name-template.js';
+
+type Work = () => unknown;
+const token = (): number => currentLock().fencingToken;
+const Traced: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) => {
+  const original = descriptor.value;
+  descriptor.value = function (...args: unknown[]): unknown {
+    return original.apply(this, args);
+  };
+};
+
+class Orders {
+  @SetMetadata('outer', 1)
+  @WithLock('orders/:id')
+  @SetMetadata('inner', 2)
+  @Traced
+  async update(id: number, work: (id: number) => unknown): Promise<unknown> {
+    return work(id);
+  }
+
+  @WithLock('orders/:0', { mode: 'read', waitMs: 0 })
+  async read(_id: number, work: Work): Promise<unknown> {
+    return work();
+  }
+
+  @WithLock(['orders/:from', 'orders/:to'])
+  async merge(_ids: { from: number; to: number }, work: Work): Promise<unknown> {
+    return work();
+  }
+
+  @WithLock(() => 'printers', { permits: 3, weight: (copies: number) => copies, waitMs: 0 })
+  async print(_copies: number, work: Work): Promise<unknown> {
+    return work();
+  }
+
+  @WithLock('orders')
+  async held(@CurrentLock() held?: HeldLock): Promise<boolean> {
+    return held === currentLock();
+  }
+}
+
+const startOrders = async (): Promise<Orders> => (await startReplica({ providers: [Orders] })).get(Orders);
+
+describe('@WithLock', () => {
+  it('excludes other replicas from the named lock only, and releases after an error', async () => {
+    const [a, b, gate] = [await startOrders(), await startOrders(), new Gate()];
+    const failed = a.update(1, () => gate.pass().then(() => Promise.reject(new Error('declined'))));
+    await gate.reachedBy(1);
+    await expect(b.read(1, token)).rejects.toThrow(LockHeldError);
+    expect(await b.update(2, (id) => id)).toBe(2);
+    gate.open();
+    await expect(failed).rejects.toThrow('declined');
+    expect(await b.read(1, token)).toBeGreaterThan(0);
+  });
+
+  it('takes read locks, weighted semaphores and lists', async () => {
+    const [a, b, gate] = [await startOrders(), await startOrders(), new Gate()];
+    const running = [
+      a.read(1, gate.pass),
+      b.read(1, gate.pass),
+      a.print(2, gate.pass),
+      a.merge({ from: 2, to: 3 }, gate.pass),
+    ];
+    await gate.reachedBy(4);
+    await expect(b.print(2, token)).rejects.toThrow(LockHeldError);
+    expect(await b.print(1, token)).toBeGreaterThan(0);
+    for (const id of [2, 3]) await expect(b.read(id, token)).rejects.toThrow(LockHeldError);
+    gate.open();
+    await Promise.all(running);
+  });
+
+  it('re-enters with the same token, and aborts the signal when the session ends', async () => {
+    const app = await startReplica({ providers: [Orders] });
+    const orders = app.get(Orders);
+    await orders.update(1, async () => {
+      expect(await orders.update(1, token)).toBe(token());
+      expect(currentLock().signal.aborted).toBe(false);
+      await cluster.expireSession(app.get(Latchkey));
+      expect(currentLock().signal.aborted).toBe(true);
+    });
+  });
+
+  it('keeps the metadata of decorators on either side', () => {
+    expect(['outer', 'inner'].map((key) => Reflect.getMetadata(key, Orders.prototype.update))).toEqual([1, 2]);
+    expect([Orders.prototype.read.name, Orders.prototype.read.length]).toEqual(['read', 2]);
+  });
+
+  it('works in request-scoped, inherited and factory-built providers', async () => {
+    const app = await startReplica({
+      providers: [
+        { provide: 'request', useClass: Orders, scope: Scope.REQUEST },
+        { provide: 'child', useClass: class extends Orders {} },
+        { provide: 'factory', useFactory: () => new Orders() },
+      ],
+    });
+    for (const name of ['request', 'child', 'factory'])
+      expect(await (await app.resolve<Orders>(name)).held()).toBe(true);
+  });
+
+  it('refuses calls that would run unlocked, and conflicting options', async () => {
+    await expect(new Orders().held()).rejects.toThrow('LatchkeyModule.forRoot()');
+    await expect((await startOrders()).update(1, () => of(1))).rejects.toThrow('Observable');
+    expect(token).toThrow('outside');
+    expect(() => WithLock('a', { weight: 2 })).toThrow('needs permits');
+    expect(() => WithLock(['a'], { mode: 'read' })).toThrow('exclusive');
+  });
+});
+
+describe('lock name templates', () => {
+  class Routes {
+    handle(
+      { a, b }: Record<string, unknown>,
+      note = String([',', ')']),
+      @Param('key') id: unknown,
+      order: unknown,
+    ): unknown {
+      return [a, b, note, id, order];
+    }
+  }
+  const fill = (template: string, id: unknown): string =>
+    compileName(template, Routes.prototype, 'handle')([{ a: 'first', id: 'other' }, 'n', id, { id: 9n }]);
+
+  it('finds arguments by name, route parameter, position and property', () => {
+    expect(fill('x:id/:id/:key/:2/:order.id/:a/y::note', 0)).toBe('x:id/0/0/0/9/first/y:n');
+  });
+
+  it.each([undefined, null, '', NaN, {}])('refuses %o in a name', (id) => {
+    expect(() => fill('orders/:id', id)).toThrow('Routes.handle: :id must');
+  });
+});
+
+describe('shutdown', () => {
+  it('rejects waiters, and holds the lock until running work and its nested calls end', async () => {
+    const [app, other, gate] = [await startReplica({ providers: [Orders] }), await startOrders(), new Gate()];
+    const orders = app.get(Orders);
+    const running = orders.update(1, () =>
+      gate.pass().then(() => orders.update(2, () => currentLock().signal.aborted)),
+    );
+    await gate.reachedBy(1);
+    const waiting = orders.update(1, token);
+    const closed = app.close();
+    await expect(waiting).rejects.toThrow('shutting down');
+    await expect(other.read(1, token)).rejects.toThrow(LockHeldError);
+    gate.open();
+    await closed;
+    expect(await running).toBe(false);
+    expect(await other.read(1, token)).toBeGreaterThan(0);
+  });
+
+  it('aborts work that outlasts shutdownTimeoutMs', async () => {
+    const [app, gate] = [await startReplica({ providers: [Orders] }, { shutdownTimeoutMs: 10 }), new Gate()];
+    const running = app.get(Orders).update(1, () => gate.pass().then(() => currentLock().signal.aborted));
+    await gate.reachedBy(1);
+    await app.close();
+    gate.open();
+    expect(await running).toBe(true);
+    await eventually(() => expect(logged.join()).toContain('releasing the locks of Orders.update'));
+  });
+});

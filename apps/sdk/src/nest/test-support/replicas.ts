@@ -1,0 +1,52 @@
+import { Logger, type ModuleMetadata } from '@nestjs/common';
+import { Test, type TestingModule } from '@nestjs/testing';
+import { createTestCluster, type TestCluster } from '@latchkey/testing';
+import { afterEach, beforeEach, vi } from 'vitest';
+import { LatchkeyModule, type LatchkeyModuleOptions } from '../index.js';
+
+/** A new cluster for each test of the importing file. */
+export let cluster: TestCluster;
+export const logged: string[] = [];
+const replicas: TestingModule[] = [];
+
+beforeEach(async () => {
+  cluster = await createTestCluster();
+  logged.length = 0;
+  for (const level of ['warn', 'error'] as const)
+    vi.spyOn(Logger.prototype, level).mockImplementation((message: unknown) => void logged.push(String(message)));
+});
+
+afterEach(async () => {
+  vi.useRealTimers();
+  for (const replica of replicas.splice(0)) await replica.close();
+  await cluster.close();
+});
+
+export async function startReplica(
+  metadata: ModuleMetadata,
+  options: Partial<LatchkeyModuleOptions> = {},
+): Promise<TestingModule> {
+  const imports = [LatchkeyModule.forRoot({ ...cluster.connectOptions, ...options }), ...(metadata.imports ?? [])];
+  const replica = await Test.createTestingModule({ ...metadata, imports }).compile();
+  replicas.push(replica);
+  return replica.init();
+}
+
+export const eventually = (check: () => unknown): Promise<unknown> =>
+  vi.waitFor(check, { timeout: 30_000, interval: 10 });
+
+/** Holds work at `await gate.pass()` until it is opened. */
+export class Gate {
+  arrivals = 0;
+  open: () => void = () => undefined;
+  readonly #opened = new Promise<void>((resolve) => (this.open = resolve));
+
+  readonly pass = (): Promise<void> => {
+    this.arrivals += 1;
+    return this.#opened;
+  };
+
+  async reachedBy(count: number): Promise<void> {
+    await vi.waitUntil(() => this.arrivals >= count, { timeout: 30_000, interval: 10 });
+  }
+}

@@ -1,0 +1,45 @@
+/** Resolves after `ms`, or when the signal aborts. Uses the global timers, so that fake timers control it. */
+export function sleep(ms: number, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const wake = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', wake);
+      resolve();
+    };
+    const timer = setTimeout(wake, ms);
+    signal.addEventListener('abort', wake);
+  });
+}
+
+export const TIMED_OUT: unique symbol = Symbol('timed out');
+
+export function withTimeout<Result>(promise: Promise<Result>, ms: number): Promise<Result | typeof TIMED_OUT> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, ms, TIMED_OUT);
+    promise.finally(() => clearTimeout(timer)).then(resolve, reject);
+  });
+}
+
+/** The promises that have not settled yet. */
+export class RunningWork {
+  readonly #labels = new Map<Promise<unknown>, string>();
+
+  get labels(): readonly string[] {
+    return [...new Set(this.#labels.values())];
+  }
+
+  async track<Result>(label: string, work: Promise<Result>): Promise<Result> {
+    this.#labels.set(work, label);
+    try {
+      return await work;
+    } finally {
+      this.#labels.delete(work);
+    }
+  }
+
+  /** Waits for the work that runs now, not for work added later. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#labels.keys());
+  }
+}
