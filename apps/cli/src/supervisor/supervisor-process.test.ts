@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { findFreePort } from '../postgres/free-port.js';
 
 const TEST_SUPPORT = join(import.meta.dirname, 'test-support');
+const CLI_ENTRY = join(import.meta.dirname, '../../bin/latchkey.mjs');
 const LIMIT_MS = 30_000;
 
 let directory: string;
@@ -21,7 +22,7 @@ afterEach(() => {
 
 function start(args: readonly string[], environment: NodeJS.ProcessEnv = {}): ChildProcess {
   const entry = ['--server-entry', join(TEST_SUPPORT, 'fake-node.mjs')];
-  running = spawn(process.execPath, [join(TEST_SUPPORT, 'latchkey-process.mjs'), ...args, ...entry], {
+  running = spawn(process.execPath, [CLI_ENTRY, ...args, ...entry], {
     env: { ...process.env, ...environment },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
