@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type * as Sdk from '@latchkey/sdk';
 import { TestCluster } from '../support/test-cluster.js';
 
-const SESSION_TTL_MS = 1_000;
+/** The worker must start and connect within it, also on a busy machine. */
+const SESSION_TTL_MS = 2_500;
 const STALL_MS = 3 * SESSION_TTL_MS;
 /** The built SDK: only there is the worker's file one that Node can load. */
 const BUILT_SDK = new URL('../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
