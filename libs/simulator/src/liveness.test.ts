@@ -41,6 +41,16 @@ describe('who can be elected in a chain (Raft §5.4.1)', () => {
   });
 });
 
+describe('the first start of a cluster', () => {
+  it('can elect a leader only once every member runs', () => {
+    const world = new World({ ...planFor({ seed: 1, profile: 'stores' }), nodeCount: 3, spareCount: 0 });
+    for (const node of world.nodes.slice(1)) node.start();
+    expect(isSomebodyElectable(world)).toBe(false);
+    world.nodes[0]?.start();
+    expect(isSomebodyElectable(world)).toBe(true);
+  });
+});
+
 describe('settings that name no member any more', () => {
   it('are written anew for a member, which starts again to read them, and those of the others are left alone', async () => {
     const world = chain([1, 1, 1]);

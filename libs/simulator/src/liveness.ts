@@ -4,6 +4,7 @@ import type { Operator } from './faults/operator.js';
 import { isJoint, isQuorum, isSameMembership, membersOf, voterSetsOf } from './invariants/quorum.js';
 import { freezeFaults, rewriteSettings, type Serving } from './liveness-topology.js';
 import type { SimulatedNode } from './node/simulated-node.js';
+import { nodesBeginAnew } from './plan.js';
 import type { World } from './world/world.js';
 
 /** See docs/simulation.md. */
@@ -64,9 +65,17 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
  * Whether some node can talk to a quorum that has nothing newer than it has (Raft §5.4.1). In a long chain there may be none. Nor
  * does who starts there take part, if it cannot reach the majority whose word it needs (docs/decisions/0012).
  */
-export function isSomebodyElectable({ nodes, network, committed }: World): boolean {
+export function isSomebodyElectable({ nodes, network, committed, plan }: World): boolean {
   const voters = new Set(voterSetsOf(committed.membership).flat());
   const up = nodes.filter(({ id, isUp }) => isUp && voters.has(id));
+  // The first start of a cluster needs all its members, not only a majority.
+  const isFirstStart =
+    nodesBeginAnew(plan) &&
+    committed.committedIndex === 0 &&
+    up.every(({ disk }) => disk.image.identity.founders === null);
+  const reachesAll = ({ id }: SimulatedNode): boolean =>
+    up.length === voters.size && up.every((other) => other.id === id || network.areLinked(id, other.id));
+  if (isFirstStart && !up.some(reachesAll)) return false;
   const isAdmissible = (node: SimulatedNode): boolean => {
     const reached = up.filter((voter) => voter === node || network.areLinked(node.id, voter.id)).map(({ id }) => id);
     return isQuorum(committed.membership, (voter) => reached.includes(voter));

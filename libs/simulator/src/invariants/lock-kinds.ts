@@ -80,8 +80,10 @@ export class LockKinds implements Invariant {
     const hasExpired = leaseChanges.some(
       (change) => change.type === 'ended' && change.reason === 'expired' && change.leaseId === event.previous?.leaseId,
     );
-    if (entry?.isGranted !== true || !hasExpired) return;
+    if (entry === undefined || !hasExpired) return;
+    // One log entry can grant a waiter the lock and then expire its lease; the grant is recorded after this.
     entry.expiredAtMs ??= nowMs;
+    if (!entry.isGranted) return;
     const delayMs = entry.request?.terms.delayMs ?? 0;
     if (event.type === 'delete' && nowMs - entry.expiredAtMs < delayMs * MIN_DELAY_SHARE)
       this.reportAs('lockDelay')(
