@@ -4,7 +4,8 @@
  */
 const lib = (name) => `^libs/${name}/`;
 const otherThan = (...allowed) => `^(?!${allowed.join('|')})`;
-const ADAPTER_SET_UP = '^apps/server/src/cluster/(socketio-peer-transport|postgres-log-store|memory-log-store)\\.ts$';
+const ADAPTER_SET_UP =
+  '^apps/server/src/cluster/(socketio-peer-transport|lmdb-log-store|postgres-log-store|memory-log-store)\\.ts$';
 const TEST_FILE = '\\.test\\.ts$|/test-support/';
 
 const mayImportOnly = (name, from, allowed, comment) => ({
@@ -251,7 +252,7 @@ export default {
       name: 'no-dev-dependency-in-production',
       severity: 'error',
       // The server and its adapters ship as a bundle that contains their libraries (docs/packages.md).
-      // The clients of what Latchkey is measured against are installed with its sources only.
+      // The benchmark runs only in a checkout.
       from: {
         path: '^(apps|libs)/',
         pathNot: [
@@ -259,7 +260,7 @@ export default {
           '^apps/server/',
           '^apps/sdk/src/nest/',
           '^libs/(conformance|storage-postgres|transport-socketio)/',
-          '^apps/bench/src/peers/',
+          '^apps/bench/',
         ],
       },
       to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
