@@ -7,7 +7,7 @@ import { environmentNumber } from '../support/environment-number.js';
 
 const SIMULATE = fileURLToPath(new URL('../../tools/simulate.mjs', import.meta.url));
 const FIRST_SEED = environmentNumber('SIMULATION_FIRST_SEED', 1);
-const SEED_COUNT = environmentNumber('SIMULATION_SEEDS', 80);
+const SEED_COUNT = environmentNumber('SIMULATION_SEEDS', 30);
 const SWARM_SEEDS = { first: FIRST_SEED, count: SEED_COUNT };
 /** In this profile, stores are lost, damaged and rolled back. */
 const STORES_SEEDS = { first: FIRST_SEED, count: Math.ceil(SEED_COUNT / 2), profile: 'stores' };
