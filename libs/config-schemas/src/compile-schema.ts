@@ -20,7 +20,7 @@ const OPTIONS: Options = { strict: false, ownProperties: true, validateFormats: 
 const TOO_COSTLY: SchemaProblem = {
   path: '',
   rule: 'budget',
-  message: `cannot be validated within ${MAX_VALIDATION_STEPS} steps; write fewer or smaller values at once, or simplify the schema`,
+  message: `cannot be validated within ${MAX_VALIDATION_STEPS} steps; use a smaller value or simplify the schema`,
 };
 
 /** Compiling a meta-schema takes longer than most schemas do, so each is compiled once. */

@@ -11,6 +11,8 @@ export type Cost = { readonly steps: number; readonly comparedValues: number; re
 const MAX_SUBSCHEMAS = 500;
 const MAX_DEPTH = 32;
 const STEPS_PER_SUBSCHEMA = 5;
+/** Ajv collects the errors of every alternative that fails. */
+const STEPS_PER_CHOICE = 100;
 const DATA_KEYWORDS = new Set(['const', 'enum', 'dependentRequired']);
 const MAP_KEYWORDS = new Set([
   'properties',
@@ -71,5 +73,6 @@ const below = (pointer: string, name: string): string =>
 function costOf(schema: Record<string, unknown>): Cost {
   const members = Object.values(schema).flatMap((value) => (isObject(value) ? Object.values(value).flat() : 0));
   const comparedValues = [schema['const'], ...[schema['enum']].flat()].filter(isObject).length;
-  return { steps: STEPS_PER_SUBSCHEMA + members.length, comparedValues, hasContains: 'contains' in schema };
+  const base = 'anyOf' in schema || 'oneOf' in schema ? STEPS_PER_CHOICE : STEPS_PER_SUBSCHEMA;
+  return { steps: base + members.length, comparedValues, hasContains: 'contains' in schema };
 }

@@ -126,7 +126,7 @@ function configParts(
 ): Pick<ExecutorParts, 'proposer' | 'config'> {
   const { node, clock, options: limits } = core;
   const { reader } = node.state;
-  const checker = new SchemaChecker(reader);
+  const checker = new SchemaChecker(reader, clock);
   const proposer = new ValidatingProposer(core.proposer, reader, checker);
   const readBarrier = (): Promise<unknown> => node.replica.readBarrier();
   return {

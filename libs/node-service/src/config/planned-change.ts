@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { WorkBudget } from '@latchkey/config-schemas';
 import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
 import { settingValuesOf, type CommandOrigin, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { WireError } from '../wire/wire-error.js';
@@ -28,7 +27,7 @@ export function applyPlan(parts: ConfigParts, { request, origin, isExact, target
     const changes = differences(current, targetOf(current));
     const command = commandOf(parts, request, changes);
     if (request.dryRun === true) {
-      const check = parts.checker.check(settingValuesOf(command), new WorkBudget());
+      const [check] = await parts.checker.check([settingValuesOf(command)]);
       if (check?.verdict === 'invalid') throw new WireError(violationError(check.violations));
       return { revision, changes };
     }

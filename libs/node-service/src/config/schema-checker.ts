@@ -1,5 +1,6 @@
-import { compileSchema, type SchemaProblem, type SchemaValidator, type WorkBudget } from '@latchkey/config-schemas';
+import { compileSchema, WorkBudget, type SchemaProblem, type SchemaValidator } from '@latchkey/config-schemas';
 import { errorBody, type ErrorBody, type SchemaViolation } from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
 import {
   CONFIG_PREFIX,
   type SchemaVerdict,
@@ -10,36 +11,36 @@ import {
 import { textOfBytes } from '../wire/key-text.js';
 import { settingJson } from './setting-json.js';
 
+/** After this much validation, other requests get a turn. */
+export const STEPS_PER_TURN = 500_000;
 const MAX_LISTED_VIOLATIONS = 100;
 const MAX_VIOLATIONS_IN_MESSAGE = 10;
 const NOT_JSON: SchemaProblem = { path: '', rule: 'json', message: 'must be JSON' };
 
 export type SchemaCheck = { readonly verdict: SchemaVerdict; readonly violations: readonly SchemaViolation[] };
 
+type SchemaChecks = readonly (SchemaCheck | null)[];
+
 /** Validates values against the schemas that this node has applied. */
 export class SchemaChecker {
   private readonly validators = new WeakMap<StoredSchema, SchemaValidator>();
 
-  constructor(private readonly reader: StateReader) {}
+  constructor(
+    private readonly reader: StateReader,
+    private readonly clock: Clock,
+  ) {}
 
-  /** Null if no schema applies to any of the values. */
-  check(values: readonly SettingValue[], budget: WorkBudget): SchemaCheck | null {
-    const violations: SchemaViolation[] = [];
-    let verdict: SchemaVerdict | null = null;
-    for (const setting of values) {
-      const schemas = this.reader.configSchemas.covering(setting.key);
-      if (schemas.length === 0) continue;
-      verdict ??= 'valid';
-      const parsed = { key: setting.key, json: settingJson(setting.value) };
-      for (const schema of schemas) {
-        const violation = this.violation(schema, parsed, budget);
-        if (violation === null) continue;
-        if (schema.isCandidate) verdict = 'breaksCandidate';
-        else violations.push(violation);
-      }
-      if (violations.at(-1)?.rule === 'budget') break;
-    }
-    return verdict === null ? null : { verdict: violations.length > 0 ? 'invalid' : verdict, violations };
+  /**
+   * One result for each list of values; null where no schema applies. Synchronous unless the work takes more than a turn, so that
+   * ordinary writes keep their order.
+   */
+  check(lists: readonly (readonly SettingValue[])[]): SchemaChecks | Promise<SchemaChecks> {
+    const turns = this.checkInTurns(lists);
+    const takeTurn = (): SchemaChecks | Promise<SchemaChecks> => {
+      const turn = turns.next();
+      return turn.done === true ? turn.value : new Promise<void>((resolve) => this.clock.defer(resolve)).then(takeTurn);
+    };
+    return takeTurn();
   }
 
   violation(
@@ -49,6 +50,36 @@ export class SchemaChecker {
   ): SchemaViolation | null {
     const problem = json === undefined ? NOT_JSON : this.validatorOf(schema)(json, budget);
     return problem === null ? null : { key: withinNamespace(key), prefix: withinNamespace(schema.prefix), ...problem };
+  }
+
+  private *checkInTurns(lists: readonly (readonly SettingValue[])[]): Generator<undefined, SchemaChecks> {
+    const checks: (SchemaCheck | null)[] = [];
+    let steps = 0;
+    for (const values of lists) {
+      const violations: SchemaViolation[] = [];
+      let verdict: SchemaVerdict | null = null;
+      for (const { key, value } of values) {
+        const schemas = this.reader.configSchemas.covering(key);
+        if (schemas.length === 0) continue;
+        verdict ??= 'valid';
+        const parsed = { key, json: settingJson(value) };
+        for (const schema of schemas) {
+          if (steps > STEPS_PER_TURN) {
+            steps = 0;
+            yield;
+          }
+          const budget = new WorkBudget();
+          const violation = this.violation(schema, parsed, budget);
+          steps += budget.spentSteps;
+          if (violation === null) continue;
+          if (schema.isCandidate) verdict = 'breaksCandidate';
+          else violations.push(violation);
+        }
+        if (violations.at(-1)?.rule === 'budget') break;
+      }
+      checks.push(verdict === null ? null : { verdict: violations.length > 0 ? 'invalid' : verdict, violations });
+    }
+    return checks;
   }
 
   private validatorOf(schema: StoredSchema): SchemaValidator {

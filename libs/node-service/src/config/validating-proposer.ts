@@ -1,4 +1,3 @@
-import { WorkBudget } from '@latchkey/config-schemas';
 import type { ErrorBody } from '@latchkey/contracts';
 import type { ProposeOptions } from '@latchkey/replica';
 import {
@@ -55,9 +54,9 @@ export class ValidatingProposer {
     origin: CommandOrigin,
     attemptsLeft: number,
   ): Promise<ApplyResult> {
-    const budget = new WorkBudget();
     const schemaRevision = this.reader.configSchemas.revision;
-    const checks = commands.map((command) => this.checker.check(settingValuesOf(command), budget));
+    const checking = this.checker.check(commands.map(settingValuesOf));
+    const checks = checking instanceof Promise ? await checking : checking;
     const checked = commands.map((command, index): Command => {
       const verdict = checks[index]?.verdict;
       return verdict !== undefined && writesSettings(command)
