@@ -111,3 +111,10 @@ export {
 export type { LockHold, LockKindFields } from './lock-requests.js';
 export { hasLockKind } from './validation/check-lock-kind.js';
 export { CampaignBody, ProclaimBody, ResignBody } from './http/election.dto.js';
+export {
+  SLOW_WRITE_MS,
+  type ClusterHealthResult,
+  type DiskLatency,
+  type MemberHealth,
+  type NodeReport,
+} from './cluster-health.js';

@@ -11,6 +11,7 @@ import type { ConfigFiles } from './config/config-parts.js';
 import { ConfigRequests } from './config/config-requests.js';
 import { SchemaChecker } from './config/schema-checker.js';
 import { ValidatingProposer } from './config/validating-proposer.js';
+import { ClusterHealth } from './health/cluster-health.js';
 import { HistoryCompactor } from './history/history-compactor.js';
 import { PastValues } from './history/past-values.js';
 import type { AcquisitionParts } from './locks/acquisition.js';
@@ -49,6 +50,7 @@ export type NodeService = {
   readonly node: ClusterNode;
   readonly events: NodeEvents;
   readonly status: NodeStatus;
+  readonly health: ClusterHealth;
   readonly executor: RequestExecutor;
   readonly watches: WatchOpener;
   readonly watchHub: WatchHub;
@@ -108,6 +110,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     node,
     events,
     status,
+    health: new ClusterHealth({ node, events, status, clock }),
     executor,
     watches,
     watchHub,

@@ -13,6 +13,7 @@ export { SoloTransport } from './cluster/solo-transport.js';
 export { SystemClock } from './cluster/system-clock.js';
 export { VERSION } from './cluster/version.js';
 export { createNodeService, type NodeService, type NodeServiceParts } from './create-node-service.js';
+export { ClusterHealth } from './health/cluster-health.js';
 export { valueAtHand } from './history/past-values.js';
 export { Acquisition } from './locks/acquisition.js';
 export { Waiters } from './locks/waiters.js';

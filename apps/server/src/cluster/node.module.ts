@@ -1,6 +1,7 @@
 import { ConfigurableModuleBuilder, Global, Module, type FactoryProvider, type InjectionToken } from '@nestjs/common';
 import {
   Administration,
+  ClusterHealth,
   ClusterNode,
   createNodeService,
   NodeEvents,
@@ -62,6 +63,7 @@ const PROVIDERS: FactoryProvider[] = [
   servicePart(ClusterNode, 'node'),
   servicePart(NodeEvents, 'events'),
   servicePart(NodeStatus, 'status'),
+  servicePart(ClusterHealth, 'health'),
   servicePart(RequestExecutor, 'executor'),
   servicePart(WatchOpener, 'watches'),
   servicePart(WatchHub, 'watchHub'),

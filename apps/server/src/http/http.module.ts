@@ -4,6 +4,7 @@ import type { Clock } from '@latchkey/replica';
 import { CLOCK } from '../cluster/tokens.js';
 import { MetricsModule } from '../metrics/metrics.module.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
+import { ClusterController } from './cluster.controller.js';
 import { ConfigNamespaceController } from './config-namespace.controller.js';
 import { ConfigController } from './config.controller.js';
 import { HttpRequests } from './http-requests.js';
@@ -25,6 +26,7 @@ import { LeaderStreams } from './leader-streams.js';
   // The watch routes stand before `config/:namespace/:key`, which would take `watch` for a key.
   controllers: [
     StatusController,
+    ClusterController,
     MembersController,
     KvController,
     WatchController,

@@ -58,6 +58,7 @@ export class ClusterNode {
   readonly state: AppliedState;
   readonly replica: Replica<ApplyResult>;
   readonly clusterVersion: ClusterVersion;
+  readonly peers: PeerVersions;
   private readonly reclaimer: HistoryReclaimer;
   private readonly updater: ClusterUpdater;
   private readonly desks = new LeaderDesks();
@@ -76,6 +77,7 @@ export class ClusterNode {
     const fencePeers = (version: number): void => parts.transport.requireClusterVersion?.(version);
     const stores = fenceStores(parts.stores, fencePeers);
     const transport = new PeerVersions(parts.transport, clock, { version: VERSION, maxClusterVersion });
+    this.peers = transport;
     const machine = new StateMachine({ maxHotHistoryBytes: settings.historyMemoryBytes });
     this.state = new AppliedState(machine, machine);
     this.replica = createReplica({

@@ -9,7 +9,8 @@ export type BuildVersion = {
   readonly maxClusterVersion: number;
 };
 
-type Announcement = BuildVersion & { readonly wantsReply: boolean };
+/** JSON between peers, outside Raft. Receivers ignore unknown fields, which a newer build may add. */
+type Notice = Readonly<Record<string, unknown>>;
 
 /**
  * Announcements travel as responses to a leader request with this id, which no request ever has. Latchkey 0.1 ignores such a
@@ -24,9 +25,12 @@ export class PeerVersions implements PeerTransport {
   /** Connected peers; null until one announces itself. Forgotten on disconnect: a peer may come back as an older build. */
   private readonly peers = new Map<NodeId, BuildVersion | null>();
   private readonly announced = new Listeners<NodeId>();
+  private readonly notices = new Listeners<{ readonly from: NodeId; readonly notice: Notice }>();
   private timer: Timer | null = null;
 
   readonly onAnnounced = this.announced.add;
+  /** Notices other than version announcements. */
+  readonly onNotice = this.notices.add;
 
   constructor(
     private readonly transport: PeerTransport,
@@ -77,38 +81,35 @@ export class PeerVersions implements PeerTransport {
   }
 
   private ask(peer: NodeId): void {
-    this.announce(peer, { ...this.own, wantsReply: true });
+    this.notify(peer, { ...this.own, wantsReply: true });
     this.timer ??= this.clock.setTimer(REPEAT_MS, () => {
       this.timer = null;
       for (const [other, build] of this.peers) if (build === null) this.ask(other);
     });
   }
 
-  private announce(to: NodeId, announcement: Announcement): void {
-    const body = Buffer.from(JSON.stringify(announcement));
+  /** May be lost, like any peer message. */
+  notify(to: NodeId, notice: Notice): void {
+    const body = Buffer.from(JSON.stringify(notice));
     this.transport.send(to, { type: 'leaderResponse', requestId: ANNOUNCEMENT_ID, body });
   }
 
   private receive(from: NodeId, body: Uint8Array): void {
-    const announcement = parseAnnouncement(body);
-    if (announcement === null || !this.peers.has(from)) return;
-    const { wantsReply, ...build } = announcement;
-    this.peers.set(from, build);
-    if (wantsReply) this.announce(from, { ...this.own, wantsReply: false });
+    const notice = parseNotice(body);
+    if (notice === null || !this.peers.has(from)) return;
+    const { version, maxClusterVersion, wantsReply } = notice;
+    if (typeof version !== 'string' || typeof maxClusterVersion !== 'number')
+      return this.notices.tell({ from, notice });
+    this.peers.set(from, { version, maxClusterVersion });
+    if (wantsReply === true) this.notify(from, { ...this.own, wantsReply: false });
     this.announced.tell(from);
   }
 }
 
-/** Ignores unknown fields, which a newer build may add. */
-function parseAnnouncement(body: Uint8Array): Announcement | null {
+function parseNotice(body: Uint8Array): Notice | null {
   try {
-    // The fields are checked below.
-    const { version, maxClusterVersion, wantsReply } = JSON.parse(Buffer.from(body).toString()) as Record<
-      string,
-      unknown
-    >;
-    if (typeof version !== 'string' || typeof maxClusterVersion !== 'number') return null;
-    return { version, maxClusterVersion, wantsReply: wantsReply === true };
+    const parsed: unknown = JSON.parse(Buffer.from(body).toString());
+    return typeof parsed === 'object' ? { ...parsed } : null;
   } catch {
     return null;
   }

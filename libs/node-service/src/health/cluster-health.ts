@@ -1,0 +1,83 @@
+import type { ClusterHealthResult, Member, MemberHealth, NodeReport } from '@latchkey/contracts';
+import { nodeId } from '@latchkey/raft';
+import type { Clock } from '@latchkey/replica';
+import type { ClusterNode } from '../cluster/cluster-node.js';
+import type { NodeEvents } from '../cluster/node-events.js';
+import type { NodeStatus } from '../cluster/node-status.js';
+import { PeerProbes } from './peer-probes.js';
+import { RecentWrites } from './recent-writes.js';
+
+type HealthParts = {
+  readonly node: ClusterNode;
+  readonly events: NodeEvents;
+  readonly status: NodeStatus;
+  readonly clock: Clock;
+};
+
+type ProbeResponse = {
+  readonly report: NodeReport;
+  readonly wallTimeMs: number;
+  /** From a leader: gives the lag of members that do not respond. */
+  readonly progress: readonly { readonly peer: string; readonly matchIndex: number }[];
+};
+
+type Probed = Omit<MemberHealth, 'lagEntries'> & Pick<ProbeResponse, 'progress'>;
+
+/** The state of every member, collected on demand over the peer connections. */
+export class ClusterHealth {
+  private readonly probes: PeerProbes<ProbeResponse>;
+  private readonly writes: RecentWrites;
+  private inFlight: Promise<ClusterHealthResult> | null = null;
+
+  constructor(private readonly parts: HealthParts) {
+    this.probes = new PeerProbes(parts.node.peers, parts.clock, () => this.ownResponse());
+    this.writes = new RecentWrites(parts.clock);
+    parts.events.onPersisted(({ durationMs }) => this.writes.add(durationMs));
+  }
+
+  /** Concurrent callers share one round of probes, which bounds the peer traffic. */
+  survey(): Promise<ClusterHealthResult> {
+    this.inFlight ??= this.collect().finally(() => (this.inFlight = null));
+    return this.inFlight;
+  }
+
+  private async collect(): Promise<ClusterHealthResult> {
+    const own = this.parts.status.status();
+    const probed = await Promise.all(own.members.map((member) => this.probe(member, member.id === own.nodeId)));
+    const commitIndex = Math.max(...probed.map(({ report }) => report?.status.commitIndex ?? 0));
+    const leader = probed.find(({ id }) => id === own.leaderId);
+    const members = probed.map(({ progress: _progress, ...member }): MemberHealth => {
+      // A matchIndex of 0 only says that this leader has not heard from the member.
+      const known = leader?.progress.find(({ peer, matchIndex }) => peer === member.id && matchIndex > 0);
+      const index = member.report?.status.appliedIndex ?? known?.matchIndex;
+      return { ...member, lagEntries: index === undefined ? null : Math.max(0, commitIndex - index) };
+    });
+    return { nodeId: own.nodeId, leaderId: own.leaderId, members };
+  }
+
+  private async probe(member: Member, isSelf: boolean): Promise<Probed> {
+    const { clock, node } = this.parts;
+    const startMs = clock.nowMs();
+    const response = isSelf ? this.ownResponse() : await this.probes.probe(nodeId(member.id));
+    if (response === null) {
+      const version = node.peers.of(nodeId(member.id))?.version ?? null;
+      const connected = node.replica.status().connectedPeers.includes(nodeId(member.id));
+      const unknown = { roundTripMs: null, clockOffsetMs: null, report: null, progress: [] };
+      return { ...member, connected, reachable: connected && version === null, version, ...unknown };
+    }
+    const { report, wallTimeMs, progress } = response;
+    const roundTripMs = isSelf ? 0 : Math.ceil(clock.nowMs() - startMs);
+    const clockOffsetMs = isSelf ? 0 : Math.round(wallTimeMs - clock.wallTimeMs() + roundTripMs / 2);
+    return { ...member, reachable: true, version: report.status.version, roundTripMs, clockOffsetMs, report, progress };
+  }
+
+  private ownResponse(): ProbeResponse {
+    const { node, status, clock } = this.parts;
+    const notReady = node.isReady ? null : status.whyNotReady();
+    return {
+      report: { status: status.status(), notReady, disk: this.writes.latency() },
+      wallTimeMs: clock.wallTimeMs(),
+      progress: node.replica.status().progress.map(({ peer, matchIndex }) => ({ peer, matchIndex })),
+    };
+  }
+}
