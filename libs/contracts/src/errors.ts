@@ -9,6 +9,10 @@ export type ErrorCode =
   | 'INVALID_ARGUMENT'
   | 'TOO_LARGE'
   | 'UNAUTHENTICATED'
+  /** The credentials are valid, but their roles do not allow the request. */
+  | 'PERMISSION_DENIED'
+  /** A change of roles or tokens contradicts the present ones. */
+  | 'CONFLICT'
   | 'PROTOCOL_VERSION'
   | 'NOT_FOUND'
   | 'KEY_NOT_FOUND'
@@ -49,6 +53,8 @@ export const ERROR_TRAITS: Readonly<Record<ErrorCode, ErrorTraits>> = {
   INVALID_ARGUMENT: { httpStatus: 400, retry: 'never' },
   TOO_LARGE: { httpStatus: 413, retry: 'never' },
   UNAUTHENTICATED: { httpStatus: 401, retry: 'never' },
+  PERMISSION_DENIED: { httpStatus: 403, retry: 'never' },
+  CONFLICT: { httpStatus: 409, retry: 'never' },
   PROTOCOL_VERSION: { httpStatus: 400, retry: 'never' },
   NOT_FOUND: { httpStatus: 404, retry: 'never' },
   KEY_NOT_FOUND: { httpStatus: 404, retry: 'never' },

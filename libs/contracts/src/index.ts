@@ -118,3 +118,17 @@ export {
   type MemberHealth,
   type NodeReport,
 } from './cluster-health.js';
+export type {
+  AuditEntry,
+  AuditFilter,
+  AuditResult,
+  AuthInfo,
+  CertificateMapping,
+  Grant,
+  IssuedToken,
+  NewToken,
+  RoleInfo,
+  TokenInfo,
+} from './auth.js';
+export { GRANT_PERMISSIONS, GRANT_RESOURCES } from './auth.js';
+export { checkAuditFilter, checkCertificateMapping, checkNewToken, checkRole } from './validation/check-auth.js';

@@ -1,0 +1,76 @@
+export const GRANT_PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'admin'] as const;
+export const GRANT_RESOURCES = ['key', 'config', 'lock', 'election'] as const;
+
+/**
+ * For `key`, `name` is a prefix; it never reaches `config/`, `locks/` or `elections/`. Otherwise it is a namespace, or a lock or election
+ * name together with the names below it (`name/…`). A final `*` matches any ending.
+ */
+export type Grant =
+  | { readonly permission: 'admin' }
+  | {
+      readonly permission: Exclude<(typeof GRANT_PERMISSIONS)[number], 'admin'>;
+      readonly resource: (typeof GRANT_RESOURCES)[number];
+      readonly name: string;
+    };
+
+export type RoleInfo = { readonly name: string; readonly grants: readonly Grant[] };
+
+export type NewToken = {
+  readonly identity: string;
+  readonly roles: readonly string[];
+  /** Absent: the token does not expire. */
+  readonly ttlMs?: number | undefined;
+};
+
+export type TokenInfo = {
+  /** Public; 16 hex digits. */
+  readonly id: string;
+  readonly identity: string;
+  readonly roles: readonly string[];
+  readonly createdAtMs: number;
+  readonly expiresAtMs: number | null;
+};
+
+/** The only response that contains the token itself. */
+export type IssuedToken = TokenInfo & { readonly token: string };
+
+export type CertificateMapping = {
+  readonly subject: string;
+  readonly identity: string;
+  readonly roles: readonly string[];
+};
+
+/** The fields after `enabled` are present for valid credentials while authentication is on. */
+export type AuthInfo = {
+  readonly enabled: boolean;
+  readonly identity?: string;
+  readonly admin?: boolean;
+  readonly roles?: readonly string[];
+  readonly grants?: readonly Grant[];
+  readonly expiresAtMs?: number | null;
+};
+
+export type AuditEntry = {
+  readonly id: number;
+  /** The leader's wall clock, in ms since 1970. */
+  readonly atMs: number;
+  readonly revision: number;
+  readonly identity: string;
+  /** Null unless the caller used a token. */
+  readonly tokenId: string | null;
+  readonly action: string;
+  readonly target: string;
+  readonly detail: string;
+};
+
+export type AuditFilter = {
+  /** Only entries with a smaller id, to continue after a response with `more`. */
+  readonly before?: number | undefined;
+  readonly limit?: number | undefined;
+  readonly identity?: string | undefined;
+  /** A prefix, such as `token` or `config.change`. */
+  readonly action?: string | undefined;
+};
+
+/** Newest first. */
+export type AuditResult = { readonly entries: readonly AuditEntry[]; readonly more: boolean };
