@@ -2,6 +2,7 @@
 // @module-tag script
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { hasVariable, listProcesses } from '../../apps/cli/src/command-runner/process-table.js';
 import { identityOf } from '../../apps/cli/src/supervisor/process-identity.js';
 import { LATCHKEY, startShell, type Shell } from '../support/shell.js';
 import { TestCluster } from '../support/test-cluster.js';
@@ -71,17 +72,68 @@ describe.each([true, false])('latchkey lock (terminal: %s)', (pty) => {
   });
 });
 
-describe('the command of latchkey lock', () => {
-  it('prompts on /dev/tty, also after Ctrl-Z in an interactive shell', async () => {
+describe('latchkey lock in an interactive shell', () => {
+  const holders = async () => (await client.lock(name).inspect()).holders.length;
+
+  async function suspended() {
+    name = crypto.randomUUID();
     const shell = startShell('exec sh -i', { pty: true, endpoints: cluster.endpoints });
-    shell.type(`${LATCHKEY} lock tty -- sh -c 'echo prompt $$ >/dev/tty; read a </dev/tty; echo got $a'; exit\n`);
-    await shell.shows(/prompt \d/);
+    const script = 'echo worker: $$ >/dev/tty; read a </dev/tty; echo got $a';
+    shell.type(`${LATCHKEY} lock ${name} --ttl 3s --kill-after 100ms -- sh -c '${script}'\n`);
+    const worker = await workerOf(shell);
     shell.type('\x1a');
-    await shell.shows(/\^Z/);
-    shell.type('secret\n');
+    await shell.shows(/Stopped/);
+    return { shell, worker };
+  }
+
+  it('keeps the lock past its TTL after Ctrl-Z, and prompts on /dev/tty after fg', async () => {
+    const { shell } = await suspended();
+    await expect(client.lock(name).acquire({ waitMs: 4_000 })).rejects.toMatchObject({ code: 'LOCK_WAIT_TIMEOUT' });
+    shell.type('fg; exit\nsecret\n');
     expect(await shell.ended).toEqual({ code: 0, output: expect.stringContaining('got secret') });
+    expect(await holders()).toBe(0);
   });
 
+  it('ends a suspended command that loses the lock', async () => {
+    const { shell, worker } = await suspended();
+    await fetch(`${cluster.endpoints[0]}/v1/locks/${name}`, { method: 'DELETE' });
+    await shell.shows(/lost the lock/);
+    expect(identityOf(worker)).toBeNull();
+    shell.type('exit\nexit\n');
+    await shell.ended;
+  });
+
+  it('ends the command when the keeper is killed', async () => {
+    const shell = lock(true, `exec ${WORKER}`);
+    const worker = await workerOf(shell);
+    const wrapper = await wrapperOf(shell);
+    const keeper = listProcesses().find(
+      ({ pid, parent }) => parent === wrapper && hasVariable(pid, '_LATCHKEY_LOCK_KEEPER'),
+    );
+    process.kill(Number(keeper?.pid), 'SIGKILL');
+    expect([(await shell.ended).code, identityOf(worker)]).toEqual([6, null]);
+  });
+
+  it('leaves the queue on Ctrl-C', async () => {
+    name = crypto.randomUUID();
+    await using _held = await client.lock(name).acquire();
+    const shell = startShell(`exec ${LATCHKEY} lock ${name} -- true`, { pty: true, endpoints: cluster.endpoints });
+    await vi.waitFor(async () => expect((await client.lock(name).inspect()).queue).toHaveLength(1), 60_000);
+    shell.type('\x03');
+    expect([(await shell.ended).code, (await client.lock(name).inspect()).queue]).toEqual([130, []]);
+  });
+
+  it('releases the lock when the command does not exist', async () => {
+    name = crypto.randomUUID();
+    const shell = startShell(`${LATCHKEY} lock ${name} -- no-such-program`, {
+      pty: true,
+      endpoints: cluster.endpoints,
+    });
+    expect([(await shell.ended).code, await holders()]).toEqual([127, 0]);
+  });
+});
+
+describe('the command of latchkey lock', () => {
   it('gets Ctrl-C once', async () => {
     const shell = lock(true, `exec ${WORKER}`);
     await workerOf(shell);

@@ -6,6 +6,7 @@ import { CliError, messageOf, systemErrorCode } from '../cli-error.js';
 import { EXIT_CODE } from '../exit-code.js';
 import { GroupSignalProbe } from './group-signal-probe.js';
 import { hasControllingTerminal, inheritedStdio } from './inherited-files.js';
+import { JOB_CONTROL_SIGNALS, onSignals, suspendSelf } from './job-control.js';
 import { RunningCommand } from './running-command.js';
 import { startWatchdog } from './watchdog.js';
 
@@ -18,13 +19,10 @@ const FORWARDED: readonly NodeJS.Signals[] = [
   'SIGUSR2',
   'SIGALRM',
 ];
-const JOB_CONTROL: readonly NodeJS.Signals[] = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'];
 /** Scans are frequent after an event (start, signal, exit) and then back off. */
 const MIN_SCAN_INTERVAL_MS = 20;
 const MAX_SCAN_INTERVAL_MS = 500;
 const REPORT_CHILDREN_AFTER_MS = 1_000;
-/** An editor restores the terminal before it stops itself, so the stop may come well after Ctrl-Z. */
-const RESUME_WINDOW_MS = 5_000;
 
 export type GuardedCommand = {
   readonly command: string;
@@ -61,7 +59,7 @@ class Guard {
   readonly #cleanups: (() => void)[] = [this.#watchdog.close];
   #running: RunningCommand | null = null;
   #scanIntervalMs = MIN_SCAN_INTERVAL_MS;
-  #resumeUntilMs = 0;
+  #suspendSignal: NodeJS.Signals | null = null;
   #isInterrupted = false;
   #isKilling = false;
   #hasReportedChildren = false;
@@ -112,7 +110,7 @@ class Guard {
       if (this.#isKilling) running.kill('SIGKILL');
       const members = running.processes();
       this.#watchdog.watch(running.targets(members));
-      if (performance.now() < this.#resumeUntilMs) running.resume(members);
+      if (running.isSuspended(members)) this.#suspend();
       if (running.hasExited) {
         if (members.length === 0 || !(waitForChildren || this.#isInterrupted)) return;
         exitedAtMs ??= performance.now();
@@ -123,6 +121,13 @@ class Guard {
       }
       await this.#pause();
     }
+  }
+
+  /** The shell watches only this process. It stops last, because an editor first restores the terminal. */
+  #suspend(): void {
+    if (this.#suspendSignal === null || this.options.stop.aborted) return;
+    suspendSelf(this.#suspendSignal);
+    this.#suspendSignal = null;
   }
 
   #pause(): Promise<void> {
@@ -164,8 +169,11 @@ class Guard {
     this.#cleanups.push(() => probe?.close());
     this.#on(FORWARDED, (signal) => void this.#forward(signal, probe));
     if (this.#hasOwnGroup) this.#on(['SIGCONT', 'SIGWINCH'], (signal) => this.#running?.forward(signal, false));
-    // While suspended we could not renew a lock, and `fg` would resume the command without it.
-    this.#on(JOB_CONTROL, () => (this.#resumeUntilMs = performance.now() + RESUME_WINDOW_MS));
+    this.#on(JOB_CONTROL_SIGNALS, (signal) => {
+      if (this.#hasOwnGroup) return;
+      this.#suspendSignal = signal;
+      this.#scanNow();
+    });
   }
 
   async #forward(signal: NodeJS.Signals, probe: GroupSignalProbe | null): Promise<void> {
@@ -178,10 +186,7 @@ class Guard {
   }
 
   #on(signals: readonly NodeJS.Signals[], listener: (signal: NodeJS.Signals) => void): void {
-    for (const signal of signals) {
-      process.on(signal, listener);
-      this.#cleanups.push(() => process.off(signal, listener));
-    }
+    this.#cleanups.push(onSignals(signals, listener));
   }
 }
 

@@ -67,11 +67,9 @@ export class RunningCommand {
     else if (outside.size > 0 && signal !== 'SIGHUP') this.child.once('exit', signalOutside);
   }
 
-  /** Undoes a stop by the terminal's job control. */
-  resume(members: readonly ProcessEntry[]): void {
-    for (const { pid, group, isStopped } of members) {
-      if (isStopped && group === this.#group) signalProcess(pid, 'SIGCONT');
-    }
+  /** Whether the command is stopped or, after it has exited, a process that it left. */
+  isSuspended(members: readonly ProcessEntry[]): boolean {
+    return members.some(({ pid, isStopped }) => isStopped && (pid === this.pid || this.hasExited));
   }
 
   #send(members: readonly ProcessEntry[], signal: NodeJS.Signals): void {

@@ -6,6 +6,8 @@ import { listenForInterrupt } from '../client/interrupt.js';
 import { withClient } from '../client/with-client.js';
 import { CliError, messageOf } from '../cli-error.js';
 import { runGuarded, type GuardedCommand } from '../command-runner/guarded-command.js';
+import { hasControllingTerminal } from '../command-runner/inherited-files.js';
+import { isKeeper, runInJob, runWithKeeper } from '../command-runner/lock-keeper.js';
 import { parseDurationMs } from '../duration.js';
 import { EXIT_CODE } from '../exit-code.js';
 import type { Output } from '../output/output.js';
@@ -48,13 +50,21 @@ export function addLockCommand(program: Command, output: Output): void {
       const killAfterMs = parseDurationMs(flags.killAfter);
       const acquire = acquirerOf(name, flags);
       const names = [name, ...(flags.also ?? [])];
+      const onWaiting = (pids: readonly number[]): void =>
+        output.note(`latchkey: holding ${name} until the command's remaining processes exit (pid ${pids.join(', ')})`);
+      if (hasControllingTerminal()) return output.exitWith(await runWithKeeper(onWaiting));
       const interrupt = listenForInterrupt();
       try {
         const status = await withClient(
           options,
           async (latchkey) => {
             const cancelNote = noteHolderLater(latchkey, names, output);
-            const owner = { host: hostname(), user: userName(), pid: process.pid, command: commandName(words) };
+            const owner = {
+              host: hostname(),
+              user: userName(),
+              pid: isKeeper() ? process.ppid : process.pid,
+              command: commandName(words),
+            };
             const lock = await acquire(latchkey, { ...wait, owner, signal: interrupt.signal })
               .finally(cancelNote)
               .catch((error: unknown) => rethrowWithHolder(error, latchkey, names));
@@ -62,10 +72,7 @@ export function addLockCommand(program: Command, output: Output): void {
               ttlMs: sessionTtlMs,
               killAfterMs,
               waitForChildren: flags.waitChildren,
-              onWaiting: (pids) =>
-                output.note(
-                  `latchkey: holding ${name} until the command's remaining processes exit (pid ${pids.join(', ')})`,
-                ),
+              onWaiting,
             });
             // From here on signals are the command's business. Not earlier: there must always be somebody who listens.
             interrupt.stopListening();
@@ -97,7 +104,7 @@ async function runHolding(
   };
   const { signal: lost, stopWatching } = lockEnd(lock, options);
   try {
-    const status = await runGuarded({ ...options, command, args, environment, stop: lost });
+    const status = await (isKeeper() ? runInJob : runGuarded)({ ...options, command, args, environment, stop: lost });
     if (lost.aborted) {
       throw new CliError(EXIT_CODE.lost, `lost the lock ${lock.name}, stopped the command: ${messageOf(lost.reason)}`);
     }
