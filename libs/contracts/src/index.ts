@@ -132,3 +132,16 @@ export type {
 } from './auth.js';
 export { GRANT_PERMISSIONS, GRANT_RESOURCES } from './auth.js';
 export { checkAuditFilter, checkCertificateMapping, checkNewToken, checkRole } from './validation/check-auth.js';
+export type {
+  ActivityResult,
+  ActivitySample,
+  BrowsePage,
+  HoldSummary,
+  QueueDetail,
+  QueueEntrySummary,
+  QueueSummary,
+  SessionSummary,
+  SettingSummary,
+  SettingTreeEntry,
+} from './browse.js';
+export { BrowseQuery, BrowseQueueQuery, BrowseSettingQuery, BrowseSettingsQuery } from './http/browse.dto.js';

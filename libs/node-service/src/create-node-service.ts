@@ -3,6 +3,7 @@ import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from '@latchkey/le
 import { createReplica, type Clock, type PeerTransport } from '@latchkey/replica';
 import { AdministrationDesk } from './administration/administration-desk.js';
 import { Administration } from './administration/administration.js';
+import { Browse } from './browse/browse.js';
 import { ClusterNode, type ReplicaFactory } from './cluster/cluster-node.js';
 import { NodeEvents } from './cluster/node-events.js';
 import { NodeStatus } from './cluster/node-status.js';
@@ -56,6 +57,7 @@ export type NodeService = {
   readonly watchHub: WatchHub;
   readonly waiters: Waiters;
   readonly administration: Administration;
+  readonly browse: Browse;
   /** Opens the stores and listens to peers. @throws LogStoreError, and the transport's errors */
   start(): Promise<void>;
   /** Transfers leadership, then closes the transport and the stores. */
@@ -116,6 +118,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     watchHub,
     waiters: acquisitions.waiters,
     administration: attachAdministration(core, status),
+    browse: new Browse({ node, events, clock, locks: acquisitions.view }),
     start: () => node.start(),
     stop: () => node.stop(),
     connect: (link) => new ClientConnection({ executor, watches, evictions, limits: options }, link),

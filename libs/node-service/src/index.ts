@@ -33,3 +33,4 @@ export { rangeOfWire } from './wire/key-text.js';
 export { wireRecord } from './wire/to-result.js';
 export { WireError, errorBodyOfReplica, wireError } from './wire/wire-error.js';
 export type { ConfigFiles } from './config/config-parts.js';
+export type { PageRequest } from './browse/listing.js';

@@ -1,0 +1,88 @@
+import type { LockHold } from './lock-requests.js';
+import type { LockMode } from './records.js';
+
+/** One page of a listing under `/v1/browse`. `total` counts the matches that the caller may read. */
+export type BrowsePage<Item> = { readonly total: number; readonly items: readonly Item[] };
+
+export type QueueEntrySummary = {
+  readonly lease: string;
+  /** The start of the owner's JSON text, or of a candidate's value. */
+  readonly owner: string | null;
+  /** Of the lease; null without authentication. */
+  readonly identity: string | null;
+  readonly mode: LockMode;
+  readonly weight: number;
+  readonly fencingToken: number;
+  /** How long it has held or waited. */
+  readonly elapsedMs: number;
+  /** The lease has expired, and the entry serves its lock delay. */
+  readonly delayed: boolean;
+};
+
+/** A lock or an election, with its first holders and waiters. */
+export type QueueSummary = {
+  readonly name: string;
+  readonly holderCount: number;
+  readonly waiterCount: number;
+  readonly holders: readonly QueueEntrySummary[];
+  readonly waiters: readonly QueueEntrySummary[];
+};
+
+export type HoldSummary = Pick<QueueEntrySummary, 'lease' | 'owner' | 'fencingToken'> & {
+  readonly acquiredAtMs: number;
+  readonly endedAtMs: number;
+  readonly endReason: NonNullable<LockHold['endReason']>;
+};
+
+export type QueueDetail = QueueSummary & {
+  /** The answering node's wall clock. */
+  readonly nowMs: number;
+  /** Finished holds, newest first. */
+  readonly history: readonly HoldSummary[];
+  readonly canRelease: boolean;
+};
+
+/** The latest version of a setting. */
+export type SettingSummary = {
+  /** `<namespace>/<key>` */
+  readonly path: string;
+  /** The start of the value's text, or the mask of a secret. Null if the setting is deleted. */
+  readonly preview: string | null;
+  readonly secret: boolean;
+  readonly revision: number;
+  readonly updatedAtMs: number;
+  readonly author: string;
+  readonly comment: string;
+  readonly lease: string | null;
+  readonly canWrite: boolean;
+  readonly canReveal: boolean;
+};
+
+export type SettingTreeEntry = {
+  readonly path: string;
+  /** The settings in a folder; null if the entry is itself a setting. */
+  readonly count: number | null;
+};
+
+export type SessionSummary = {
+  readonly id: string;
+  readonly identity: string | null;
+  readonly ttlMs: number;
+  readonly keyCount: number;
+  /** The first of them. */
+  readonly keys: readonly string[];
+};
+
+/** Latencies are null for an interval without a measurement. */
+export type ActivitySample = {
+  readonly atMs: number;
+  readonly writesPerSecond: number;
+  readonly grantsPerSecond: number;
+  /** From proposal to apply, on the leader. */
+  readonly commitMeanMs: number | null;
+  readonly commitMaxMs: number | null;
+  readonly diskMeanMs: number | null;
+};
+
+/** `nodeId` took the samples: the leader if it can be asked, otherwise the answering node. */
+export type ActivityResult = { readonly nodeId: string; readonly samples: readonly ActivitySample[] };

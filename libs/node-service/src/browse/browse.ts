@@ -1,0 +1,121 @@
+import {
+  MAX_KEY_BYTES,
+  type ActivityResult,
+  type BrowsePage,
+  type QueueDetail,
+  type QueueSummary,
+  type SessionSummary,
+  type SettingSummary,
+  type SettingTreeEntry,
+  type WireQueueSpace,
+} from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
+import { CURRENT_BEHAVIOUR, key as toKey } from '@latchkey/state-machine';
+import type { ClusterNode } from '../cluster/cluster-node.js';
+import type { NodeEvents } from '../cluster/node-events.js';
+import type { LockView } from '../locks/lock-view.js';
+import { bytesOfText } from '../wire/key-text.js';
+import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
+import { ActivityLog } from './activity-log.js';
+import { ElectionTerms } from './election-terms.js';
+import type { PageRequest } from './listing.js';
+import { describeQueue, listQueues, type QueueContext } from './queue-listing.js';
+import { listSessions } from './session-listing.js';
+import { describeSetting, listChanges, listSettingTree, SETTINGS_ROOT } from './setting-listing.js';
+
+/** Each may hold a list of all names. */
+const MAX_RUNNING_LISTINGS = 32;
+
+type BrowseParts = {
+  readonly node: ClusterNode;
+  readonly events: NodeEvents;
+  readonly clock: Clock;
+  readonly locks: LockView;
+};
+
+/**
+ * Paged, searchable listings for people. They read this node's state without a read barrier, so they do not load the
+ * leader and still answer when there is none.
+ */
+export class Browse {
+  private readonly terms = new ElectionTerms();
+  private readonly activityLog: ActivityLog;
+  private runningCount = 0;
+
+  constructor(private readonly parts: BrowseParts) {
+    const { node, events, clock } = parts;
+    this.activityLog = new ActivityLog(clock);
+    node.state.onApply((result, proposedAtMs) => {
+      this.activityLog.applied(result, proposedAtMs);
+      this.terms.applied(result, proposedAtMs);
+    });
+    node.state.onReplaced(() => this.terms.replaced());
+    events.onPersisted(({ durationMs }) => this.activityLog.persisted(durationMs));
+    events.onLeadershipReady(() => (this.activityLog.isLeading = true));
+    events.onRoleChanged(() => (this.activityLog.isLeading = false));
+    node.serveAsLeader('activity', async () => Buffer.from(JSON.stringify(this.ownActivity())));
+  }
+
+  queues(space: WireQueueSpace, page: PageRequest): Promise<BrowsePage<QueueSummary>> {
+    return this.run((context) => listQueues(context, space, page));
+  }
+
+  queue(space: WireQueueSpace, name: string): Promise<QueueDetail> {
+    return this.run((context) => describeQueue(context, space, name));
+  }
+
+  settingTree(folder: string, page: PageRequest): Promise<BrowsePage<SettingTreeEntry>> {
+    return this.run((context) => listSettingTree(context, folder, page));
+  }
+
+  async setting(path: string): Promise<SettingSummary | null> {
+    const key = SETTINGS_ROOT + bytesOfText(path);
+    if (key.length > MAX_KEY_BYTES)
+      throw wireError(
+        'INVALID_ARGUMENT',
+        `path: must not be longer than ${MAX_KEY_BYTES - SETTINGS_ROOT.length} bytes`,
+        { field: 'path' },
+      );
+    return this.run((context) => describeSetting(context, toKey(key)));
+  }
+
+  changes(page: PageRequest): Promise<BrowsePage<SettingSummary>> {
+    return this.run((context) => listChanges(context, page));
+  }
+
+  sessions(page: PageRequest): Promise<BrowsePage<SessionSummary>> {
+    return this.run((context) => listSessions(context, page));
+  }
+
+  async activity(): Promise<ActivityResult> {
+    const { node } = this.parts;
+    // A leader of an older release does not know the request.
+    if (node.replica.status().leaderId === null || node.clusterVersion.current < CURRENT_BEHAVIOUR)
+      return this.ownActivity();
+    try {
+      return JSON.parse(new TextDecoder().decode(await node.askLeader('activity', new Uint8Array())));
+    } catch (error) {
+      if (errorBodyOfReplica(error) === null) throw error;
+      return this.ownActivity();
+    }
+  }
+
+  private ownActivity(): ActivityResult {
+    return { nodeId: this.parts.node.replica.status().nodeId, samples: this.activityLog.samples() };
+  }
+
+  private async run<Result>(list: (context: QueueContext) => Result | Promise<Result>): Promise<Result> {
+    const { node, clock, locks } = this.parts;
+    const { reader } = node.state;
+    if (reader.lastApplied === 0) throw wireError('UNAVAILABLE', 'this node has not loaded its state yet');
+    if (this.runningCount >= MAX_RUNNING_LISTINGS)
+      throw wireError('OVERLOADED', `this node runs its limit of ${MAX_RUNNING_LISTINGS} listings; retry later`);
+    this.runningCount += 1;
+    try {
+      const viewer = { mayKey: () => true, mayQueue: () => true, maySeeLease: () => true, identityOf: () => null };
+      return await list({ reader, clock, locks, terms: this.terms, viewer });
+    } finally {
+      this.runningCount -= 1;
+    }
+  }
+}

@@ -1,0 +1,69 @@
+import type { HoldSummary } from '@latchkey/contracts';
+import type { ApplyResult, KeyRecord } from '@latchkey/state-machine';
+import { placeKey, placeKeyOfQueueKey } from '../locks/queue-place.js';
+import { previewOf } from './listing.js';
+
+const MAX_TERMS = 1_000;
+const MAX_LISTED_TERMS = 100;
+
+type OpenTerm = Pick<HoldSummary, 'lease' | 'fencingToken' | 'acquiredAtMs'> & { readonly name: string };
+
+/** The past leaders of elections, as this process has seen them. Unlike the history of locks, this is not replicated. */
+export class ElectionTerms {
+  private readonly open = new Map<string, OpenTerm>();
+  private readonly ended: { readonly name: string; readonly hold: HoldSummary }[] = [];
+
+  applied(result: ApplyResult, proposedAtMs: number): void {
+    for (const grant of result.grants) {
+      if (grant.space !== 'elections') continue;
+      const { name, leaseId: lease, fencingToken } = grant;
+      this.open.set(`${placeKey(grant)}@${fencingToken}`, { name, lease, fencingToken, acquiredAtMs: proposedAtMs });
+    }
+    if (this.open.size === 0) return;
+    for (const { events } of result.revisions) {
+      for (const event of events) {
+        if (!event.previous?.key.startsWith('elections/')) continue;
+        // A put that takes the key off its lease also removes the candidate.
+        if (event.type === 'delete' || event.record.leaseId !== event.previous.leaseId)
+          this.end(event.previous, result, proposedAtMs);
+      }
+    }
+  }
+
+  /** A snapshot does not say when the open terms ended. */
+  replaced(): void {
+    this.open.clear();
+  }
+
+  /** Newest first. */
+  finished(name: string): HoldSummary[] {
+    return this.ended
+      .filter((term) => term.name === name)
+      .slice(-MAX_LISTED_TERMS)
+      .map(({ hold }) => hold)
+      .reverse();
+  }
+
+  private end(record: KeyRecord, result: ApplyResult, endedAtMs: number): void {
+    const id = `${placeKeyOfQueueKey(record.key)}@${record.createRevision}`;
+    const term = this.open.get(id);
+    if (term === undefined) return;
+    this.open.delete(id);
+    const { name, ...start } = term;
+    this.ended.push({
+      name,
+      hold: { ...start, owner: previewOf(record.value), endedAtMs, endReason: reasonOf(record, result) },
+    });
+    if (this.ended.length > MAX_TERMS) this.ended.shift();
+  }
+}
+
+function reasonOf(
+  { key, leaseId }: KeyRecord,
+  { leaseChanges, outcomes, evictions = [] }: ApplyResult,
+): HoldSummary['endReason'] {
+  for (const change of leaseChanges) if (change.type === 'ended' && change.leaseId === leaseId) return change.reason;
+  // A resignation over HTTP has no session, and so counts among the evictions.
+  const hasResigned = outcomes.some(({ type }) => type === 'queueLeft');
+  return !hasResigned && evictions.some((evicted) => evicted.key === key) ? 'forced' : 'released';
+}

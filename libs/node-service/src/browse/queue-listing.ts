@@ -1,0 +1,85 @@
+import type {
+  BrowsePage,
+  HoldSummary,
+  QueueDetail,
+  QueueEntrySummary,
+  QueueSummary,
+  WireQueueSpace,
+} from '@latchkey/contracts';
+import type { QueueEntry } from '@latchkey/state-machine';
+import type { LockView } from '../locks/lock-view.js';
+import { bytesOfText, textOfBytes } from '../wire/key-text.js';
+import type { ElectionTerms } from './election-terms.js';
+import { matcherOf, pageOf, previewOf, scan, type ListingContext, type PageRequest } from './listing.js';
+
+const MAX_DETAIL_ENTRIES = 100;
+
+export type QueueContext = ListingContext & { readonly locks: LockView; readonly terms: ElectionTerms };
+
+/** The longest queues come first; the rest is in name order. */
+export async function listQueues(
+  context: QueueContext,
+  space: WireQueueSpace,
+  page: PageRequest,
+): Promise<BrowsePage<QueueSummary>> {
+  const { reader, clock, viewer } = context;
+  const matches = matcherOf(page.search);
+  const busy: { name: string; length: number }[] = [];
+  const quiet: string[] = [];
+  await scan(clock, reader.queueNames(space, ''), (name) => {
+    if (!matches(name) || !viewer.mayQueue('read', space, name)) return;
+    const length = reader.queueLength(space, name);
+    if (length > 1) busy.push({ name, length });
+    else quiet.push(name);
+  });
+  const names = busy.sort((a, b) => b.length - a.length).map(({ name }) => name);
+  return pageOf(names.concat(quiet), page, (name) => summarize(context, space, name, 1));
+}
+
+export function describeQueue(context: QueueContext, space: WireQueueSpace, name: string): QueueDetail {
+  const bytes = bytesOfText(name);
+  return {
+    ...summarize(context, space, bytes, MAX_DETAIL_ENTRIES),
+    nowMs: Math.round(context.clock.wallTimeMs()),
+    history: space === 'locks' ? finishedHolds(context.locks, name) : context.terms.finished(bytes),
+    canRelease: context.viewer.mayQueue('release', space, bytes),
+  };
+}
+
+function summarize(
+  { reader, locks, viewer }: QueueContext,
+  space: WireQueueSpace,
+  name: string,
+  maxEntries: number,
+): QueueSummary {
+  const describe = (entry: QueueEntry): QueueEntrySummary => {
+    const { lease, owner, mode, weight = 1, fencingToken, sinceMs, delayed = false } = locks.holder(space, name, entry);
+    const identity = viewer.identityOf(entry.leaseId);
+    return { lease, owner: ownerText(owner), identity, mode, weight, fencingToken, elapsedMs: sinceMs, delayed };
+  };
+  const entries = reader.queue(space, name);
+  const holders = entries.filter(({ holding }) => holding);
+  const waiters = entries.filter(({ holding }) => !holding);
+  return {
+    name: textOfBytes(name),
+    holderCount: holders.length,
+    waiterCount: waiters.length,
+    holders: holders.slice(0, maxEntries).map(describe),
+    waiters: waiters.slice(0, maxEntries).map(describe),
+  };
+}
+
+function finishedHolds(locks: LockView, name: string): HoldSummary[] {
+  return locks
+    .history(name)
+    .holds.flatMap(({ lease, owner, fencingToken, acquiredAtMs, endedAtMs, endReason }) =>
+      endedAtMs === null || endReason === null
+        ? []
+        : { lease, owner: ownerText(owner), fencingToken, acquiredAtMs, endedAtMs, endReason },
+    );
+}
+
+function ownerText(owner: unknown): string | null {
+  if (owner === null) return null;
+  return previewOf(owner instanceof Uint8Array ? owner : Buffer.from(JSON.stringify(owner)));
+}
