@@ -31,7 +31,7 @@ describe('the documentation', () => {
   it('lists exactly the metrics that a node defines', () => {
     const sources = readDocuments(/^apps\/server\/src\/metrics\/.*(?<!\.test)\.ts$/);
     const defined = sources.flatMap(({ text }) => text.match(/(?<=')(latchkey|process)_\w+/g) ?? []);
-    const section = readSource('docs/operations.md').split('### Metrics')[1] ?? '';
+    const section = readSource('docs/monitoring.md').split('## Metrics')[1] ?? '';
     expect(defined).toContain('latchkey_term');
     expect(new Set(section.match(/(?<=`)(latchkey|process)_\w+/g))).toEqual(new Set(defined));
   });

@@ -25,6 +25,7 @@ import { Metrics } from './metrics.js';
           const { connectedPeers } = node.replica.status();
           return {
             ...status.status(),
+            isReady: node.isReady,
             compactRevision: reader.compactRevision,
             historyMemoryBytes: reader.hotHistoryBytes,
             connectedPeers: connectedPeers.length,

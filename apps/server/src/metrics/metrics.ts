@@ -1,9 +1,10 @@
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
 import type { RejoinReason } from '@latchkey/replica';
 import type { Registry } from 'prom-client';
+import { addHealthGauges, type ObservedHealth } from './health-gauges.js';
 import { SnapshotCounters } from './snapshot-counters.js';
 
-export type Observed = {
+export type Observed = ObservedHealth & {
   readonly role: string;
   readonly term: number;
   readonly commitIndex: number;
@@ -90,6 +91,7 @@ export class Metrics {
 
   private addNode(prometheus: typeof import('prom-client'), registry: Registry): void {
     const seen = this.observe();
+    addHealthGauges(prometheus, registry, seen);
     const role = new prometheus.Gauge({
       name: 'latchkey_role',
       help: 'Role of this node in its cluster; 1 for the present one',

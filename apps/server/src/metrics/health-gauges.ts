@@ -1,0 +1,22 @@
+import type { StatusResult } from '@latchkey/contracts';
+import type { Registry } from 'prom-client';
+
+export type ObservedHealth = Pick<StatusResult, 'nodeId' | 'leaderId' | 'version' | 'members'> & {
+  readonly isReady: boolean;
+};
+
+/** Gauges that let alert rules work without knowing the size of the cluster. */
+export function addHealthGauges(
+  { Gauge }: typeof import('prom-client'),
+  registry: Registry,
+  seen: ObservedHealth,
+): void {
+  const gauge = (name: string, help: string, ...labelNames: string[]): InstanceType<typeof Gauge<string>> =>
+    new Gauge({ name, help, labelNames, registers: [registry] });
+  gauge('latchkey_ready', '1 while /readyz returns 200').set(Number(seen.isReady));
+  gauge('latchkey_has_leader', '1 while this node knows a leader').set(Number(seen.leaderId !== null));
+  gauge('latchkey_time_seconds', 'Wall clock of this node, in seconds since 1970').setToCurrentTime();
+  gauge('latchkey_build_info', 'Always 1', 'node_id', 'version').labels(seen.nodeId, seen.version).set(1);
+  const peers = gauge('latchkey_peer_connected', '1 while this node is connected to the peer', 'peer');
+  for (const { id, connected } of seen.members) if (id !== seen.nodeId) peers.labels(id).set(Number(connected));
+}
