@@ -1,6 +1,6 @@
 import { nodeId, term } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
-import { isSomebodyElectable } from './liveness.js';
+import { isSomebodyElectable, membersAmong } from './liveness.js';
 import { rewriteSettings } from './liveness-topology.js';
 import { planFor } from './plan.js';
 import { entry } from './test-support/facts.js';
@@ -48,6 +48,20 @@ describe('the first start of a cluster', () => {
     expect(isSomebodyElectable(world)).toBe(false);
     world.nodes[0]?.start();
     expect(isSomebodyElectable(world)).toBe(true);
+  });
+
+  it('needs a member that reaches all others', () => {
+    const world = new World({ ...planFor({ seed: 1, profile: 'stores' }), nodeCount: 3, spareCount: 0 });
+    for (const node of world.nodes) node.start();
+    for (const { id } of world.nodes.slice(1)) world.network.setBlocked({ from: id, to: nodeId('n1') }, true, 'never');
+    expect(isSomebodyElectable(world)).toBe(false);
+  });
+});
+
+describe('the final probe', () => {
+  it('is sent only to members', () => {
+    const world = new World({ ...planFor({ seed: 1, profile: 'calm' }), nodeCount: 3, spareCount: 2 });
+    expect(membersAmong(world.nodes, world).map(({ id }) => id)).toEqual(['n1', 'n2', 'n3']);
   });
 });
 

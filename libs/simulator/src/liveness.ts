@@ -49,10 +49,8 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   if (!hasLeader) return late(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
   // Where links stay cut not every node reaches the leader, and clients are told to go to one that does. Nor are they told of nodes
   // that have been removed meanwhile: those that do not know it yet would keep them for half a second each.
-  const serving = (): readonly SimulatedNode[] => {
-    const members = membersOf(world.committed.membership);
-    return isCut && leaders().length > 0 ? leaders() : quorum.filter(({ id }) => members.has(id));
-  };
+  const serving = (): readonly SimulatedNode[] =>
+    isCut && leaders().length > 0 ? leaders() : membersAmong(quorum, world);
   const prober = workload.prober(() => serving().map(({ id }) => id));
   const probed = await settled(world, deadlineMs, prober.writeAndRead());
   if (probed !== true) return late(world, `no fresh write and read by the quorum within ${allowedMs} ms`);
@@ -215,4 +213,9 @@ async function settled<Result>(
   // A null here is what the compiler thinks; the reaction above has run meanwhile.
   const ended = result as { readonly value: Result } | null;
   return ended?.value;
+}
+
+export function membersAmong(nodes: readonly SimulatedNode[], { committed }: World): readonly SimulatedNode[] {
+  const members = membersOf(committed.membership);
+  return nodes.filter(({ id }) => members.has(id));
 }

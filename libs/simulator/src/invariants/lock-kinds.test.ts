@@ -10,6 +10,7 @@ const POOL = { mode: 'semaphore', permits: 3, weight: 2 } as const;
 
 class Observed {
   readonly machine = new TestMachine();
+  nowMs = 0;
   readonly broken = new Set<string>();
   private readonly invariant = new LockKinds((name) => () => void this.broken.add(name));
 
@@ -24,7 +25,14 @@ class Observed {
       fencingToken: revision(9),
     }));
     const command = encodeCommandBatch({ origin: { type: 'none' }, commands });
-    const entry = { node: nodeId('n1'), index: logIndex(1), term: term(1), stateHash: null, isFirst: true, nowMs: 0 };
+    const entry = {
+      node: nodeId('n1'),
+      index: logIndex(1),
+      term: term(1),
+      stateHash: null,
+      isFirst: true,
+      nowMs: this.nowMs,
+    };
     this.invariant.applied({ ...entry, command, result: { ...result, grants: [...result.grants, ...grants] } });
     return this;
   }
@@ -39,6 +47,13 @@ describe('the invariants of the lock kinds', () => {
   ])('%s reports a wrong grant', (name, commands) => {
     expect([...new Observed().run(commands).broken]).toEqual([]);
     expect([...new Observed().run(commands, ['a']).broken]).toEqual([name]);
+  });
+
+  it('lockDelay counts from an entry that both grants the lock and expires its lease', () => {
+    const observed = new Observed().run([lockEnter('a', 1), lockEnter('a', 2, { delayMs: 500 })]);
+    observed.run([expire(lease(1)), expire(lease(2))]).nowMs = 500;
+    observed.run([...observed.machine.state.leases()].map(({ leaseId }) => expire(leaseId)));
+    expect([...observed.broken]).toEqual([]);
   });
 
   it('lockDelay reports a delay that ends early', () => {
