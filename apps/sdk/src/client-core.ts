@@ -3,7 +3,9 @@ import { EventHub } from './client-events.js';
 import type { ClientSettings } from './connect-options.js';
 import { FailoverConnection } from './connection/failover-connection.js';
 import { LivenessProbe } from './connection/liveness-probe.js';
-import { UnavailableError, errorFromBody } from './errors/latchkey-error.js';
+import type { Credentials } from './credentials/credentials.js';
+import { tryCredentials } from './credentials/try-credentials.js';
+import { ClientClosedError, type LatchkeyError, UnavailableError, errorFromBody } from './errors/latchkey-error.js';
 import { Claims } from './locks/claims.js';
 import { LocalTurns } from './locks/local-turns.js';
 import type { Clock } from './ports/clock.js';
@@ -48,6 +50,7 @@ export class ClientCore {
   readonly #connection: FailoverConnection;
   readonly #probe: LivenessProbe;
   readonly #failures = new Map<string, ConnectionEnd>();
+  #credentials: Credentials;
   #prefersLeader = false;
   #rejectOpening: (error: unknown) => void = () => undefined;
   #closed: Promise<void> | null = null;
@@ -57,7 +60,9 @@ export class ClientCore {
     private readonly settings: ClientSettings,
   ) {
     const { clock, random, connector, heartbeat, newLeaseId } = platform;
+    this.#credentials = settings.credentials?.() ?? {};
     this.#connection = new FailoverConnection({
+      credentials: this.#credentials,
       endpoints: settings.endpoints,
       connector,
       clock,
@@ -166,6 +171,23 @@ export class ClientCore {
     }
   }
 
+  /** Without a connection or a session there is nothing to check the new credentials against, and they are taken as they are. */
+  async changeCredentials(change: Credentials): Promise<void> {
+    if (this.#closed !== null) throw new ClientClosedError();
+    const { endpoint, session } = this;
+    const { clock, connector, heartbeat } = this.platform;
+    if (endpoint !== null && session !== null) {
+      const open: Connector['open'] = (url, listener) =>
+        connector.open(url, listener, { ...this.#credentials, ...change });
+      await tryCredentials({ endpoint, clock, connector: { open } }, session.id, this.settings.requestTimeoutMs);
+    }
+    this.#credentials = { ...this.#credentials, ...change };
+    this.#failures.clear();
+    this.#refuseAll(null);
+    heartbeat.setCredentials(this.#credentials);
+    this.#connection.setCredentials(this.#credentials);
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -212,6 +234,7 @@ export class ClientCore {
 
   #connected(endpoint: string): void {
     this.#failures.clear();
+    this.#refuseAll(null);
     this.#probe.start();
     this.requests.connected();
     this.watches.connected();
@@ -232,6 +255,15 @@ export class ClientCore {
     // While nodes are upgraded one by one, another one may take this client.
     const isHopeless = this.settings.endpoints.every((each) => isFinal(this.#failures.get(each)?.error ?? null));
     if (end.error !== null && isHopeless) this.#rejectOpening(errorFromBody(end.error));
+    if (this.#failures.size < this.settings.endpoints.length) return;
+    // All nodes share the tokens, so one refusal also speaks for the nodes that are down.
+    const refusal = [...this.#failures.values()].find(({ error }) => error?.code === 'UNAUTHENTICATED')?.error ?? null;
+    this.#refuseAll(refusal === null ? null : errorFromBody(refusal));
+  }
+
+  #refuseAll(error: LatchkeyError | null): void {
+    this.requests.refuseAll(error);
+    this.watches.refuseAll(error);
   }
 
   #whyNot(): string {
@@ -242,5 +274,6 @@ export class ClientCore {
 
 /** A refusal that would come again, or a limit that the caller should hear of at once. */
 function isFinal(error: ErrorBody | null): boolean {
+  if (error?.details['reason'] === 'tls' || error?.code === 'TOO_MANY') return true;
   return error?.code === 'OVERLOADED' || error?.code === 'PROTOCOL_VERSION' || error?.code === 'UNAUTHENTICATED';
 }

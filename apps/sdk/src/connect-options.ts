@@ -1,4 +1,6 @@
 import { readEndpoints } from './connection/endpoints.js';
+import type { Credentials, TlsOptions } from './credentials/credentials.js';
+import { readTls, readToken } from './credentials/read-credentials.js';
 import { InvalidArgumentError } from './errors/latchkey-error.js';
 import type { Latchkey } from './latchkey.js';
 import { optionCheck } from './option-warnings.js';
@@ -14,6 +16,10 @@ export const MAX_CLIENT_NAME_CHARACTERS = 128;
 export type ConnectOptions = {
   /** One or more nodes: `http://host:7301`, `host:7301`, `https://proxy/path`. Any of them will do. */
   readonly endpoints: readonly string[];
+  /** From `latchkey token create`. A cluster without authentication ignores it. */
+  readonly token?: string | undefined;
+  /** Certificates for https endpoints. With this option, an endpoint without a scheme uses https. */
+  readonly tls?: TlsOptions | undefined;
   /** How long locks outlive this process at most. Default 10,000. */
   readonly sessionTtlMs?: number;
   /** Told to each node when connecting. At most 128 characters. */
@@ -30,6 +36,8 @@ export type ConnectOptions = {
 
 export type ClientSettings = {
   readonly endpoints: readonly string[];
+  /** A function, so that logging a client does not print them. */
+  readonly credentials?: () => Credentials;
   readonly sessionTtlMs: number;
   readonly clientName: string | null;
   readonly requestTimeoutMs: number;
@@ -38,6 +46,8 @@ export type ClientSettings = {
 
 const checkOptions = optionCheck<ConnectOptions>('connect', {
   endpoints: true,
+  token: true,
+  tls: true,
   sessionTtlMs: true,
   clientName: true,
   requestTimeoutMs: true,
@@ -57,8 +67,15 @@ export function readSettings(options: ConnectOptions): ClientSettings {
     throw invalid('requestTimeoutMs', 'must be positive');
   if (options.platform !== undefined && typeof options.platform?.connect !== 'function')
     throw invalid('platform', "must come unchanged from a test cluster's connectOptions");
-  const endpoints = readEndpoints(options.endpoints);
+  const endpoints = readEndpoints(options.endpoints, options.tls === undefined ? 'http' : 'https');
+  if (options.tls !== undefined && !endpoints.some((endpoint) => endpoint.startsWith('https:')))
+    throw invalid('tls', 'is set, but no endpoint uses https://');
+  const credentials = {
+    ...(options.token === undefined ? {} : { token: readToken(options.token) }),
+    ...(options.tls === undefined ? {} : { tls: readTls(options.tls) }),
+  };
   return {
+    credentials: () => credentials,
     endpoints,
     sessionTtlMs,
     requestTimeoutMs,

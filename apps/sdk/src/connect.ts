@@ -9,7 +9,8 @@ import { createSocketConnector } from './node/socket-connector.js';
 
 /**
  * Connects to a cluster and makes a session.
- * @throws InvalidArgumentError for a wrong option; UnavailableError when no node answers within `requestTimeoutMs`, naming each; the signal's reason
+ * @throws InvalidArgumentError for a wrong option; UnauthenticatedError for missing or invalid credentials;
+ * UnavailableError when no node answers within `requestTimeoutMs`, naming each; the signal's reason
  */
 export async function connect(options: ConnectOptions): Promise<Latchkey> {
   const settings = readSettings(options);
@@ -19,7 +20,7 @@ export async function connect(options: ConnectOptions): Promise<Latchkey> {
     {
       clock: nodeClock,
       connector: createSocketConnector(settings.clientName ?? undefined),
-      heartbeat: createHeartbeat(settings.endpoints, settings.clientName),
+      heartbeat: createHeartbeat(settings.endpoints, settings.clientName, settings.credentials?.() ?? {}),
       random: Math.random,
       newLeaseId,
     },

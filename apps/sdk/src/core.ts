@@ -4,8 +4,11 @@
 export type { ClientPlatform } from './client-core.js';
 export { ClientCore } from './client-core.js';
 export type { ClientSettings } from './connect-options.js';
+export type { Credentials } from './credentials/credentials.js';
+export { decodeText, readTls, readToken } from './credentials/read-credentials.js';
+export { hangUpHint, tlsFailure } from './credentials/tls-failure.js';
 export type { LatchkeyErrorCode } from './errors/latchkey-error.js';
-export { hasCode, LatchkeyError } from './errors/latchkey-error.js';
+export { hasCode, LatchkeyError, throttleDelayMs } from './errors/latchkey-error.js';
 export { Latchkey } from './latchkey.js';
 export type { Lock } from './locks/lock.js';
 export type { Clock, Timer } from './ports/clock.js';

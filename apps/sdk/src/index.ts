@@ -1,5 +1,6 @@
 export { connect } from './connect.js';
 export type { ConnectOptions } from './connect-options.js';
+export type { TlsOptions } from './credentials/credentials.js';
 export type { ClientStatus } from './latchkey.js';
 export { Latchkey } from './latchkey.js';
 export type { ClientEvents } from './client-core.js';
@@ -52,9 +53,11 @@ export {
   LockHeldError,
   LockNotHeldError,
   OutcomeUnknownError,
+  PermissionDeniedError,
   RevisionMismatchError,
   SchemaViolationError,
   SessionLostError,
+  UnauthenticatedError,
   UnavailableError,
 } from './errors/latchkey-error.js';
 export type {

@@ -2,6 +2,8 @@ import type { StatusResult, WireLock } from '@latchkey/contracts';
 import type { ClientCore, ClientEvents } from './client-core.js';
 import { ConfigClient } from './config/config-client.js';
 import { LayeredConfig } from './config/layers/layered-config.js';
+import type { TlsOptions } from './credentials/credentials.js';
+import { readTls, readToken } from './credentials/read-credentials.js';
 import { ElectionHandle } from './elections/election-handle.js';
 import { KvClient } from './kv/kv-client.js';
 import { Lease } from './leases/lease.js';
@@ -89,6 +91,19 @@ export class Latchkey implements AsyncDisposable {
     checkLease(options);
     const lease = await this.core.granter.grant(options.ttlMs, this.core.deadlineMs(), () => undefined);
     return new Lease(lease, this.core.granter);
+  }
+
+  /**
+   * Switches to another token of the same identity, keeping the session, locks and watches. Revoke the old token after this resolves.
+   * @throws UnauthenticatedError, PermissionDeniedError (another identity) or UnavailableError; the old token then stays in use
+   */
+  async setToken(token: string): Promise<void> {
+    await this.core.changeCredentials({ token: readToken(token) });
+  }
+
+  /** As `setToken`, for renewed certificates. Replaces the whole `tls` option. */
+  async setTls(tls: TlsOptions): Promise<void> {
+    await this.core.changeCredentials({ tls: readTls(tls) });
   }
 
   async status(): Promise<ClientStatus> {

@@ -183,6 +183,8 @@ export async function openLiveConfig<Value extends object>(parts: LiveConfigPart
     return new LiveConfig(parts, { accepted, ageMs: null, feed, file });
   } catch (error) {
     feed.stop();
+    // The file bridges an outage. It must not hide wrong credentials.
+    if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED')) throw error;
     if (saved === null || fallback === null) throw error;
     return new LiveConfig(parts, { accepted: fallback, ageMs: saved.ageMs, feed: feedOf(parts), file });
   }

@@ -3,22 +3,22 @@ import { warnOnce } from '../option-warnings.js';
 
 /**
  * Normalizes the `endpoints` option to `http(s)://host[:port][/path]` without a trailing slash. As in `LATCHKEY_ENDPOINTS`, commas separate
- * endpoints, the scheme defaults to http, and a bare port repeats the endpoint before it.
+ * endpoints, the scheme defaults to `scheme`, and a bare port repeats the endpoint before it.
  * @throws InvalidArgumentError
  */
-export function readEndpoints(option: unknown): readonly string[] {
+export function readEndpoints(option: unknown, scheme: 'http' | 'https' = 'http'): readonly string[] {
   const urls: URL[] = [];
   for (const item of [option ?? []].flat()) {
     if (typeof item !== 'string' && !(item instanceof URL))
       throw invalid(`must be strings or URLs, not ${typeof item}`);
-    for (const text of String(item).split(/[\s,]+/)) if (text !== '') urls.push(parse(text, urls.at(-1)));
+    for (const text of String(item).split(/[\s,]+/)) if (text !== '') urls.push(parse(text, urls.at(-1), scheme));
   }
   if (urls.length === 0) throw invalid('must name at least one node');
   return [...new Set(urls.map(({ origin, pathname }) => origin + pathname.replace(/\/+$/, '')))];
 }
 
-function parse(text: string, previous: URL | undefined): URL {
-  const complete = completeUrl(text, previous);
+function parse(text: string, previous: URL | undefined, scheme: string): URL {
+  const complete = completeUrl(text, previous, scheme);
   if (!/^https?:\/\/[^/]/i.test(complete) || !URL.canParse(complete)) {
     const shown = JSON.stringify(text.replace(/(?<=^|\/\/)[^/]*@/, '***@'));
     throw invalid(`has ${shown}; expected a form like http://host:7301, host:7301, [::1]:7301 or https://proxy/path`);
@@ -29,12 +29,12 @@ function parse(text: string, previous: URL | undefined): URL {
   return url;
 }
 
-function completeUrl(text: string, previous: URL | undefined): string {
+function completeUrl(text: string, previous: URL | undefined, scheme: string): string {
   // A URL parser would read a lone number as an IPv4 address, and a mistyped scheme as a host.
   if (/^\d+$/.test(text))
     return previous === undefined ? '' : `${previous.protocol}//${previous.hostname}:${text}${previous.pathname}`;
   if (/^https?:/i.test(text)) return text.replace(/:\/*/, '://');
-  return /:\/|\/\//.test(text) ? text.replace(/^ws(s?):/i, 'http$1:') : `http://${text}`;
+  return /:\/|\/\//.test(text) ? text.replace(/^ws(s?):/i, 'http$1:') : `${scheme}://${text}`;
 }
 
 function invalid(what: string): InvalidArgumentError {

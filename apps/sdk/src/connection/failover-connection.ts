@@ -4,6 +4,7 @@ import type { ConnectionEnd, ConnectionListener, Connector } from '../ports/conn
 import { backoffDelayMs } from './backoff.js';
 import { LeaderSeeker } from './leader-seeker.js';
 import { NodeConnection } from './node-connection.js';
+import type { Credentials } from '../credentials/credentials.js';
 
 /** Between rounds in which no endpoint could be reached. */
 export const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 1_000 };
@@ -27,6 +28,7 @@ export interface FailoverListener {
 export type FailoverParts = {
   readonly endpoints: readonly string[];
   readonly connector: Connector;
+  readonly credentials?: Credentials | undefined;
   readonly clock: Clock;
   /** In [0, 1). */
   readonly random: () => number;
@@ -48,10 +50,19 @@ export class FailoverConnection {
   #leaderless: Timer | null = null;
   #closed = false;
   readonly #leader: LeaderSeeker;
+  #credentials: Credentials | undefined;
+  readonly #connector: Connector = {
+    open: (endpoint, listener) => this.parts.connector.open(endpoint, listener, this.#credentials),
+  };
 
   constructor(private readonly parts: FailoverParts) {
     this.#index = Math.floor(parts.random() * parts.endpoints.length) % parts.endpoints.length;
-    this.#leader = new LeaderSeeker({ ...parts, found: (connection, reason) => this.#moveTo(connection, reason) });
+    this.#credentials = parts.credentials;
+    this.#leader = new LeaderSeeker({
+      ...parts,
+      connector: this.#connector,
+      found: (connection, reason) => this.#moveTo(connection, reason),
+    });
   }
 
   get connectedEndpoint(): string | null {
@@ -94,6 +105,16 @@ export class FailoverConnection {
     if (this.#current?.isOpen === true) this.#current.end({ message: reason, error: null });
   }
 
+  /** Reconnects at once, because a connection keeps the credentials that opened it. */
+  setCredentials(credentials: Credentials): void {
+    if (this.#closed) return;
+    this.#credentials = credentials;
+    this.#failedAttempts = 0;
+    this.#timer?.cancel();
+    if (this.#current === null) this.#scheduleOpen();
+    else this.#current.end({ message: 'the credentials changed', error: null });
+  }
+
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -104,9 +125,9 @@ export class FailoverConnection {
   }
 
   #open(): void {
-    const { endpoints, connector, clock } = this.parts;
+    const { endpoints, clock } = this.parts;
     const endpoint = endpoints[this.#index] ?? '';
-    this.#current = new NodeConnection({ endpoint, connector, clock }, this.#listenerFor(endpoint));
+    this.#current = new NodeConnection({ endpoint, connector: this.#connector, clock }, this.#listenerFor(endpoint));
     this.#current.start();
   }
 

@@ -137,6 +137,24 @@ export class InvalidArgumentError extends LatchkeyError {
   }
 }
 
+/** HTTP 401: the token or certificate is missing, unknown, expired or revoked. */
+export class UnauthenticatedError extends LatchkeyError {
+  override readonly name = 'UnauthenticatedError';
+
+  constructor(message: string, info: ErrorInfo = {}) {
+    super('UNAUTHENTICATED', message, info);
+  }
+}
+
+/** HTTP 403: the credentials are valid, but no role of theirs permits the call. */
+export class PermissionDeniedError extends LatchkeyError {
+  override readonly name = 'PermissionDeniedError';
+
+  constructor(message: string, info: ErrorInfo = {}) {
+    super('PERMISSION_DENIED', message, info);
+  }
+}
+
 /** `close()` was called. */
 export class ClientClosedError extends LatchkeyError {
   override readonly name = 'ClientClosedError';
@@ -173,6 +191,10 @@ export function errorFromBody(body: ErrorBody): LatchkeyError {
       return new SchemaViolationError(message, { retry, details });
     case 'COMPACTED':
       return new CompactedError(message, { retry, details });
+    case 'UNAUTHENTICATED':
+      return new UnauthenticatedError(message, { retry, details });
+    case 'PERMISSION_DENIED':
+      return new PermissionDeniedError(message, { retry, details });
     default:
       return new LatchkeyError(code, message, { retry, details });
   }
@@ -181,6 +203,11 @@ export function errorFromBody(body: ErrorBody): LatchkeyError {
 /** True for a LatchkeyError with one of these codes. */
 export function hasCode(error: unknown, ...codes: readonly LatchkeyErrorCode[]): error is LatchkeyError {
   return error instanceof LatchkeyError && codes.includes(error.code);
+}
+
+/** The delay that a node asks for when the identity is over its request rate; null for any other refusal. */
+export function throttleDelayMs(error: Pick<ErrorBody, 'details'> | null): number | null {
+  return error?.details['limit'] === 'requestRate' ? numberOrNull(error.details['retryAfterMs']) : null;
 }
 
 function numberOrNull(value: unknown): number | null {

@@ -4,6 +4,7 @@ import { nodeClock } from './node-clock.js';
 import { createSocketConnector } from './socket-connector.js';
 import { WorkerHeartbeat } from './worker-heartbeat.js';
 import { WORKER_SCRIPT } from './worker-script.js';
+import type { Credentials } from '../credentials/credentials.js';
 
 let hasWarned = false;
 
@@ -11,18 +12,19 @@ let hasWarned = false;
 export function createHeartbeat(
   endpoints: readonly string[],
   clientName: string | null,
+  credentials: Credentials,
   script = WORKER_SCRIPT,
 ): Heartbeat {
   const connector = createSocketConnector(clientName ?? undefined);
-  const inMainThread = (): Heartbeat =>
-    new MainThreadHeartbeat({ endpoints, connector, clock: nodeClock, random: Math.random });
+  const inMainThread = (current = credentials): Heartbeat =>
+    new MainThreadHeartbeat({ endpoints, connector, credentials: current, clock: nodeClock, random: Math.random });
   if (script === null) return inMainThread();
-  const fallback = (cause: unknown): Heartbeat => {
+  const fallback = (cause: unknown, current?: Credentials): Heartbeat => {
     warnOnce(cause);
-    return inMainThread();
+    return inMainThread(current);
   };
   try {
-    return new WorkerHeartbeat({ script, endpoints, clientName, fallback });
+    return new WorkerHeartbeat({ script, endpoints, clientName, credentials, fallback });
   } catch (error) {
     // The process may not start threads (`--permission`), or has too many.
     return fallback(error);

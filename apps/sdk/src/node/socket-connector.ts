@@ -9,7 +9,8 @@ import type {
 } from '@latchkey/contracts';
 import { Packr } from 'msgpackr';
 import { NodeWebSocket, io, type Socket } from 'socket.io-client';
-import type { Connection, ConnectionListener, Connector } from '../ports/connector.js';
+import { hangUpHint, tlsFailure } from '../credentials/tls-failure.js';
+import type { Connection, ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
 import { nodeClock } from './node-clock.js';
 import * as parser from './packet-parser.js';
 import {
@@ -39,7 +40,7 @@ export function createSocketConnector(clientName?: string): Connector {
     ...(clientName === undefined ? {} : { clientName }),
   };
   return {
-    open: (endpoint, listener) => {
+    open: (endpoint, listener, { token, tls } = {}) => {
       // Socket.IO would take a path in the URL for a namespace.
       const { origin, pathname } = new URL(endpoint);
       const socket = io(origin, {
@@ -51,8 +52,11 @@ export function createSocketConnector(clientName?: string): Connector {
         forceNew: true,
         autoConnect: false,
         auth,
+        ...tls,
+        // A header, which nodes of 0.1 ignore; they refuse unknown handshake fields.
+        ...(token === undefined ? {} : { extraHeaders: { authorization: `Bearer ${token}` } }),
       });
-      return new SocketConnection(socket, listener, packr);
+      return new SocketConnection(socket, listener, packr, endpoint);
     },
   };
 }
@@ -89,11 +93,13 @@ class SocketConnection implements Connection {
     private readonly socket: Socket,
     private readonly listener: ConnectionListener,
     private readonly packr: Packr,
+    endpoint: string,
   ) {
     socket.on('connect', () => this.#opened());
-    socket.on('connect_error', (error: Error & { data?: unknown }) =>
-      this.#end(describe(error), errorBodyOrNull(error.data)),
-    );
+    socket.on('connect_error', (failure) => {
+      const { message, error } = describe(endpoint, failure);
+      this.#end(message, error);
+    });
     socket.on('disconnect', (reason) => this.#end(reason, null));
     socket.connect();
     socket.io.engine.on('message', (message: string | Buffer) => {
@@ -163,12 +169,13 @@ function tell(listener: ConnectionListener, event: ClientEvent | undefined, docu
 }
 
 /** Socket.IO says only "websocket error"; what the system said is further down. */
-function describe(error: Error & { description?: unknown }): string {
-  const inner = error.description;
-  if (typeof inner === 'object' && inner !== null && 'message' in inner && typeof inner.message === 'string') {
-    return inner.message === '' ? error.message : inner.message;
-  }
-  return error.message;
+function describe(endpoint: string, error: Error & { description?: unknown; data?: unknown }): ConnectionEnd {
+  const { message: detail, error: cause } = Object(error.description);
+  const problem = tlsFailure(cause);
+  if (problem === null)
+    return { message: `${detail || error.message}${hangUpHint(endpoint, cause)}`, error: errorBodyOrNull(error.data) };
+  const message = `TLS connection to ${endpoint} failed: ${problem}`;
+  return { message: problem, error: { code: 'UNAVAILABLE', message, retry: 'never', details: { reason: 'tls' } } };
 }
 
 function errorBodyOrNull(data: unknown): ErrorBody | null {

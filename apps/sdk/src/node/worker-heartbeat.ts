@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import type { Credentials } from '../credentials/credentials.js';
 import type { Heartbeat, RenewalClock } from '../ports/heartbeat.js';
 // Types only, so the file is not run here; but the compiler learns from it that the worker's file belongs to every program with this one.
 import type { FromHeartbeatWorker, HeartbeatWorkerData, ToHeartbeatWorker } from './heartbeat.worker.js';
@@ -7,7 +8,7 @@ export type WorkerHeartbeatParts = HeartbeatWorkerData & {
   /** A file, or source text. */
   readonly script: URL | string;
   /** Renews in this thread; called if the worker cannot run. */
-  readonly fallback: (cause: unknown) => Heartbeat;
+  readonly fallback: (cause: unknown, credentials: Credentials | undefined) => Heartbeat;
 };
 
 /** Renewals from a thread of their own, so that a busy event loop does not lose the session. */
@@ -17,10 +18,18 @@ export class WorkerHeartbeat implements Heartbeat {
   readonly #kept = new Map<string, { readonly ttlMs: number; readonly sentAt: BigInt64Array }>();
   readonly #fallbackClocks = new Map<string, RenewalClock>();
   #fallback: Heartbeat | null = null;
+  #credentials: Credentials | undefined;
+  readonly #createFallback: WorkerHeartbeatParts['fallback'];
   #closed = false;
 
-  constructor(private readonly parts: WorkerHeartbeatParts) {
-    const workerData: HeartbeatWorkerData = { endpoints: parts.endpoints, clientName: parts.clientName };
+  constructor(parts: WorkerHeartbeatParts) {
+    this.#createFallback = parts.fallback;
+    this.#credentials = parts.credentials;
+    const workerData: HeartbeatWorkerData = {
+      endpoints: parts.endpoints,
+      clientName: parts.clientName,
+      credentials: parts.credentials,
+    };
     // Without the application's flags (--inspect, --import of a loader): it needs none of them.
     this.#worker = new Worker(parts.script, {
       eval: typeof parts.script === 'string',
@@ -61,6 +70,12 @@ export class WorkerHeartbeat implements Heartbeat {
     else this.#fallback.drop(leaseId);
   }
 
+  setCredentials(credentials: Credentials): void {
+    this.#credentials = credentials;
+    if (this.#fallback === null) this.#post({ type: 'credentials', credentials });
+    else this.#fallback.setCredentials(credentials);
+  }
+
   close(): void {
     this.#closed = true;
     this.#fallback?.close();
@@ -73,7 +88,7 @@ export class WorkerHeartbeat implements Heartbeat {
 
   #fallBack(cause: unknown): void {
     if (this.#closed || this.#fallback !== null) return;
-    const fallback = this.parts.fallback(cause);
+    const fallback = this.#createFallback(cause, this.#credentials);
     this.#fallback = fallback;
     fallback.onGone = (leaseId) => this.onGone?.(leaseId);
     for (const [leaseId, { ttlMs }] of this.#kept) this.#fallbackClocks.set(leaseId, fallback.keep(leaseId, ttlMs));

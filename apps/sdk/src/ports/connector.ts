@@ -1,4 +1,5 @@
 import type { ErrorBody, NodeAnnouncement, RequestFrame, ResponseFrame, WatchFrame } from '@latchkey/contracts';
+import type { Credentials } from '../credentials/credentials.js';
 
 /** Why a connection ended or never came to be. `error` when the node itself said why. */
 export type ConnectionEnd = { readonly message: string; readonly error: ErrorBody | null };
@@ -24,5 +25,5 @@ export interface Connection {
 
 /** Opens connections to nodes. Never reconnects by itself. */
 export interface Connector {
-  open(endpoint: string, listener: ConnectionListener): Connection;
+  open(endpoint: string, listener: ConnectionListener, credentials?: Credentials): Connection;
 }

@@ -1,3 +1,5 @@
+import type { Credentials } from '../credentials/credentials.js';
+
 /** When a lease was last renewed, readable at any moment, even while this thread is too busy to hear about it. */
 export interface RenewalClock {
   /** Send time of the last acknowledged renewal, on the client's monotonic clock; −Infinity before the first. */
@@ -10,6 +12,8 @@ export interface Heartbeat {
   onGone: ((leaseId: string) => void) | null;
   keep(leaseId: string, ttlMs: number): RenewalClock;
   drop(leaseId: string): void;
+  /** Reconnects with these. */
+  setCredentials(credentials: Credentials): void;
   close(): void;
   /** Where it runs now. */
   readonly thread: 'worker' | 'main';

@@ -1,6 +1,7 @@
 import type { ErrorBody } from '@latchkey/contracts';
 import type { PendingRequest } from './pending-request.js';
 import { isWrite } from './pending-request.js';
+import { throttleDelayMs } from '../errors/latchkey-error.js';
 
 /** INTERNAL is a fault of the node that a repeat may pass by, or a bug that every repeat meets. */
 export const MAX_INTERNAL_ERROR_RETRIES = 3;
@@ -24,7 +25,12 @@ export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): Answe
     case 'UNAVAILABLE':
     case 'OVERLOADED':
       return 'retry';
+    case 'UNAUTHENTICATED':
+    case 'PERMISSION_DENIED':
+      return isWrite(pending) && pending.maybeDone ? 'outcomeUnknown' : 'fail';
     case 'TOO_MANY':
+      // A watch is reopened by its subscription, which may have ended by then.
+      if (throttleDelayMs(body) !== null) return pending.request.op === 'watch' ? 'fail' : 'retry';
       // Of watches: one of them has to end first, and whoever waits for that holds up the window for all others.
       // Of leases: the same. Only a session's full window of writes clears by itself.
       return isWrite(pending) ? 'retry' : 'fail';

@@ -1,6 +1,7 @@
 import { backoffDelayMs } from '../connection/backoff.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { PendingRequest } from './pending-request.js';
+import { throttleDelayMs } from '../errors/latchkey-error.js';
 
 export const RETRY_BACKOFF = { baseMs: 10, maxMs: 250 };
 
@@ -19,7 +20,7 @@ export class DelayedRetries {
   add(pending: PendingRequest): void {
     this.#requests.push(pending);
     if (this.#timer !== null) return;
-    const delayMs = backoffDelayMs(this.#round, RETRY_BACKOFF, this.random);
+    const delayMs = (throttleDelayMs(pending.lastError) ?? 0) + backoffDelayMs(this.#round, RETRY_BACKOFF, this.random);
     this.#round += 1;
     this.#timer = this.clock.setTimer(delayMs, this.due);
   }

@@ -1,5 +1,11 @@
 import type { ClientRequest, ClientResult, ErrorBody } from '@latchkey/contracts';
-import { LatchkeyError, OutcomeUnknownError, UnavailableError, errorFromBody } from '../errors/latchkey-error.js';
+import {
+  LatchkeyError,
+  OutcomeUnknownError,
+  UnavailableError,
+  errorFromBody,
+  throttleDelayMs,
+} from '../errors/latchkey-error.js';
 import type { OperationKind } from './operation-traits.js';
 
 /** A request that its caller still waits for. */
@@ -43,6 +49,16 @@ export function abandonmentError(pending: PendingRequest, why: string): Error {
   if (cause !== undefined && cause.code === 'TOO_MANY') return cause;
   const lastAnswer = pending.lastError === null ? 'no node answered' : `last answer: ${pending.lastError.message}`;
   return new UnavailableError(`${op}: ${why} (${lastAnswer}); request not executed`, { cause });
+}
+
+/** Refused for its rate and certainly not executed, so it may be sent again under a new id. */
+export function isThrottled(pending: PendingRequest): boolean {
+  return !pending.sent && !pending.maybeDone && throttleDelayMs(pending.lastError) !== null;
+}
+
+/** A refusal says nothing about an earlier attempt whose response was lost. */
+export function refusalError(pending: PendingRequest, error: LatchkeyError): Error {
+  return isWrite(pending) && pending.maybeDone ? abandonmentError(pending, `it was refused (${error.message})`) : error;
 }
 
 export function byId(a: PendingRequest, b: PendingRequest): number {

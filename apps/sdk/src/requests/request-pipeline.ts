@@ -1,4 +1,4 @@
-import type { ClientRequest, ErrorBody, RequestFrame, ResponseFrame, ResultOf } from '@latchkey/contracts';
+import type { ClientRequest, ErrorBody, ResponseFrame, ResultOf } from '@latchkey/contracts';
 import {
   ClientClosedError,
   type LatchkeyError,
@@ -7,7 +7,6 @@ import {
   UnavailableError,
   errorFromBody,
 } from '../errors/latchkey-error.js';
-import type { Clock } from '../ports/clock.js';
 import { decideOnRefusal } from './answer-decision.js';
 import { DelayedRetries } from './delayed-retries.js';
 import { DeadlineSweep } from './deadline-sweep.js';
@@ -15,7 +14,8 @@ import { FollowUps } from './follow-ups.js';
 import { buildFrames } from './frame-builder.js';
 import { OPERATION_KINDS, isOutsideWindow, mayUseReserve } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
-import { abandonmentError, byId, cancelledError, isWrite } from './pending-request.js';
+import { abandonmentError, byId, cancelledError, isThrottled, isWrite, refusalError } from './pending-request.js';
+import type { PipelineParts } from './pipeline-parts.js';
 import type { Call, CallOptions, RequestPort } from './request-port.js';
 import { requestSize } from './request-size.js';
 import { UnansweredRequests } from './unanswered-requests.js';
@@ -29,18 +29,6 @@ const RESERVED_REQUESTS = 4_096;
 const NO_OPTIONS: CallOptions = {};
 /** A node that answers nothing but UNAVAILABLE for so long is left for another one. */
 export const UNAVAILABLE_FAILOVER_MS = 300;
-
-export type PipelineParts = {
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly requestTimeoutMs: number;
-  /** Sends on the current connection; only called between `connected` and `disconnected`. */
-  readonly send: (frame: RequestFrame) => void;
-  /** A node does not know this session any longer. */
-  readonly sessionRefused: (session: string) => void;
-  /** The connected node cannot serve. */
-  readonly nodeUseless: (reason: string) => void;
-};
 
 /**
  * All requests of one client: ids, coalescing into frames, matching of answers, repeats after a lost connection, deadlines. A request keeps its
@@ -63,6 +51,8 @@ export class RequestPipeline implements RequestPort {
   #connected = false;
   #flushDeferred = false;
   #unavailableSinceMs: number | null = null;
+  /** What new requests fail with. */
+  #refusal: LatchkeyError | null = null;
   #closed = false;
   readonly #deadlines: DeadlineSweep;
 
@@ -142,6 +132,12 @@ export class RequestPipeline implements RequestPort {
       if (isWrite(pending) && pending.session === null) this.#fail(pending, error);
   }
 
+  /** Fails every request, present and future, until it is called with null. */
+  refuseAll(error: LatchkeyError | null): void {
+    this.#refusal = error;
+    if (error !== null) for (const pending of this.#pending.all()) this.#fail(pending, refusalError(pending, error));
+  }
+
   responses(frame: ResponseFrame): void {
     for (const [id, ok, payload] of frame) {
       const pending = this.#pending.get(id);
@@ -179,8 +175,8 @@ export class RequestPipeline implements RequestPort {
     resolve: PendingRequest['resolve'],
     reject: PendingRequest['reject'],
   ): PendingRequest | null {
-    if (this.#closed) {
-      reject(new ClientClosedError());
+    if (this.#closed || this.#refusal !== null) {
+      reject(this.#closed ? new ClientClosedError() : this.#refusal);
       return null;
     }
     if (this.#isFullFor(request)) {
@@ -377,6 +373,8 @@ export class RequestPipeline implements RequestPort {
   }
 
   #mayPassOver(pending: PendingRequest): boolean {
+    // It must not keep a release out of the window.
+    if (isThrottled(pending)) return true;
     const isAcquire = pending.request.op === 'acquire';
     if (pending.id <= this.#settledThrough) return isAcquire || !isWrite(pending);
     // A single waiting acquire at the end of the line holds nobody up, and is better sent again under its own id.

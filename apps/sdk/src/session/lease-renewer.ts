@@ -4,6 +4,7 @@ import type { Clock, Timer } from '../ports/clock.js';
 import type { Connector } from '../ports/connector.js';
 import { MAX_REQUESTS_PER_FRAME } from '../requests/frame-builder.js';
 import { RENEWALS_PER_TTL } from './lease-deadline.js';
+import type { Credentials } from '../credentials/credentials.js';
 
 /** A renewal unanswered for this part of the TTL is tried at another node. */
 const ANSWER_TIMEOUT_FRACTION = 1 / 8;
@@ -29,6 +30,7 @@ type RenewedLease = {
 export type LeaseRenewerParts = {
   readonly endpoints: readonly string[];
   readonly connector: Connector;
+  readonly credentials?: Credentials | undefined;
   readonly clock: Clock;
   readonly random: () => number;
   readonly renewed: (leaseId: string, sentAtMs: number) => void;
@@ -77,6 +79,10 @@ export class LeaseRenewer {
     if (lease !== undefined && lease.requestId !== null) this.#byRequest.delete(lease.requestId);
   }
 
+  setCredentials(credentials: Credentials): void {
+    this.#connection.setCredentials(credentials);
+  }
+
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -109,7 +115,7 @@ export class LeaseRenewer {
         this.#refusals = 0;
         lease.dueMs = lease.sentAtMs + lease.ttlMs / RENEWALS_PER_TTL;
         this.parts.renewed(lease.id, lease.sentAtMs);
-      } else if (payload.code === 'LEASE_NOT_FOUND') {
+      } else if (payload.code === 'LEASE_NOT_FOUND' || payload.code === 'PERMISSION_DENIED') {
         this.#leases.delete(lease.id);
         this.parts.gone(lease.id);
       } else {

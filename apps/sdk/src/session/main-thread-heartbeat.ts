@@ -2,10 +2,12 @@ import type { Clock } from '../ports/clock.js';
 import type { Connector } from '../ports/connector.js';
 import type { Heartbeat, RenewalClock } from '../ports/heartbeat.js';
 import { LeaseRenewer } from './lease-renewer.js';
+import type { Credentials } from '../credentials/credentials.js';
 
 export type MainThreadHeartbeatParts = {
   readonly endpoints: readonly string[];
   readonly connector: Connector;
+  readonly credentials?: Credentials | undefined;
   readonly clock: Clock;
   readonly random: () => number;
 };
@@ -34,6 +36,10 @@ export class MainThreadHeartbeat implements Heartbeat {
   drop(leaseId: string): void {
     this.#renewer.drop(leaseId);
     this.#sentAtMs.delete(leaseId);
+  }
+
+  setCredentials(credentials: Credentials): void {
+    this.#renewer.setCredentials(credentials);
   }
 
   close(): void {

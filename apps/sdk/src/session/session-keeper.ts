@@ -1,5 +1,5 @@
 import type { SessionLostError } from '../errors/latchkey-error.js';
-import { ClientClosedError, LatchkeyError } from '../errors/latchkey-error.js';
+import { ClientClosedError, hasCode, LatchkeyError } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { KeptLease } from './kept-lease.js';
 import type { LeaseGranter } from './lease-granter.js';
@@ -15,7 +15,7 @@ export type SessionKeeperParts = {
   readonly sessionChanged: (lease: KeptLease | null) => void;
   readonly inJeopardy: (lease: KeptLease) => void;
   readonly lost: (lease: KeptLease, error: SessionLostError) => void;
-  /** The cluster is at its lease limit. The keeper goes on trying. */
+  /** The cluster is at its lease limit, or refuses the credentials. The keeper goes on trying. */
   readonly limitReached: (error: LatchkeyError) => void;
   /** No session can ever be had, e.g. its TTL is refused. */
   readonly failed: (error: unknown) => void;
@@ -99,9 +99,10 @@ export class SessionKeeper {
       this.#waiters.clear();
     } catch (error) {
       if (this.#closedBy !== null) return;
-      if (error instanceof LatchkeyError && error.retry !== 'never') {
+      const isRefused: boolean = hasCode(error, 'TOO_MANY', 'UNAUTHENTICATED', 'PERMISSION_DENIED');
+      if (error instanceof LatchkeyError && (isRefused || error.retry !== 'never')) {
         this.#reopening = this.parts.clock.setTimer(REOPEN_SESSION_MS, () => void this.#open());
-        if (error.code === 'TOO_MANY') {
+        if (isRefused) {
           this.#rejectWaiters(error);
           this.parts.limitReached(error);
         }

@@ -1,6 +1,6 @@
 import type { WatchMessage, WatchRequest, WireEvent, WireRange } from '@latchkey/contracts';
 import type { LatchkeyError } from '../errors/latchkey-error.js';
-import { errorFromBody, hasCode } from '../errors/latchkey-error.js';
+import { errorFromBody, hasCode, throttleDelayMs } from '../errors/latchkey-error.js';
 import { WATCH_BUFFER_HIGH, WatchBuffer, eventRevision } from './watch-buffer.js';
 
 export type SubscriptionOptions = {
@@ -20,7 +20,7 @@ export type SubscriptionHost = {
   /** Open it (again) on the connection, when there is one. */
   readonly open: (subscription: Subscription) => void;
   /** Same, but not before a short while. */
-  readonly openLater: (subscription: Subscription) => void;
+  readonly openLater: (subscription: Subscription, extraDelayMs?: number) => void;
   /** No more messages, please. */
   readonly shut: (subscription: Subscription) => void;
   readonly ended: (subscription: Subscription) => void;
@@ -118,6 +118,8 @@ export class Subscription {
   /** A node does not serve it, or not any longer. */
   refused(error: LatchkeyError): void {
     if (this.#ended) return;
+    const delayMs = throttleDelayMs(error);
+    if (delayMs !== null) return this.host.openLater(this, delayMs);
     // A node that we have just moved to may be behind what we have seen already.
     const behind = error.code === 'FUTURE_REVISION' && this.#resumed;
     // The connection has all the watches that it may have. One that ran already is one of them: the node has yet to hear of another's end.

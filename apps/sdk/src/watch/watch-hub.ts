@@ -25,6 +25,7 @@ export class WatchHub {
   readonly #watchIds = new Map<Subscription, number>();
   #connected = false;
   #closed = false;
+  #refusal: LatchkeyError | null = null;
   #cutOffSinceMs: number | null = null;
 
   constructor(
@@ -59,9 +60,9 @@ export class WatchHub {
   subscribe(options: SubscriptionOptions): Subscription {
     const subscription = new Subscription(options, {
       open: (paused) => this.#openOnNode(paused),
-      openLater: (refused) => {
+      openLater: (refused, extraDelayMs = 0) => {
         this.#forget(refused);
-        this.clock.setTimer(WATCH_REOPEN_MS, () => this.#openOnNode(refused));
+        this.clock.setTimer(WATCH_REOPEN_MS + extraDelayMs, () => this.#openOnNode(refused));
       },
       shut: (unwanted) => this.#shut(unwanted),
       ended: (over) => {
@@ -70,8 +71,8 @@ export class WatchHub {
       },
     });
     if (!subscription.wantsEvents) return subscription;
-    if (this.#closed) {
-      subscription.end(new ClientClosedError());
+    if (this.#closed || this.#refusal !== null) {
+      subscription.end(this.#closed ? new ClientClosedError() : this.#refusal);
       return subscription;
     }
     if (options.historyEpoch !== undefined && options.historyEpoch !== this.history.epoch) {
@@ -116,6 +117,12 @@ export class WatchHub {
       if (message.type !== 'ended') this.history.saw(message.revision);
       subscription.receive(message);
     }
+  }
+
+  /** Ends every watch, present and future, until it is called with null. */
+  refuseAll(error: LatchkeyError | null): void {
+    this.#refusal = error;
+    if (error !== null) for (const subscription of this.#subscriptions) subscription.end(error);
   }
 
   close(): void {

@@ -1,0 +1,94 @@
+import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { optionCheck } from '../option-warnings.js';
+import type { Credentials, TlsOptions } from './credentials.js';
+
+const MAX_TOKEN_CHARACTERS = 1_024;
+const checkTls = optionCheck<TlsOptions>('connect.tls', { ca: true, cert: true, key: true });
+
+/** @throws InvalidArgumentError, which never quotes the token */
+export function readToken(input: unknown, field: string = 'token'): string {
+  const token = decodeText(input, field).trim();
+  if (token === '') throw invalid(field, 'is empty');
+  if (token.length > MAX_TOKEN_CHARACTERS) throw invalid(field, `is longer than ${MAX_TOKEN_CHARACTERS} characters`);
+  if (!/^[\x21-\x7e]+$/.test(token))
+    throw invalid(field, 'must hold only the token: one word of ASCII characters, without "Bearer"');
+  return token;
+}
+
+/**
+ * Finds mistakes that OpenSSL would ignore or report as a closed connection.
+ * @param nameOf what errors call each part
+ * @throws InvalidArgumentError
+ */
+export function readTls(
+  options: TlsOptions,
+  nameOf: (part: keyof TlsOptions) => string = (part) => `tls.${part}`,
+): NonNullable<Credentials['tls']> {
+  checkTls(options);
+  const { ca, cert, key } = options;
+  const trust = ca === undefined ? {} : { ca: readCertificates(ca, nameOf('ca')) };
+  if (cert === undefined && key === undefined) return trust;
+  if (key === undefined) throw invalid(nameOf('cert'), `requires ${nameOf('key')}`);
+  if (cert === undefined) throw invalid(nameOf('key'), `requires ${nameOf('cert')}`);
+  const pair = { cert: readCertificates(cert, nameOf('cert')), key: pemOf(key, nameOf('key')) };
+  const leaf = new X509Certificate(pair.cert);
+  if (!leaf.checkPrivateKey(parseKey(pair.key, nameOf('key'))))
+    throw invalid(nameOf('key'), `does not match ${nameOf('cert')}`);
+  if (Date.parse(leaf.validTo) < Date.now()) throw invalid(nameOf('cert'), `expired on ${leaf.validTo}`);
+  if (Date.parse(leaf.validFrom) > Date.now()) throw invalid(nameOf('cert'), `is not valid until ${leaf.validFrom}`);
+  try {
+    createSecureContext(pair);
+  } catch (error) {
+    throw invalid(nameOf('cert'), `cannot be used: ${String(error)}`);
+  }
+  return { ...trust, ...pair };
+}
+
+function readCertificates(input: unknown, field: string): string {
+  const text = [input]
+    .flat()
+    .map((each) => pemOf(each, field))
+    .join('\n');
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g);
+  if (blocks === null) throw invalid(field, 'holds no PEM certificate (expected "-----BEGIN CERTIFICATE-----")');
+  try {
+    return blocks.map((block) => new X509Certificate(block).toString()).join('');
+  } catch {
+    throw invalid(field, 'holds a damaged or truncated certificate');
+  }
+}
+
+function parseKey(pem: string, field: string): KeyObject {
+  if (/BEGIN ENCRYPTED|4,ENCRYPTED/.test(pem)) throw invalid(field, 'is encrypted; decrypt it with "openssl pkey"');
+  try {
+    return createPrivateKey(pem);
+  } catch {
+    throw invalid(field, 'holds no valid PEM private key');
+  }
+}
+
+/** Undoes the indentation and escaped line ends that PEM picks up in YAML files and environment variables. */
+function pemOf(input: unknown, field: string): string {
+  const text = decodeText(input, field);
+  if (/^.*\.(pem|crt|cer|key)$/.test(text)) throw invalid(field, 'must be the contents of a PEM file, not its path');
+  return text
+    .split(/\\n|[\r\n]/)
+    .map((line) => line.trim())
+    .filter((line) => line !== '')
+    .join('\n');
+}
+
+/** Decodes UTF-8, or the UTF-16 that PowerShell's `>` writes. */
+export function decodeText(input: unknown, field: string): string {
+  if (typeof input === 'string') return input;
+  if (!ArrayBuffer.isView(input)) throw invalid(field, 'must be a string or a Buffer');
+  const bytes = new Uint8Array(input.buffer, input.byteOffset, input.byteLength);
+  if (bytes[0] === 0xfe || bytes[0] === 0) return new TextDecoder('utf-16be').decode(bytes);
+  return new TextDecoder(bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : 'utf-8').decode(bytes);
+}
+
+function invalid(field: string, problem: string): InvalidArgumentError {
+  return new InvalidArgumentError(`${field} ${problem}`, { details: { field } });
+}

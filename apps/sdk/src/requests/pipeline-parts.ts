@@ -1,0 +1,14 @@
+import type { RequestFrame } from '@latchkey/contracts';
+import type { Clock } from '../ports/clock.js';
+
+export type PipelineParts = {
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly requestTimeoutMs: number;
+  /** Sends on the current connection; only called between `connected` and `disconnected`. */
+  readonly send: (frame: RequestFrame) => void;
+  /** A node does not know this session any longer. */
+  readonly sessionRefused: (session: string) => void;
+  /** The connected node cannot serve. */
+  readonly nodeUseless: (reason: string) => void;
+};
