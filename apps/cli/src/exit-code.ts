@@ -15,6 +15,10 @@ export const EXIT_CODE = {
   lost: 6,
   /** The write may or may not have happened. */
   outcomeUnknown: 7,
+  /** The token or certificate is missing, unknown, expired or revoked. */
+  unauthenticated: 8,
+  /** No role of the caller permits the request. */
+  permissionDenied: 9,
   /** `lock`: the command exists but cannot be run. */
   notExecutable: 126,
   /** `lock`: there is no such command. */
@@ -28,8 +32,9 @@ export const SIGNAL_EXIT_BASE = 128;
 
 export const EXIT_CODE_HELP = `
 Exit codes:
-  0  success                      4  not found, or the lock is held
-  1  failure                      5  revision mismatch
-  2  invalid argument or setting  6  the lock or leadership was lost
-  3  cluster unavailable          7  outcome unknown: the write may have happened
+  0  success                      5  revision mismatch
+  1  failure                      6  the lock or leadership was lost
+  2  invalid argument or setting  7  outcome unknown: the write may have happened
+  3  cluster unavailable          8  missing or invalid credentials
+  4  not found, or lock held      9  permission denied
   "lock" exits with the status of its command (128+n after signal n, 126/127 when it cannot be run).`;

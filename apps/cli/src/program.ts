@@ -29,7 +29,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   const json = asksForJson(argv);
   try {
     assertUtf8Arguments(argv);
-    await createProgram(output, json).parseAsync(argv);
+    await createProgram(output, json, argv).parseAsync(argv);
   } catch (error) {
     if (error instanceof CommanderError) {
       // Commander has said it already.
@@ -42,7 +42,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   }
 }
 
-function createProgram(output: Output, json: boolean): Command {
+function createProgram(output: Output, json: boolean, argv: readonly string[]): Command {
   const program = new Command(NAME);
   program
     .description('Distributed locks and live configuration.')
@@ -51,7 +51,7 @@ function createProgram(output: Output, json: boolean): Command {
     .configureOutput({ outputError: (text, write) => write(`${usageLine(text, json)}\n`) })
     .configureHelp({ showGlobalOptions: true })
     .addHelpText('after', EXIT_CODE_HELP);
-  addGlobalOptions(program);
+  addGlobalOptions(program, argv);
   addUpCommand(program, output);
   addNodeCommand(program, output);
   addStatusCommand(program, output);

@@ -28,6 +28,8 @@ const EXIT_BY_CODE: Readonly<Partial<Record<LatchkeyErrorCode, ExitCode>>> = {
   SESSION_LOST: EXIT_CODE.lost,
   SESSION_NOT_FOUND: EXIT_CODE.lost,
   LOCK_NOT_HELD: EXIT_CODE.lost,
+  UNAUTHENTICATED: EXIT_CODE.unauthenticated,
+  PERMISSION_DENIED: EXIT_CODE.permissionDenied,
   OUTCOME_UNKNOWN: EXIT_CODE.outcomeUnknown,
 };
 

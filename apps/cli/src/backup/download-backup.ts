@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import type { ErrorBody } from '@latchkey/contracts';
+import type { Credentials } from '@latchkey/sdk-core';
 import { CliError, failure, messageOf } from '../cli-error.js';
+import { describeFailure, fetchWithCredentials } from '../client/fetch-with-credentials.js';
 import { ServiceError } from '../client/service-error.js';
 import { checkBackupFile, syncDirectoryOf, type CheckedBackup } from './backup-file.js';
 
@@ -11,6 +13,7 @@ const MAX_PAUSE_MS = 75_000;
 
 export type DownloadOptions = {
   readonly endpoints: readonly string[];
+  readonly credentials?: Credentials;
   readonly file: string;
   /** Whether a file that is there may be replaced. */
   readonly replaces: boolean;
@@ -55,7 +58,7 @@ async function fetchFromAny(options: DownloadOptions, partial: string): Promise<
 
 async function fetchFrom(
   endpoint: string,
-  { signal, maxPauseMs = MAX_PAUSE_MS }: DownloadOptions,
+  { signal, credentials = {}, maxPauseMs = MAX_PAUSE_MS }: DownloadOptions,
   partial: string,
 ): Promise<void> {
   const pause = new AbortController();
@@ -63,11 +66,12 @@ async function fetchFrom(
   const timer = setTimeout(onPause, maxPauseMs);
   const broken = (error: unknown): Error => {
     if (error instanceof CliError || signal.aborted) return failure(messageOf(error));
-    const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    return unavailable(`cannot download a backup from ${endpoint}: ${messageOf(cause)}`);
+    return unavailable(`cannot download a backup from ${endpoint}: ${describeFailure(endpoint, error)}`);
   };
   try {
-    const response = await fetch(`${endpoint}${PATH}`, { signal: AbortSignal.any([signal, pause.signal]) });
+    const response = await fetchWithCredentials(`${endpoint}${PATH}`, credentials, {
+      signal: AbortSignal.any([signal, pause.signal]),
+    });
     if (!response.ok || response.body === null) throw await refusalOf(endpoint, response);
     await writeFile(partial, response.body, () => timer.refresh());
   } catch (error) {

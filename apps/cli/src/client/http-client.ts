@@ -1,9 +1,16 @@
 import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
-import { messageOf, systemErrorCode } from '../cli-error.js';
+import { throttleDelayMs, tlsFailure, type Credentials } from '@latchkey/sdk-core';
+import { systemErrorCode } from '../cli-error.js';
+import { causeOf, describeFailure, fetchWithCredentials } from './fetch-with-credentials.js';
 import { ServiceError } from './service-error.js';
 
-export type HttpOptions = { readonly endpoints: readonly string[]; readonly timeoutMs: number };
+export type HttpOptions = {
+  readonly endpoints: readonly string[];
+  readonly timeoutMs: number;
+  readonly credentials?: () => Credentials;
+};
 
 export type HttpRequest = {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -25,7 +32,7 @@ export async function requestJson(
   let unknown: ServiceError | null = null;
   for (const endpoint of options.endpoints) {
     try {
-      return await requestOne(endpoint, options.timeoutMs, request, idempotencyKey);
+      return await retryThrottled(options.timeoutMs, () => requestOne(endpoint, options, request, idempotencyKey));
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
       if (error.retry === 'never') throw new ServiceError(error, unknown !== null);
@@ -38,13 +45,26 @@ export async function requestJson(
   );
 }
 
+async function retryThrottled<Result>(timeoutMs: number, attempt: () => Promise<Result>): Promise<Result> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const delayMs = error instanceof ServiceError && error.code === 'TOO_MANY' ? throttleDelayMs(error) : null;
+      if (delayMs === null || performance.now() + delayMs > deadlineMs) throw error;
+      await delay(delayMs);
+    }
+  }
+}
+
 async function requestOne(
   endpoint: string,
-  timeoutMs: number,
+  { timeoutMs, credentials }: HttpOptions,
   { method, path, body }: HttpRequest,
   idempotencyKey: string,
 ): Promise<Readonly<Record<string, unknown>>> {
-  const response = await fetch(`${endpoint}${path}`, {
+  const response = await fetchWithCredentials(`${endpoint}${path}`, credentials?.() ?? {}, {
     method,
     signal: AbortSignal.timeout(timeoutMs),
     headers: { 'content-type': 'application/json', ...(method === 'GET' ? {} : { 'idempotency-key': idempotencyKey }) },
@@ -67,9 +87,6 @@ async function requestOne(
   return answer as Readonly<Record<string, unknown>>;
 }
 
-const causeOf = (reason: unknown): unknown =>
-  reason instanceof Error && reason.cause instanceof Error ? reason.cause : reason;
-
 const NO_CONNECTION: ReadonlySet<unknown> = new Set([
   'ECONNREFUSED',
   'ENOTFOUND',
@@ -80,10 +97,11 @@ const NO_CONNECTION: ReadonlySet<unknown> = new Set([
 ]);
 
 /** There was no connection, so nothing was sent. */
-const wasRefused = (reason: unknown): boolean => NO_CONNECTION.has(systemErrorCode(causeOf(reason)));
+const wasRefused = (reason: unknown): boolean =>
+  NO_CONNECTION.has(systemErrorCode(causeOf(reason))) || tlsFailure(causeOf(reason)) !== null;
 
 const noAnswer = (endpoint: string, reason: unknown): string =>
-  `request to ${endpoint} failed: ${messageOf(causeOf(reason))}`;
+  `request to ${endpoint} failed: ${describeFailure(endpoint, reason)}`;
 
 const unavailable = (endpoint: string, reason: unknown): ServiceError =>
   new ServiceError(errorBody('UNAVAILABLE', noAnswer(endpoint, reason)));

@@ -1,22 +1,53 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
+import type { Credentials } from '@latchkey/sdk-core';
+import { messageOf } from '../cli-error.js';
 import type { GlobalOptions } from '../commands/global-options.js';
 import { processOutput } from '../output/output.js';
+
+const RELOAD_INTERVAL_MS = 1_000;
 
 export type ClientOptions = { readonly sessionTtlMs?: number; readonly signal?: AbortSignal };
 
 /** Connects, works, and closes whatever happens: an open client would keep the process alive and its session, too. */
 export async function withClient<Result>(
-  { endpoints, timeoutMs }: GlobalOptions,
+  { endpoints, timeoutMs, credentials }: GlobalOptions,
   work: (latchkey: Latchkey) => Promise<Result>,
   options: ClientOptions = {},
 ): Promise<Result> {
-  const latchkey = await connect({ endpoints, requestTimeoutMs: timeoutMs, clientName: 'cli', ...options });
+  const initial = credentials();
+  const latchkey = await connect({ endpoints, ...initial, requestTimeoutMs: timeoutMs, clientName: 'cli', ...options });
   latchkey.on('historyChanged', ({ reason }) =>
     processOutput.note(`latchkey: the cluster has a new history: ${reason}`),
   );
+  const reloading = followRotation(latchkey, initial, credentials);
   try {
     return await work(latchkey);
   } finally {
+    clearInterval(reloading);
     await latchkey.close();
   }
+}
+
+/** Lets `lock`, `elect` and the watches outlive the token or certificate that they started with. */
+function followRotation(latchkey: Latchkey, initial: Credentials, load: () => Credentials): NodeJS.Timeout {
+  let current = initial;
+  let lastProblem: string | null = null;
+  const reload = async (): Promise<void> => {
+    try {
+      const { token, tls } = load();
+      if (token !== undefined && token !== current.token) {
+        await latchkey.setToken(token);
+        current = { ...current, token };
+      }
+      if (tls !== undefined && JSON.stringify(tls) !== JSON.stringify(current.tls)) {
+        await latchkey.setTls(tls);
+        current = { ...current, tls };
+      }
+    } catch (error) {
+      if (messageOf(error) !== lastProblem)
+        processOutput.note(`latchkey: keeping the old credentials: ${messageOf(error)}`);
+      lastProblem = messageOf(error);
+    }
+  };
+  return setInterval(() => void reload(), RELOAD_INTERVAL_MS).unref();
 }

@@ -13,6 +13,11 @@ const isServiceAddress = (name: string, value: string): boolean =>
 /** Settings of the command line client, and what it hands to the commands it runs; a node has no use for them. */
 const CLIENT_SETTINGS: ReadonlySet<string> = new Set([
   'LATCHKEY_ENDPOINTS',
+  'LATCHKEY_TOKEN',
+  'LATCHKEY_TOKEN_FILE',
+  'LATCHKEY_CA',
+  'LATCHKEY_CERT',
+  'LATCHKEY_KEY',
   'LATCHKEY_FENCING_TOKEN',
   'LATCHKEY_LOCK_NAME',
 ]);

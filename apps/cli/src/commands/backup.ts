@@ -36,11 +36,17 @@ async function makeBackup(
   replaces: boolean,
   { command, output }: { readonly command: Command; readonly output: Output },
 ): Promise<void> {
-  const { endpoints, json } = globalOptions(command);
+  const { endpoints, json, credentials } = globalOptions(command);
   const startedAt = performance.now();
   const interrupt = listenForInterrupt();
   try {
-    const checked = await downloadBackup({ endpoints, file, replaces, signal: interrupt.signal });
+    const checked = await downloadBackup({
+      endpoints,
+      credentials: credentials(),
+      file,
+      replaces,
+      signal: interrupt.signal,
+    });
     const durationMs = Math.round(performance.now() - startedAt);
     if (json) output.json({ ...backupJson(file, checked), durationMs });
     else output.line(`${backupLine(file, checked)}; in ${(durationMs / 1_000).toFixed(1)} s`);

@@ -8,13 +8,14 @@ import { globalOptions } from './global-options.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
 import { parseRevision } from './revision.js';
 
-type WatchFlags = { readonly fromRevision?: number; readonly key: boolean };
+type WatchFlags = { readonly fromRevision?: number; readonly key: boolean; readonly exact: boolean };
 
 export function addKvWatchCommand(kv: Command, output: Output): void {
   kv.command('watch')
     .description('Prints every change under a key prefix until Ctrl-C.')
     .argument('<prefix>')
-    .option('--key', 'watch one exact key instead of a prefix', false)
+    .option('--exact', 'watch one exact key instead of a prefix', false)
+    .option('--key', 'the same as --exact; together with --cert it names the private key instead', false)
     .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision))
     .action(async (prefix: string, flags: WatchFlags, command: Command) => {
       const options = globalOptions(command);
@@ -22,7 +23,7 @@ export function addKvWatchCommand(kv: Command, output: Output): void {
       const since = flags.fromRevision === undefined ? {} : { fromRevision: flags.fromRevision };
       try {
         await withClient(options, async (latchkey) => {
-          const range = flags.key ? { key: prefix } : { prefix };
+          const range = flags.exact || flags.key ? { key: prefix } : { prefix };
           for await (const event of latchkey.kv.watch(range, { ...since, signal })) {
             if (options.json) output.json(eventJson(event));
             else output.line(eventLine(event));

@@ -40,6 +40,7 @@ async function statusOf(endpoint: string, options: GlobalOptions): Promise<Endpo
     return { endpoint, status: answer as StatusResult, error: null };
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error;
+    if (error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED') throw error;
     return { endpoint, status: null, error: messageOf(error) };
   }
 }

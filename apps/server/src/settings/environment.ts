@@ -158,6 +158,11 @@ export const SECRET_VARIABLES: readonly VariableName[] = [
 /** Of the same family, read by the command line or handed to the commands that it runs. */
 export const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([
   'LATCHKEY_ENDPOINTS',
+  'LATCHKEY_TOKEN',
+  'LATCHKEY_TOKEN_FILE',
+  'LATCHKEY_CA',
+  'LATCHKEY_CERT',
+  'LATCHKEY_KEY',
   'LATCHKEY_FENCING_TOKEN',
   'LATCHKEY_LOCK_NAME',
   'LATCHKEY_CONFIG',
