@@ -14,6 +14,8 @@ export type ConfigFile = {
   readonly bytes: Uint8Array;
   /** The YAML documents to merge, counted from 1. Required if there are several. */
   readonly documents?: readonly number[] | undefined;
+  /** The file may hold secrets, so messages quote no value. */
+  readonly hidesValues?: boolean;
 };
 
 export type ParsedConfigFile = { readonly settings: Settings; readonly warnings: readonly string[] };
@@ -35,8 +37,11 @@ export function formatOfFileName(path: string): ConfigFormat | undefined {
  * @param current the namespace's settings. They decide what a format leaves open, so that importing an export changes nothing.
  * @throws ConfigFileError
  */
-export function readConfigFile({ name, format, bytes, documents }: ConfigFile, current: Settings): ParsedConfigFile {
-  const file = new SourceFile(name, bytes, format === 'properties');
+export function readConfigFile(
+  { name, format, bytes, documents, hidesValues }: ConfigFile,
+  current: Settings,
+): ParsedConfigFile {
+  const file = new SourceFile(name, bytes, format === 'properties', hidesValues);
   if (documents !== undefined && format !== 'yaml') throw file.error('only YAML files have documents to choose from');
   const readers: Record<ConfigFormat, () => Settings> = {
     json: () => flatten(file, readJson(file), current),

@@ -6,7 +6,7 @@ const SHOWN_CHARACTERS = 40;
 /** Refuses a number that a JSON setting would change, and warns of one that looks like a version or a code. */
 export function checkNumber(file: SourceFile, literal: string, offset: number): void {
   const digits = literal.replaceAll('_', '').replace(/^[+-]/, '');
-  const shown = literal.slice(0, SHOWN_CHARACTERS);
+  const shown = file.quote(literal.slice(0, SHOWN_CHARACTERS));
   const value = Number(digits);
   const isExact = /^0[box]/.test(digits) ? Number.isSafeInteger(value) : isExactNumber(digits);
   if (!isExact)

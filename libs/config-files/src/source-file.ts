@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { MAX_CONFIG_FILE_BYTES } from '@latchkey/contracts';
+import { MAX_CONFIG_FILE_BYTES, SECRET_MASK } from '@latchkey/contracts';
 import { ConfigFileError } from './config-file-error.js';
 import { MAX_WARNINGS } from './limits.js';
 
@@ -23,6 +23,7 @@ export class SourceFile {
     private readonly name: string,
     bytes: Uint8Array,
     allowsLatin1: boolean,
+    private readonly hidesValues: boolean = false,
   ) {
     if (bytes.length > MAX_CONFIG_FILE_BYTES)
       throw this.error(`the file has ${bytes.length} bytes; the limit is ${MAX_CONFIG_FILE_BYTES}`);
@@ -31,6 +32,11 @@ export class SourceFile {
       .replaceAll(/\r\n?/g, '\n');
     if (this.text.includes('\0'))
       throw this.error('found a NUL character; save the file as UTF-8 text', this.text.indexOf('\0'));
+  }
+
+  /** For the part of a message that may come from a value. */
+  quote(text: string, substitute: string = SECRET_MASK): string {
+    return this.hidesValues ? substitute : text;
   }
 
   error(cause: string, position?: Position): ConfigFileError {

@@ -1,3 +1,5 @@
+import type { SecretOperations } from './secret-requests.js';
+
 export type ConfigFormat = 'json' | 'yaml' | 'env' | 'properties' | 'toml';
 
 /** What every change of settings may carry. */
@@ -13,6 +15,8 @@ export type WireSettingWrite = {
   readonly key: string;
   readonly value: Uint8Array | null;
   readonly ifRevision?: number;
+  /** True encrypts the value. False lets plain text replace a secret, which is refused otherwise. */
+  readonly secret?: boolean;
 };
 /** Null where the setting does not exist. */
 export type WireDifference = {
@@ -38,7 +42,7 @@ type InNamespace = { readonly namespace: string };
 type HistoryCut = { readonly revision: number; readonly purged: number };
 
 /** Keys and prefixes are relative to the namespace. */
-export interface ConfigOperations {
+export interface ConfigOperations extends SecretOperations {
   configChange: {
     request: InNamespace & ChangeContext & { readonly changes: readonly WireSettingWrite[] };
     result: { readonly revision: number; readonly changed: number };
@@ -67,12 +71,14 @@ export interface ConfigOperations {
         readonly fileName?: string;
         readonly documents?: readonly number[];
         readonly prune?: boolean;
+        /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
+        readonly secret?: boolean;
         readonly dryRun?: boolean;
       };
     result: ConfigDiffResult & { readonly warnings: readonly string[] };
   };
   configExport: {
-    request: InNamespace & { readonly format: ConfigFormat };
+    request: InNamespace & { readonly format: ConfigFormat; readonly reveal?: boolean };
     result: { readonly revision: number; readonly text: string };
   };
   /** `schema` is JSON text; null removes the schema. */

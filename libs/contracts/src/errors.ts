@@ -29,6 +29,8 @@ export type ErrorCode =
   | 'REVISION_MISMATCH'
   /** `details.violations` lists the settings, paths and rules. */
   | 'SCHEMA_VIOLATION'
+  /** The node cannot encrypt or decrypt a secret; `details.reason` is `noKey`, `unknownKey` or `notAuthentic`. */
+  | 'SECRET_UNAVAILABLE'
   | 'COMPACTED'
   | 'FUTURE_REVISION'
   | 'DUPLICATE_KEY'
@@ -67,6 +69,7 @@ export const ERROR_TRAITS: Readonly<Record<ErrorCode, ErrorTraits>> = {
   PERMITS_MISMATCH: { httpStatus: 409, retry: 'never' },
   REVISION_MISMATCH: { httpStatus: 412, retry: 'never' },
   SCHEMA_VIOLATION: { httpStatus: 422, retry: 'never' },
+  SECRET_UNAVAILABLE: { httpStatus: 409, retry: 'never' },
   COMPACTED: { httpStatus: 410, retry: 'never' },
   FUTURE_REVISION: { httpStatus: 400, retry: 'never' },
   DUPLICATE_KEY: { httpStatus: 400, retry: 'never' },

@@ -78,6 +78,8 @@ export type { RequestLimits } from './validation/request-limits.js';
 export {
   ConfigHistoryQuery,
   LayersQuery,
+  ConfigWatchQuery,
+  GetConfigQuery,
   ListConfigQuery,
   PutConfigBody,
   RollbackBody,
@@ -145,3 +147,4 @@ export type {
   SettingTreeEntry,
 } from './browse.js';
 export { BrowseQuery, BrowseQueueQuery, BrowseSettingQuery, BrowseSettingsQuery } from './http/browse.dto.js';
+export { SECRET_MASK, storedSecretBytes } from './secret-requests.js';

@@ -29,6 +29,9 @@ import { RequestExecutor, type ExecutorParts } from './requests/request-executor
 import { WatchHub } from './watch/watch-hub.js';
 import { WatchOpener } from './watch/watch-opener.js';
 import { EvictionWatches } from './locks/eviction-watches.js';
+import { AesGcmCipher } from './secrets/aes-gcm-cipher.js';
+import { SecretSealer } from './secrets/secret-sealer.js';
+import { SecretWrites } from './secrets/secret-writes.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -100,7 +103,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const watches = new WatchOpener(watchHub, replica, reader);
   const executor = new RequestExecutor({
     replica,
-    ...configParts(core, past, parts.configFiles),
+    ...configParts(core, past, parts),
     reads: new LocalReads(reader, acquisitions.view, past, (feature) => node.clusterVersion.require(feature)),
     leases,
     acquisitions,
@@ -128,16 +131,22 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
 function configParts(
   core: Core,
   past: PastValues,
-  files: ConfigFiles = { read: readConfigFile, write: writeConfigFile },
+  { random, configFiles: files = { read: readConfigFile, write: writeConfigFile } }: NodeServiceParts,
 ): Pick<ExecutorParts, 'proposer' | 'config'> {
   const { node, clock, options: limits } = core;
   const { reader } = node.state;
-  const checker = new SchemaChecker(reader, clock);
-  const proposer = new ValidatingProposer(core.proposer, reader, checker);
   const readBarrier = (): Promise<unknown> => node.replica.readBarrier();
+  const sealer = new SecretSealer(new AesGcmCipher(limits.encryptionKeys ?? new Map(), random), limits.nodeId);
+  const checker = new SchemaChecker(reader, clock, sealer);
+  const proposer = new ValidatingProposer(
+    core.proposer,
+    reader,
+    checker,
+    new SecretWrites(sealer, reader, readBarrier),
+  );
   return {
     proposer,
-    config: new ConfigRequests({ reader, past, proposer, checker, files, limits, clock, readBarrier }),
+    config: new ConfigRequests({ reader, past, proposer, checker, sealer, files, limits, clock, readBarrier }),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { KeyObject } from 'node:crypto';
 import type { NodeId } from '@latchkey/raft';
 
 /** Fits a node with 1 GiB of memory (docs/quota.md). */
@@ -28,6 +29,8 @@ export type NodeOptions = {
   /** The database is looked at for damage this long after the last look has ended; 0 = never. */
   readonly verifyIntervalMs: number;
   readonly maxValueBytes: number;
+  /** AES-256 keys for secret settings, by id. The first encrypts. Default: none. */
+  readonly encryptionKeys?: ReadonlyMap<string, KeyObject>;
   /** The quota that this node replicates when it leads; 0 = unlimited. Default: `DEFAULT_QUOTA_BYTES`. */
   readonly quotaBytes?: number;
   /** The cluster version is not raised above this while the node is a member. Default: the newest. */

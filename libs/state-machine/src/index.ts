@@ -79,3 +79,4 @@ export { settingValuesOf, type SettingValue } from './config/schema-guard.js';
 export { valueOfHold } from './locks/hold.js';
 export { DEFAULT_CALLER, type LockEnterCommand } from './locks/lock-commands.js';
 export { queueKey, type QueuePlace } from './locks/queue-key.js';
+export { isSecretValue, overwrittenSecret, SECRET_MARKER } from './config/secret-values.js';

@@ -1,4 +1,4 @@
-import { randomBytes, randomInt, randomUUID } from 'node:crypto';
+import { createSecretKey, randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
 import { createNodeService, type NodeService, type PartLogger } from '@latchkey/node-service';
 import type { NodeId } from '@latchkey/raft';
@@ -7,7 +7,7 @@ import { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore 
 import type { InProcessConnection } from './in-process-connection.js';
 import type { PeerNetwork } from './peer-network.js';
 
-/** A server's defaults. */
+/** A server's defaults, and a key so that secret settings work. */
 const SETTINGS = {
   join: false,
   canHavePeers: true,
@@ -19,6 +19,7 @@ const SETTINGS = {
   historyMemoryBytes: 64 * 1024 * 1024,
   verifyIntervalMs: 30_000,
   maxValueBytes: MAX_VALUE_BYTES,
+  encryptionKeys: new Map([['test', createSecretKey(randomBytes(32))]]),
 };
 
 const drop = (): void => undefined;

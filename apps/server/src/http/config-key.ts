@@ -4,14 +4,25 @@ import {
   MAX_JSON_DEPTH,
   MAX_KEY_BYTES,
   isNestedTooDeep,
+  SECRET_MASK,
   type WireRecord,
 } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
+import { isSecretValue } from '@latchkey/state-machine';
 
 /** Leaves room for a key of one byte. */
 const MAX_NAMESPACE_BYTES = MAX_KEY_BYTES - 'config//k'.length;
 
-type ConfigValue = { readonly value: unknown; readonly raw?: true; readonly valueBase64?: string };
+type ConfigValue = {
+  readonly value: unknown;
+  readonly raw?: true;
+  readonly valueBase64?: string;
+  readonly secret?: true;
+  readonly revealError?: string;
+};
+
+/** Stored bytes, or what `revealRecords` made of a secret. */
+export type Revealable = { readonly value: Uint8Array; readonly revealed?: Uint8Array; readonly revealError?: string };
 
 /** Configuration is a view of the key space: `config/<namespace>/<key>`, each value a JSON text. */
 export const configPrefix = (namespace: string): string => `config/${checkedNamespace(namespace)}/`;
@@ -29,6 +40,7 @@ function checkedNamespace(namespace: string): string {
 
 /** The key-value API can store any bytes under `config/`. Those that cannot be returned unchanged as JSON are returned as raw text. */
 export function configValue(bytes: Uint8Array): ConfigValue {
+  if (isSecretValue(bytes)) return { value: SECRET_MASK, secret: true };
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const text = buffer.toString('utf8');
   const raw = { value: text, raw: true } as const;
@@ -39,6 +51,11 @@ export function configValue(bytes: Uint8Array): ConfigValue {
   } catch {
     return raw;
   }
+}
+
+export function settingValue({ value, revealed, revealError }: Revealable): ConfigValue {
+  if (revealed !== undefined) return { ...configValue(revealed), secret: true };
+  return revealError === undefined ? configValue(value) : { ...configValue(value), revealError };
 }
 
 /** @throws WireError */
@@ -55,7 +72,7 @@ export function configEntry(record: WireRecord, prefix: string): Readonly<Record
   const { createRevision, modRevision, version, lease, updatedAtMs } = record;
   return {
     key: record.key.slice(prefix.length),
-    ...configValue(record.value),
+    ...settingValue(record),
     revision: modRevision,
     createRevision,
     modRevision,

@@ -13,7 +13,7 @@ export function readProperties(file: SourceFile, current: Settings): Settings {
     const key = JSON.stringify(node.key);
     if (/[\u00A0\u200B\uFEFF]/.test(node.escapedKey))
       throw file.error(`the key ${key} contains a no-break or zero-width space; remove it`, position);
-    if (node.separatorChar === undefined) file.warn(`the line has no "="; its key is ${key}`, position);
+    if (node.separatorChar === undefined) file.warn(`the line has no "="; its key is ${file.quote(key)}`, position);
     if (/^[A-Za-z]:\\[^\\]/.test(node.escapedValue))
       file.warn(`a backslash starts an escape in the value of ${key}; double it to keep it`, position);
     if (/[ \t]$/.test(node.escapedValue)) file.warn(`the value of ${key} ends with white space`, position);

@@ -18,7 +18,11 @@ const OPTIONS = {
 export function readYaml(file: SourceFile, chosen: readonly number[] | undefined): Tree {
   const all: readonly Document.Parsed[] = parseAllDocuments(file.text, OPTIONS);
   const [problem] = all.flatMap(({ errors, warnings }) => [...errors, ...warnings]);
-  if (problem !== undefined) throw file.syntaxError(`invalid YAML: ${problem.message}`, problem.pos[0]);
+  if (problem !== undefined)
+    throw file.syntaxError(
+      `invalid YAML: ${file.quote(problem.message, problem.code.toLowerCase().replaceAll('_', ' '))}`,
+      problem.pos[0],
+    );
   const documents = all.filter(
     ({ contents }) => !(contents === null || (isScalar(contents) && contents.value === null)),
   );
@@ -54,7 +58,10 @@ function treeOf(file: SourceFile, document: Document.Parsed): Tree {
   try {
     root = document.toJS({ maxAliasCount: MAX_ALIASES });
   } catch (error) {
-    throw file.error(`invalid YAML: ${error instanceof Error ? error.message : String(error)}`, document.range[0]);
+    throw file.error(
+      `invalid YAML: ${file.quote(error instanceof Error ? error.message : String(error), 'an alias or merge key cannot be resolved')}`,
+      document.range[0],
+    );
   }
   return checkedTree(file, root, document.range[0]);
 }
@@ -65,7 +72,8 @@ function checkNodes(file: SourceFile, document: Document.Parsed): void {
   const anchors = new Set<string | undefined>();
   visit(document, {
     Alias: (_, alias) => {
-      if (!anchors.has(alias.source)) throw file.error(`the anchor &${alias.source} is not defined`, offsetOf(alias));
+      if (!anchors.has(alias.source))
+        throw file.error(`the anchor &${file.quote(alias.source)} is not defined`, offsetOf(alias));
     },
     Seq: (_, sequence) => void anchors.add(sequence.anchor),
     Map: (_, map) => {
@@ -83,7 +91,7 @@ function checkNodes(file: SourceFile, document: Document.Parsed): void {
       const { value, type, source = '' } = scalar;
       if (typeof value === 'number') checkNumber(file, source, offsetOf(scalar));
       else if (role !== 'key' && type === 'PLAIN' && /^(yes|no|on|off)$/i.test(source))
-        file.warn(`${source} is read as text; write true or false for a boolean`, offsetOf(scalar));
+        file.warn(`${file.quote(source)} is read as text; write true or false for a boolean`, offsetOf(scalar));
     },
   });
 }

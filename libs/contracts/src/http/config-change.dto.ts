@@ -1,7 +1,7 @@
 import { IsArray, IsBoolean, IsIn, IsInt, IsObject, IsOptional, IsString, Min, ValidateIf } from 'class-validator';
 import { CONFIG_FORMATS } from '../config-limits.js';
 import type { ConfigFormat } from '../config-requests.js';
-import { IsBase64Text, IsGiven, IsNaturalText, IsPrefixText } from './text-rules.js';
+import { IsBase64Text, IsBooleanText, IsGiven, IsNaturalText, IsPrefixText } from './text-rules.js';
 
 const TEXT = { message: 'must be text' };
 const BOOLEAN = { message: 'must be true or false' };
@@ -9,6 +9,13 @@ const INTEGER = { message: 'must be an integer' };
 const POSITIVE = { message: 'must be 1 or more' };
 const LIST = { message: 'must be a list' };
 const FORMAT = { message: `must be one of ${CONFIG_FORMATS.join(', ')}` };
+
+export class RevealQuery {
+  /** `true` returns the values of secrets in place of their mask. */
+  @IsOptional()
+  @IsBooleanText()
+  reveal?: string;
+}
 
 /** What the history keeps of a change beside its values. */
 export class ChangeNote {
@@ -30,7 +37,7 @@ export class GuardedChange extends ChangeNote {
 
 /** `POST /v1/config/{namespace}/-/changes` */
 export class ConfigChangeBody extends GuardedChange {
-  /** Each is `{key, value, ifRevision?}` or `{key, delete: true, ifRevision?}`. */
+  /** Each is `{key, value, secret?, ifRevision?}` or `{key, delete: true, ifRevision?}`. */
   @IsArray(LIST)
   changes!: readonly unknown[];
 }
@@ -76,20 +83,25 @@ export class ConfigImportBody extends GuardedChange {
   @IsBoolean(BOOLEAN)
   prune?: boolean;
 
+  /** Encrypts every setting of the file. */
+  @IsOptional()
+  @IsBoolean(BOOLEAN)
+  secret?: boolean;
+
   @IsOptional()
   @IsBoolean(BOOLEAN)
   dryRun?: boolean;
 }
 
 /** `GET /v1/config/{namespace}/-/export` */
-export class ConfigExportQuery {
+export class ConfigExportQuery extends RevealQuery {
   @IsOptional()
   @IsIn(CONFIG_FORMATS, FORMAT)
   format?: ConfigFormat;
 }
 
 /** `GET /v1/config/{namespace}/-/diff` */
-export class ConfigDiffQuery {
+export class ConfigDiffQuery extends RevealQuery {
   @IsNaturalText()
   from!: string;
 

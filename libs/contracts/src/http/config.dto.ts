@@ -1,21 +1,35 @@
-import { IsInt, IsOptional, Matches, Min } from 'class-validator';
-import { GuardedChange } from './config-change.dto.js';
-import { IsGiven, IsNaturalText, IsPrefixText } from './text-rules.js';
+import { IsBoolean, IsInt, IsOptional, Matches, Min } from 'class-validator';
+import { GuardedChange, RevealQuery } from './config-change.dto.js';
+import { GetKeyQuery } from './kv.dto.js';
+import { IsBooleanText, IsGiven, IsNaturalText, IsPrefixText } from './text-rules.js';
 
 /** `PUT /v1/config/{namespace}/{key}` */
 export class PutConfigBody extends GuardedChange {
   /** Any JSON. */
   @IsGiven()
   value: unknown;
+
+  /** `true` encrypts the value. `false` lets plain text replace a secret. */
+  @IsOptional()
+  @IsBoolean({ message: 'must be true or false' })
+  secret?: boolean;
 }
 
-export class ListConfigQuery {
+/** `GET /v1/config/{namespace}/{key}` */
+export class GetConfigQuery extends GetKeyQuery {
+  /** `true` returns the values of secrets in place of their mask. */
+  @IsOptional()
+  @IsBooleanText()
+  reveal?: string;
+}
+
+export class ListConfigQuery extends RevealQuery {
   @IsPrefixText()
   prefix?: string;
 }
 
 /** `GET /v1/config/{namespace}/{key}/history` */
-export class ConfigHistoryQuery {
+export class ConfigHistoryQuery extends RevealQuery {
   /** Only versions below this revision: of an answer with `more`, the first one's. */
   @IsOptional()
   @IsNaturalText()
@@ -29,7 +43,7 @@ export class RollbackBody extends GuardedChange {
   revision!: number;
 }
 
-/** `GET /v1/watch`, `GET /v1/config/{namespace}/watch` */
+/** `GET /v1/watch` */
 export class WatchQuery {
   @IsPrefixText()
   prefix?: string;
@@ -42,6 +56,14 @@ export class WatchQuery {
   @IsOptional()
   @Matches(/^[0-9a-f]{1,16}$/, { message: 'must be the historyId of /v1/status' })
   historyId?: string;
+}
+
+/** `GET /v1/config/{namespace}/watch` */
+export class ConfigWatchQuery extends WatchQuery {
+  /** `true` returns the values of secrets in place of their mask. */
+  @IsOptional()
+  @IsBooleanText()
+  reveal?: string;
 }
 
 /** `GET /v1/layers`, `GET /v1/layers/watch` */

@@ -9,7 +9,8 @@ import {
   MAX_SCHEMA_BYTES,
 } from '../config-limits.js';
 import type { ConfigOperations } from '../config-requests.js';
-import { MAX_KEY_BYTES } from '../limits.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
+import { storedSecretBytes } from '../secret-requests.js';
 import {
   checkBoolean,
   checkBytes,
@@ -32,7 +33,10 @@ type Check = (fields: Fields, limits: RequestLimits) => void;
 type FieldCheck = (value: unknown, field: string, limits: RequestLimits & { readonly maxKeyBytes: number }) => void;
 type FieldChecks = Readonly<Record<string, FieldCheck>>;
 
-const WRITE_FIELDS = new Set(['key', 'value', 'ifRevision']);
+const WRITE_FIELDS = new Set(['key', 'value', 'ifRevision', 'secret']);
+const SECRET_FIELDS = new Set(['key', 'value']);
+const NO_FIELDS = new Set(['op']);
+const MAX_REVEALED_SECRETS = 1_000;
 const LOCK_FIELDS = new Set(['name', 'fencingToken']);
 const MAX_DOCUMENTS = 100;
 const MAX_FILE_NAME_BYTES = 4_096;
@@ -74,13 +78,30 @@ const changes: FieldCheck = (list, field, limits) => {
     const name = String(write['key']);
     if (keys.has(name)) refuse(`${path}.key`, `${JSON.stringify(name)} is written twice`);
     keys.add(name);
-    const { value, ifRevision } = write;
+    const { value, ifRevision, secret } = write;
     if (value !== null) checkBytes(value, `${path}.value`, limits.maxValueBytes);
     if (ifRevision !== undefined) checkCount(ifRevision, `${path}.ifRevision`);
-    byteCount += Buffer.byteLength(name) + (value?.byteLength ?? 0);
+    if (secret !== undefined) checkBoolean(secret, `${path}.secret`);
+    const storedBytes = value === null ? 0 : secret === true ? storedSecretBytes(value.byteLength) : value.byteLength;
+    if (storedBytes > limits.maxValueBytes)
+      refuseTooLarge(`${path}.value`, `${storedBytes} bytes when encrypted; the limit is ${limits.maxValueBytes}`);
+    byteCount += Buffer.byteLength(name) + storedBytes;
   }
   if (byteCount > MAX_CHANGE_BYTES)
     refuseTooLarge(field, `${byteCount} bytes of keys and values in one change; the limit is ${MAX_CHANGE_BYTES}`);
+};
+
+const secrets: FieldCheck = (list, field, limits) => {
+  if (!Array.isArray(list)) refuse(field, 'must be a list');
+  if (list.length > MAX_REVEALED_SECRETS)
+    refuseTooLarge(field, `${list.length} secrets in one request; the limit is ${MAX_REVEALED_SECRETS}`);
+  for (const [index, each] of list.entries()) {
+    const path = `${field}[${index}]`;
+    const secret = checkObject(each, path);
+    checkNoOthers(secret, SECRET_FIELDS, `${path}.`);
+    key(secret['key'], `${path}.key`, limits);
+    checkBytes(secret['value'], `${path}.value`, MAX_VALUE_BYTES);
+  }
 };
 
 const CHANGE_CONTEXT: FieldChecks = {
@@ -116,10 +137,14 @@ export const CONFIG_CHECKS: Readonly<Record<keyof ConfigOperations, Check>> = {
       fileName: (value, field) => checkText(value, field, MAX_FILE_NAME_BYTES),
       documents,
       prune: checkBoolean,
+      secret: checkBoolean,
       dryRun: checkBoolean,
     },
   ),
-  configExport: inNamespace({ format }),
+  configExport: inNamespace({ format }, { reveal: checkBoolean }),
+  configReveal: inNamespace({ secrets }),
+  secretKeys: (fields) => checkNoOthers(fields, NO_FIELDS, ''),
+  secretReencrypt: (fields) => checkNoOthers(fields, NO_FIELDS, ''),
   configSetSchema: inNamespace({ prefix, schema }),
   configSchemas: inNamespace({}),
   configPurge: inNamespace({}, { key }),

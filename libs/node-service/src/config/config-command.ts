@@ -1,6 +1,7 @@
 import type { ClientRequest, RequestOf } from '@latchkey/contracts';
 import { CONFIG_PREFIX, revision, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { bytesOfText } from '../wire/key-text.js';
+import { pendingSecret } from '../secrets/secret-writes.js';
 
 /** The key of a setting, or the prefix of many, as the state machine holds it. */
 export const settingKey = (namespace: string, name: string = ''): string =>
@@ -26,9 +27,10 @@ export function changeCommandOf(request: RequestOf<'configChange'>, prefix: stri
   return {
     type: 'configChange',
     prefix: settingKey(namespace, prefix),
-    writes: changes.map(({ key, value, ifRevision }) => ({
+    writes: changes.map(({ key, value, ifRevision, secret }) => ({
       name: bytesOfText(key.slice(prefix.length)),
-      value,
+      ...(secret === true && value !== null ? pendingSecret(value) : { value }),
+      ...(secret === false ? { replacesSecret: true } : {}),
       expectedModRevision: ifRevision === undefined ? null : revision(ifRevision),
     })),
     author: bytesOfText(author),

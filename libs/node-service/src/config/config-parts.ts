@@ -6,6 +6,7 @@ import type { PastValues } from '../history/past-values.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import type { SchemaChecker } from './schema-checker.js';
 import type { ValidatingProposer } from './validating-proposer.js';
+import type { SecretSealer } from '../secrets/secret-sealer.js';
 
 /** Parses and writes configuration files. The server does so in a worker thread. @throws ConfigFileError */
 export interface ConfigFiles {
@@ -18,6 +19,7 @@ export type ConfigParts = {
   readonly past: PastValues;
   readonly proposer: ValidatingProposer;
   readonly checker: SchemaChecker;
+  readonly sealer: SecretSealer;
   readonly files: ConfigFiles;
   readonly limits: RequestLimits;
   readonly clock: Clock;

@@ -8,6 +8,8 @@ import { applyPlan } from './planned-change.js';
 import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
 import { differences, snapshotAt } from './snapshots.js';
+import { keysInUse, reencrypt } from '../secrets/key-rotation.js';
+import { revealSecrets } from '../secrets/reveal.js';
 
 const OPERATIONS = [
   'configDiff',
@@ -16,6 +18,9 @@ const OPERATIONS = [
   'configExport',
   'configSetSchema',
   'configSchemas',
+  'configReveal',
+  'secretKeys',
+  'secretReencrypt',
 ] as const;
 /** Each may hold a whole namespace in memory. */
 const MAX_RUNNING_REQUESTS = 16;
@@ -33,6 +38,8 @@ export class ConfigRequests {
 
   /** @throws WireError, ReplicaError */
   async execute(request: ConfigRequest, origin: CommandOrigin): Promise<ClientResult> {
+    // It reads no state, and a whole fleet may send it when a secret changes.
+    if (request.op === 'configReveal') return revealSecrets(this.parts.sealer, request);
     if (this.runningCount >= MAX_RUNNING_REQUESTS)
       throw wireError(
         'OVERLOADED',
@@ -47,7 +54,10 @@ export class ConfigRequests {
     }
   }
 
-  private async dispatch(request: ConfigRequest, origin: CommandOrigin): Promise<ClientResult> {
+  private async dispatch(
+    request: Exclude<ConfigRequest, { readonly op: 'configReveal' }>,
+    origin: CommandOrigin,
+  ): Promise<ClientResult> {
     const { parts } = this;
     const { revision, configSchemas } = parts.reader;
     switch (request.op) {
@@ -68,6 +78,10 @@ export class ConfigRequests {
         return exportFile(parts, request);
       case 'configSetSchema':
         return setSchema(parts, request, origin);
+      case 'secretKeys':
+        return keysInUse(parts);
+      case 'secretReencrypt':
+        return reencrypt(parts);
       case 'configSchemas': {
         const schemas = configSchemas
           .all()

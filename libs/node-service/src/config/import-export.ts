@@ -1,11 +1,16 @@
 import { ConfigFileError, formatOfFileName, type Settings } from '@latchkey/config-files';
-import { CONFIG_FORMATS, type RequestOf, type ResultOf } from '@latchkey/contracts';
-import type { CommandOrigin } from '@latchkey/state-machine';
-import { wireError } from '../wire/wire-error.js';
+import { CONFIG_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
+import { isSecretValue, type CommandOrigin } from '@latchkey/state-machine';
+import { WireError, wireError } from '../wire/wire-error.js';
+import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { applyPlan } from './planned-change.js';
 import { settingJson } from './setting-json.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
+
+/** Stands for a secret in an export. Unlike the mask, it is no value that a file would hold for another reason. */
+const SECRET_PLACEHOLDER = '<latchkey:secret>';
+const MAX_NAMED_PLACEHOLDERS = 20;
 
 /** @throws WireError */
 export async function importFile(
@@ -26,9 +31,13 @@ export async function importFile(
       `${name}: the name does not show the format; give one of ${CONFIG_FORMATS.join(', ')}`,
       { field: 'format' },
     );
-  const present = settingsOf(await snapshotAt(parts, request, parts.reader.revision));
+  const stored = await snapshotAt(parts, request, parts.reader.revision);
+  const present = settingsOf(stored, (key, value) =>
+    secretOrPlaceholder(parts, settingKey(request.namespace, key), value),
+  );
+  const hidesValues = request.secret === true || [...stored.values()].some(isSecretValue);
   const { settings, warnings } = await refusingBadFiles('content', () =>
-    parts.files.read({ name, format, bytes, documents }, present),
+    parts.files.read({ name, format, bytes, documents, hidesValues }, present),
   );
   // An empty file is more often a failed export than a wish to delete everything.
   if (prune && settings.size === 0 && present.size > 0)
@@ -38,15 +47,47 @@ export async function importFile(
   const targetOf = (current: Snapshot): Snapshot => {
     const target = new Map(prune ? [] : current);
     for (const [key, value] of settings) {
-      const held = current.get(key);
-      target.set(
-        key,
-        held !== undefined && isSameJson(valueOf(held), value) ? held : Buffer.from(JSON.stringify(value)),
-      );
+      const imported = importedValue(parts, request, current, { key, value });
+      if (imported !== undefined) target.set(key, imported);
     }
     return target;
   };
-  return { ...(await applyPlan(parts, { request, origin, isExact: prune, targetOf })), warnings };
+  const result = await applyPlan(parts, { request, origin, isExact: prune, targetOf, mayHoldSecrets: hidesValues });
+  const missing = [...settings.keys()].filter((key) => settings.get(key) === SECRET_PLACEHOLDER && !stored.has(key));
+  if (missing.length === 0) return { ...result, warnings };
+  const skipped = `${name}: masked secrets were not imported (${missing.length}): ${missing.slice(0, MAX_NAMED_PLACEHOLDERS).join(', ')}`;
+  return { ...result, warnings: [...warnings, skipped] };
+}
+
+/** What to store for one setting of a file; undefined for nothing. @throws WireError */
+function importedValue(
+  parts: ConfigParts,
+  request: RequestOf<'configImport'>,
+  current: Snapshot,
+  { key, value }: { readonly key: string; readonly value: unknown },
+): Uint8Array | undefined {
+  const held = current.get(key);
+  const fullKey = settingKey(request.namespace, key);
+  const plain = Buffer.from(JSON.stringify(value));
+  if (value === SECRET_PLACEHOLDER) return held;
+  if (held !== undefined && isSecretValue(held)) {
+    const isSame = value === SECRET_MASK || isSameJson(secretOrPlaceholder(parts, fullKey, held), value);
+    return isSame ? held : parts.sealer.seal(fullKey, plain);
+  }
+  if (request.secret === true || (held === undefined && isBelowSecret(current, key)))
+    return parts.sealer.seal(fullKey, plain);
+  return held !== undefined && isSameJson(valueOf(held), value) ? held : plain;
+}
+
+/** A map that a file gives in place of a secret may become one key per field. Those are secrets too. */
+const isBelowSecret = (current: Snapshot, key: string): boolean =>
+  Array.from(key.matchAll(/\//g), ({ index }) => current.get(key.slice(0, index))).some(
+    (parent) => parent !== undefined && isSecretValue(parent),
+  );
+
+function secretOrPlaceholder({ sealer }: ConfigParts, key: string, stored: Uint8Array): unknown {
+  const plain = sealer.open(key, stored);
+  return plain instanceof WireError ? SECRET_PLACEHOLDER : valueOf(plain);
 }
 
 /** @throws WireError */
@@ -55,7 +96,12 @@ export async function exportFile(
   request: RequestOf<'configExport'>,
 ): Promise<ResultOf<'configExport'>> {
   const { revision } = parts.reader;
-  const settings = settingsOf(await snapshotAt(parts, request, revision));
+  const settings = settingsOf(await snapshotAt(parts, request, revision), (key, stored) => {
+    if (request.reveal !== true) return SECRET_PLACEHOLDER;
+    const plain = parts.sealer.open(settingKey(request.namespace, key), stored);
+    if (plain instanceof WireError) throw plain;
+    return valueOf(plain);
+  });
   return { revision, text: await refusingBadFiles('format', () => parts.files.write(settings, request.format)) };
 }
 
@@ -65,8 +111,8 @@ function valueOf(bytes: Uint8Array): unknown {
   return json === undefined ? Buffer.from(bytes).toString('utf8') : json;
 }
 
-const settingsOf = (snapshot: Snapshot): Settings =>
-  new Map(Array.from(snapshot, ([key, bytes]) => [key, valueOf(bytes)]));
+const settingsOf = (snapshot: Snapshot, secretOf: (key: string, stored: Uint8Array) => unknown): Settings =>
+  new Map(Array.from(snapshot, ([key, bytes]) => [key, isSecretValue(bytes) ? secretOf(key, bytes) : valueOf(bytes)]));
 
 /** Ignores the order of an object's keys, which TOML does not keep. */
 function isSameJson(a: unknown, b: unknown): boolean {

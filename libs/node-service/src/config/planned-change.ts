@@ -17,10 +17,13 @@ export type Plan = {
   /** The scope must equal the target afterwards, so a concurrent write to any key in it requires a new attempt. */
   readonly isExact: boolean;
   readonly targetOf: (current: Snapshot) => Snapshot;
+  /** The request may contain the plain text of secrets. */
+  readonly mayHoldSecrets?: boolean;
 };
 
 /** Writes the difference between the present settings and a target, under one revision. @throws WireError */
-export function applyPlan(parts: ConfigParts, { request, origin, isExact, targetOf }: Plan): Promise<ConfigDiffResult> {
+export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffResult> {
+  const { request, origin, isExact, targetOf } = plan;
   return untilUndisturbed(async () => {
     const { revision } = parts.reader;
     const current = await snapshotAt(parts, request, revision);
@@ -34,7 +37,7 @@ export function applyPlan(parts: ConfigParts, { request, origin, isExact, target
     const count = current.size - changes.filter(({ before }) => before !== null).length;
     const outcome = await commit(
       parts,
-      { ...command, basis: isExact ? { revision, count } : null, requestHash: hashOf(request) },
+      { ...command, basis: isExact ? { revision, count } : null, requestHash: hashOf(parts, plan) },
       origin,
     );
     if (outcome === null) return null;
@@ -61,7 +64,9 @@ function commandOf(
   request: PlannedRequest,
   planned: ConfigDiffResult['changes'],
 ): ConfigChangeCommand {
-  const changes = planned.map(({ key, after }) => ({ key, value: after }));
+  // A rollback may restore a version from before the setting became a secret.
+  const intent = 'toRevision' in request ? { secret: false } : {};
+  const changes = planned.map(({ key, after }) => ({ key, value: after, ...intent }));
   const checked = parseRequest({ op: 'configChange', namespace: request.namespace, changes }, limits);
   if (!(checked instanceof InvalidRequest)) return changeCommandOf({ ...request, changes }, request.prefix);
   const message = checked.body.message.replace(
@@ -72,8 +77,10 @@ function commandOf(
   throw new WireError({ ...checked.body, message });
 }
 
-const hashOf = (request: PlannedRequest): string =>
-  createHash('sha256')
+function hashOf({ sealer }: ConfigParts, { request, mayHoldSecrets }: Plan): string {
+  const hash = createHash('sha256')
     .update(JSON.stringify({ ...request, content: null }))
     .update('content' in request ? request.content : '')
     .digest('hex');
+  return mayHoldSecrets === true ? sealer.fingerprint(hash) : hash;
+}

@@ -3,6 +3,7 @@ import { errorBody, type ErrorBody, type SchemaViolation } from '@latchkey/contr
 import type { Clock } from '@latchkey/replica';
 import {
   CONFIG_PREFIX,
+  isSecretValue,
   type SchemaVerdict,
   type SettingValue,
   type StateReader,
@@ -10,6 +11,8 @@ import {
 } from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';
 import { settingJson } from './setting-json.js';
+import type { SecretSealer } from '../secrets/secret-sealer.js';
+import { WireError } from '../wire/wire-error.js';
 
 /** After this much validation, other requests get a turn. */
 export const STEPS_PER_TURN = 500_000;
@@ -19,6 +22,13 @@ const NOT_JSON: SchemaProblem = { path: '', rule: 'json', message: 'must be JSON
 
 export type SchemaCheck = { readonly verdict: SchemaVerdict; readonly violations: readonly SchemaViolation[] };
 
+/** `problem` is why there is no JSON to validate. */
+type ParsedSetting = {
+  readonly key: string;
+  readonly isSecret: boolean;
+  readonly json?: unknown;
+  readonly problem?: SchemaProblem;
+};
 type SchemaChecks = readonly (SchemaCheck | null)[];
 
 /** Validates values against the schemas that this node has applied. */
@@ -28,6 +38,7 @@ export class SchemaChecker {
   constructor(
     private readonly reader: StateReader,
     private readonly clock: Clock,
+    private readonly sealer: SecretSealer,
   ) {}
 
   /**
@@ -43,12 +54,20 @@ export class SchemaChecker {
     return takeTurn();
   }
 
-  violation(
-    schema: StoredSchema,
-    { key, json }: { readonly key: string; readonly json: unknown },
-    budget: WorkBudget,
-  ): SchemaViolation | null {
-    const problem = json === undefined ? NOT_JSON : this.validatorOf(schema)(json, budget);
+  /** A secret is validated by its plain text. */
+  parse({ key, value }: SettingValue): ParsedSetting {
+    const isSecret = isSecretValue(value);
+    const plain = isSecret ? this.sealer.open(key, value) : value;
+    if (plain instanceof WireError)
+      return { key, isSecret, problem: { path: '', rule: 'secret', message: `cannot be validated: ${plain.message}` } };
+    const json = settingJson(plain);
+    return json === undefined ? { key, isSecret, problem: NOT_JSON } : { key, isSecret, json };
+  }
+
+  violation(schema: StoredSchema, setting: ParsedSetting, budget: WorkBudget): SchemaViolation | null {
+    const { key, json, isSecret } = setting;
+    const found = setting.problem ?? this.validatorOf(schema)(json, budget);
+    const problem = isSecret && found !== null ? withoutContent(found) : found;
     return problem === null ? null : { key: withinNamespace(key), prefix: withinNamespace(schema.prefix), ...problem };
   }
 
@@ -62,7 +81,7 @@ export class SchemaChecker {
         const schemas = this.reader.configSchemas.covering(key);
         if (schemas.length === 0) continue;
         verdict ??= 'valid';
-        const parsed = { key, json: settingJson(value) };
+        const parsed = this.parse({ key, value });
         for (const schema of schemas) {
           if (steps > STEPS_PER_TURN) {
             steps = 0;
@@ -94,6 +113,12 @@ export class SchemaChecker {
     this.validators.set(schema, validator);
     return validator;
   }
+}
+
+/** The path and these two messages quote property names of the value. Other messages quote only the schema. */
+function withoutContent({ rule, message }: SchemaProblem): SchemaProblem {
+  const quotesName = rule === 'additionalProperties' || rule === 'unevaluatedProperties';
+  return { path: '', rule, message: quotesName ? 'has a property that is not allowed' : message };
 }
 
 export const withinNamespace = (key: string): string =>

@@ -63,7 +63,7 @@ async function presentViolations(
   let steps = 0;
   for (const { key, value } of records) {
     const budget = new WorkBudget();
-    const violation = checker.violation(schema, { key, json: settingJson(value) }, budget);
+    const violation = checker.violation(schema, checker.parse({ key, value }), budget);
     if (violation !== null) violations.push(violation);
     if (violation?.rule === 'budget') break;
     steps += STEPS_PER_VALUE + value.length + budget.spentSteps;

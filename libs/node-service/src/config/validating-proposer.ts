@@ -13,12 +13,16 @@ import {
 } from '@latchkey/state-machine';
 import type { Proposer } from '../cluster/proposer.js';
 import { textOfBytes } from '../wire/key-text.js';
-import { errorBodyOfRefusal, errorBodyOfReplica, type ExplainedRefusal } from '../wire/wire-error.js';
+import { errorBodyOfRefusal, errorBodyOfReplica, WireError, type ExplainedRefusal } from '../wire/wire-error.js';
 import { violationError, withinNamespace, type SchemaCheck, type SchemaChecker } from './schema-checker.js';
+import type { SecretWrites } from '../secrets/secret-writes.js';
+import { changeCommandOf } from './config-command.js';
 
 /** Of a write whose schemas keep changing between validation and apply. */
 const MAX_ATTEMPTS = 8;
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
+/** Proposed as invalid in place of a write that must stay out of the log. The session may know the outcome of an earlier attempt. */
+const WITHHELD = changeCommandOf({ namespace: '', changes: [] });
 
 const writesSettings = (command: Command): command is ValueCommand =>
   command.type === 'configChange' || settingValuesOf(command).length > 0;
@@ -26,12 +30,14 @@ const writesSettings = (command: Command): command is ValueCommand =>
 /**
  * Validates every write under `config/`, whichever operation it came by, and proposes it with the verdict. An invalid write is proposed
  * too: only the log knows whether it repeats one that was applied before, and whether this node's schemas are current.
+ * Secrets are encrypted before that.
  */
 export class ValidatingProposer {
   constructor(
     private readonly proposer: Proposer,
     private readonly reader: StateReader,
     private readonly checker: SchemaChecker,
+    private readonly secrets: SecretWrites,
   ) {}
 
   isGated(command: Command): boolean {
@@ -54,10 +60,17 @@ export class ValidatingProposer {
     origin: CommandOrigin,
     attemptsLeft: number,
   ): Promise<ApplyResult> {
+    const preparing = this.secrets.prepare(commands, origin);
+    const prepared = preparing instanceof Promise ? await preparing : preparing;
+    if (origin.type !== 'session' && prepared.length === 1 && prepared[0] instanceof WireError) throw prepared[0];
     const schemaRevision = this.reader.configSchemas.revision;
-    const checking = this.checker.check(commands.map(settingValuesOf));
+    const checking = this.checker.check(
+      prepared.map((each) => (each instanceof WireError ? [] : settingValuesOf(each))),
+    );
     const checks = checking instanceof Promise ? await checking : checking;
-    const checked = commands.map((command, index): Command => {
+    const checked = prepared.map((command, index): Command => {
+      if (command instanceof WireError)
+        return { type: 'schemaChecked', schemaRevision, verdict: 'invalid', command: WITHHELD };
       const verdict = checks[index]?.verdict;
       return verdict !== undefined && writesSettings(command)
         ? { type: 'schemaChecked', schemaRevision, verdict, command }
@@ -66,7 +79,7 @@ export class ValidatingProposer {
     const result = await this.proposer.propose(checked, origin);
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
       outcome.type === 'refused'
-        ? { ...outcome, error: this.explain(outcome, commands[index], checks[index]) }
+        ? { ...outcome, error: this.explain(outcome, prepared[index], checks[index]) }
         : outcome,
     );
     const isStale = outcomes.map((outcome) => outcome.type === 'refused' && outcome.code === 'SCHEMA_CHANGED');
@@ -91,9 +104,10 @@ export class ValidatingProposer {
   /** The replicated refusal holds only a code. Undefined where there is nothing to add. */
   private explain(
     refusal: Refusal,
-    command: Command | undefined,
+    command: Command | WireError | undefined,
     check: SchemaCheck | null | undefined,
   ): ErrorBody | undefined {
+    if (command instanceof WireError) return refusal.code === 'SCHEMA_VIOLATION' ? command.body : undefined;
     if (refusal.code === 'SCHEMA_VIOLATION' && check?.verdict === 'invalid') return violationError(check.violations);
     if (command?.type !== 'configChange') return undefined;
     const { prefix, writes, lock } = command;

@@ -18,6 +18,8 @@ export function answerBytes(result: ClientResult): number {
   if ('changes' in result)
     return sum(result.changes, ({ key, before, after }) => key.length + (before?.length ?? 0) + (after?.length ?? 0));
   if ('schemas' in result) return sum(result.schemas, ({ schema }) => schema.length);
+  if ('secrets' in result)
+    return sum(result.secrets, (secret) => ('value' in secret ? secret.value.length : RECORD_OVERHEAD_BYTES));
   if ('text' in result) return result.text.length;
   return 0;
 }

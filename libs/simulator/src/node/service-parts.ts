@@ -1,3 +1,4 @@
+import { createSecretKey } from 'node:crypto';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
 import type { Loggers, NodeOptions, PartLogger, RandomSource } from '@latchkey/node-service';
 import type { NodeId } from '@latchkey/raft';
@@ -8,6 +9,8 @@ import type { Random } from '../world/random.js';
 
 /** Short enough to take effect in a process that lives for a few seconds. */
 const PATIENCE: CheckpointPatience = { passingRows: 8, maxDelayMs: 3_000, maxDelayBytes: Infinity };
+
+const ENCRYPTION_KEYS = ['old', 'new'].map((id) => [id, createSecretKey(Buffer.alloc(32, id))] as const);
 
 type Machine = { readonly id: NodeId; readonly joins: boolean; readonly configuredPeers: readonly NodeId[] };
 
@@ -28,6 +31,8 @@ export function nodeOptions({ id, joins, configuredPeers }: Machine, settings: N
     historyMemoryBytes: 0,
     verifyIntervalMs: 0,
     maxValueBytes: MAX_VALUE_BYTES,
+    // A key rotation that is half done.
+    encryptionKeys: new Map(id === 'n1' ? ENCRYPTION_KEYS : ENCRYPTION_KEYS.toReversed()),
   };
 }
 

@@ -5,6 +5,7 @@ import { WireClient } from './wire-client.js';
 import { repeatWrite, transact, useLease, watchKey } from './write-scenarios.js';
 import { raceSchema, rollBackConfig } from './config-scenarios.js';
 import { evictHolder, mixLockKinds } from './lock-kind-scenarios.js';
+import { keepSecret } from './secret-scenarios.js';
 
 /** Together they use every operation of the client wire (test/simulation/operations.test.ts). */
 const SCENARIOS: readonly Scenario[] = [
@@ -23,6 +24,7 @@ const SCENARIOS: readonly Scenario[] = [
   evictHolder,
   rollBackConfig,
   raceSchema,
+  keepSecret,
 ];
 
 const MEAN_THINK_MS = 200;

@@ -16,10 +16,11 @@ import { executeClusterUpdate } from '../cluster/cluster-update.js';
 import { executeConfigChange, executeHistoryCut } from '../config/config-change.js';
 import { enforceSchemas, executeConfigSchema } from '../config/schema-guard.js';
 import { executeLockEnter } from '../locks/lock-enter.js';
+import { protectSecrets } from '../config/secret-values.js';
 
 /** Executes one command: it takes effect as a whole, under at most one revision, or is refused. */
 export function executeCommand(context: ApplyContext, command: Command): Outcome {
-  return enforceSchemas(context.state, command) ?? dispatch(context, command);
+  return protectSecrets(context, command) ?? enforceSchemas(context.state, command) ?? dispatch(context, command);
 }
 
 function dispatch(context: ApplyContext, command: Command): Outcome {

@@ -13,6 +13,7 @@ import {
 
 export const NAME_LENGTH = { minLength: 0, maxLength: MAX_KEY_BYTES };
 export const TEXT_LENGTH = { minLength: 0, maxLength: MAX_VALUE_BYTES };
+const WRITE_KINDS = ['delete', 'set', 'replaceSecret'] as const;
 
 /** Writes what follows the command's tag. */
 export function encodeConfigCommand(
@@ -75,9 +76,10 @@ export function decodeConfigCommand(
 function encodeChange(sink: ByteSink, command: ConfigChangeCommand): void {
   const { prefix, author, comment, requestHash, lock, basis, writes } = command;
   sink.varint(writes.length);
-  for (const { name, value, expectedModRevision } of writes) {
+  for (const { name, value, expectedModRevision, replacesSecret } of writes) {
     sink.text(name);
-    if (encodePresence(sink, value)) sink.bytes(value);
+    sink.byte(WRITE_KINDS.indexOf(value === null ? 'delete' : replacesSecret === true ? 'replaceSecret' : 'set'));
+    if (value !== null) sink.bytes(value);
     if (encodePresence(sink, expectedModRevision)) sink.varint(expectedModRevision);
   }
   for (const text of [prefix, author, comment, requestHash]) sink.text(text);
@@ -94,9 +96,12 @@ function encodeChange(sink: ByteSink, command: ConfigChangeCommand): void {
 export function decodeConfigChange(source: ByteSource): ConfigChangeCommand {
   const writes: SettingWrite[] = [];
   for (let left = source.varint(); left > 0; left -= 1) {
+    const name = source.text(NAME_LENGTH);
+    const kind = choice(source, WRITE_KINDS);
     writes.push({
-      name: source.text(NAME_LENGTH),
-      value: decodeFlag(source) ? source.bytes() : null,
+      name,
+      value: kind === 'delete' ? null : source.bytes(),
+      ...(kind === 'replaceSecret' ? { replacesSecret: true } : {}),
       expectedModRevision: decodeFlag(source) ? revision(source.varint()) : null,
     });
   }

@@ -10,6 +10,8 @@ export type SettingWrite = {
   /** Null deletes the setting. */
   readonly value: Uint8Array | null;
   readonly expectedModRevision: Revision | null;
+  /** Plain text may replace a secret. */
+  readonly replacesSecret?: true;
 };
 
 /** Who made a change and why, as UTF-8 bytes; empty when not given. */

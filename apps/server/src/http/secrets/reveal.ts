@@ -1,0 +1,53 @@
+import { WireError } from '@latchkey/node-service';
+import { isSecretValue } from '@latchkey/state-machine';
+import { configPrefix, type Revealable } from '../config-key.js';
+import type { HttpRequests } from '../http-requests.js';
+
+/** The node's limit for one request. */
+const SECRETS_PER_REQUEST = 1_000;
+
+export type Asker = Pick<HttpRequests, 'ask'>;
+type Stored = { readonly key: string; readonly value: Uint8Array };
+
+/**
+ * Has the node decrypt the secrets among `records`, which may be of several namespaces. Pass the result to `configEntry` or `settingValue`.
+ * @param arePast a past version may outlive its key; it then gets a `revealError` and fails nothing
+ * @throws WireError
+ */
+export async function revealRecords<Item extends Stored | null>(
+  requests: Asker,
+  records: readonly Item[],
+  arePast: boolean = false,
+): Promise<readonly Item[]> {
+  const secrets = records.flatMap((record): Stored[] =>
+    record !== null && isSecretValue(record.value) ? [record] : [],
+  );
+  const results = new Map<Stored | null, Partial<Revealable>>();
+  for (const namespace of new Set(secrets.map(({ key }) => key.split('/')[1] ?? ''))) {
+    const prefix = configPrefix(namespace);
+    const waiting = secrets.filter(({ key }) => key.startsWith(prefix));
+    while (waiting.length > 0) {
+      const batch = waiting.splice(0, SECRETS_PER_REQUEST);
+      const response = await requests.ask('configReveal', {
+        namespace,
+        secrets: batch.map(({ key, value }) => ({ key: key.slice(prefix.length), value })),
+      });
+      for (const [index, result] of response.secrets.entries()) {
+        if ('error' in result && !arePast) throw new WireError(result.error);
+        results.set(
+          batch[index] ?? null,
+          'error' in result ? { revealError: result.error.message } : { revealed: result.value },
+        );
+      }
+    }
+  }
+  return records.map((record) => (results.has(record) ? { ...record, ...results.get(record) } : record));
+}
+
+/** `revealRecords` if the query asks for it. */
+export const revealIfAsked = async <Item extends Stored | null>(
+  requests: Asker,
+  { reveal }: { readonly reveal?: string | undefined },
+  records: readonly Item[],
+  arePast: boolean = false,
+): Promise<readonly Item[]> => (reveal === 'true' ? revealRecords(requests, records, arePast) : records);

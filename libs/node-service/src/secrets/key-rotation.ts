@@ -1,0 +1,82 @@
+import type { ResultOf } from '@latchkey/contracts';
+import { CONFIG_PREFIX, prefixRange, type ConfigChangeCommand, type Key } from '@latchkey/state-machine';
+import { commit, untilUndisturbed, type ConfigParts } from '../config/config-parts.js';
+import { WireError } from '../wire/wire-error.js';
+import { keyIdOf, settingPath } from './secret-sealer.js';
+
+const KEYS_PER_TURN = 2_000;
+const MAX_BATCH_SECRETS = 500;
+const MAX_BATCH_BYTES = 512 * 1024;
+const MAX_LISTED_SKIPS = 100;
+
+type Batch = { readonly writes: ConfigChangeCommand['writes']; readonly more: boolean; readonly skipped: string[] };
+
+/** Which encryption keys the node has, and which the stored secrets need. */
+export async function keysInUse(parts: ConfigParts): Promise<ResultOf<'secretKeys'>> {
+  const { reader, sealer } = parts;
+  const uses = new Map(sealer.keyIds.map((id) => [id, { id, loaded: true, current: 0, history: 0 }]));
+  const count = (value: Uint8Array | null, kind: 'current' | 'history'): void => {
+    const id = value === null ? null : keyIdOf(value);
+    if (id === null) return;
+    const use = uses.get(id) ?? { id, loaded: false, current: 0, history: 0 };
+    use[kind] += 1;
+    uses.set(id, use);
+  };
+  for await (const key of settingKeys(parts)) {
+    const current = reader.get(key);
+    count(current?.value ?? null, 'current');
+    for (const { value, modRevision } of reader.configHistory.versions(key))
+      if (modRevision !== current?.modRevision) count(value, 'history');
+  }
+  return { nodeId: sealer.nodeId, activeKeyId: sealer.keyIds[0] ?? null, encryptionKeys: [...uses.values()] };
+}
+
+/** Writes one batch of secrets again under the active key. A repeat finds other secrets or none, so it needs no origin. @throws WireError */
+export function reencrypt(parts: ConfigParts): Promise<ResultOf<'secretReencrypt'>> {
+  const keyId = parts.sealer.activeKeyId();
+  const note = { author: '', comment: `re-encrypted with key ${keyId}` };
+  return untilUndisturbed(async () => {
+    const { writes, more, skipped } = await nextBatch(parts, keyId);
+    const change = { ...note, prefix: CONFIG_PREFIX, writes, lock: null, basis: null, requestHash: '' };
+    try {
+      if (writes.length > 0) await commit(parts, { type: 'configChange', ...change });
+    } catch (error) {
+      if (error instanceof WireError && error.body.code === 'REVISION_MISMATCH') return null;
+      throw error;
+    }
+    return { reencrypted: writes.length, more, skipped: skipped.slice(0, MAX_LISTED_SKIPS) };
+  });
+}
+
+async function nextBatch(parts: ConfigParts, activeKeyId: string): Promise<Batch> {
+  const { reader, sealer } = parts;
+  const writes: Batch['writes'][number][] = [];
+  const skipped: string[] = [];
+  let byteCount = 0;
+  for await (const key of settingKeys(parts)) {
+    const record = reader.get(key);
+    if (record === null || (keyIdOf(record.value) ?? activeKeyId) === activeKeyId) continue;
+    if (writes.length === MAX_BATCH_SECRETS || byteCount > MAX_BATCH_BYTES) return { writes, more: true, skipped };
+    const plain = sealer.open(key, record.value);
+    if (plain instanceof WireError) skipped.push(plain.message);
+    else if (record.leaseId !== null) skipped.push(`${settingPath(key)} is attached to a lease`);
+    else {
+      const value = sealer.seal(key, plain);
+      writes.push({ name: key.slice(CONFIG_PREFIX.length), value, expectedModRevision: record.modRevision });
+      byteCount += key.length + value.length;
+    }
+  }
+  return { writes, more: false, skipped };
+}
+
+/** Of all namespaces, deleted settings included. Other requests get turns in between. */
+async function* settingKeys({ reader, clock }: ConfigParts): AsyncGenerator<Key> {
+  const { records } = reader.range({ range: prefixRange(CONFIG_PREFIX), limit: 0, revision: null, keysOnly: false });
+  const keys = new Set([...records.map(({ key }) => key), ...reader.configHistory.keys(CONFIG_PREFIX, 0)]);
+  let count = 0;
+  for (const key of keys) {
+    yield key;
+    count += 1;
+    if (count % KEYS_PER_TURN === 0) await new Promise<void>((resolve) => clock.defer(resolve));
+  }
+}

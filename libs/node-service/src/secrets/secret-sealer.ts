@@ -1,0 +1,94 @@
+import { createHash } from 'node:crypto';
+import { SECRET_MASK } from '@latchkey/contracts';
+import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER } from '@latchkey/state-machine';
+import type { SecretCipher } from '../ports/secret-cipher.js';
+import { textOfBytes } from '../wire/key-text.js';
+import { wireError, type WireError } from '../wire/wire-error.js';
+
+const MAX_KEY_ID_CHARACTERS = 32;
+const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
+
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
+const headerOf = (keyId: string): string => `${SECRET_MARKER}${keyId}:`;
+/** Authenticated with the value, so that a copy under another name does not decrypt. */
+const contextOf = (keyId: string, key: string): Buffer => Buffer.from(headerOf(keyId) + key, 'latin1');
+
+/** `<namespace>/<name>`, for messages. */
+export const settingPath = (key: string): string => textOfBytes(key.slice(CONFIG_PREFIX.length));
+
+/** Null for a value that is not a stored secret. */
+export function keyIdOf(value: Uint8Array): string | null {
+  if (!isSecretValue(value)) return null;
+  const rest = value.subarray(SECRET_MARKER.length, SECRET_MARKER.length + MAX_KEY_ID_CHARACTERS + 1);
+  return /^[\w.-]+(?=:)/.exec(textOf(rest))?.[0] ?? null;
+}
+
+/**
+ * Converts between a secret's JSON text and its stored form, `<marker><key id>:<base64url>`.
+ * `key` is always the setting's whole key, as the state machine holds it.
+ */
+export class SecretSealer {
+  constructor(
+    private readonly cipher: SecretCipher,
+    readonly nodeId: string,
+  ) {}
+
+  get keyIds(): readonly string[] {
+    return this.cipher.keyIds;
+  }
+
+  /** @throws WireError if the node has no key */
+  activeKeyId(): string {
+    const [keyId] = this.keyIds;
+    if (keyId === undefined) throw this.noKey();
+    return keyId;
+  }
+
+  /** @throws WireError if the node has no key, or a client writes back the mask that it read */
+  seal(key: string, plain: Uint8Array): Uint8Array {
+    if (MASK_JSON.equals(plain))
+      throw wireError(
+        'INVALID_ARGUMENT',
+        `${settingPath(key)}: ${SECRET_MASK} is the mask of a secret, not its value`,
+        { field: 'value' },
+      );
+    const keyId = this.activeKeyId();
+    return Buffer.from(headerOf(keyId) + this.cipher.encrypt(plain, contextOf(keyId, key)).toString('base64url'));
+  }
+
+  /** Returns the error, because most callers go on with other secrets. */
+  open(key: string, stored: Uint8Array): Uint8Array | WireError {
+    const keyId = keyIdOf(stored);
+    const failure = (reason: string, cause: string): WireError =>
+      wireError('SECRET_UNAVAILABLE', `cannot decrypt ${settingPath(key)}: ${cause}`, { reason, keyId });
+    if (keyId === null) return failure('notAuthentic', 'the value is not an encrypted secret');
+    if (!this.keyIds.includes(keyId))
+      return failure(
+        this.keyIds.length === 0 ? 'noKey' : 'unknownKey',
+        `node ${this.nodeId} does not have the encryption key "${keyId}"; add it to LATCHKEY_ENCRYPTION_KEYS or its file`,
+      );
+    const encrypted = Buffer.from(textOf(stored.subarray(headerOf(keyId).length)), 'base64url');
+    return (
+      this.cipher.decrypt(keyId, encrypted, contextOf(keyId, key)) ??
+      failure(
+        'notAuthentic',
+        `the value was altered or copied from another setting, or node ${this.nodeId} has a different key named "${keyId}"`,
+      )
+    );
+  }
+
+  /** Identifies a request in the log. Keyed wherever secrets can be written: a plain hash would let a reader test guesses. */
+  fingerprint(...parts: readonly (string | Uint8Array)[]): string {
+    const hash = createHash('sha256');
+    for (const part of parts) hash.update(`${part.length}:`).update(part);
+    return this.keyIds.length === 0 ? hash.digest('hex') : this.cipher.fingerprint(hash.digest());
+  }
+
+  private noKey(): WireError {
+    return wireError(
+      'SECRET_UNAVAILABLE',
+      `node ${this.nodeId} has no encryption key; create one with "latchkey secrets keygen" and set LATCHKEY_ENCRYPTION_KEYS_FILE on every node`,
+      { reason: 'noKey' },
+    );
+  }
+}

@@ -1,0 +1,102 @@
+import { storedSecretBytes } from '@latchkey/contracts';
+import {
+  BEHAVIOURS,
+  isSecretValue,
+  overwrittenSecret,
+  settingValuesOf,
+  type Command,
+  type CommandOrigin,
+  type ConfigChangeCommand,
+  type KeyRecord,
+  type StateReader,
+} from '@latchkey/state-machine';
+import { WireError, wireError } from '../wire/wire-error.js';
+import { settingPath, type SecretSealer } from './secret-sealer.js';
+
+type PendingWrite = ConfigChangeCommand['writes'][number] & { readonly plainSecret?: Uint8Array };
+
+/** A secret until it is encrypted. The plain text is in a field that the log's codec does not know; `value` only reserves its size. */
+export const pendingSecret = (plainSecret: Uint8Array): Pick<PendingWrite, 'value' | 'plainSecret'> => ({
+  value: new Uint8Array(storedSecretBytes(plainSecret.length)),
+  plainSecret,
+});
+
+/** Stands between every write of a setting and the log. */
+export class SecretWrites {
+  constructor(
+    private readonly sealer: SecretSealer,
+    private readonly reader: StateReader,
+    private readonly readBarrier: () => Promise<unknown>,
+  ) {}
+
+  /** For each command: the command with its secrets encrypted, or why it must stay out of the log. Synchronous unless one is refused. */
+  prepare(
+    commands: readonly Command[],
+    origin: CommandOrigin,
+  ): readonly (Command | WireError)[] | Promise<readonly (Command | WireError)[]> {
+    const prepareAll = (): (Command | WireError)[] => commands.map((command) => this.prepareOne(command, origin));
+    const prepared = prepareAll();
+    // This node may not have applied the deletion of the secret yet.
+    return prepared.some((each) => each instanceof WireError) ? this.readBarrier().then(prepareAll) : prepared;
+  }
+
+  private prepareOne(command: Command, origin: CommandOrigin): Command | WireError {
+    try {
+      const isUpgraded = this.reader.clusterVersion >= BEHAVIOURS.clusterVersion;
+      if (isUpgraded) this.checkCiphertexts(command);
+      const sealed = command.type === 'configChange' ? this.sealed(command, origin) : command;
+      const secret = isUpgraded ? overwrittenSecret(this.reader, sealed) : null;
+      return secret === null ? sealed : overwriteError(sealed, secret);
+    } catch (error) {
+      if (error instanceof WireError) return error;
+      throw error;
+    }
+  }
+
+  /** A rollback writes a stored secret again. One that cannot be decrypted would break every reader that reveals it. */
+  private checkCiphertexts(command: Command): void {
+    for (const { key, value } of settingValuesOf(command)) {
+      const opened = isSecretValue(value) ? this.sealer.open(key, value) : null;
+      if (opened instanceof WireError) throw opened;
+    }
+  }
+
+  private sealed(command: ConfigChangeCommand, origin: CommandOrigin): ConfigChangeCommand {
+    const pending: readonly PendingWrite[] = command.writes;
+    if (pending.every(({ plainSecret }) => plainSecret === undefined)) return command;
+    const writes = pending.map(({ plainSecret, ...write }) =>
+      plainSecret === undefined
+        ? write
+        : { ...write, value: this.sealer.seal(command.prefix + write.name, plainSecret) },
+    );
+    if (origin.type !== 'idempotencyKey') return { ...command, writes };
+    // Each attempt has other ciphertexts, so a repeat is recognised by what was requested.
+    const requested = pending.flatMap(({ plainSecret, value, ...write }) => [
+      JSON.stringify([write, value === null, plainSecret === undefined]),
+      plainSecret ?? value ?? '',
+    ]);
+    return { ...command, writes, requestHash: this.sealer.fingerprint(origin.idempotencyKey, ...requested) };
+  }
+}
+
+function overwriteError(command: Command, { key, modRevision }: KeyRecord): WireError {
+  const write =
+    command.type === 'configChange' ? command.writes.find(({ name }) => command.prefix + name === key) : undefined;
+  const expected = (command.type === 'put' ? command : write)?.expectedModRevision ?? modRevision;
+  const path = settingPath(key);
+  // A program that writes its defaults unless they exist expects this code.
+  if (expected !== modRevision)
+    return wireError(
+      'REVISION_MISMATCH',
+      `${path} is at revision ${modRevision}, not ${expected}; nothing was written`,
+      {
+        key: path.slice(path.indexOf('/') + 1),
+        currentRevision: modRevision,
+      },
+    );
+  return wireError(
+    'INVALID_ARGUMENT',
+    `${path} is a secret; write it with --secret (secret: true), or with --no-secret (secret: false) to store plain text`,
+    { field: 'secret' },
+  );
+}

@@ -1,0 +1,44 @@
+import type { Command, Operation } from '../commands.js';
+import { key, type Key } from '../ids.js';
+import { MAX_KEY_BYTES } from '../limits.js';
+import type { KeyRecord } from '../mvcc/key-record.js';
+import { settingValuesOf } from './schema-guard.js';
+import type { ApplyContext } from '../apply/apply-context.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
+import type { Refusal } from '../outcomes.js';
+import { refusal } from '../refusal.js';
+
+/**
+ * What every stored secret starts with. No JSON text does, and the random part keeps a value that was written through `kv` before
+ * secrets existed from matching. The SDK has a copy.
+ */
+export const SECRET_MARKER = 'latchkey:secret:6fe6033a9d53554e:';
+
+export function isSecretValue(value: Uint8Array): boolean {
+  for (let index = 0; index < SECRET_MARKER.length; index += 1)
+    if (value[index] !== SECRET_MARKER.charCodeAt(index)) return false;
+  return true;
+}
+
+/** A secret that the command may replace with plain text, in any branch, without saying that it means to. */
+export function overwrittenSecret(
+  records: { get(key: Key): KeyRecord | null },
+  command: Command | Operation,
+): KeyRecord | null {
+  if (command.type === 'schemaChecked') return overwrittenSecret(records, command.command);
+  const unintended =
+    command.type === 'configChange'
+      ? { ...command, writes: command.writes.filter((write) => write.replacesSecret !== true) }
+      : command;
+  for (const write of settingValuesOf(unintended)) {
+    const held = write.key.length > MAX_KEY_BYTES ? null : records.get(key(write.key));
+    if (held !== null && isSecretValue(held.value) && !isSecretValue(write.value)) return held;
+  }
+  return null;
+}
+
+/** Catches the write of a node that had not applied the secret yet. The code makes that node check the write again, and refuse it. */
+export const protectSecrets = ({ state, behaviour }: ApplyContext, command: Command): Refusal | null =>
+  behaviour >= BEHAVIOURS.clusterVersion && overwrittenSecret(state.keySpace, command) !== null
+    ? refusal('SCHEMA_CHANGED')
+    : null;
