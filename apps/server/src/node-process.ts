@@ -15,6 +15,7 @@ import { WaitingAcquires } from './http/waiting-acquires.js';
 import { NestLogger } from './logging/nest-logger.js';
 import { Metrics } from './metrics/metrics.js';
 import type { NodeSettings } from './settings/settings.js';
+import { acceptClientTls } from './tls/client-tls.js';
 
 /** Answers that are on their way may finish. */
 const DRAIN_MS = 200;
@@ -45,6 +46,7 @@ export async function startNode(
   { onFailed, onRemoved }: NodeEnd,
 ): Promise<RunningNode> {
   const app = await createApp(settings, loggers, onFailed);
+  if (settings.clientTls !== null) acceptClientTls(app.getHttpServer(), settings.clientTls, loggers.part('tls'));
   const sockets = followSockets(app.getHttpServer());
   app.get(ApiDocs).describe(app);
   const clusterNode = app.get(ClusterNode);
@@ -67,7 +69,7 @@ export async function startNode(
   }
   let stopped: Promise<void> | null = null;
   return {
-    url: await app.getUrl(),
+    url: (await app.getUrl()).replace(/^http/, settings.clientTls === null ? 'http' : 'https'),
     clusterNode,
     stop: () => (stopped ??= stopNode(app, clusterNode, sockets).finally(() => clock.close())),
   };

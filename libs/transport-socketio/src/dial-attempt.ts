@@ -9,6 +9,7 @@ import { maxFrameHeadBytes } from './peer-codec.js';
 import type { HandshakeIdentity, PeerHello } from './peer-handshake.js';
 import { createHello, peerPath, welcomedVersion } from './peer-handshake.js';
 import * as parser from './peer-packet-parser.js';
+import { dialOptions, explainDialError, type PeerTls } from './peer-tls.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 import { PeerWebSocket } from './peer-web-socket.js';
 
@@ -18,6 +19,7 @@ export type DialAttemptOptions = {
   /** Scheme, host and port, nothing else. */
   readonly origin: string;
   readonly identity: HandshakeIdentity;
+  readonly tls: PeerTls | null;
   readonly limits: PeerTransportLimits;
   readonly onConnected: (wire: PeerWire) => PeerConnection;
   /** Once, unless the attempt was abandoned. */
@@ -101,7 +103,7 @@ export class DialAttempt {
   /** Socket.IO reports the acceptor's refusal (which has `data`) and a network that fails in the same event. */
   #onConnectError(error: Error & { readonly data?: unknown; readonly description?: unknown }): void {
     if (typeof error.data === 'string') this.#end({ kind: 'refused', reason: error.data.slice(0, 300) });
-    else this.#end({ kind: 'unreachable', reason: networkReason(error) });
+    else this.#end({ kind: 'unreachable', reason: explainDialError(networkReason(error)) });
   }
 
   #onDisconnect(reason: string, description: unknown): void {
@@ -126,7 +128,7 @@ export class DialAttempt {
 }
 
 function clientOptions(
-  { channel, limits }: DialAttemptOptions,
+  { peer, channel, limits, tls }: DialAttemptOptions,
   auth: (send: (hello: PeerHello) => void) => void,
 ): Partial<ManagerOptions & SocketOptions> {
   const { maxMessageBytes } = channelLimits(channel, limits);
@@ -135,7 +137,9 @@ function clientOptions(
     parser,
     auth,
     transports: [PeerWebSocket],
-    transportOptions: { websocket: { maxPayload: maxMessageBytes + maxFrameHeadBytes } },
+    transportOptions: {
+      websocket: { maxPayload: maxMessageBytes + maxFrameHeadBytes, ...(tls === null ? {} : dialOptions(tls, peer)) },
+    },
     upgrade: false,
     autoConnect: false,
     forceNew: true,

@@ -3,6 +3,7 @@ import type { DialEnd } from './dial-attempt.js';
 import { DialAttempt } from './dial-attempt.js';
 import type { PeerConnection, PeerWire } from './peer-connection.js';
 import type { HandshakeIdentity } from './peer-handshake.js';
+import { noTlsReason, withScheme, type PeerTls } from './peer-tls.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 import { RedialPace } from './redial-pace.js';
 
@@ -11,6 +12,7 @@ export type PeerDiallerOptions = {
   /** Where the peer may be, the likeliest place first. Asked at each attempt; empty while there is no valid address. */
   readonly origins: () => readonly string[];
   readonly identity: HandshakeIdentity;
+  readonly tls: PeerTls | null;
   readonly limits: PeerTransportLimits;
   readonly onConnected: (wire: PeerWire) => PeerConnection;
   readonly warn: (key: string, message: string, details: Readonly<Record<string, unknown>>) => void;
@@ -40,17 +42,23 @@ export class PeerDialler {
   }
 
   start(): void {
-    const { peer, identity, limits, onConnected, warn } = this.#options;
+    const { peer, limits, tls } = this.#options;
     const origins = this.#options.origins();
     const origin = origins[this.#missCount % origins.length] ?? null;
-    this.#origin = origin;
     if (origin === null) {
+      this.#origin = null;
       this.#warn('address', `no valid address for peer ${peer}`, {});
       this.#redialAfter(limits.redialDelayRefusedMs);
       return;
     }
+    this.#dial(withScheme(origin, tls === null ? 'http' : 'https'));
+  }
+
+  #dial(origin: string): void {
+    const { peer, identity, tls, limits, onConnected, warn } = this.#options;
+    this.#origin = origin;
     const onEnd = (end: DialEnd) => this.#onEnd(origin, end);
-    this.#attempt = new DialAttempt({ peer, channel: 'main', origin, identity, limits, onConnected, onEnd, warn });
+    this.#attempt = new DialAttempt({ peer, channel: 'main', origin, identity, tls, limits, onConnected, onEnd, warn });
   }
 
   /** Dials no more and gives up an attempt that is under way; an established connection is left to its owner. */
@@ -61,6 +69,11 @@ export class PeerDialler {
 
   #onEnd(origin: string, end: DialEnd): void {
     this.#attempt = null;
+    // Never after a certificate error, which would otherwise stay hidden until TLS is required.
+    if (this.#options.tls?.allowPlaintext === true && end.kind === 'unreachable' && end.reason === noTlsReason) {
+      this.#dial(withScheme(origin, 'http'));
+      return;
+    }
     if (end.kind !== 'lost') this.#missCount += 1;
     this.#redialAfter(this.#pace.delayMsAfter(end));
     const { peer } = this.#options;

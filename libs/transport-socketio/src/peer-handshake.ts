@@ -36,6 +36,7 @@ export type HandshakeIdentity = {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly secret: string;
+  readonly previousSecret?: string | undefined;
   /** The oldest protocol version that this node accepts at the moment. */
   readonly minVersion: () => number;
 };
@@ -51,11 +52,14 @@ export type PeerHello = {
   readonly channel: PeerChannel;
   readonly nonce: string;
   readonly proof: string;
+  /** During a rotation: the proof of the new secret. `proof`, which Latchkey 0.1 reads, is then that of the previous one. */
+  readonly nextProof?: unknown;
 };
 
 export type HelloRefusal = {
   /** For the own log. */
-  readonly reason: 'malformed' | 'version' | 'proof' | 'clusterId' | 'addressee' | 'unknownNode' | 'direction';
+  readonly reason:
+    'malformed' | 'version' | 'proof' | 'clusterId' | 'addressee' | 'unknownNode' | 'direction' | 'certificate';
   /** For the own log: text from the other side is quoted and cut. */
   readonly description: string;
   /** For the other side: says what differs only to somebody who holds the secret, apart from the protocol version. */
@@ -92,7 +96,9 @@ export function createHello(
     ...wanted,
     nonce: randomBytes(nonceBytes).toString('base64url'),
   };
-  return { ...facts, proof: proofOf('dialler', identity.secret, facts, challenge).toString('base64url') };
+  const prove = (secret: string): string => proofOf('dialler', secret, facts, challenge).toString('base64url');
+  if (identity.previousSecret === undefined) return { ...facts, proof: prove(identity.secret) };
+  return { ...facts, proof: prove(identity.previousSecret), nextProof: prove(identity.secret) };
 }
 
 /** The dialler's check of the acceptor. Returns the version that it chose, or null if the welcome is no proof. */
@@ -104,7 +110,9 @@ export function welcomedVersion(
 ): number | null {
   if (typeof welcome !== 'string') return null;
   for (let version = peerProtocolVersion; version >= hello.version; version -= 1) {
-    if (isProof(welcome, proofOf('acceptor', identity.secret, { ...hello, version }, challenge))) return version;
+    for (const secret of secretsOf(identity)) {
+      if (isProof(welcome, proofOf('acceptor', secret, { ...hello, version }, challenge))) return version;
+    }
   }
   return null;
 }
@@ -130,7 +138,11 @@ export function checkHello(
   }
   if (!isHello(hello)) return refuse('malformed', 'malformed hello', constantAnswer);
   const from = quote(hello.from);
-  if (!isProof(hello.proof, proofOf('dialler', identity.secret, hello, challenge))) {
+  const secret = secretsOf(identity).find((candidate) => {
+    const expected = proofOf('dialler', candidate, hello, challenge);
+    return isProof(hello.proof, expected) || isProof(hello.nextProof, expected);
+  });
+  if (secret === undefined) {
     return refuse('proof', `${from} of cluster ${quote(hello.clusterId)} has a different secret`, constantAnswer);
   }
   const verdict = (reason: HelloRefusal['reason'], what: string) => refuse(reason, `${from}: ${what}`, what);
@@ -145,8 +157,12 @@ export function checkHello(
   if (dialler === 'wrongDirection') {
     return verdict('direction', `between ${from} and ${quote(identity.nodeId)} the greater node id dials`);
   }
-  const welcome = proofOf('acceptor', identity.secret, { ...hello, version }, challenge).toString('base64url');
+  const welcome = proofOf('acceptor', secret, { ...hello, version }, challenge).toString('base64url');
   return { accepted: true, from: dialler, channel: hello.channel, version, welcome };
+}
+
+function secretsOf({ secret, previousSecret }: HandshakeIdentity): string[] {
+  return previousSecret === undefined ? [secret] : [secret, previousSecret];
 }
 
 function refuse(reason: HelloRefusal['reason'], description: string, answer: string): HelloVerdict {
@@ -174,7 +190,8 @@ function proofOf(
   return createHmac('sha256', secret).update(text).digest();
 }
 
-function isProof(given: string, expected: Buffer): boolean {
+function isProof(given: unknown, expected: Buffer): boolean {
+  if (typeof given !== 'string') return false;
   const bytes = Buffer.from(given, 'base64url');
   return bytes.length === proofBytes && timingSafeEqual(bytes, expected);
 }

@@ -11,12 +11,14 @@ import type { PeerWire } from './peer-connection.js';
 import { PeerConnection } from './peer-connection.js';
 import { PeerDialler } from './peer-dialler.js';
 import type { HandshakeIdentity } from './peer-handshake.js';
+import type { PeerTls } from './peer-tls.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 import { noPeerCounters } from './peer-transport-observer.js';
 
 export type PeerLinkOptions = {
   readonly peer: NodeId;
   readonly identity: HandshakeIdentity;
+  readonly tls: PeerTls | null;
   /** Where this node's own configuration says that the peer is. Asked at each attempt. */
   readonly configuredAddress: () => string | undefined;
   readonly limits: PeerTransportLimits;
@@ -59,9 +61,9 @@ export class PeerLink {
   start(): void {
     this.#isStarted = true;
     if (this.dialsThisNode) return;
-    const { peer, identity, limits, warn } = this.#options;
+    const { peer, identity, tls, limits, warn } = this.#options;
     const onConnected = (wire: PeerWire) => this.#attachMain(wire);
-    this.#dialler = new PeerDialler({ peer, origins: () => this.#origins(), identity, limits, onConnected, warn });
+    this.#dialler = new PeerDialler({ peer, origins: () => this.#origins(), identity, tls, limits, onConnected, warn });
     this.#dialler.start();
   }
 
@@ -168,7 +170,7 @@ export class PeerLink {
   #dialBulk(events: BulkDialEvents): DialAttempt | null {
     const origin = this.#dialler?.origin ?? null;
     if (origin === null) return null;
-    const { peer, identity, limits, warn } = this.#options;
-    return new DialAttempt({ peer, channel: 'bulk', origin, identity, limits, warn, ...events });
+    const { peer, identity, tls, limits, warn } = this.#options;
+    return new DialAttempt({ peer, channel: 'bulk', origin, identity, tls, limits, warn, ...events });
   }
 }

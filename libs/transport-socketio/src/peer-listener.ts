@@ -1,5 +1,6 @@
 import type { NodeId } from '@latchkey/raft';
 import { invariant } from '@latchkey/raft';
+import { acceptTls } from '@latchkey/tls';
 import type { Server as HttpServer } from 'node:http';
 import { createServer } from 'node:http';
 import type { Socket as TcpSocket } from 'node:net';
@@ -11,6 +12,7 @@ import type { PeerConnection, PeerWire } from './peer-connection.js';
 import type { HandshakeIdentity, HelloVerdict } from './peer-handshake.js';
 import { checkHello, createChallenge, peerPath } from './peer-handshake.js';
 import * as parser from './peer-packet-parser.js';
+import { refusalStatus, whyNotDialler, type PeerTls } from './peer-tls.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 
 /** The peer listener could not be opened. `code` is the system's, such as EADDRINUSE. */
@@ -30,10 +32,12 @@ export type PeerListenerOptions = {
   /** 0: any free one. */
   readonly port: number;
   readonly identity: HandshakeIdentity;
+  readonly tls: PeerTls | null;
   readonly limits: PeerTransportLimits;
   readonly diallers: (nodeId: string) => NodeId | 'wrongDirection' | 'unknown';
   /** Null when the connection is not wanted any more. */
   readonly onConnected: (peer: NodeId, channel: PeerChannel, wire: PeerWire) => PeerConnection | null;
+  readonly info: (message: string) => void;
   readonly warn: (key: string, message: string, details: Readonly<Record<string, unknown>>) => void;
 };
 
@@ -51,6 +55,7 @@ export class PeerListener {
   constructor(options: PeerListenerOptions) {
     this.#options = options;
     this.#http = createHardenedServer(options.limits);
+    if (options.tls !== null) this.#acceptTls(options.tls);
     this.#http.on('connection', (tcp: TcpSocket) => this.#track(tcp));
     this.#io = createPeerIo(this.#http, options.limits);
     this.#io.use((socket, next) => this.#admit(socket, next));
@@ -87,6 +92,20 @@ export class PeerListener {
     await closed;
   }
 
+  #acceptTls({ credentials, allowPlaintext }: PeerTls): void {
+    const { limits, info, warn } = this.#options;
+    acceptTls(this.#http, {
+      credentials,
+      mode: allowPlaintext ? 'optional' : 'mutual',
+      timeoutMs: limits.handshakeTimeoutMs,
+      log: { info, warn: (message) => warn(message, message, {}) },
+      onRefused: ({ cause, message, address }) => {
+        warn(`refused ${cause}`, `peer connection from ${address} refused: ${message}`, { address, reason: cause });
+        return { status: refusalStatus[cause], body: { message } };
+      },
+    });
+  }
+
   #track(tcp: TcpSocket): void {
     this.#tcpSockets.add(tcp);
     // Between the upgrade and `ws` taking over nobody else listens, and an error event without a listener ends the process.
@@ -96,7 +115,7 @@ export class PeerListener {
 
   #admit(socket: Socket, next: (error?: Error) => void): void {
     const { identity, diallers, warn } = this.#options;
-    const verdict = checkHello(socket.handshake.auth, identity, diallers, idOf(socket));
+    const verdict = checkCertificate(socket, checkHello(socket.handshake.auth, identity, diallers, idOf(socket)));
     if (verdict.accepted) {
       this.#admissions.set(socket, verdict);
       next();
@@ -132,6 +151,13 @@ export class PeerListener {
   #warnBroken(peer: NodeId, cause: unknown): void {
     this.#options.warn(`broken ${peer}`, `connection from peer ${peer} broke`, { peer, cause: String(cause) });
   }
+}
+
+function checkCertificate(socket: Socket, verdict: HelloVerdict): HelloVerdict {
+  const problem = verdict.accepted ? whyNotDialler(socket.request.socket, verdict.from) : null;
+  if (problem === null) return verdict;
+  const description = `the certificate ${problem}`;
+  return { accepted: false, refusal: { reason: 'certificate', description, answer: description } };
 }
 
 /** Answers nothing but 404 itself; slow and surplus connections end early. */

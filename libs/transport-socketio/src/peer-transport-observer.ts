@@ -2,6 +2,8 @@
 export interface PeerTransportObserver {
   /** One line for a log; the same warning comes at most every `warningIntervalMs`, then with `suppressedCount`. */
   warning?(message: string, details: Readonly<Record<string, unknown>>): void;
+  /** A routine event, such as a reloaded certificate. */
+  info?(message: string): void;
 }
 
 /** What passed between this node and one peer since the transport was made. */

@@ -14,6 +14,7 @@ import type { HandshakeIdentity } from './peer-handshake.js';
 import { minSecretBytes, oldestPeerProtocolVersion, protocolVersionFor } from './peer-handshake.js';
 import { PeerLink } from './peer-link.js';
 import { PeerListener } from './peer-listener.js';
+import type { PeerTls } from './peer-tls.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 import { peerTransportLimits } from './peer-transport-limits.js';
 import type { PeerCounters, PeerTransportObserver } from './peer-transport-observer.js';
@@ -33,6 +34,9 @@ export type SocketIoTransportOptions = {
   readonly listenPort: number;
   /** The same on every node, at least 16 bytes. Never sent. */
   readonly secret: string;
+  /** During a rotation: the secret that some peers still have. */
+  readonly previousSecret?: string | undefined;
+  readonly tls?: PeerTls | null;
   readonly limits?: Partial<PeerTransportLimits>;
   readonly observer?: PeerTransportObserver;
 };
@@ -78,17 +82,19 @@ class ConnectedTransport implements SocketIoTransport {
     this.#options = options;
     this.#limits = peerTransportLimits(options.limits ?? {});
     this.#warnings = new WarningLimiter(options.observer ?? {}, this.#limits.warningIntervalMs);
-    const { nodeId, clusterId, secret } = options;
-    this.#identity = { nodeId, clusterId, secret, minVersion: () => this.#minVersion };
+    const { nodeId, clusterId, secret, previousSecret } = options;
+    this.#identity = { nodeId, clusterId, secret, previousSecret, minVersion: () => this.#minVersion };
     this.setPeers([...options.peers.keys()].map((id) => ({ id, address: null })));
     this.#listener = new PeerListener({
       identity: this.#identity,
       limits: this.#limits,
+      tls: options.tls ?? null,
       host: options.listenHost,
       port: options.listenPort,
       diallers: (claimed) => this.#dialler(claimed),
       onConnected: (peer, channel, wire) => this.#links.get(peer)?.attach(channel, wire) ?? null,
       warn: this.#warn,
+      info: (message) => options.observer?.info?.(message),
     });
   }
 
@@ -173,6 +179,7 @@ class ConnectedTransport implements SocketIoTransport {
       {
         peer,
         identity: this.#identity,
+        tls: this.#options.tls ?? null,
         configuredAddress: () => this.#options.peers.get(peer),
         limits: this.#limits,
         handlers: {

@@ -3,6 +3,7 @@ import type { PeerTransport } from '@latchkey/replica';
 import { createPluginStores, createPluginTransport } from '../plugins/load-plugin.js';
 import { createEmbeddedStores, createMemoryStores } from '../plugins/stock-adapters.js';
 import type { NodeSettings } from '../settings/settings.js';
+import { SettingsError } from '../settings/settings-error.js';
 
 /** A write that hangs for so long is given up, and the node is silent until its database works: well after a leader has given way. */
 const PERSIST_ELECTION_TIMEOUTS = 10;
@@ -28,7 +29,9 @@ export async function createStores(settings: NodeSettings): Promise<Stores> {
 }
 
 export async function createPeerTransport(settings: NodeSettings, logger: PartLogger): Promise<PeerTransport> {
-  const { nodeId, clusterId, peerHost, peerPort, peerSecret } = settings;
+  const { nodeId, clusterId, peerHost, peerPort, peerSecret, peerTls } = settings;
+  if (peerTls === null && knownPeers(settings).get(nodeId)?.startsWith('https:') === true)
+    throw new SettingsError('LATCHKEY_PEER_TLS_CERT_FILE', 'is needed by a node whose peer URL starts with https://');
   if (settings.transport !== 'socketio') return createPluginTransport(settings.transport, settings, logger);
   // A secret says that others may come: then also a cluster of one listens.
   if (peerSecret === '') return new SoloTransport();
@@ -40,6 +43,8 @@ export async function createPeerTransport(settings: NodeSettings, logger: PartLo
     listenHost: peerHost,
     listenPort: peerPort,
     secret: peerSecret,
-    observer: { warning: (message, details) => logger.warn(message, details) },
+    previousSecret: settings.previousPeerSecret || undefined,
+    tls: peerTls && { credentials: peerTls.credentials, allowPlaintext: peerTls.mode === 'optional' },
+    observer: { warning: (message, details) => logger.warn(message, details), info: (message) => logger.info(message) },
   });
 }

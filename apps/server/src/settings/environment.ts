@@ -76,6 +76,34 @@ export class Environment {
   @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
   LATCHKEY_PEER_SECRET = '';
 
+  /** Accepted as well while the secret is rotated. */
+  @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
+  LATCHKEY_PREVIOUS_PEER_SECRET = '';
+
+  @IsString()
+  LATCHKEY_CLIENT_TLS_CERT_FILE = '';
+
+  @IsString()
+  LATCHKEY_CLIENT_TLS_KEY_FILE = '';
+
+  @IsString()
+  LATCHKEY_CLIENT_TLS_CA_FILE = '';
+
+  @IsIn(['', 'optional', 'required', 'mutual'], { message: 'must be optional, required or mutual' })
+  LATCHKEY_CLIENT_TLS_MODE: '' | 'optional' | 'required' | 'mutual' = '';
+
+  @IsString()
+  LATCHKEY_PEER_TLS_CERT_FILE = '';
+
+  @IsString()
+  LATCHKEY_PEER_TLS_KEY_FILE = '';
+
+  @IsString()
+  LATCHKEY_PEER_TLS_CA_FILE = '';
+
+  @IsIn(['', 'optional', 'required'], { message: 'must be optional or required' })
+  LATCHKEY_PEER_TLS_MODE: '' | 'optional' | 'required' = '';
+
   @IsInt({ message: 'must be an integer' })
   @Min(5, { message: 'must be between 5 and 60000 ms' })
   @Max(60_000, { message: 'must be between 5 and 60000 ms' })
@@ -150,6 +178,7 @@ export type VariableName = keyof Environment;
 /** Variables whose value may stand in a file named by `<variable>_FILE`, so that it is not in the environment. */
 export const SECRET_VARIABLES: readonly VariableName[] = [
   'LATCHKEY_PEER_SECRET',
+  'LATCHKEY_PREVIOUS_PEER_SECRET',
   'LATCHKEY_DATABASE_URL',
   'LATCHKEY_STORAGE_OPTIONS',
   'LATCHKEY_TRANSPORT_OPTIONS',

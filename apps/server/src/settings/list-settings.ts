@@ -29,13 +29,13 @@ export function parsePeers(
   return peers;
 }
 
-/** The origin of `http://host:port` or `host:port`; null if it is not a peer address. */
+/** The origin of `http(s)://host:port` or `host:port`; null if it is not a peer address. */
 export function peerUrlOfText(address: string): string | null {
   const text = address.trim().replace(/^[^/]+:\d+\/?$/, 'http://$&');
   if (!URL.canParse(text)) return null;
   const url = new URL(text);
   const isBare = url.pathname === '/' && url.search === '' && url.hash === '' && url.username === '';
-  return url.protocol === 'http:' && isBare ? url.origin : null;
+  return /^https?:$/.test(url.protocol) && isBare ? url.origin : null;
 }
 
 const isLogLevel = (text: string): text is LogLevel => LOG_LEVELS.some((level) => level === text);

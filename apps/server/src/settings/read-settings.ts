@@ -8,6 +8,7 @@ import { parseLogLevels, parsePeers } from './list-settings.js';
 import { readAdapters } from './plugin-settings.js';
 import type { NodeSettings } from './settings.js';
 import { SettingsError } from './settings-error.js';
+import { readTransportSecurity } from './tls-settings.js';
 
 /** A leader must be heard several times within an election timeout, or one late packet costs an election. */
 const MIN_HEARTBEATS_PER_ELECTION_TIMEOUT = 3;
@@ -85,7 +86,7 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
     transport,
     databaseUrl: storage === 'postgres' || typeof storage === 'object' ? environment.LATCHKEY_DATABASE_URL : '',
     dataDir: environment.LATCHKEY_DATA_DIR,
-    peerSecret: environment.LATCHKEY_PEER_SECRET,
+    ...readTransportSecurity(environment, transport === 'socketio'),
     heartbeatMs: environment.LATCHKEY_HEARTBEAT_MS,
     electionTimeoutMs: environment.LATCHKEY_ELECTION_TIMEOUT_MS,
     snapshotEntries: environment.LATCHKEY_SNAPSHOT_ENTRIES,

@@ -1,5 +1,6 @@
 import type { NodeOptions } from '@latchkey/node-service';
 import type { Plugin, StorageFactory, TransportFactory } from '../plugins/plugin.js';
+import type { ListenerTls } from './tls-settings.js';
 
 export const SETTINGS = Symbol('NodeSettings');
 
@@ -27,5 +28,10 @@ export type NodeSettings = Omit<NodeOptions, 'canHavePeers'> & {
   readonly dataDir: string;
   /** Empty for a cluster of one that shall stay so. */
   readonly peerSecret: string;
+  /** Empty unless the secret is being rotated. */
+  readonly previousPeerSecret: string;
+  /** Null for a port without TLS. */
+  readonly clientTls: ListenerTls | null;
+  readonly peerTls: ListenerTls | null;
   readonly logLevels: LogLevels;
 };

@@ -1,0 +1,22 @@
+import type { Server } from 'node:http';
+import { errorBody } from '@latchkey/contracts';
+import type { PartLogger } from '@latchkey/node-service';
+import { acceptTls } from '@latchkey/tls';
+import type { ListenerTls } from '../settings/tls-settings.js';
+
+const HANDSHAKE_TIMEOUT_MS = 5_000;
+
+/** Call it after the connection limits are attached, so that they see the sockets that requests arrive on. */
+export function acceptClientTls(server: Server, tls: ListenerTls, log: PartLogger): void {
+  acceptTls(server, {
+    ...tls,
+    timeoutMs: HANDSHAKE_TIMEOUT_MS,
+    log,
+    onRefused: ({ cause, message, address }) => {
+      log.debug(`connection refused: ${message}`, { address });
+      return cause === 'plaintext'
+        ? { status: 400, body: errorBody('INVALID_ARGUMENT', message) }
+        : { status: 401, body: errorBody('UNAUTHENTICATED', message) };
+    },
+  });
+}

@@ -1,0 +1,85 @@
+import type { X509Certificate } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { readKeyMaterial, type KeyMaterial, type TlsFiles } from './key-material.js';
+
+const POLL_INTERVAL_MS = 1_000;
+
+export type CertificateSummary = { readonly subject: string; readonly expiresAt: string };
+
+export type ReloadLog = { info(message: string): void; warn(message: string): void };
+
+/** The last valid certificate, key and CAs that a listener's files held. */
+export class TlsCredentials {
+  readonly #files: TlsFiles;
+  #material: KeyMaterial;
+  #loadedVersion = '';
+  #reportedProblem = '';
+
+  /** @throws TlsFileError */
+  constructor(files: TlsFiles) {
+    this.#files = files;
+    this.#material = readKeyMaterial(files);
+  }
+
+  /** The same object until a reload. */
+  get pem(): KeyMaterial['pem'] {
+    return this.#material.pem;
+  }
+
+  get certificate(): CertificateSummary {
+    return summaryOf(this.#material.certificate);
+  }
+
+  /** The trusted CA that expires first. */
+  get authority(): CertificateSummary | null {
+    return this.#material.authorities.map(summaryOf).sort((a, b) => a.expiresAt.localeCompare(b.expiresAt))[0] ?? null;
+  }
+
+  /**
+   * Reloads changed files until the returned function is called. It polls, because `fs.watch` misses the swap of a parent
+   * symlink, which is how Kubernetes updates a mounted secret.
+   */
+  watch(log: ReloadLog): () => void {
+    let isWatching = true;
+    const { certFile, keyFile, caFile } = this.#files;
+    const poll = async (): Promise<void> => {
+      const version = (await Promise.all([certFile, keyFile, caFile].map(fileVersion))).join();
+      if (!isWatching) return;
+      if (version !== this.#loadedVersion) this.#reload(version, log);
+      timer.refresh();
+    };
+    const timer = setTimeout(() => void poll(), POLL_INTERVAL_MS).unref();
+    return () => {
+      isWatching = false;
+      clearTimeout(timer);
+    };
+  }
+
+  /** A refused version is retried at each poll, because a certificate may become valid without changing. */
+  #reload(version: string, log: ReloadLog): void {
+    try {
+      const material = readKeyMaterial(this.#files);
+      this.#loadedVersion = version;
+      this.#reportedProblem = '';
+      if (isDeepStrictEqual(material.pem, this.pem)) return;
+      this.#material = material;
+      log.info(`TLS files reloaded: ${this.#files.certFile} is valid until ${this.certificate.expiresAt}`);
+    } catch (error) {
+      const problem = error instanceof Error ? error.message : String(error);
+      if (problem !== this.#reportedProblem) log.warn(`TLS files not reloaded, keeping the previous ones: ${problem}`);
+      this.#reportedProblem = problem;
+    }
+  }
+}
+
+async function fileVersion(path: string | null): Promise<string> {
+  const stats = path === null ? null : await stat(path).catch(() => null);
+  return stats === null ? 'absent' : `${stats.ino}:${stats.size}:${stats.ctimeMs}`;
+}
+
+function summaryOf({ subject, subjectAltName, validTo }: X509Certificate): CertificateSummary {
+  // cert-manager leaves the subject empty by default.
+  const name = subject || subjectAltName || '';
+  return { subject: name.replaceAll('\n', ','), expiresAt: new Date(validTo).toISOString() };
+}
