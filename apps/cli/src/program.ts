@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { addBackupCommand } from './commands/backup.js';
+import { addCompactCommand } from './commands/compact.js';
 import { addConfigCommands } from './commands/config.js';
 import { addElectCommand } from './commands/elect.js';
 import { addGlobalOptions } from './commands/global-options.js';
@@ -63,6 +64,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addLeaseCommands(program, output);
   addMemberCommands(program, output);
   addTransferLeaderCommand(program, output);
+  addCompactCommand(program, output);
   addBackupCommand(program, output);
   addRestoreCommand(program, output);
   addPostgresCommand(program, output);

@@ -1,20 +1,30 @@
 import { createReadStream } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { BackupDamaged, verifyBackup, type BackupHeader, type BackupSummary } from '@latchkey/backup';
 import { failure, messageOf, systemErrorCode, usageError } from '../cli-error.js';
+import { percentOf, type Progress } from '../output/progress.js';
 
 /** A backup that was read from its first byte to its last, and is as it was written. */
 export type CheckedBackup = BackupSummary & { readonly header: BackupHeader };
 
 /** @throws CliError when the file is not there, is no backup, or is damaged */
-export async function checkBackupFile(path: string): Promise<CheckedBackup> {
+export async function checkBackupFile(path: string, progress?: Progress): Promise<CheckedBackup> {
   try {
-    return await verifyBackup(createReadStream(path));
+    return await verifyBackup(chunksOf(path, progress));
   } catch (error) {
     if (systemErrorCode(error) === 'ENOENT') throw usageError(`file not found: ${path}`);
     if (error instanceof BackupDamaged) throw failure(`${path} is damaged: ${messageOf(error)}`);
     throw failure(`cannot read ${path}: ${messageOf(error)}`);
+  }
+}
+
+async function* chunksOf(path: string, progress?: Progress): AsyncGenerator<Uint8Array> {
+  const { size } = await stat(path);
+  const stream = createReadStream(path);
+  for await (const chunk of stream) {
+    progress?.('verifying', percentOf(stream.bytesRead, size));
+    yield chunk;
   }
 }
 

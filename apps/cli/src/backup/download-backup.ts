@@ -5,7 +5,8 @@ import type { Credentials } from '@latchkey/sdk-core';
 import { CliError, failure, messageOf } from '../cli-error.js';
 import { describeFailure, fetchWithCredentials } from '../client/fetch-with-credentials.js';
 import { ServiceError } from '../client/service-error.js';
-import { checkBackupFile, syncDirectoryOf, type CheckedBackup } from './backup-file.js';
+import type { Progress } from '../output/progress.js';
+import { checkBackupFile, sizeText, syncDirectoryOf, type CheckedBackup } from './backup-file.js';
 
 const PATH = '/v1/backup';
 /** A node saves its state before it sends the first byte; afterwards a pause of this length means that it hangs. */
@@ -18,6 +19,7 @@ export type DownloadOptions = {
   /** Whether a file that is there may be replaced. */
   readonly replaces: boolean;
   readonly signal: AbortSignal;
+  readonly progress?: Progress;
   readonly maxPauseMs?: number;
 };
 
@@ -32,7 +34,7 @@ export async function downloadBackup(options: DownloadOptions): Promise<CheckedB
   const partial = `${file}.partial`;
   try {
     await fetchFromAny(options, partial);
-    const checked = await checkBackupFile(partial);
+    const checked = await checkBackupFile(partial, options.progress);
     options.signal.throwIfAborted();
     await rename(partial, file);
     await syncDirectoryOf(file);
@@ -58,7 +60,7 @@ async function fetchFromAny(options: DownloadOptions, partial: string): Promise<
 
 async function fetchFrom(
   endpoint: string,
-  { signal, credentials = {}, maxPauseMs = MAX_PAUSE_MS }: DownloadOptions,
+  { signal, progress, credentials = {}, maxPauseMs = MAX_PAUSE_MS }: DownloadOptions,
   partial: string,
 ): Promise<void> {
   const pause = new AbortController();
@@ -69,11 +71,15 @@ async function fetchFrom(
     return unavailable(`cannot download a backup from ${endpoint}: ${describeFailure(endpoint, error)}`);
   };
   try {
+    progress?.(`waiting for a snapshot from ${endpoint}`);
     const response = await fetchWithCredentials(`${endpoint}${PATH}`, credentials, {
       signal: AbortSignal.any([signal, pause.signal]),
     });
     if (!response.ok || response.body === null) throw await refusalOf(endpoint, response);
-    await writeFile(partial, response.body, () => timer.refresh());
+    await writeFile(partial, response.body, (byteCount) => {
+      timer.refresh();
+      progress?.('downloading', sizeText(byteCount));
+    });
   } catch (error) {
     throw error instanceof ServiceError ? error : broken(error);
   } finally {
@@ -82,11 +88,17 @@ async function fetchFrom(
 }
 
 /** Durable when it resolves. */
-async function writeFile(path: string, chunks: AsyncIterable<Uint8Array>, onChunk: () => void): Promise<void> {
+async function writeFile(
+  path: string,
+  chunks: AsyncIterable<Uint8Array>,
+  onChunk: (byteCount: number) => void,
+): Promise<void> {
   const handle = await openForOwner(path);
+  let byteCount = 0;
   try {
     for await (const chunk of chunks) {
-      onChunk();
+      byteCount += chunk.length;
+      onChunk(byteCount);
       await writeAll(handle, chunk, path);
     }
     await handle.sync();

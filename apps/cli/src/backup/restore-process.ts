@@ -30,6 +30,12 @@ export type RestoredNode = {
   readonly digest: string;
 };
 
+type Supervision = {
+  readonly signal: AbortSignal;
+  /** Receives the number of bytes of the file that have been restored. */
+  readonly onRead: (byteCount: number) => void;
+};
+
 /**
  * Writes a backup into the database of one node. The server's code does it, in a process of its own: the adapters of the
  * database are there. The URL goes by the environment, where other users of the machine do not see its password.
@@ -38,12 +44,13 @@ export type RestoredNode = {
 export async function restoreOneNode(
   file: string,
   { nodeId, clusterId, peers, ...store }: RestoreTarget,
-  { serverEntry, signal }: { readonly serverEntry: string; readonly signal: AbortSignal },
+  { serverEntry, signal, onRead }: Supervision & { readonly serverEntry: string },
 ): Promise<RestoredNode> {
   const entry = fileURLToPath(new URL(RESTORE_ENTRY, pathToFileURL(serverEntry)));
   if (!existsSync(entry)) throw failure(`the server is not built (no ${entry}); run "npm run build"`);
   const { code, stdout, stderr } = await runToEnd(entry, [file], {
     signal,
+    onRead,
     environment: {
       // PGPASSWORD, ~/.pgpass and NODE_EXTRA_CA_CERTS complete a database address, as they do for the node.
       ...process.env,
@@ -65,19 +72,20 @@ type Ended = { readonly code: number | null; readonly stdout: string; readonly s
 function runToEnd(
   entry: string,
   args: readonly string[],
-  { environment, signal }: { readonly environment: NodeJS.ProcessEnv; readonly signal: AbortSignal },
+  { environment, signal, onRead }: Supervision & { readonly environment: NodeJS.ProcessEnv },
 ): Promise<Ended> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, ['--enable-source-maps', entry, ...args], {
       env: environment,
-      stdio: ['ignore', 'pipe', 'pipe'],
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });
     const stop = (): void => void child.kill('SIGTERM');
     signal.addEventListener('abort', stop, { once: true });
     let stdout = '';
     let stderr = '';
-    child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
-    child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
+    child.on('message', (byteCount) => onRead(Number(byteCount)));
+    child.stdout?.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
+    child.stderr?.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
     child.once('error', (error) => reject(failure(`cannot start ${process.execPath}: ${messageOf(error)}`)));
     child.once('close', (code) => {
       signal.removeEventListener('abort', stop);

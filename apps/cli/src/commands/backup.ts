@@ -3,6 +3,7 @@ import { backupJson, backupLine, checkBackupFile } from '../backup/backup-file.j
 import { downloadBackup } from '../backup/download-backup.js';
 import { listenForInterrupt } from '../client/interrupt.js';
 import type { Output } from '../output/output.js';
+import { withProgress } from '../output/progress.js';
 import { globalOptions } from './global-options.js';
 
 type BackupFlags = { readonly verify: boolean; readonly force: boolean };
@@ -26,7 +27,7 @@ export function addBackupCommand(program: Command, output: Output): void {
 /** Also what `restore --dry-run` does. */
 export async function checkFile(file: string, command: Command, output: Output): Promise<void> {
   const { json } = globalOptions(command);
-  const checked = await checkBackupFile(file);
+  const checked = await withProgress({ json }, (progress) => checkBackupFile(file, progress));
   if (json) output.json(backupJson(file, checked));
   else output.line(`${backupLine(file, checked)}; undamaged, SHA-256 ${checked.digest}`);
 }
@@ -40,13 +41,9 @@ async function makeBackup(
   const startedAt = performance.now();
   const interrupt = listenForInterrupt();
   try {
-    const checked = await downloadBackup({
-      endpoints,
-      credentials: credentials(),
-      file,
-      replaces,
-      signal: interrupt.signal,
-    });
+    const checked = await withProgress({ json }, (progress) =>
+      downloadBackup({ endpoints, credentials: credentials(), file, replaces, signal: interrupt.signal, progress }),
+    );
     const durationMs = Math.round(performance.now() - startedAt);
     if (json) output.json({ ...backupJson(file, checked), durationMs });
     else output.line(`${backupLine(file, checked)}; in ${(durationMs / 1_000).toFixed(1)} s`);

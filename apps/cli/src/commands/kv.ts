@@ -7,6 +7,7 @@ import type { Output } from '../output/output.js';
 import { formatTable } from '../output/table.js';
 import { globalOptions } from './global-options.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
+import { addKvTxnCommand } from './kv-txn.js';
 import { addKvWatchCommand } from './kv-watch.js';
 import { parseRevision } from './revision.js';
 
@@ -19,6 +20,7 @@ export function addKvCommands(program: Command, output: Output): void {
   addPut(kv, output);
   addDelete(kv, output);
   addRange(kv, output);
+  addKvTxnCommand(kv, output);
   addKvWatchCommand(kv, output);
 }
 

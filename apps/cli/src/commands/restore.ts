@@ -6,6 +6,7 @@ import { failure, usageError } from '../cli-error.js';
 import { listenForInterrupt } from '../client/interrupt.js';
 import { DURABLE_STORAGE_KINDS, MAX_NODES, type DurableStorageKind } from '../cluster/cluster-description.js';
 import type { Output } from '../output/output.js';
+import { percentOf, withProgress } from '../output/progress.js';
 import { startEmbeddedPostgres } from '../postgres/embedded-postgres.js';
 import { dataDirectory } from '../supervisor/data-directory.js';
 import { serverEntry } from '../supervisor/server-process.js';
@@ -77,12 +78,17 @@ async function restore(file: string, flags: RestoreFlags, { command, output }: S
   const { json } = globalOptions(command);
   const startedAt = performance.now();
   const entry = serverEntry(flags.serverEntry);
-  const backup = await checkBackupFile(file);
+  const backup = await withProgress({ json }, (progress) => checkBackupFile(file, progress));
   refuseSameCluster(backup, flags);
   const interrupt = listenForInterrupt();
   try {
     const restoreNode = (each: RestoreTarget): Promise<RestoredNode> =>
-      restoreOneNode(file, each, { serverEntry: entry, signal: interrupt.signal });
+      withProgress({ json }, (progress) => {
+        progress(`preparing ${each.nodeId}`);
+        const onRead = (byteCount: number): void =>
+          progress(`restoring ${each.nodeId}`, percentOf(byteCount, backup.byteCount));
+        return restoreOneNode(file, each, { serverEntry: entry, signal: interrupt.signal, onRead });
+      });
     const restored = target === null ? await intoDirectory(flags, restoreNode, output) : [await restoreNode(target)];
     const durationMs = Math.round(performance.now() - startedAt);
     tell(restored, { backup, durationMs, dataDir: target === null ? (flags.dataDir ?? null) : null }, { json, output });

@@ -38,6 +38,8 @@ export type RestoreSource = {
   readonly path: string;
   /** Called once the file is known to be good: nothing is touched before. */
   readonly openStores: () => Promise<Stores>;
+  /** Receives the number of bytes of the file that have been restored. */
+  readonly onRead?: ((byteCount: number) => void) | undefined;
 };
 
 /**
@@ -46,7 +48,7 @@ export type RestoreSource = {
  * @throws RestoreRefused, BackupDamaged, LogStoreError; the database is as it was then
  */
 export async function restoreNode(
-  { path, openStores }: RestoreSource,
+  { path, openStores, onRead }: RestoreSource,
   { clusterId, nodeId, peers }: Pick<NodeSettings, 'clusterId' | 'nodeId' | 'peers'>,
 ): Promise<RestoredNode> {
   if (peers.size > MAX_VOTERS)
@@ -68,7 +70,7 @@ export async function restoreNode(
   try {
     refuseUnlessEmpty(await stores.logStore.load());
     const staging = await stores.checkpoints.stageSnapshot(snapshot);
-    const rowCount = await stageRows(path, examined, { raised, staging }).catch(async (error: unknown) => {
+    const rowCount = await stageRows({ path, onRead }, examined, { raised, staging }).catch(async (error: unknown) => {
       await staging.discard().catch(() => undefined);
       return refuseRows(error);
     });
@@ -124,20 +126,22 @@ function refuseRows(error: unknown): never {
 
 /** @returns how many rows were written */
 async function stageRows(
-  path: string,
+  { path, onRead }: Omit<RestoreSource, 'openStores'>,
   { attached, digest }: Examined,
   { raised, staging }: { readonly raised: StateMeta; readonly staging: SnapshotStaging },
 ): Promise<number> {
   const newRows = new NewClusterRows(raised, attached);
   // As the nodes will when they start: what they cannot take would leave all of them without a state.
   const trial = new StateMachine().beginRestore();
-  const parts = readBackup(createReadStream(path));
+  const file = createReadStream(path);
+  const parts = readBackup(file);
   let rowCount = 0;
   const append = async (rows: ReturnType<NewClusterRows['take']>): Promise<void> => {
     rowCount += rows.length;
     if (rows.length === 0) return;
     trial.add(rows);
     await staging.append(rows);
+    onRead?.(file.bytesRead);
   };
   for (;;) {
     const { done, value } = await parts.next();

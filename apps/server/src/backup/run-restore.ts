@@ -34,12 +34,20 @@ export async function runRestore(): Promise<void> {
   try {
     if (path === undefined) throw new RestoreRefused('which file?');
     const settings = settingsFrom(process.env);
-    const restored = await restoreNode({ path, openStores: () => createStores(settings) }, settings);
+    const restored = await restoreNode(
+      { path, openStores: () => createStores(settings), onRead: reportProgress },
+      settings,
+    );
     process.stdout.write(`${JSON.stringify(restored)}\n`);
   } catch (error) {
     process.stderr.write(`latchkey: ${reasonOf(error).replaceAll(/\s+/g, ' ')}\n`);
     process.exitCode = exitCodeOf(error);
   }
+}
+
+/** The callback keeps a closed channel from failing the restore. */
+function reportProgress(byteCount: number): void {
+  process.send?.(byteCount, () => undefined);
 }
 
 function settingsFrom(variables: Readonly<Record<string, string | undefined>>): NodeSettings {
