@@ -1,6 +1,9 @@
 # Three nodes, three Postgres servers. `docker compose up` builds and starts them; the data survives `down` and `up` in named volumes
 # (`down -v` deletes it). Works with `docker compose` (v2) and `docker-compose` 1.29.
 #
+#   Dashboard: http://127.0.0.1:7301/ui
+#   `docker compose --profile example up` adds two replicas of examples/nest-orders, on ports 3001 and 3002.
+#
 #   !!! THE SECRETS BELOW ARE FOR A DEVELOPER'S MACHINE ONLY. !!!
 #   Anything else: set LATCHKEY_PEER_SECRET and LATCHKEY_DATABASE_PASSWORD in the environment or in a file `.env` (not committed), before
 #   the first start: Postgres takes its password when its volume is new. Letters and digits only, as of `openssl rand -hex 24`.
@@ -56,6 +59,32 @@ x-database: &database
     - no-new-privileges:true
   stop_grace_period: 30s
 
+x-orders: &orders
+  profiles: [example]
+  build:
+    context: .
+    dockerfile: examples/nest-orders/Dockerfile
+    network: ${BUILD_NETWORK:-default}
+  restart: unless-stopped
+  # Nest ends a graceful shutdown by signalling itself, which has no effect on process 1.
+  init: true
+  environment:
+    LATCHKEY_ENDPOINTS: http://n1:7301,http://n2:7301,http://n3:7301
+    DATABASE_URL: postgres://latchkey:${LATCHKEY_DATABASE_PASSWORD:-INSECURE-development-password}@orders-db:5432/latchkey
+  networks: [cluster, orders]
+  depends_on:
+    n1: { condition: service_healthy }
+    n2: { condition: service_healthy }
+    n3: { condition: service_healthy }
+    orders-db: { condition: service_healthy }
+  read_only: true
+  cap_drop:
+    - ALL
+  security_opt:
+    - no-new-privileges:true
+  # Work under a lock has 20 s to finish.
+  stop_grace_period: 25s
+
 services:
   n1:
     <<: *node
@@ -98,13 +127,27 @@ services:
     volumes: ['db3:/var/lib/postgresql/data']
     networks: [storage3]
 
+  orders1:
+    <<: *orders
+    ports: ['127.0.0.1:${ORDERS1_PORT:-3001}:3000']
+  orders2:
+    <<: *orders
+    ports: ['127.0.0.1:${ORDERS2_PORT:-3002}:3000']
+  orders-db:
+    <<: *database
+    profiles: [example]
+    volumes: ['orders-db:/var/lib/postgresql/data']
+    networks: [orders]
+
 volumes:
   db1:
   db2:
   db3:
+  orders-db:
 
 networks:
   cluster:
   storage1: { internal: true }
   storage2: { internal: true }
   storage3: { internal: true }
+  orders: { internal: true }

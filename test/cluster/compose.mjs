@@ -1,5 +1,6 @@
 // The compose stack, really run: a lock and a key from outside, the leader's container killed, everything taken down and brought up
-// again with its data. Needs a Docker engine; says that it skipped when there is none. Run by `npm run test:compose`.
+// again with its data, the dashboard, and the example profile. Needs a Docker engine; says that it skipped when there is none.
+// Run by `npm run test:compose`.
 //
 //   node test/cluster/compose.mjs [--keep]        --keep: leave the stack running
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -13,6 +14,7 @@ const SDK = new URL('../../dist/sdk/apps/sdk/src/index.js', import.meta.url);
 const PROJECT = 'latchkey-compose-test';
 /** Beside those of a running `npm start` or `docker compose up`. */
 const PORTS = { n1: 17_391, n2: 17_392, n3: 17_393 };
+const ORDERS_PORTS = [17_394, 17_395];
 const READY_LIMIT_MS = 180_000;
 const POLL_MS = 250;
 /** While the containers start, the engine's proxy takes connections that nobody answers. */
@@ -28,6 +30,8 @@ const environment = {
   LATCHKEY_N1_PORT: String(PORTS.n1),
   LATCHKEY_N2_PORT: String(PORTS.n2),
   LATCHKEY_N3_PORT: String(PORTS.n3),
+  ORDERS1_PORT: String(ORDERS_PORTS[0]),
+  ORDERS2_PORT: String(ORDERS_PORTS[1]),
 };
 const endpoints = Object.values(PORTS).map((port) => `http://127.0.0.1:${port}`);
 
@@ -138,6 +142,25 @@ async function checkDataIsKept(token) {
   }
 }
 
+async function checkDashboard(endpoint) {
+  const page = await fetch(`${endpoint}/ui`);
+  assert.equal(page.status, 200);
+  const script = /<script[^>]* src="([^"]+)"/.exec(await page.text())?.[1];
+  assert(script, 'the dashboard page has no script');
+  assert.match((await fetch(new URL(script, page.url))).headers.get('content-type'), /javascript/);
+}
+
+/** Both replicas are asked to pay one order at once: the lock lets only one do it, and the leader ships it. */
+async function checkExample(replicas) {
+  for (const url of replicas) await until(`${url} healthy`, async () => (await ask('/health', url)).ok);
+  const post = (url, body = {}) =>
+    fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+  const { id } = await (await post(`${replicas[0]}/orders`, { total: 10 })).json();
+  const payments = await Promise.all(replicas.map((url) => post(`${url}/orders/${id}/pay`)));
+  assert.deepEqual(new Set(payments.map(({ status }) => status)), new Set([201, 409]));
+  await until('the order shipped', async () => (await ask(`/orders/${id}`, replicas[1])).body.state === 'shipped');
+}
+
 async function main() {
   const compose = composeCommand();
   const reason = whySkipped(compose);
@@ -155,6 +178,8 @@ async function main() {
       seen.endpoints.every(({ status }) => status !== null),
       'the command line in a container does not see all nodes',
     );
+    for (const endpoint of endpoints) await checkDashboard(endpoint);
+    say('every node serves the dashboard');
     const token = await surviveKilledLeader(composeRun);
     composeRun('up', '-d');
     await until('the killed node back', allReady);
@@ -164,16 +189,23 @@ async function main() {
     await until('all nodes ready again', allReady);
     await checkDataIsKept(token);
     say('after down and up the data is there, and fencing tokens go on growing');
+    composeRun('--profile', 'example', 'up', '-d', '--build');
+    await checkExample(ORDERS_PORTS.map((port) => `http://127.0.0.1:${port}`));
+    say('two replicas of the example paid and shipped an order once');
     say('passed');
   } catch (error) {
-    spawnSync(compose[0], [...compose.slice(1), '--project-name', PROJECT, 'logs', '--tail', '40'], {
-      cwd: ROOT,
-      env: environment,
-      stdio: 'inherit',
-    });
+    spawnSync(
+      compose[0],
+      [...compose.slice(1), '--project-name', PROJECT, '--profile', 'example', 'logs', '--tail', '40'],
+      {
+        cwd: ROOT,
+        env: environment,
+        stdio: 'inherit',
+      },
+    );
     throw error;
   } finally {
-    if (!process.argv.includes('--keep')) composeRun('down', '-v', '--remove-orphans');
+    if (!process.argv.includes('--keep')) composeRun('--profile', 'example', 'down', '-v', '--remove-orphans');
   }
 }
 

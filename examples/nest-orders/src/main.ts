@@ -3,5 +3,5 @@ import { AppModule } from './app.module.js';
 
 const app = await NestFactory.create(AppModule);
 app.enableShutdownHooks();
-await app.listen(process.env['PORT'] ?? 3000, '127.0.0.1');
+await app.listen(process.env['PORT'] ?? 3000, process.env['LISTEN_HOST'] ?? '127.0.0.1');
 console.log(`listening on ${await app.getUrl()}`);
