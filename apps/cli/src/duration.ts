@@ -18,13 +18,14 @@ function isUnit(text: string | undefined): text is Unit {
  * half milliseconds.
  * @throws CliError (usage) naming what was written
  */
-export function parseDurationMs(text: string): number {
+export function parseDurationMs(text: string, maxMs: number = MAX_DURATION_MS): number {
   if (BARE_NUMBER.test(text)) throw usageError(`duration "${text}" has no unit: write ${text}s or ${text}ms`);
   const match = DURATION.exec(text);
   const unit = match?.[2];
   if (!match || !isUnit(unit)) throw usageError(`"${text}" is not a duration: write for example 500ms, 10s or 5m`);
   const durationMs = Math.round(Number(match[1]) * UNIT_MS[unit]);
-  if (durationMs > MAX_DURATION_MS) throw usageError(`duration "${text}" is too long: the longest is 24d`);
+  if (durationMs > maxMs)
+    throw usageError(`duration "${text}" is too long: the longest is ${Math.floor(maxMs / UNIT_MS.d)}d`);
   return durationMs;
 }
 

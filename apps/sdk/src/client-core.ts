@@ -274,6 +274,5 @@ export class ClientCore {
 
 /** A refusal that would come again, or a limit that the caller should hear of at once. */
 function isFinal(error: ErrorBody | null): boolean {
-  if (error?.details['reason'] === 'tls' || error?.code === 'TOO_MANY') return true;
-  return error?.code === 'OVERLOADED' || error?.code === 'PROTOCOL_VERSION' || error?.code === 'UNAUTHENTICATED';
+  return error?.code === 'OVERLOADED' || error?.retry === 'never';
 }

@@ -16,6 +16,8 @@ export type HttpRequest = {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly body?: unknown;
+  /** False for a write whose route ignores idempotency keys: it is not sent again once it may have been applied. */
+  readonly isRepeatable?: boolean;
 };
 
 /**
@@ -36,6 +38,7 @@ export async function requestJson(
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
       if (error.retry === 'never') throw new ServiceError(error, unknown !== null);
+      if (error.retry === 'onlyIfIdempotent' && request.isRepeatable === false) throw error;
       last = error;
       if (error.code === 'OUTCOME_UNKNOWN') unknown = error;
     }

@@ -27,6 +27,7 @@ import {
 const TAG_BYTES = 1;
 /** For a node's farewell. One that hangs says none, and the connection to it would keep this process alive for 30 s. */
 const CLOSE_TIMEOUT_MS = 1_000;
+const MAX_REFUSAL_CHARACTERS = 4_096;
 
 /**
  * Connections over Socket.IO, websocket only. Its own reconnection and offline buffer are off: both belong to the client's logic. Messages are read and written
@@ -71,6 +72,12 @@ class ClientWebSocket extends NodeWebSocket {
   override createSocket(uri: string, protocols: string | string[] | undefined, options: object): unknown {
     const webSocket = super.createSocket(uri, protocols, options);
     webSocket.on('upgrade', ({ socket }: IncomingMessage) => (this.#wire = socket));
+    // A node refuses plain HTTP on a TLS port, and a bad client certificate, with an error body that `ws` would discard.
+    webSocket.on('unexpected-response', (_request: unknown, response: IncomingMessage) => {
+      void readRefusal(response).then((refusal) =>
+        this.onError('websocket error', { message: `Unexpected server response: ${response.statusCode}`, refusal }),
+      );
+    });
     return webSocket;
   }
 
@@ -170,12 +177,29 @@ function tell(listener: ConnectionListener, event: ClientEvent | undefined, docu
 
 /** Socket.IO says only "websocket error"; what the system said is further down. */
 function describe(endpoint: string, error: Error & { description?: unknown; data?: unknown }): ConnectionEnd {
-  const { message: detail, error: cause } = Object(error.description);
+  const { message: detail, error: cause, refusal } = Object(error.description);
+  const body = errorBodyOrNull(refusal);
+  if (body !== null) return { message: body.message, error: body };
   const problem = tlsFailure(cause);
   if (problem === null)
     return { message: `${detail || error.message}${hangUpHint(endpoint, cause)}`, error: errorBodyOrNull(error.data) };
   const message = `TLS connection to ${endpoint} failed: ${problem}`;
   return { message: problem, error: { code: 'UNAVAILABLE', message, retry: 'never', details: { reason: 'tls' } } };
+}
+
+async function readRefusal(response: IncomingMessage): Promise<unknown> {
+  try {
+    let text = '';
+    for await (const chunk of response.setEncoding('utf8')) {
+      text += chunk;
+      if (text.length > MAX_REFUSAL_CHARACTERS) return null;
+    }
+    const body = JSON.parse(text);
+    // A proxy's JSON may have a code, too.
+    return typeof body.retry === 'string' && typeof body.details === 'object' && body.details !== null ? body : null;
+  } catch {
+    return null;
+  }
 }
 
 function errorBodyOrNull(data: unknown): ErrorBody | null {

@@ -10,6 +10,7 @@ export class DelayedRetries {
   #requests: PendingRequest[] = [];
   #timer: Timer | null = null;
   #round = 0;
+  #delayMs = 0;
 
   constructor(
     private readonly clock: Clock,
@@ -20,9 +21,23 @@ export class DelayedRetries {
   add(pending: PendingRequest): void {
     this.#requests.push(pending);
     if (this.#timer !== null) return;
-    const delayMs = (throttleDelayMs(pending.lastError) ?? 0) + backoffDelayMs(this.#round, RETRY_BACKOFF, this.random);
+    this.#delayMs = (throttleDelayMs(pending.lastError) ?? 0) + backoffDelayMs(this.#round, RETRY_BACKOFF, this.random);
     this.#round += 1;
-    this.#timer = this.clock.setTimer(delayMs, this.due);
+    this.#timer = this.clock.setTimer(this.#delayMs, this.due);
+  }
+
+  /** Keeps back the throttled requests that the identity's rate has no room for yet: the node would only refuse them again. */
+  takeDue(): readonly PendingRequest[] {
+    const waitedSeconds = this.#delayMs / 1_000;
+    const nowMs = this.clock.nowMs();
+    const due: PendingRequest[] = [];
+    for (const pending of this.take()) {
+      const perSecond = throttleDelayMs(pending.lastError) === null ? null : Number(pending.lastError?.details['max']);
+      if (perSecond !== null && (pending.cancelled || pending.deadlineMs <= nowMs)) continue;
+      if (perSecond !== null && due.length > perSecond * waitedSeconds) this.add(pending);
+      else due.push(pending);
+    }
+    return due;
   }
 
   /** All of them, whether or not it is time. */

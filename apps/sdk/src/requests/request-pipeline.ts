@@ -294,7 +294,7 @@ export class RequestPipeline implements RequestPort {
   }
 
   #retryDelayed(): void {
-    const delayed = this.#delayed.take();
+    const delayed = this.#delayed.takeDue();
     if (delayed.length > 0) {
       this.#outbox = [...delayed, ...this.#outbox].sort(byId);
       this.#looksBeyondWindow = true;
