@@ -6,6 +6,7 @@ import { NodeModule } from './cluster/node.module.js';
 import { DocsModule } from './docs/docs.module.js';
 import { GatewayModule } from './gateway/gateway.module.js';
 import { HttpModule } from './http/http.module.js';
+import { OriginsModule } from './origins/origins.module.js';
 import type { NodeSettings } from './settings/settings.js';
 
 @Module({})
@@ -18,6 +19,7 @@ export class AppModule {
       module: AppModule,
       imports: [
         NodeModule.forRoot({ settings, loggers, stores, transport }),
+        OriginsModule,
         GatewayModule,
         BackupModule,
         HttpModule,

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Controller, Get, Inject, Req, Res } from '@nestjs/common';
-import { wireError, type Loggers } from '@latchkey/node-service';
-import { isForeignOrigin } from '../gateway/handshake.js';
+import type { Loggers } from '@latchkey/node-service';
 import { LOGGERS } from '../logging/part-logger.js';
+import { OriginPolicy } from '../origins/origin-policy.js';
 import { Backups } from './backups.js';
 import { sendBackup } from './send-backup.js';
 
@@ -12,13 +12,13 @@ export class BackupController {
   constructor(
     @Inject(Backups) private readonly backups: Backups,
     @Inject(LOGGERS) private readonly loggers: Loggers,
+    @Inject(OriginPolicy) private readonly origins: OriginPolicy,
   ) {}
 
   @Get('backup')
   async backup(@Req() request: IncomingMessage, @Res() response: ServerResponse): Promise<void> {
     // It only reads, but it costs as much as a write: no page of another site shall start one.
-    if (isForeignOrigin(request))
-      throw wireError('UNAUTHENTICATED', 'cross-origin backup requests are not allowed', { field: 'Origin' });
+    this.origins.checkWrite(request);
     if (request.method === 'HEAD') {
       response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' }).end();
       return;

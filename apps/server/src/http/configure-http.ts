@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { NestExpressApplication } from '@nestjs/platform-express';
 import { WireError, type PartLogger } from '@latchkey/node-service';
+import { OriginPolicy } from '../origins/origin-policy.js';
 import { BODY_TOO_LARGE, checkBody, MAX_BODY_BYTES } from './checked-body.js';
 import { ErrorFilter } from './error-filter.js';
 import { ConnectionLimit } from './limits/connection-limit.js';
@@ -22,10 +23,13 @@ export function configureHttp(app: NestExpressApplication, logger: PartLogger, o
   const unread = app.get(UnreadAnswers);
   const connections = app.get(ConnectionLimit);
   connections.attach(server);
+  const origins = app.get(OriginPolicy);
 
   app.disable('x-powered-by');
   app.disable('etag');
   app.use((_request: IncomingMessage, response: ServerResponse, next: () => void) => unread.follow(response, next));
+  // Before anything that can refuse, so that a page can read the error.
+  if (origins.cors !== undefined) app.enableCors(origins.cors);
   app.use((request: IncomingMessage, response: ServerResponse, next: () => void) => {
     incomplete.follow(request, response);
     connections.check(request, response);
@@ -37,6 +41,6 @@ export function configureHttp(app: NestExpressApplication, logger: PartLogger, o
   // JSON whatever its content type says: curl's default is that of a form.
   app.useBodyParser('json', { limit: MAX_BODY_BYTES, strict: false, type: () => true, verify: checkBody });
   app.useGlobalFilters(new ErrorFilter(logger, onBug));
-  app.useGlobalGuards(new SameOriginGuard(), new UnaskedFieldsGuard());
+  app.useGlobalGuards(new SameOriginGuard(origins), new UnaskedFieldsGuard());
   app.useGlobalInterceptors(new PreconditionsInterceptor());
 }

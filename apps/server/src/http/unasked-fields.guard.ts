@@ -16,6 +16,7 @@ type ParsedRequest = IncomingMessage & { readonly query: unknown; readonly body:
 @Injectable()
 export class UnaskedFieldsGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
+    if (context.getType() !== 'http') return true;
     const request: ParsedRequest = context.switchToHttp().getRequest();
     if (READING_METHODS.has(request.method)) return true;
     const kinds = parameterKinds(context);

@@ -169,6 +169,10 @@ export class Environment {
   @Min(1, { message: 'must be 1 or more' })
   LATCHKEY_MAX_EVENT_STREAMS = 5_000;
 
+  /** Origins of the web pages that may use this node, separated by commas. */
+  @IsString()
+  LATCHKEY_ALLOWED_ORIGINS = '';
+
   @IsString()
   LATCHKEY_LOG_LEVEL = 'info';
 }

@@ -3,6 +3,7 @@ import { validateSync } from 'class-validator';
 import { MAX_VOTERS, nodeId } from '@latchkey/raft';
 import type { PluginFactories } from '../plugins/plugin.js';
 import { listenHost, urlHost } from './addresses.js';
+import { parseAllowedOrigins } from './allowed-origins.js';
 import { Environment, FOREIGN_VARIABLES, SECRET_VARIABLES, type VariableName } from './environment.js';
 import { parseLogLevels, parsePeers } from './list-settings.js';
 import { readAdapters } from './plugin-settings.js';
@@ -80,6 +81,7 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
     clientPort: environment.LATCHKEY_CLIENT_PORT,
     maxConnections: environment.LATCHKEY_MAX_CONNECTIONS,
     maxEventStreams: environment.LATCHKEY_MAX_EVENT_STREAMS,
+    allowedOrigins: parseAllowedOrigins(environment.LATCHKEY_ALLOWED_ORIGINS),
     peerHost: listenHost(environment.LATCHKEY_PEER_HOST, 'LATCHKEY_PEER_HOST'),
     peerPort: environment.LATCHKEY_PEER_PORT,
     storage,

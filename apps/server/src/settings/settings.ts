@@ -18,6 +18,7 @@ export type NodeSettings = Omit<NodeOptions, 'canHavePeers'> & {
   readonly clientPort: number;
   readonly maxConnections: number;
   readonly maxEventStreams: number;
+  readonly allowedOrigins: readonly string[];
   readonly peerHost: string;
   readonly peerPort: number;
   readonly storage: StorageKind | Plugin<StorageFactory>;

@@ -30,6 +30,7 @@ export class PreconditionsInterceptor implements NestInterceptor {
   private readonly reflector = new Reflector();
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
+    if (context.getType() !== 'http') return next.handle();
     const { method, headers }: IncomingMessage = context.switchToHttp().getRequest();
     // If-Match takes precedence over the date (§13.1.4).
     if (headers['if-match'] === undefined) refuse(headers, 'If-Unmodified-Since');

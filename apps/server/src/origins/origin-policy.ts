@@ -1,0 +1,110 @@
+import type { IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
+import { hostname } from 'node:os';
+import { Inject, Injectable } from '@nestjs/common';
+import { errorBody, type ErrorBody } from '@latchkey/contracts';
+import { NodeStatus, WireError } from '@latchkey/node-service';
+import { isBrowserUnderName } from '../gateway/handshake.js';
+import { ANY_ORIGIN } from '../settings/allowed-origins.js';
+import { SETTINGS, type NodeSettings } from '../settings/settings.js';
+
+const SETTING = 'LATCHKEY_ALLOWED_ORIGINS';
+const OTHER_SITES: ReadonlySet<unknown> = new Set(['cross-site', 'same-site']);
+const PREFLIGHT_MAX_AGE_SECONDS = 600;
+
+type CorsOptions = { origin: string | string[]; credentials: boolean; exposedHeaders: string[]; maxAge: number };
+
+/**
+ * Decides which web pages may use this node through their visitor's browser. Having the node's own origin is not enough, because the
+ * owner of any name can point it at the node after the page has loaded (DNS rebinding).
+ */
+@Injectable()
+export class OriginPolicy {
+  private readonly allowsAny: boolean;
+  private readonly configuredNames: ReadonlySet<string>;
+
+  constructor(
+    @Inject(SETTINGS) private readonly settings: NodeSettings,
+    @Inject(NodeStatus) private readonly status: NodeStatus,
+  ) {
+    const { allowedOrigins, clientHost, peerHost, peers } = settings;
+    this.allowsAny = allowedOrigins.includes(ANY_ORIGIN);
+    this.configuredNames = new Set([
+      ...['localhost', hostname(), clientHost, peerHost].map((name) => name.toLowerCase()),
+      ...[...peers.values(), ...allowedOrigins].map(hostNameOf),
+    ]);
+  }
+
+  /** For HTTP and Socket.IO alike; undefined if no origin is listed. */
+  get cors(): CorsOptions | undefined {
+    const { allowedOrigins } = this.settings;
+    if (allowedOrigins.length === 0) return undefined;
+    return {
+      origin: this.allowsAny ? ANY_ORIGIN : [...allowedOrigins],
+      credentials: !this.allowsAny,
+      exposedHeaders: ['ETag', 'Retry-After', 'Content-Disposition'],
+      maxAge: PREFLIGHT_MAX_AGE_SECONDS,
+    };
+  }
+
+  /** A read needs no check of `Origin`: without CORS headers, the browser withholds the response. @throws WireError */
+  checkRead(request: IncomingMessage): void {
+    if (this.isListed(request)) return;
+    this.enforce(this.hostRefusal(request) ?? embeddingRefusal(request));
+  }
+
+  /** @throws WireError */
+  checkWrite(request: IncomingMessage): void {
+    this.enforce(this.originRefusal(request));
+  }
+
+  private enforce(refusal: ErrorBody | null): void {
+    if (refusal !== null) throw new WireError(refusal);
+  }
+
+  private originRefusal(request: IncomingMessage): ErrorBody | null {
+    const { origin } = request.headers;
+    if (this.isListed(request)) return null;
+    if (origin === undefined) return this.hostRefusal(request);
+    if (isSameOrigin(request) && this.isOwnName(hostNameOf(origin))) return null;
+    return refusalOf('Origin', `the origin ${JSON.stringify(origin)} is not allowed`);
+  }
+
+  private hostRefusal(request: IncomingMessage): ErrorBody | null {
+    const { host = '' } = request.headers;
+    if (!isBrowserUnderName(request) || this.isOwnName(hostNameOf(`http://${host}`))) return null;
+    return refusalOf(
+      'Host',
+      `browser requests for the unknown host ${JSON.stringify(host)} are refused to prevent DNS rebinding`,
+    );
+  }
+
+  private isListed({ headers: { origin = '' } }: IncomingMessage): boolean {
+    return this.allowsAny || this.settings.allowedOrigins.includes(origin);
+  }
+
+  private isOwnName(name: string): boolean {
+    if (name === '') return false;
+    if (isIP(name) !== 0 || this.configuredNames.has(name)) return true;
+    return this.status.members().some(({ peerUrl }) => hostNameOf(peerUrl) === name);
+  }
+}
+
+/** A proxy may have rewritten `Host`. A page of another origin can set neither of the other two headers. */
+function isSameOrigin({ headers }: IncomingMessage): boolean {
+  const { origin, host } = headers;
+  if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return true;
+  return URL.canParse(origin) && [host, headers['x-forwarded-host']].includes(new URL(origin).host);
+}
+
+/** Another site may link to the node, but must not load it with images, frames or scripts. */
+function embeddingRefusal({ headers }: IncomingMessage): ErrorBody | null {
+  if (headers['sec-fetch-dest'] === 'document' || !OTHER_SITES.has(headers['sec-fetch-site'])) return null;
+  return refusalOf('Sec-Fetch-Site', 'cross-site reads are not allowed');
+}
+
+const hostNameOf = (url: string): string =>
+  URL.canParse(url) ? new URL(url).hostname.replace(/^\[(.*)\]$/, '$1') : '';
+
+const refusalOf = (field: string, problem: string): ErrorBody =>
+  errorBody('UNAUTHENTICATED', `${problem}; add the page's origin to ${SETTING}`, { field, setting: SETTING });
