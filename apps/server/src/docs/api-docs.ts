@@ -11,12 +11,14 @@ const ASSETS: ReadonlyMap<string, string> = new Map([
   ['favicon-32x32.png', 'image/png'],
 ]);
 
-const PAGE = `<!doctype html>
+/** Links are relative, so that the page works behind a proxy with a path prefix. */
+const pageText = (folder: string): string => `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Latchkey API</title>
-<link rel="icon" href="/docs/favicon-32x32.png"><link rel="stylesheet" href="/docs/swagger-ui.css"></head>
-<body><div id="ui"></div><script src="/docs/swagger-ui-bundle.js"></script><script src="/docs/start.js"></script></body></html>
+<link rel="icon" href="${folder}favicon-32x32.png"><link rel="stylesheet" href="${folder}swagger-ui.css"></head>
+<body><div id="ui"></div><script src="${folder}swagger-ui-bundle.js"></script><script src="${folder}start.js"></script></body></html>
 `;
-const START_SCRIPT = "SwaggerUIBundle({ url: '/docs/openapi.json', dom_id: '#ui' });\n";
+const START_SCRIPT =
+  "SwaggerUIBundle({ url: new URL('openapi.json', document.currentScript.src).href, dom_id: '#ui' });\n";
 
 export type DocsFile = { readonly contentType: string; readonly content: string | Buffer };
 
@@ -30,8 +32,8 @@ export class ApiDocs {
     this.app = app;
   }
 
-  page(): DocsFile {
-    return { contentType: 'text/html; charset=utf-8', content: PAGE };
+  page(url: string): DocsFile {
+    return { contentType: 'text/html; charset=utf-8', content: pageText(/^[^?]*\/(\?|$)/.test(url) ? '' : 'docs/') };
   }
 
   /** Null when there is no such file. */

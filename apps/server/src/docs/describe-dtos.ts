@@ -1,6 +1,7 @@
 import { ApiProperty } from '@nestjs/swagger';
 import { getMetadataStorage } from 'class-validator';
 import * as contracts from '@latchkey/contracts';
+import { FIELD_DESCRIPTIONS, NESTED_FIELDS } from './request-fields.js';
 
 type DtoClass = new () => object;
 
@@ -14,18 +15,17 @@ const ANY_JSON = {
     { type: 'object', additionalProperties: true, nullable: true },
   ],
 };
-const LIST_OF_OBJECTS = { type: 'array', items: { type: 'object', additionalProperties: true } };
 
 /** What a validation rule says about a property, in the words of OpenAPI. */
 function schemaOf(
   rules: readonly { readonly name?: string; readonly constraints?: unknown; readonly each?: boolean }[],
 ): object {
-  let type: 'string' | 'integer' | null = null;
+  let type: 'string' | 'integer' | 'boolean' | null = null;
   const limits: Record<string, unknown> = {};
   for (const { name, constraints } of rules) {
     const first: unknown = Array.isArray(constraints) ? constraints[0] : undefined;
-    if (name === 'isArray') return LIST_OF_OBJECTS;
-    if (name === 'isInt') type = 'integer';
+    if (name === 'isBoolean') type = 'boolean';
+    else if (name === 'isInt') type = 'integer';
     else if (name === 'isString' || name === 'matches' || name === 'isIn') type = 'string';
     if (name === 'min') limits['minimum'] = first;
     if (name === 'max') limits['maximum'] = first;
@@ -33,8 +33,11 @@ function schemaOf(
     if (name === 'isIn') limits['enum'] = first;
     if (name === 'matches' && first instanceof RegExp) limits['pattern'] = first.source;
   }
-  if (rules.some(({ each }) => each) && type !== null) return { type: 'array', items: { ...limits, type } };
-  return type === null ? ANY_JSON : { ...limits, type };
+  if (type === 'integer') limits['format'] = 'int64';
+  const schema = type === null ? ANY_JSON : { ...limits, type };
+  return rules.some(({ each, name }) => each === true || name === 'isArray')
+    ? { type: 'array', items: schema }
+    : schema;
 }
 
 const isDtoClass = (value: unknown): value is DtoClass =>
@@ -49,7 +52,9 @@ export function describeDtos(): void {
       const required = !own.some(({ type }) => type === 'conditionalValidation');
       // The prototype of a class is an object; its declared type is `any`.
       const prototype = dto.prototype as object;
-      ApiProperty({ ...schemaOf(own), required })(prototype, property);
+      const description = FIELD_DESCRIPTIONS[`${dto.name}.${property}`] ?? FIELD_DESCRIPTIONS[property];
+      const schema = NESTED_FIELDS[property] ?? schemaOf(own);
+      ApiProperty({ ...schema, required, ...(description === undefined ? {} : { description }) })(prototype, property);
     }
   }
 }

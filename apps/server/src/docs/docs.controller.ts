@@ -9,7 +9,7 @@ export class DocsController {
 
   @Get()
   page(@Res() response: ServerResponse): void {
-    send(response, this.docs.page());
+    send(response, this.docs.page(response.req.url ?? ''));
   }
 
   @Get(':file')

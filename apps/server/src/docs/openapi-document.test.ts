@@ -45,18 +45,18 @@ describe('the description of the HTTP interface', () => {
       required: true,
       content: { 'application/json': { schema: { $ref: '#/components/schemas/TxnBody' } } },
     });
-    const list = { type: 'array', items: { type: 'object' } };
+    const listOf = (id: string): object => ({ type: 'array', items: { $ref: `#/components/schemas/${id}` } });
     expect(document.components.schemas['TxnBody']?.properties).toMatchObject({
-      compare: list,
-      success: list,
-      failure: list,
+      compare: listOf('TxnComparison'),
+      success: listOf('TxnOperation'),
+      failure: listOf('TxnOperation'),
     });
   });
 
   it('allows any JSON where any is taken, not only objects', () => {
     const { PutConfigBody, AcquireLockBody } = document.components.schemas;
     expect(PutConfigBody?.properties['value']).toEqual(ANY_JSON);
-    expect(AcquireLockBody?.properties['owner']).toEqual(ANY_JSON);
+    expect(AcquireLockBody?.properties['owner']).toMatchObject(ANY_JSON);
   });
 
   it('lists schemas and elections', () => {

@@ -1,0 +1,126 @@
+import * as z from 'zod';
+import { named, type OperationGroup } from './operation.js';
+import { revision } from './shared-schemas.js';
+
+const leaderId = z.string().nullable();
+const Member = named(
+  'Member',
+  z.object({ id: z.string(), peerUrl: z.string(), role: z.enum(['voter', 'learner']), connected: z.boolean() }),
+);
+const Members = named(
+  'Members',
+  z.object({ leaderId, lastLogIndex: z.int(), members: z.array(Member.extend({ matchIndex: z.int().nullable() })) }),
+);
+
+const Versions = z.object({
+  clusterVersion: z.int().describe('The replicated version that decides which features are on.'),
+  supportedClusterVersion: z.int(),
+  laggingMembers: z.array(z.string()).describe('Members that hold the cluster version back.'),
+});
+
+const Status = named(
+  'Status',
+  z.object({
+    clusterId: z.string(),
+    historyId: z.string().nullable().describe('Changes when the cluster is recreated or restored.'),
+    nodeId: z.string(),
+    role: z.enum(['leader', 'follower', 'candidate', 'learner']),
+    term: z.int(),
+    leaderId,
+    commitIndex: z.int(),
+    appliedIndex: z.int(),
+    firstLogIndex: z.int(),
+    lastLogIndex: z.int(),
+    checkpointIndex: z.int(),
+    revision,
+    stateHash: z.string(),
+    members: z.array(Member),
+    version: z.string(),
+    ...Versions.shape,
+    phase: z.string().describe('`running` while the node takes part in the cluster.'),
+    rejoining: z.string().nullable().describe('Why the node has discarded its state, if it has.'),
+    storeTrouble: z.string().nullable(),
+    quota: z.object({
+      state: z.enum(['ok', 'warning', 'exceeded']),
+      quotaBytes: z.int().describe('0: unlimited.'),
+      dataBytes: z.int(),
+      keyCount: z.int(),
+    }),
+  }),
+);
+
+const DiskLatency = z
+  .object({ writes: z.int(), slowWrites: z.int(), meanMs: z.number(), maxMs: z.number() })
+  .describe('Log writes of the last five minutes.');
+const MemberHealth = named(
+  'MemberHealth',
+  Member.extend({
+    reachable: z.boolean(),
+    version: z.string().nullable(),
+    lagEntries: z.int().nullable().describe('Committed log entries that the member lacks.'),
+    roundTripMs: z.number().nullable(),
+    clockOffsetMs: z.number().nullable().describe("The member's wall clock minus that of the responding node."),
+    report: z.object({ status: Status, notReady: z.string().nullable(), disk: DiskLatency }).nullable(),
+  }),
+);
+
+export const CLUSTER: OperationGroup = {
+  tag: 'Cluster',
+  description: 'Health, membership and backups.',
+  operations: {
+    'GET /healthz': {
+      id: 'getHealth',
+      summary: 'Check that the process runs',
+      isPublic: true,
+      response: z.object({ status: z.literal('ok') }),
+    },
+    'GET /readyz': {
+      id: 'getReadiness',
+      summary: 'Check that the node has a leader and has caught up',
+      isPublic: true,
+      response: z.object({ status: z.literal('ready'), versionSkew: Versions.optional() }),
+    },
+    'GET /metrics': { id: 'getMetrics', summary: 'Read the Prometheus metrics', mediaTypes: ['text/plain'] },
+    'GET /v1/status': { id: 'getStatus', summary: 'Read the status of this node', response: Status },
+    'GET /v1/cluster': {
+      id: 'getClusterHealth',
+      summary: 'Probe every member',
+      response: z.object({ nodeId: z.string(), leaderId, members: z.array(MemberHealth) }),
+    },
+    'GET /v1/members': { id: 'listMembers', summary: 'List members', response: Members },
+    'POST /v1/members': { id: 'addMember', summary: 'Add a learner', response: Members },
+    'POST /v1/members/{id}/promote': {
+      id: 'promoteMember',
+      summary: 'Make a learner a voter',
+      response: Members,
+      errors: ['NOT_FOUND'],
+    },
+    'DELETE /v1/members/{id}': {
+      id: 'removeMember',
+      summary: 'Remove a member',
+      response: Members,
+      errors: ['NOT_FOUND'],
+    },
+    'POST /v1/leadership/transfer': {
+      id: 'transferLeadership',
+      summary: 'Transfer leadership',
+      response: z.object({ leaderId: z.string() }),
+    },
+    'GET /v1/backup': { id: 'downloadBackup', summary: 'Download a backup', mediaTypes: ['application/octet-stream'] },
+  },
+};
+
+export const DOCUMENTATION: OperationGroup = {
+  tag: 'Documentation',
+  description: 'This document and its viewer.',
+  operations: {
+    'GET /docs': { id: 'getDocsPage', summary: 'Open Swagger UI', isPublic: true, mediaTypes: ['text/html'] },
+    'GET /docs/{file}': {
+      id: 'getDocsFile',
+      summary: 'Download openapi.json or a file of Swagger UI',
+      isPublic: true,
+      mediaTypes: ['application/json', 'text/css', 'text/javascript', 'image/png'],
+      errors: ['NOT_FOUND'],
+    },
+  },
+};
