@@ -2,6 +2,7 @@ import type { Key, LeaseId, Revision } from './ids.js';
 import type { KeyRange } from './mvcc/key-range.js';
 import type { ConfigCommand } from './config/config-commands.js';
 import type { LockCommand } from './locks/lock-commands.js';
+import type { AuthCommand } from './auth/auth-commands.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
 export type QueueSpace = 'locks' | 'elections';
@@ -62,6 +63,7 @@ export type Command =
   | TransactionOperation
   | ConfigCommand
   | LockCommand
+  | AuthCommand
   /** Refused as LEASE_EXISTS when the id is or was taken: whoever repeats its own grant sees that it worked, if it lives still. */
   | { readonly type: 'leaseGrant'; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly type: 'leaseRevoke'; readonly leaseId: LeaseId }
@@ -108,8 +110,11 @@ export type Command =
   /** Forget history below `revision`; the versions that are current at it stay readable. */
   | { readonly type: 'compact'; readonly revision: Revision };
 
-/** Who sent a command, for exactly-once effect. */
-export type CommandOrigin =
+/** Who sent a command. `credential` needs cluster version 5. */
+export type CommandOrigin = RetryIdentity & { readonly credential?: string };
+
+/** How a repeated command is recognised, for exactly-once effect. */
+type RetryIdentity =
   /** Not repeated by anybody. */
   | { readonly type: 'none' }
   /**

@@ -80,3 +80,21 @@ export { valueOfHold } from './locks/hold.js';
 export { DEFAULT_CALLER, type LockEnterCommand } from './locks/lock-commands.js';
 export { queueKey, type QueuePlace } from './locks/queue-key.js';
 export { isSecretValue, overwrittenSecret, SECRET_MARKER } from './config/secret-values.js';
+export {
+  ADMIN_ROLE,
+  CERTIFICATE_PREFIX,
+  CLUSTER_IDENTITY,
+  MAX_CREDENTIALS,
+  MAX_GRANTS_PER_ROLE,
+  MAX_ROLES,
+  TOKEN_PREFIX,
+  tokenIdOf,
+  type AuthCommand,
+  type IssueCommand,
+  type RoleCommand,
+  type StoredCredential,
+  type StoredGrant,
+} from './auth/auth-commands.js';
+export type { Actor, AuthReader } from './auth/auth-state.js';
+export { needsOfCommand } from './auth/command-needs.js';
+export { ADMIN_ONLY, leaseNeed, meets, queueNeed, type Need } from './auth/needs.js';

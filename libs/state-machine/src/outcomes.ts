@@ -40,6 +40,13 @@ export type RefusalCode =
   | 'SCHEMA_CHANGED'
   /** The node computed the command from a state that has changed since. */
   | 'BASIS_CHANGED'
+  | 'UNAUTHENTICATED'
+  | 'PERMISSION_DENIED'
+  /** These four refuse a change of roles or credentials. */
+  | 'AUTH_NOT_FOUND'
+  | 'AUTH_EXISTS'
+  | 'AUTH_FULL'
+  | 'LAST_ADMIN'
   /** The batch could not be decoded (then it has this one outcome), or a command contradicts itself. */
   | 'MALFORMED';
 

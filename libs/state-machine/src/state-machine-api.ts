@@ -9,6 +9,7 @@ import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
 import type { LockTerms } from './locks/lock-commands.js';
 import type { LockHistoryReader } from './locks/lock-history.js';
+import type { AuthReader } from './auth/auth-state.js';
 
 /** Everything one log entry did. */
 export type ApplyResult = {
@@ -86,6 +87,7 @@ export interface StateReader {
   readonly stateHash: string;
   readonly configHistory: ConfigHistoryReader;
   readonly configSchemas: ConfigSchemasReader;
+  readonly auth: AuthReader;
   readonly lockHistory: LockHistoryReader;
   get(key: Key): KeyRecord | null;
   /** Refused as COMPACTED or FUTURE_REVISION when `revision` cannot be read. */

@@ -29,12 +29,13 @@ import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
 import type { LockHistoryReader } from './locks/lock-history.js';
 import { termsOf } from './locks/queue.js';
+import type { AuthReader } from './auth/auth-state.js';
 
 /** Where an entry stands in the log. */
 export type EntryMeta = {
   readonly index: number;
   readonly term: number;
-  /** Leader's wall clock, ms since 1970; kept for display, never looked at. */
+  /** Leader's wall clock, ms since 1970; shown to users, and decides whether a token has expired. */
   readonly proposedAtMs: number;
 };
 
@@ -119,6 +120,8 @@ export class StateMachine implements StateReader {
   ): ApplyResult {
     this.tidy();
     this.advance(index, term);
+    const { auth } = this.#state;
+    const credential = batch?.origin.credential ?? '';
     const context: ApplyContext = {
       state: this.#state,
       behaviour: this.#state.cluster.behaviourFor(behaviour),
@@ -129,6 +132,8 @@ export class StateMachine implements StateReader {
       evictions: [],
       session: batch?.origin.type === 'session' ? batch.origin.leaseId : null,
       leaseChanges: [],
+      credential,
+      actor: auth.isEnabled ? auth.actor(credential, proposedAtMs) : null,
     };
     const outcomes = batch === null ? [refusal('MALFORMED')] : executeBatch(context, batch);
     this.#isUntidy = true;
@@ -215,6 +220,10 @@ export class StateMachine implements StateReader {
 
   get configSchemas(): ConfigSchemasReader {
     return this.#state.configSchemas;
+  }
+
+  get auth(): AuthReader {
+    return this.#state.auth;
   }
 
   get lockHistory(): LockHistoryReader {

@@ -1,6 +1,9 @@
 import { errorBody, type ErrorBody, type ErrorCode } from '@latchkey/contracts';
 import { ReplicaError } from '@latchkey/replica';
 import {
+  MAX_CREDENTIALS,
+  MAX_GRANTS_PER_ROLE,
+  MAX_ROLES,
   MAX_LEASES,
   MAX_READ_BYTES,
   MAX_READ_RECORDS,
@@ -72,6 +75,13 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   SCHEMA_VIOLATION: 'refused by the schema',
   SCHEMA_CHANGED: 'the schemas kept changing while the write was validated; nothing was written, retry later',
   BASIS_CHANGED: 'the settings changed meanwhile; nothing was written, retry later',
+  UNAUTHENTICATED: 'the credentials were missing, revoked or expired when the write was ordered',
+  PERMISSION_DENIED: 'the identity lacked a permission, or did not own the lease, when the write was ordered',
+  AUTH_NOT_FOUND: 'no such role, grant, token or certificate subject',
+  AUTH_EXISTS: 'authentication is already enabled',
+  AUTH_FULL: `the limit is ${MAX_CREDENTIALS} tokens and certificate subjects, ${MAX_ROLES} roles, and ${MAX_GRANTS_PER_ROLE} grants per role; remove some first`,
+  LAST_ADMIN:
+    'this would remove the last administrator, or the last one that does not expire; create another admin token first, or force the change',
   MALFORMED: 'the command is inconsistent or could not be decoded',
 };
 
@@ -90,6 +100,10 @@ const WIRE_CODES: Readonly<Partial<Record<RefusalCode, ErrorCode>>> = {
   ANSWER_FORGOTTEN: 'OUTCOME_UNKNOWN',
   SCHEMA_CHANGED: 'OVERLOADED',
   BASIS_CHANGED: 'OVERLOADED',
+  AUTH_NOT_FOUND: 'NOT_FOUND',
+  AUTH_EXISTS: 'CONFLICT',
+  AUTH_FULL: 'CONFLICT',
+  LAST_ADMIN: 'CONFLICT',
   MALFORMED: 'INVALID_ARGUMENT',
 };
 

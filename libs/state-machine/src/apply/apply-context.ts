@@ -15,6 +15,8 @@ import { holdOf, type EndReason } from '../locks/hold.js';
 import { LockHistory } from '../locks/lock-history.js';
 import type { QueueMember } from '../locks/queue.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
+import { CLUSTER_IDENTITY } from '../auth/auth-commands.js';
+import { AuthState, type Actor } from '../auth/auth-state.js';
 
 /** Everything that is replicated, by section. */
 export type ReplicatedState = {
@@ -27,6 +29,7 @@ export type ReplicatedState = {
   readonly cluster: ClusterSettings;
   readonly configHistory: ConfigHistory;
   readonly configSchemas: ConfigSchemas;
+  readonly auth: AuthState;
   readonly hash: StateHash;
 };
 
@@ -41,6 +44,7 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
   cluster: new ClusterSettings(),
   configHistory: new ConfigHistory(),
   configSchemas: new ConfigSchemas(),
+  auth: new AuthState(),
   hash: new StateHash(),
 });
 
@@ -57,6 +61,10 @@ export type ApplyContext = {
   /** The session that sent the entry. */
   readonly session: LeaseId | null;
   readonly leaseChanges: LeaseChange[];
+  /** Of the entry; empty if it has none. */
+  readonly credential: string;
+  /** Null while authentication is off, or if the credential is not valid. */
+  actor: Actor | null;
 };
 
 /**
@@ -69,6 +77,7 @@ export function commitRevision(context: ApplyContext, note: ChangeNote = NO_NOTE
   const written = keySpace.commit(context.proposedAtMs);
   if (written === null) return;
   context.revisions.push(written);
+  const signed = context.actor === null ? note : { author: context.actor.identity, comment: note.comment };
   for (const event of written.events) {
     const leaseId = event.type === 'put' ? event.record.leaseId : null;
     const previousLeaseId = event.previous === null ? null : event.previous.leaseId;
@@ -79,7 +88,7 @@ export function commitRevision(context: ApplyContext, note: ChangeNote = NO_NOTE
     hash.mixEvent(event);
     const ended = queues.follow(event);
     if (ended !== null) endHold(context, ended, written, reason);
-    if (context.behaviour >= BEHAVIOURS.clusterVersion) configHistory.follow(event, written, note);
+    if (context.behaviour >= BEHAVIOURS.clusterVersion) configHistory.follow(event, written, signed);
   }
   for (const grant of queues.settle(context.behaviour >= BEHAVIOURS.clusterVersion ? written : null)) {
     context.grants.push(grant);
@@ -108,4 +117,14 @@ export function changeLease(context: ApplyContext, change: LeaseChange): void {
   context.state.hash.mixText(change.leaseId);
   if (change.type === 'granted') context.state.hash.mixNumber(change.ttlMs);
   if (change.type === 'checkpointed') context.state.hash.mixNumber(change.remainingTtlMs);
+  if (!context.state.auth.isEnabled) return;
+  if (change.type === 'granted') ownLease(context, change.leaseId);
+  if (change.type === 'ended') context.state.auth.endLease(change.leaseId);
+}
+
+/** The lease of a lock delay has no actor. It belongs to the cluster, so that a waiter cannot revoke it. */
+export function ownLease({ state, actor }: ApplyContext, leaseId: LeaseId): void {
+  const identity = actor?.identity ?? CLUSTER_IDENTITY;
+  state.auth.ownLease(leaseId, identity);
+  state.hash.mixText(identity);
 }

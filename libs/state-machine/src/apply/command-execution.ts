@@ -17,10 +17,16 @@ import { executeConfigChange, executeHistoryCut } from '../config/config-change.
 import { enforceSchemas, executeConfigSchema } from '../config/schema-guard.js';
 import { executeLockEnter } from '../locks/lock-enter.js';
 import { protectSecrets } from '../config/secret-values.js';
+import { executeAudited } from '../auth/audit-trail.js';
+import { executeAuthCommand } from '../auth/auth-changes.js';
 
 /** Executes one command: it takes effect as a whole, under at most one revision, or is refused. */
 export function executeCommand(context: ApplyContext, command: Command): Outcome {
-  return protectSecrets(context, command) ?? enforceSchemas(context.state, command) ?? dispatch(context, command);
+  return (
+    protectSecrets(context, command) ??
+    enforceSchemas(context.state, command) ??
+    (context.actor === null ? dispatch(context, command) : executeAudited(context, command, dispatch))
+  );
 }
 
 function dispatch(context: ApplyContext, command: Command): Outcome {
@@ -52,6 +58,11 @@ function dispatch(context: ApplyContext, command: Command): Outcome {
       return executeQueueEvict(context, command);
     case 'clusterUpdate':
       return executeClusterUpdate(context, command);
+    case 'authIssue':
+    case 'authRevoke':
+    case 'authRole':
+    case 'auditNote':
+      return executeAuthCommand(context, command);
     case 'compact':
       return executeCompact(context, command);
     case 'schemaChecked':

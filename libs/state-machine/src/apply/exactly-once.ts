@@ -9,6 +9,7 @@ import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { StateHash } from '../state-hash.js';
 import { asRequested, isProvisional } from '../config/repeated-requests.js';
+import { recalledFor, refuseCommand, refuseSession } from '../auth/authorize.js';
 
 type SessionOrigin = Extract<CommandOrigin, { readonly type: 'session' }>;
 
@@ -17,13 +18,13 @@ export function executeBatch(context: ApplyContext, batch: CommandBatch): Outcom
   const { origin, commands } = batch;
   switch (origin.type) {
     case 'none':
-      return commands.map((command) => executeCommand(context, command));
+      return commands.map((command) => refuseCommand(context, command) ?? executeCommand(context, command));
     case 'session':
       return executeForSession(context, origin, commands);
     case 'idempotencyKey': {
       const [command, ...others] = commands;
       if (command === undefined || others.length > 0) return [refusal('MALFORMED')];
-      return [executeWithKey(context, origin.idempotencyKey, command)];
+      return [refuseCommand(context, command) ?? executeWithKey(context, origin.idempotencyKey, command)];
     }
     default:
       return assertNever(origin);
@@ -34,6 +35,8 @@ function executeForSession(context: ApplyContext, origin: SessionOrigin, command
   const { leases, sessions, hash } = context.state;
   const { leaseId, acknowledgedThrough, sequences } = origin;
   if (sequences.length !== commands.length) return [refusal('MALFORMED')];
+  const denied = refuseSession(context, leaseId);
+  if (denied !== null) return commands.map(() => denied);
   if (leases.has(leaseId) && sessions.acknowledge(leaseId, acknowledgedThrough)) {
     hash.mixText(leaseId);
     hash.mixNumber(acknowledgedThrough);
@@ -51,7 +54,9 @@ function executeOnce(
   if (!leases.has(leaseId)) return refusal('SESSION_NOT_FOUND');
   const remembered = sessions.recall(leaseId, sequence);
   if (remembered === 'acknowledged') return refusal('SEQUENCE_ACKNOWLEDGED');
-  if (remembered !== null) return remembered;
+  if (remembered !== null) return recalledFor(context, remembered);
+  const denied = refuseCommand(context, command);
+  if (denied !== null) return denied;
   // Not remembered itself: the same sequence may be tried again once answers were acknowledged.
   if (sessions.isFull(leaseId)) return refusal('TOO_MANY');
   const outcome = executeCommand(context, command);
@@ -65,9 +70,13 @@ function executeOnce(
   return outcome;
 }
 
-function executeWithKey(context: ApplyContext, idempotencyKey: string, command: Command): Outcome {
+function executeWithKey(context: ApplyContext, clientKey: string, command: Command): Outcome {
   const { idempotencyKeys, hash } = context.state;
   const commandHash = hashCommand(asRequested(command));
+  // Each identity has its own keys, but a retry must still find an attempt made before authentication was enabled.
+  const { actor } = context;
+  const isShared = actor === null || idempotencyKeys.recall(clientKey)?.commandHash === commandHash;
+  const idempotencyKey = isShared ? clientKey : `${actor.identity}\n${clientKey}`;
   const remembered = idempotencyKeys.recall(idempotencyKey);
   if (remembered !== null) {
     return remembered.commandHash === commandHash ? remembered.outcome : refusal('IDEMPOTENCY_KEY_REUSED');

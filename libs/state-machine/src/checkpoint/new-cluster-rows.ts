@@ -86,6 +86,11 @@ export class NewClusterRows {
       case SECTIONS.versions:
         if (!this.#attached.has(attachmentOf(row).key)) taken.push(row);
         return;
+      case SECTIONS.authMarks:
+      case SECTIONS.credentials:
+      case SECTIONS.roles:
+      case SECTIONS.administrationAudit:
+      case SECTIONS.dataAudit:
       case SECTIONS.lockHolds:
       case SECTIONS.idempotencyKeys:
         taken.push(row);
@@ -96,6 +101,7 @@ export class NewClusterRows {
       case SECTIONS.configSchemas:
         taken.push(withoutHistoryId(row));
         return;
+      case SECTIONS.leaseOwners:
       case SECTIONS.lockEntries:
       case SECTIONS.sessions:
       case SECTIONS.sessionOutcomes:

@@ -21,11 +21,13 @@ import {
 import { StateHash } from '../state-hash.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { decodeVersionRow } from '../rows/version-rows.js';
+import { MAX_AUTH_TEXT_BYTES } from '../auth/auth-codec.js';
 
 /** Take a millisecond or two. */
 const ATTACHED_PER_STEP = 2_048;
 const COMMAND_HASH_LENGTH = { minLength: 16, maxLength: 16 };
-const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_IDEMPOTENCY_KEY_LENGTH };
+/** With authentication, a stored key starts with its identity and a separator. */
+const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_AUTH_TEXT_BYTES + 1 + MAX_IDEMPOTENCY_KEY_LENGTH };
 
 /** Builds a state from the rows after the meta row, in the order of the sections. */
 export class StateBuilder {
@@ -75,6 +77,13 @@ export class StateBuilder {
         return this.#state.configHistory.restore(row);
       case SECTIONS.configSchemas:
         return this.#state.configSchemas.restore(row);
+      case SECTIONS.authMarks:
+      case SECTIONS.credentials:
+      case SECTIONS.roles:
+      case SECTIONS.administrationAudit:
+      case SECTIONS.dataAudit:
+      case SECTIONS.leaseOwners:
+        return this.#state.auth.restore(row);
       default:
         return checkRows(false, `a row of the unknown section ${section ?? 'without a key'}`);
     }

@@ -36,6 +36,7 @@ type CapturedChanges = {
   readonly lockHistory: Iterable<StateRowChange>;
   readonly configHistory: Iterable<StateRowChange>;
   readonly configSchemas: readonly StateRowChange[];
+  readonly auth: Iterable<StateRowChange>;
   readonly cluster: readonly StateRowChange[];
 };
 
@@ -56,6 +57,7 @@ export function takeStateChanges(state: ReplicatedState, position: AppliedPositi
     lockHistory: state.lockHistory.takeChanges(),
     configHistory: state.configHistory.takeChanges(),
     configSchemas: state.configSchemas.takeChanges(),
+    auth: state.auth.takeChanges(),
     cluster: state.cluster.takeChanges(),
   };
   return {
@@ -89,6 +91,7 @@ function* rowsOf(changes: CapturedChanges, versions: TakenVersions): IterableIte
   yield* changes.lockHistory;
   yield* changes.configHistory;
   yield* changes.configSchemas;
+  yield* changes.auth;
 }
 
 function* leaseRows({ leases, ended, forgotten }: LeaseChanges): IterableIterator<StateRowChange> {

@@ -3,15 +3,16 @@ import { ByteCounter, ByteWriter, type ByteSink } from './byte-sink.js';
 import { ByteSource, MalformedCommandBatch } from './byte-source.js';
 import { decodeCommand } from './command-decoder.js';
 import { encodeCommand } from './command-encoder.js';
-import { ORIGIN_TYPES } from './command-wire.js';
+import { CREDENTIAL_TAG, ORIGIN_TYPES } from './command-wire.js';
 import type { Command, CommandBatch, CommandOrigin } from '../commands.js';
 import { assertNever, invariant } from '../invariant.js';
 import { MAX_IDEMPOTENCY_KEY_LENGTH } from '../limits.js';
+import { TEXT } from '../auth/auth-codec.js';
 
 const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_IDEMPOTENCY_KEY_LENGTH };
 
 /**
- * The bytes of a log entry: behaviour number, origin, number of commands, commands; for a session each command after its
+ * The bytes of a log entry: behaviour number, credential if any, origin, number of commands, commands; for a session each command after its
  * sequence. There is one encoding of a batch. Sized first, then written into one allocation.
  * @throws StateInvariantViolation for what no edge may let through: a number that is not whole, negative or above 2^53,
  *   a character above 255 in a key, name or idempotency key, a wrong number of sequences. Lengths are not checked here:
@@ -41,14 +42,20 @@ export function decodeCommandBatch(bytes: Uint8Array): CommandBatch {
   const source = new ByteSource(bytes);
   behaviourOf(bytes);
   source.byte();
-  const originType = ORIGIN_TYPES[source.byte()];
+  const tag = source.byte();
+  const credential = tag === CREDENTIAL_TAG ? TEXT.decode(source) : null;
+  const originType = ORIGIN_TYPES[credential === null ? tag : source.byte()];
   const batch = decodeBatch(source, originType);
   if (source.remaining > 0) throw new MalformedCommandBatch(`${source.remaining} bytes too many`);
-  return batch;
+  return credential === null ? batch : { origin: { ...batch.origin, credential }, commands: batch.commands };
 }
 
 function encodeBatch(sink: ByteSink, { origin, commands }: CommandBatch, behaviour: Behaviour): void {
   sink.byte(behaviour);
+  if (origin.credential !== undefined) {
+    sink.byte(CREDENTIAL_TAG);
+    sink.text(origin.credential);
+  }
   sink.byte(ORIGIN_TYPES.indexOf(origin.type));
   switch (origin.type) {
     case 'none':

@@ -17,6 +17,7 @@ import { MAX_KEY_BYTES } from '../limits.js';
 import { decodeConfigChange, decodeConfigCommand } from '../config/config-codec.js';
 import type { ValueCommand } from '../config/config-commands.js';
 import { decodeLockCommand } from '../locks/lock-codec.js';
+import { decodeAuthCommand } from '../auth/auth-codec.js';
 
 const KEY_LENGTH = { minLength: 1, maxLength: MAX_KEY_BYTES };
 /** The bound right after the longest key is one byte longer. */
@@ -67,6 +68,11 @@ export function decodeCommand(source: ByteSource): Command {
       return { type, space: decodeSpace(source), name: source.text(KEY_LENGTH) };
     case 'clusterUpdate':
       return { type, version: source.varint(), quotaBytes: source.varint() };
+    case 'authIssue':
+    case 'authRevoke':
+    case 'authRole':
+    case 'auditNote':
+      return decodeAuthCommand(source, type);
     case 'compact':
       return { type, revision: revision(source.varint()) };
     case 'configChange':

@@ -21,6 +21,7 @@ import { assertNever } from '../invariant.js';
 import { isSingleKey, type KeyRange } from '../mvcc/key-range.js';
 import { encodeConfigCommand } from '../config/config-codec.js';
 import { encodeLockCommand } from '../locks/lock-codec.js';
+import { encodeAuthCommand } from '../auth/auth-codec.js';
 
 /** Writes one command: its type, then its parts. */
 export function encodeCommand(sink: ByteSink, command: Command | Operation): void {
@@ -66,6 +67,11 @@ export function encodeCommand(sink: ByteSink, command: Command | Operation): voi
     case 'clusterUpdate':
       sink.varint(command.version);
       return sink.varint(command.quotaBytes);
+    case 'authIssue':
+    case 'authRevoke':
+    case 'authRole':
+    case 'auditNote':
+      return encodeAuthCommand(sink, command);
     case 'compact':
       return sink.varint(command.revision);
     case 'configChange':

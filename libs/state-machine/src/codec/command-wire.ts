@@ -2,6 +2,8 @@ import type { Command, Comparison, CommandOrigin, Operation, QueueSpace } from '
 
 /** Numbers of the batch encoding. They stand in logs: never changed, never given twice. */
 export const ORIGIN_TYPES = ['none', 'session', 'idempotencyKey'] as const satisfies readonly CommandOrigin['type'][];
+/** In place of an origin type: a credential follows, and then the origin type. */
+export const CREDENTIAL_TAG = 64;
 
 export const COMMAND_TAGS = {
   put: 0,
@@ -26,6 +28,10 @@ export const COMMAND_TAGS = {
   configSchema: 50,
   configPurge: 51,
   configRetention: 52,
+  authIssue: 64,
+  authRevoke: 65,
+  authRole: 66,
+  auditNote: 67,
 } as const satisfies Record<(Command | Operation)['type'], number>;
 
 /** The inverse of `COMMAND_TAGS`; unused tags are holes. */

@@ -45,4 +45,10 @@ export const REFUSAL_CODES = {
   SCHEMA_VIOLATION: 48,
   SCHEMA_CHANGED: 49,
   BASIS_CHANGED: 50,
+  UNAUTHENTICATED: 64,
+  PERMISSION_DENIED: 65,
+  AUTH_NOT_FOUND: 66,
+  AUTH_EXISTS: 67,
+  AUTH_FULL: 68,
+  LAST_ADMIN: 69,
 } as const satisfies Record<RefusalCode, number>;

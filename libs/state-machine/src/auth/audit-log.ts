@@ -1,0 +1,72 @@
+import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
+import { NOTE, TEXT, type Codec } from './auth-codec.js';
+import type { AuditNote } from './auth-commands.js';
+import { RowTable } from './row-table.js';
+
+/** Kept of each kind. */
+export const MAX_AUDIT_ENTRIES = 5_000;
+
+/** Each kind has its own bound, so that a client that writes settings cannot push out the record of a token or a backup. */
+export type AuditKind = 'administration' | 'data';
+
+export type StoredAuditEntry = AuditNote & {
+  readonly id: number;
+  readonly atMs: number;
+  readonly revision: number;
+  readonly identity: string;
+  /** Empty unless the caller used a token. */
+  readonly tokenId: string;
+};
+
+const ID_DIGITS = 16;
+
+const ENTRY: Codec<StoredAuditEntry> = {
+  encode: (sink, entry) => {
+    for (const number of [entry.id, entry.atMs, entry.revision]) sink.varint(number);
+    sink.text(entry.identity);
+    sink.text(entry.tokenId);
+    NOTE.encode(sink, entry);
+  },
+  decode: (source) => ({
+    id: source.varint(),
+    atMs: source.varint(),
+    revision: source.varint(),
+    identity: TEXT.decode(source),
+    tokenId: TEXT.decode(source),
+    ...NOTE.decode(source),
+  }),
+};
+
+/** The most recent audited actions. */
+export class AuditLog {
+  readonly #tables: Readonly<Record<AuditKind, RowTable<StoredAuditEntry>>> = {
+    administration: new RowTable(SECTIONS.administrationAudit, ENTRY),
+    data: new RowTable(SECTIONS.dataAudit, ENTRY),
+  };
+  #lastId = 0;
+
+  add(kind: AuditKind, entry: Omit<StoredAuditEntry, 'id'>): void {
+    const table = this.#tables[kind];
+    this.#lastId += 1;
+    // Padded, so that a restore inserts the oldest first.
+    table.set(String(this.#lastId).padStart(ID_DIGITS, '0'), { id: this.#lastId, ...entry });
+    const [oldest] = table.all.keys();
+    if (oldest !== undefined && table.all.size > MAX_AUDIT_ENTRIES) table.delete(oldest);
+  }
+
+  /** Newest first. */
+  entries(): readonly StoredAuditEntry[] {
+    return Object.values(this.#tables)
+      .flatMap(({ all }) => [...all.values()])
+      .sort((a, b) => b.id - a.id);
+  }
+
+  takeChanges(): readonly (() => StateRowChange)[] {
+    return Object.values(this.#tables).flatMap((table) => table.takeChanges());
+  }
+
+  restore(row: StateRow): void {
+    const { id } = this.#tables[row.key[0] === SECTIONS.dataAudit ? 'data' : 'administration'].restore(row);
+    this.#lastId = Math.max(this.#lastId, id);
+  }
+}

@@ -1,0 +1,132 @@
+import type { ApplyContext } from '../apply/apply-context.js';
+import { rowValue } from '../config/config-rows.js';
+import type { Outcome, RefusalCode } from '../outcomes.js';
+import { refusal } from '../refusal.js';
+import { audit, listed } from './audit-trail.js';
+import { encodeAuthCommand } from './auth-codec.js';
+import {
+  ADMIN_ROLE,
+  CERTIFICATE_PREFIX,
+  MAX_CREDENTIALS,
+  MAX_GRANTS_PER_ROLE,
+  MAX_ROLES,
+  tokenIdOf,
+  type AuditNote,
+  type AuthCommand,
+  type IssueCommand,
+  type RevokeCommand,
+  type RoleCommand,
+  type StoredGrant,
+} from './auth-commands.js';
+import { isExpired } from './auth-state.js';
+import { losesLastAdmin } from './last-admin.js';
+
+/** What was done, or why nothing was. */
+type Result = AuditNote | RefusalCode;
+
+/** Ignores the quota: an operator must be able to log in and to revoke in a full cluster. */
+export function executeAuthCommand(context: ApplyContext, command: AuthCommand): Outcome {
+  const { auth, hash, keySpace } = context.state;
+  const result = command.type === 'auditNote' ? command : change(context, command);
+  if (typeof result === 'string') return refusal(result);
+  hash.mixBytes(rowValue((sink) => encodeAuthCommand(sink, command)));
+  if (command.type !== 'auditNote') auth.changed();
+  audit(context, 'administration', result);
+  // For the remaining commands of this entry.
+  context.actor = auth.isEnabled ? auth.actor(context.credential, context.proposedAtMs) : null;
+  return { type: 'clusterUpdated', revision: keySpace.revision };
+}
+
+function change(context: ApplyContext, command: IssueCommand | RevokeCommand | RoleCommand): Result {
+  if (command.type === 'authIssue') return issue(context, command);
+  return command.type === 'authRevoke' ? revoke(context, command) : changeRole(context, command);
+}
+
+function issue(context: ApplyContext, command: IssueCommand): Result {
+  const { auth } = context.state;
+  const { reason, credential, identity, roles, ttlMs, node } = command;
+  const enables = reason === 'enable' || reason === 'bootstrap';
+  if (enables ? auth.isEnabled : auth.isSpent(credential)) return 'AUTH_EXISTS';
+  if (roles.some((role) => auth.grantsOf(role) === undefined)) return 'AUTH_NOT_FOUND';
+  const createdAtMs = Math.floor(context.proposedAtMs);
+  const stored = { identity, roles, createdAtMs, expiresAtMs: ttlMs === 0 ? 0 : createdAtMs + ttlMs };
+  if (!Number.isSafeInteger(stored.expiresAtMs)) return 'MALFORMED';
+  if (auth.credentials.all.has(credential)) {
+    if (!command.force && losesLastAdmin(context, { credential, stored })) return 'LAST_ADMIN';
+  } else if (reason === 'create' && !makeRoom(context)) return 'AUTH_FULL';
+  auth.credentials.set(credential, stored);
+  if (enables) auth.enable();
+  if (reason === 'bootstrap' || reason === 'recover') auth.spend(credential);
+  const created = tokenIdOf(credential) === null ? 'certificate.map' : 'token.create';
+  return {
+    action: reason === 'create' ? created : `auth.${reason}`,
+    target: publicName(credential),
+    detail: listed([
+      `identity ${identity}`,
+      ...roles.map((role) => `role ${role}`),
+      ...(node === '' ? [] : [`node ${node}`]),
+    ]),
+  };
+}
+
+/** Expired tokens are kept until their room is needed, so that their users get a precise error. */
+function makeRoom({ state, proposedAtMs }: ApplyContext): boolean {
+  const { credentials } = state.auth;
+  if (credentials.all.size < MAX_CREDENTIALS) return true;
+  const expired = [...credentials.all].filter(([, stored]) => isExpired(stored, proposedAtMs));
+  for (const [credential] of expired) credentials.delete(credential);
+  return expired.length > 0;
+}
+
+function revoke(context: ApplyContext, { credential, force }: RevokeCommand): Result {
+  const { credentials } = context.state.auth;
+  const stored = credentials.all.get(credential);
+  if (stored === undefined) return 'AUTH_NOT_FOUND';
+  if (!force && losesLastAdmin(context, { credential })) return 'LAST_ADMIN';
+  credentials.delete(credential);
+  const action = tokenIdOf(credential) === null ? 'certificate.unmap' : 'token.revoke';
+  return { action, target: publicName(credential), detail: listed([`identity ${stored.identity}`]) };
+}
+
+function changeRole(context: ApplyContext, command: RoleCommand): Result {
+  const { roles } = context.state.auth;
+  const { step, name } = command;
+  const before = roles.all.get(name);
+  if (name === ADMIN_ROLE || (step === 'create' && before !== undefined)) return 'AUTH_EXISTS';
+  if (before === undefined && step !== 'create' && step !== 'set') return 'AUTH_NOT_FOUND';
+  const grants = grantsAfter(before ?? [], command);
+  if (grants === null) return 'AUTH_NOT_FOUND';
+  if (grants.length > MAX_GRANTS_PER_ROLE || (before === undefined && roles.all.size >= MAX_ROLES)) return 'AUTH_FULL';
+  if (!command.force && losesLastAdmin(context, { role: name, grants })) return 'LAST_ADMIN';
+  if (step === 'delete') deleteRole(context, name);
+  else roles.set(name, grants);
+  return { action: `role.${step}`, target: name, detail: listed(command.grants.map(grantText)) };
+}
+
+/** Null if a grant to revoke is absent: success would suggest that the access is gone. */
+function grantsAfter(before: readonly StoredGrant[], { step, grants }: RoleCommand): readonly StoredGrant[] | null {
+  if (step === 'delete') return [];
+  const byText = (list: readonly StoredGrant[]): Map<string, StoredGrant> =>
+    new Map(list.map((grant) => [grantText(grant), grant]));
+  const after = byText(step === 'set' ? [] : before);
+  for (const [text, grant] of byText(grants)) {
+    if (step !== 'revoke') after.set(text, grant);
+    else if (!after.delete(text)) return null;
+  }
+  return [...after.values()];
+}
+
+/** Also takes it from its credentials, which would otherwise gain a later role of the same name. */
+function deleteRole({ state }: ApplyContext, name: string): void {
+  const { roles, credentials } = state.auth;
+  roles.delete(name);
+  for (const [credential, stored] of credentials.all) {
+    if (stored.roles.includes(name))
+      credentials.set(credential, { ...stored, roles: stored.roles.filter((role) => role !== name) });
+  }
+}
+
+const publicName = (credential: string): string => tokenIdOf(credential) ?? credential.slice(CERTIFICATE_PREFIX.length);
+
+const grantText = ({ permission, resource, name }: StoredGrant): string =>
+  permission === 'admin' ? permission : `${permission} ${resource} ${name}`;

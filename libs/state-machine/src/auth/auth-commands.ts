@@ -1,0 +1,69 @@
+/** The positions in these four lists stand in logs and rows: never reordered. */
+export const PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'admin'] as const;
+export const RESOURCES = ['key', 'config', 'lock', 'election'] as const;
+export const ROLE_STEPS = ['create', 'set', 'grant', 'revoke', 'delete'] as const;
+/** `bootstrap` and `recover` come from a node's settings, and work once per token. */
+export const ISSUE_REASONS = ['create', 'enable', 'bootstrap', 'recover'] as const;
+
+export const MAX_CREDENTIALS = 10_000;
+export const MAX_ROLES = 1_000;
+export const MAX_GRANTS_PER_ROLE = 128;
+
+export const ADMIN_ROLE = 'admin';
+/** A credential is one of these prefixes followed by the token's SHA-256 in hex, or by the certificate's subject. */
+export const TOKEN_PREFIX = 't:';
+export const CERTIFICATE_PREFIX = 'c:';
+/** The credential and identity of what nodes propose on their own behalf. */
+export const CLUSTER_IDENTITY = '(cluster)';
+
+const TOKEN_ID_LENGTH = 16;
+
+/** The public name of a token; null for any other credential. */
+export const tokenIdOf = (credential: string): string | null =>
+  credential.startsWith(TOKEN_PREFIX)
+    ? credential.slice(TOKEN_PREFIX.length, TOKEN_PREFIX.length + TOKEN_ID_LENGTH)
+    : null;
+
+/** `admin` ignores resource and name. Like keys, all names in this folder are UTF-8 bytes. */
+export type StoredGrant = {
+  readonly permission: (typeof PERMISSIONS)[number];
+  readonly resource: (typeof RESOURCES)[number];
+  readonly name: string;
+};
+
+export type StoredCredential = {
+  readonly identity: string;
+  readonly roles: readonly string[];
+  readonly createdAtMs: number;
+  /** 0: never. */
+  readonly expiresAtMs: number;
+};
+
+export type AuditNote = { readonly action: string; readonly target: string; readonly detail: string };
+
+/** `force` allows a change that removes the last administrator. */
+type Forcible = { readonly force: boolean };
+
+export type IssueCommand = Forcible & {
+  readonly type: 'authIssue';
+  readonly reason: (typeof ISSUE_REASONS)[number];
+  readonly credential: string;
+  readonly identity: string;
+  readonly roles: readonly string[];
+  /** Counted from the time of the log entry; 0: no expiry. */
+  readonly ttlMs: number;
+  /** The node whose settings hold the token, or empty. */
+  readonly node: string;
+};
+
+export type RevokeCommand = Forcible & { readonly type: 'authRevoke'; readonly credential: string };
+
+export type RoleCommand = Forcible & {
+  readonly type: 'authRole';
+  readonly step: (typeof ROLE_STEPS)[number];
+  readonly name: string;
+  readonly grants: readonly StoredGrant[];
+};
+
+/** `auditNote` authorizes and records an action that is not itself a command, such as a backup. */
+export type AuthCommand = IssueCommand | RevokeCommand | RoleCommand | ({ readonly type: 'auditNote' } & AuditNote);

@@ -1,0 +1,141 @@
+import type { LeaseId } from '../ids.js';
+import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
+import { AuditLog } from './audit-log.js';
+import { CREDENTIAL, GRANTS, TEXT } from './auth-codec.js';
+import { ADMIN_ROLE, CLUSTER_IDENTITY, type StoredCredential, type StoredGrant } from './auth-commands.js';
+import { Permissions } from './permissions.js';
+import { RowTable } from './row-table.js';
+
+/** A valid credential and what it may do. */
+export type Actor = StoredCredential & { readonly credential: string; readonly permissions: Permissions };
+
+export type AuthReader = Pick<
+  AuthState,
+  'isEnabled' | 'changeCount' | 'actor' | 'grantsOf' | 'leaseOwner' | 'leaseCountOf' | 'isSpent'
+> & {
+  readonly credentials: Pick<RowTable<StoredCredential>, 'all'>;
+  readonly roles: Pick<RowTable<readonly StoredGrant[]>, 'all'>;
+  readonly audit: Pick<AuditLog, 'entries'>;
+};
+
+const ENABLED = 'enabled';
+const ADMIN_GRANTS: readonly StoredGrant[] = [{ permission: 'admin', resource: 'key', name: '' }];
+const CLUSTER: StoredCredential = { identity: CLUSTER_IDENTITY, roles: [ADMIN_ROLE], createdAtMs: 0, expiresAtMs: 0 };
+
+export const isExpired = ({ expiresAtMs }: StoredCredential, atMs: number): boolean =>
+  expiresAtMs !== 0 && expiresAtMs <= atMs;
+
+/** Credentials, roles, lease owners and the audit log. All are bounded by count, and so stay outside the quota. */
+export class AuthState {
+  readonly credentials = new RowTable(SECTIONS.credentials, CREDENTIAL);
+  readonly roles = new RowTable(SECTIONS.roles, GRANTS);
+  readonly audit = new AuditLog();
+  /** `enabled`, and each token from a node's settings that has been installed. */
+  readonly #marks = new RowTable(SECTIONS.authMarks, TEXT);
+  readonly #leaseOwners = new RowTable(SECTIONS.leaseOwners, TEXT);
+  readonly #leaseCounts = new Map<string, number>();
+  readonly #actors = new Map<string, Actor>();
+  readonly #permissionsByRoles = new Map<string, Permissions>();
+  #isEnabled = false;
+  #changeCount = 0;
+
+  /** Never goes back to false. */
+  get isEnabled(): boolean {
+    return this.#isEnabled;
+  }
+
+  /** Lets a node notice changes of credentials and roles. Not replicated. */
+  get changeCount(): number {
+    return this.#changeCount;
+  }
+
+  enable(): void {
+    this.#isEnabled = true;
+    this.#marks.set(ENABLED, '');
+  }
+
+  /** To be called after a write to `credentials` or `roles`. */
+  changed(): void {
+    this.#actors.clear();
+    this.#permissionsByRoles.clear();
+    this.#changeCount += 1;
+  }
+
+  /** Null if the credential is unknown, revoked or expired. */
+  actor(credential: string, atMs: number): Actor | null {
+    const actor = this.#actors.get(credential) ?? this.#compile(credential);
+    return actor === null || isExpired(actor, atMs) ? null : actor;
+  }
+
+  grantsOf(role: string): readonly StoredGrant[] | undefined {
+    return role === ADMIN_ROLE ? ADMIN_GRANTS : this.roles.all.get(role);
+  }
+
+  isSpent(credential: string): boolean {
+    return this.#marks.all.has(credential);
+  }
+
+  spend(credential: string): void {
+    this.#marks.set(credential, '');
+  }
+
+  /** Undefined for a lease that does not exist, or that predates authentication and has not been used since. */
+  leaseOwner(leaseId: LeaseId): string | undefined {
+    return this.#leaseOwners.all.get(leaseId);
+  }
+
+  leaseCountOf(identity: string): number {
+    return this.#leaseCounts.get(identity) ?? 0;
+  }
+
+  ownLease(leaseId: LeaseId, identity: string): void {
+    this.#leaseOwners.set(leaseId, identity);
+    this.#countLeases(identity, 1);
+  }
+
+  endLease(leaseId: LeaseId): void {
+    const owner = this.leaseOwner(leaseId);
+    if (owner === undefined) return;
+    this.#leaseOwners.delete(leaseId);
+    this.#countLeases(owner, -1);
+  }
+
+  takeChanges(): Iterable<StateRowChange> {
+    const rows = [this.#marks, this.credentials, this.roles, this.#leaseOwners, this.audit].flatMap((part) =>
+      part.takeChanges(),
+    );
+    return {
+      *[Symbol.iterator]() {
+        for (const encode of rows) yield encode();
+      },
+    };
+  }
+
+  /** @throws CorruptStateRows or MalformedCommandBatch */
+  restore(row: StateRow): void {
+    const [section] = row.key;
+    if (section === SECTIONS.leaseOwners) return this.#countLeases(this.#leaseOwners.restore(row), 1);
+    const table = [this.#marks, this.credentials, this.roles].find((each) => each.section === section);
+    (table ?? this.audit).restore(row);
+    this.#isEnabled = this.#marks.all.has(ENABLED);
+  }
+
+  #compile(credential: string): Actor | null {
+    const stored = credential === CLUSTER_IDENTITY ? CLUSTER : this.credentials.all.get(credential);
+    if (stored === undefined) return null;
+    const roleList = JSON.stringify(stored.roles);
+    const permissions =
+      this.#permissionsByRoles.get(roleList) ??
+      new Permissions(stored.roles.flatMap((role) => this.grantsOf(role) ?? []));
+    const actor = { ...stored, credential, permissions };
+    this.#permissionsByRoles.set(roleList, permissions);
+    this.#actors.set(credential, actor);
+    return actor;
+  }
+
+  #countLeases(identity: string, change: number): void {
+    const count = this.leaseCountOf(identity) + change;
+    if (count === 0) this.#leaseCounts.delete(identity);
+    else this.#leaseCounts.set(identity, count);
+  }
+}

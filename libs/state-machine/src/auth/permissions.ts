@@ -1,0 +1,62 @@
+import { CONFIG_PREFIX } from '../config/config-commands.js';
+import { intersection, prefixRange, type KeyRange } from '../mvcc/key-range.js';
+import type { StoredGrant } from './auth-commands.js';
+
+export type RangePermission = Exclude<StoredGrant['permission'], 'admin'>;
+
+const SPACES = { config: CONFIG_PREFIX, election: 'elections/', lock: 'locks/' } as const;
+/** Everything outside those spaces; `0` follows `/`. */
+const PLAIN_KEYS: readonly KeyRange[] = [
+  { start: '', end: SPACES.config },
+  { start: 'config0', end: SPACES.election },
+  { start: 'elections0', end: SPACES.lock },
+  { start: 'locks0', end: null },
+];
+
+/** Grants compiled to key ranges, so that a setting or lock is protected alike whichever operation reaches its keys. */
+export class Permissions {
+  readonly isAdmin: boolean;
+  readonly #ranges: Readonly<Record<RangePermission, readonly KeyRange[]>>;
+
+  constructor(readonly grants: readonly StoredGrant[]) {
+    const compile = (wanted: RangePermission): readonly KeyRange[] =>
+      merged(grants.filter((grant) => gives(grant, wanted)).flatMap(rangesOf));
+    this.isAdmin = grants.some(({ permission }) => permission === 'admin');
+    this.#ranges = { read: compile('read'), write: compile('write'), lock: compile('lock'), reveal: compile('reveal') };
+  }
+
+  /** Whether every possible key of the range is covered, not only those that exist. */
+  covers(permission: RangePermission, { start, end }: KeyRange): boolean {
+    if (this.isAdmin) return true;
+    for (const granted of this.#ranges[permission]) {
+      if (granted.start > start) return false;
+      if (granted.end === null || (end !== null && end <= granted.end)) return true;
+    }
+    return false;
+  }
+}
+
+function gives({ permission, resource }: StoredGrant, wanted: RangePermission): boolean {
+  if (permission === wanted) return true;
+  // Acquiring or forcing a lock shows its holder anyway.
+  return wanted === 'read' && (permission === 'reveal' || resource === 'lock' || resource === 'election');
+}
+
+function rangesOf({ resource, name }: StoredGrant): readonly KeyRange[] {
+  const isOpen = name.endsWith('*');
+  const stem = isOpen ? name.slice(0, -1) : name;
+  if (resource === 'key') return PLAIN_KEYS.flatMap((plain) => intersection(plain, prefixRange(stem)) ?? []);
+  return [prefixRange(`${SPACES[resource]}${stem}${isOpen || stem.endsWith('/') ? '' : '/'}`)];
+}
+
+/** Sorted, with overlapping and adjacent ranges joined. */
+function merged(ranges: KeyRange[]): readonly KeyRange[] {
+  const result: { start: string; end: string | null }[] = [];
+  for (const { start, end } of ranges.sort((a, b) => (a.start < b.start ? -1 : 1))) {
+    const last = result.at(-1);
+    if (last?.end === null) break;
+    if (last === undefined || start > last.end) result.push({ start, end });
+    else if (end === null || end > last.end) last.end = end;
+  }
+  return result;
+}
