@@ -27,6 +27,7 @@ import { SYSTEM_RANDOM } from '../../apps/server/src/cluster/system-random.js';
 import { StandingClock } from './standing-clock.js';
 import { BATCH, KEYS, keyTextAt, SESSION, SESSION_TTL_MS, valueAt } from './work-load.js';
 import { EvictionWatches } from '../../libs/node-service/src/locks/eviction-watches.js';
+import { OPEN_ACCESS } from '../../libs/node-service/src/test-support/open-access.js';
 
 const FRAMES_PER_RUN = 64;
 const MAX_VALUE_BYTES = 512 * 1024;
@@ -65,6 +66,7 @@ function connectionTo(link: ClientLink): ClientConnection {
   const past = new PastValues({ reader, readRows: nothingOld, onCorrupt: nothingOld });
   const view = new LockView(reader, new QueueTimes(), clock);
   const executor = new RequestExecutor({
+    access: OPEN_ACCESS,
     config: { execute: nothingOld },
     random: SYSTEM_RANDOM,
     replica: () => replica,
@@ -84,9 +86,15 @@ function connectionTo(link: ClientLink): ClientConnection {
       throw new Error('nobody asks for the status');
     },
   });
-  const watches = new WatchOpener(new WatchHub({ clock, reader, past }), () => replica, reader);
+  const watches = new WatchOpener(new WatchHub({ clock, reader, past }), () => replica, reader, OPEN_ACCESS);
   return new ClientConnection(
-    { executor, watches, evictions: new EvictionWatches(reader), limits: { maxValueBytes: MAX_VALUE_BYTES } },
+    {
+      executor,
+      watches,
+      access: OPEN_ACCESS,
+      evictions: new EvictionWatches(reader),
+      limits: { maxValueBytes: MAX_VALUE_BYTES },
+    },
     link,
   );
 }

@@ -32,6 +32,11 @@ import { EvictionWatches } from './locks/eviction-watches.js';
 import { AesGcmCipher } from './secrets/aes-gcm-cipher.js';
 import { SecretSealer } from './secrets/secret-sealer.js';
 import { SecretWrites } from './secrets/secret-writes.js';
+import { CLUSTER_IDENTITY } from '@latchkey/state-machine';
+import type { AccessControl } from './auth/access-control.js';
+import { attachAccess } from './auth/attach-access.js';
+import { AuthAdministration } from './auth/auth-administration.js';
+import { ANONYMOUS, type Principal } from './auth/principal.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -59,6 +64,8 @@ export type NodeService = {
   readonly watches: WatchOpener;
   readonly watchHub: WatchHub;
   readonly waiters: Waiters;
+  readonly access: AccessControl;
+  readonly auth: AuthAdministration;
   readonly administration: Administration;
   readonly browse: Browse;
   /** Opens the stores and listens to peers. @throws LogStoreError, and the transport's errors */
@@ -66,7 +73,7 @@ export type NodeService = {
   /** Transfers leadership, then closes the transport and the stores. */
   stop(): Promise<void>;
   /** Serves one client over `link`, until the caller closes the returned connection. */
-  connect(link: ClientLink): ClientConnection;
+  connect(link: ClientLink, principal?: Principal): ClientConnection;
 };
 
 type Core = {
@@ -75,6 +82,7 @@ type Core = {
   readonly node: ClusterNode;
   readonly events: NodeEvents;
   readonly proposer: Proposer;
+  readonly access: AccessControl;
 };
 
 export function createNodeService(parts: NodeServiceParts): NodeService {
@@ -83,7 +91,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger: loggers.part('node') });
   const replica = (): ClusterNode['replica'] => node.replica;
   const proposer = new Proposer(replica, node.clusterVersion);
-  const core: Core = { options, clock, node, events, proposer };
+  const { access, start, stop } = attachAccess({ options, clock, node, proposer, logger: loggers.part('node') });
+  const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
   const status = new NodeStatus(node, options);
   const past = new PastValues({
@@ -100,8 +109,9 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   attachLessor(core);
   const watchHub = attachWatchHub(core, past);
 
-  const watches = new WatchOpener(watchHub, replica, reader);
+  const watches = new WatchOpener(watchHub, replica, reader, access);
   const executor = new RequestExecutor({
+    access,
     replica,
     ...configParts(core, past, parts),
     reads: new LocalReads(reader, acquisitions.view, past, (feature) => node.clusterVersion.require(feature)),
@@ -122,9 +132,12 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     waiters: acquisitions.waiters,
     administration: attachAdministration(core, status),
     browse: new Browse({ node, events, clock, locks: acquisitions.view }),
-    start: () => node.start(),
-    stop: () => node.stop(),
-    connect: (link) => new ClientConnection({ executor, watches, evictions, limits: options }, link),
+    access,
+    auth: new AuthAdministration(access, reader, random),
+    start,
+    stop,
+    connect: (link, principal) =>
+      new ClientConnection({ access, executor, watches, evictions, limits: options }, link, principal),
   };
 }
 
@@ -162,7 +175,7 @@ function attachLeaseClient({ node, clock }: Core): LeaseClient {
   return client;
 }
 
-function attachLocks({ node, clock, proposer }: Core, leases: LeaseClient): AcquisitionParts {
+function attachLocks({ node, access, clock, proposer }: Core, leases: LeaseClient): AcquisitionParts {
   const { reader } = node.state;
   const times = new QueueTimes();
   node.state.onApply((result, proposedAtMs) => times.applied(result, proposedAtMs));
@@ -170,6 +183,8 @@ function attachLocks({ node, clock, proposer }: Core, leases: LeaseClient): Acqu
   const waiters = new Waiters();
   node.state.onApply((result) => waiters.applied(result));
   node.state.onReplaced(() => waiters.replaced());
+  // After the other listeners of the entry: a waiter may propose, or read the queue's times.
+  access.onChange(() => clock.defer(() => waiters.replaced()));
   node.awaitCommitsWhile(() => waiters.size > 0);
   return {
     clock,
@@ -181,22 +196,24 @@ function attachLocks({ node, clock, proposer }: Core, leases: LeaseClient): Acqu
   };
 }
 
-function attachEvictions({ node }: Core): EvictionWatches {
+function attachEvictions({ node, access }: Core): EvictionWatches {
   const evictions = new EvictionWatches(node.state.reader);
   node.state.onApply((result) => evictions.applied(result));
   node.state.onReplaced(() => evictions.replaced());
+  access.onChange(() => evictions.endDenied());
   node.awaitCommitsWhile(() => !evictions.isEmpty);
   return evictions;
 }
 
-function attachCompactor({ node, clock, events, proposer, options }: Core): void {
+function attachCompactor({ node, access, clock, events, proposer, options }: Core): void {
   const compactor = new HistoryCompactor({
     clock,
     reader: node.state.reader,
     keptRevisions: options.historyRevisions,
     maxAgeMs: options.historyMaxAgeMs,
     maxBytes: MAX_HISTORY_BYTES,
-    propose: (commands) => proposer.propose(commands),
+    propose: (commands) =>
+      proposer.propose(commands, access.originOf(access.isEnabled ? { credential: CLUSTER_IDENTITY } : ANONYMOUS)),
   });
   node.state.onApply((result) => compactor.applied(result));
   node.state.onReplaced(() => compactor.replaced());
@@ -217,20 +234,22 @@ function attachLessor({ node, clock, events, proposer }: Core): void {
   events.onRoleChanged(() => lessor.stop());
 }
 
-function attachWatchHub({ node, clock }: Core, past: PastValues): WatchHub {
+function attachWatchHub({ node, access, clock }: Core, past: PastValues): WatchHub {
   const hub = new WatchHub({ clock, reader: node.state.reader, past });
   node.state.onApply((result) => hub.applied(result));
   node.state.onReplaced(() => hub.replaced());
+  access.onChange(() => hub.endDenied());
   node.awaitCommitsWhile(() => hub.size > 0);
   return hub;
 }
 
-function attachAdministration({ node, clock, options }: Core, status: NodeStatus): Administration {
+function attachAdministration({ node, access, clock, options }: Core, status: NodeStatus): Administration {
   const members = (): ReturnType<NodeStatus['members']> => status.members();
   const { replica } = node;
   const desk = new AdministrationDesk({ replica, members, canHavePeers: options.canHavePeers });
   node.serveAsLeader('administration', (_from, question) => desk.answer(question));
   return new Administration({
+    access,
     askLeader: (question) => node.askLeader('administration', question),
     status: () => replica.status(),
     members,

@@ -34,3 +34,6 @@ export { wireRecord } from './wire/to-result.js';
 export { WireError, errorBodyOfReplica, wireError } from './wire/wire-error.js';
 export type { ConfigFiles } from './config/config-parts.js';
 export type { PageRequest } from './browse/listing.js';
+export { AccessControl } from './auth/access-control.js';
+export { AuthAdministration } from './auth/auth-administration.js';
+export { ANONYMOUS, principalOf, type Credentials, type Principal } from './auth/principal.js';

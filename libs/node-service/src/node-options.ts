@@ -29,6 +29,10 @@ export type NodeOptions = {
   /** The database is looked at for damage this long after the last look has ended; 0 = never. */
   readonly verifyIntervalMs: number;
   readonly maxValueBytes: number;
+  /** Turns authentication on with this admin token, unless it is on already. Empty: none. */
+  readonly bootstrapToken?: string;
+  /** Installed once as a further admin token. Empty: none. */
+  readonly recoveryToken?: string;
   /** AES-256 keys for secret settings, by id. The first encrypts. Default: none. */
   readonly encryptionKeys?: ReadonlyMap<string, KeyObject>;
   /** The quota that this node replicates when it leads; 0 = unlimited. Default: `DEFAULT_QUOTA_BYTES`. */

@@ -1,6 +1,8 @@
 import { ConfigurableModuleBuilder, Global, Module, type FactoryProvider, type InjectionToken } from '@nestjs/common';
 import {
+  AccessControl,
   Administration,
+  AuthAdministration,
   ClusterHealth,
   ClusterNode,
   createNodeService,
@@ -67,6 +69,8 @@ const PROVIDERS: FactoryProvider[] = [
   servicePart(RequestExecutor, 'executor'),
   servicePart(WatchOpener, 'watches'),
   servicePart(WatchHub, 'watchHub'),
+  servicePart(AccessControl, 'access'),
+  servicePart(AuthAdministration, 'auth'),
   servicePart(Waiters, 'waiters'),
   servicePart(Administration, 'administration'),
 ];

@@ -42,7 +42,10 @@ function world() {
   const hub = new WatchHub({ clock, reader: log.machine, past: { with: (_records, use) => use(valueAtHand) } });
   log.onApply((result) => hub.applied(result));
   let barrier = Promise.resolve(logIndex(0));
-  const opener = new WatchOpener(hub, () => ({ readBarrier: () => barrier }), log.machine);
+  const opener = new WatchOpener(hub, () => ({ readBarrier: () => barrier }), log.machine, {
+    admit: () => null,
+    requestDenial: () => null,
+  });
   /** From now on the leader answers when the returned function is called. */
   const holdLeader = () => {
     let answer = (_index: LogIndex): void => undefined;

@@ -5,6 +5,7 @@ import { ManualClock } from '../../../lessor/src/test-support/manual-clock.js';
 import { WireError } from '../wire/wire-error.js';
 import { AdministrationDesk } from './administration-desk.js';
 import { Administration, PATIENCE_MS } from './administration.js';
+import { OPEN_ACCESS } from '../test-support/open-access.js';
 
 const [N1, N2, N3, N4] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')];
 const URL_OF_N4 = 'http://127.0.0.1:7404';
@@ -73,6 +74,7 @@ function world() {
   ];
   const desk = new AdministrationDesk({ replica, members, canHavePeers: true });
   const administration = new Administration({
+    access: OPEN_ACCESS,
     askLeader: async (question) => {
       const answer = await desk.answer(question);
       const lost = cluster.lostAnswers.shift();

@@ -9,8 +9,11 @@ import {
   type ChangeQuestion,
   type TransferQuestion,
 } from './questions.js';
+import { throwIfDenied, type AccessControl } from '../auth/access-control.js';
+import { ANONYMOUS, type Principal } from '../auth/principal.js';
 
 export type AdministrationParts = {
+  readonly access: Pick<AccessControl, 'admit' | 'audited'>;
   /** @throws ReplicaError */
   readonly askLeader: (question: Uint8Array) => Promise<Uint8Array>;
   readonly status: () => ReplicaStatus;
@@ -33,7 +36,8 @@ export class Administration {
   constructor(private readonly parts: AdministrationParts) {}
 
   /** By the leader; without one, what this node knows by itself. @throws WireError */
-  async members(): Promise<MembersResult> {
+  async members(principal: Principal = ANONYMOUS): Promise<MembersResult> {
+    throwIfDenied(await this.parts.access.admit(principal, { op: 'status' }));
     try {
       return membersOf(decodeAnswer(await this.parts.askLeader(encodeQuestion({ type: 'members' }))));
     } catch (error) {
@@ -43,22 +47,34 @@ export class Administration {
   }
 
   /** As a learner. @throws WireError */
-  async addMember(node: NodeId, peerUrl: string): Promise<MembersResult> {
-    return this.change({ type: 'addLearner', node, peerUrl, isRepeat: false });
+  async addMember(node: NodeId, peerUrl: string, principal: Principal = ANONYMOUS): Promise<MembersResult> {
+    return this.parts.access.audited(principal, { action: 'member.add', target: node, detail: peerUrl }, () =>
+      this.change({ type: 'addLearner', node, peerUrl, isRepeat: false }),
+    );
   }
 
   /** Gives a learner its vote. @throws WireError */
-  async promoteMember(node: NodeId): Promise<MembersResult> {
-    return this.change({ type: 'promote', node, isRepeat: false });
+  async promoteMember(node: NodeId, principal: Principal = ANONYMOUS): Promise<MembersResult> {
+    return this.parts.access.audited(principal, { action: 'member.promote', target: node }, () =>
+      this.change({ type: 'promote', node, isRepeat: false }),
+    );
   }
 
   /** @throws WireError */
-  async removeMember(node: NodeId): Promise<MembersResult> {
-    return this.change({ type: 'remove', node, isRepeat: false });
+  async removeMember(node: NodeId, principal: Principal = ANONYMOUS): Promise<MembersResult> {
+    return this.parts.access.audited(principal, { action: 'member.remove', target: node }, () =>
+      this.change({ type: 'remove', node, isRepeat: false }),
+    );
   }
 
   /** @param to null for the voter that is furthest. @throws WireError */
-  async transferLeadership(to: NodeId | null): Promise<TransferResult> {
+  async transferLeadership(to: NodeId | null, principal: Principal = ANONYMOUS): Promise<TransferResult> {
+    return this.parts.access.audited(principal, { action: 'leadership.transfer', target: to ?? '' }, () =>
+      this.transfer(to),
+    );
+  }
+
+  private async transfer(to: NodeId | null): Promise<TransferResult> {
     const { leaderId } = this.parts.status();
     const answer = await this.askUntilKnown({ type: 'transfer', to, leaderBefore: leaderId, isRepeat: false });
     if ('transferred' in answer) return answer.transferred;

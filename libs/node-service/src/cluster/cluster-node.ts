@@ -67,6 +67,7 @@ export class ClusterNode {
   /** Null: what the node keeps cannot be looked at. */
   readonly scrubber: StoreScrubber | null;
   private caughtUp = false;
+  private caughtUpOnce = false;
   private leaderLosses = 0;
   private handingOver: Promise<void> | null = null;
   private stopping = false;
@@ -165,6 +166,11 @@ export class ClusterNode {
     this.commitAwaiters.push(awaitsCommits);
   }
 
+  /** Has applied everything that was acknowledged before it started. */
+  get hasCaughtUp(): boolean {
+    return this.caughtUpOnce;
+  }
+
   /** Has contained everything that the cluster had acknowledged, once since it last knew of no leader, and knows one now. */
   get isReady(): boolean {
     if (!this.caughtUp || this.stopping) return false;
@@ -233,6 +239,7 @@ export class ClusterNode {
       try {
         const { leaderLosses } = this;
         await this.replica.readBarrier();
+        this.caughtUpOnce = true;
         this.caughtUp = leaderLosses === this.leaderLosses;
       } catch {
         // No leader within the read's time.

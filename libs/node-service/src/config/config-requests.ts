@@ -10,6 +10,8 @@ import { setSchema } from './set-schema.js';
 import { differences, snapshotAt } from './snapshots.js';
 import { keysInUse, reencrypt } from '../secrets/key-rotation.js';
 import { revealSecrets } from '../secrets/reveal.js';
+import { throwIfDenied } from '../auth/access-control.js';
+import { withoutRetry, type Guard } from '../auth/principal.js';
 
 const OPERATIONS = [
   'configDiff',
@@ -25,7 +27,7 @@ const OPERATIONS = [
 /** Each may hold a whole namespace in memory. */
 const MAX_RUNNING_REQUESTS = 16;
 
-type ConfigRequest = Extract<ClientRequest, { readonly op: (typeof OPERATIONS)[number] }>;
+export type ConfigRequest = Extract<ClientRequest, { readonly op: (typeof OPERATIONS)[number] }>;
 
 export const isConfigRequest = (request: ClientRequest): request is ConfigRequest =>
   OPERATIONS.some((op) => op === request.op);
@@ -37,7 +39,7 @@ export class ConfigRequests {
   constructor(private readonly parts: ConfigParts) {}
 
   /** @throws WireError, ReplicaError */
-  async execute(request: ConfigRequest, origin: CommandOrigin): Promise<ClientResult> {
+  async execute(request: ConfigRequest, origin: CommandOrigin, guard: Guard): Promise<ClientResult> {
     // It reads no state, and a whole fleet may send it when a secret changes.
     if (request.op === 'configReveal') return revealSecrets(this.parts.sealer, request);
     if (this.runningCount >= MAX_RUNNING_REQUESTS)
@@ -48,6 +50,7 @@ export class ConfigRequests {
     this.runningCount += 1;
     try {
       await this.parts.readBarrier();
+      throwIfDenied(guard.denial());
       return await this.dispatch(request, origin);
     } finally {
       this.runningCount -= 1;
@@ -81,7 +84,7 @@ export class ConfigRequests {
       case 'secretKeys':
         return keysInUse(parts);
       case 'secretReencrypt':
-        return reencrypt(parts);
+        return reencrypt(parts, withoutRetry(origin));
       case 'configSchemas': {
         const schemas = configSchemas
           .all()

@@ -7,6 +7,7 @@ import { settingKey } from './config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from './config-parts.js';
 import { STEPS_PER_TURN, violationError } from './schema-checker.js';
 import { settingJson } from './setting-json.js';
+import { withoutRetry } from '../auth/principal.js';
 
 const STEPS_PER_VALUE = 100;
 
@@ -24,14 +25,14 @@ export async function setSchema(
     // Without a candidate this succeeds only if the schema is active already, or the request is a repeat.
     const done = await commit(parts, { ...command, step: 'activate' }, origin);
     if (done !== null) return done;
-    await commit(parts, { ...command, step: 'announce' }).catch(nameSchemaLimit);
+    await commit(parts, { ...command, step: 'announce' }, withoutRetry(origin)).catch(nameSchemaLimit);
     const candidate = parts.reader.configSchemas.get({ prefix, isCandidate: true });
     // A write may have withdrawn the candidate already. The caller should still learn which value is in the way.
     const checked = candidate?.schema === schema ? candidate : { prefix, schema, isCandidate: true, revision: 0 };
     const violations = await presentViolations(parts, checked);
     const decided = { ...command, candidateRevision: checked.revision };
     if (violations.length === 0) return commit(parts, { ...decided, step: 'activate' }, origin);
-    await commit(parts, { ...decided, step: 'withdraw' });
+    await commit(parts, { ...decided, step: 'withdraw' }, withoutRetry(origin));
     throw new WireError(violationError(violations, 'the schema was not set, because present values break it'));
   });
   return { revision };

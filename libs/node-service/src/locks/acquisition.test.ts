@@ -58,6 +58,9 @@ function world() {
       ...(waitMs === undefined ? {} : { waitMs }),
     } as const;
     const acquisition = new Acquisition(parts, request, {
+      denial: () => null,
+      may: () => true,
+      propose: (commands) => parts.propose(commands),
       granted: (granted) => answers.push({ granted }),
       failed: (failed) => answers.push({ failed }),
     });

@@ -1,6 +1,13 @@
 import { errorBody, type AcquireRequest, type AcquireResult, type ErrorBody } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
-import type { ApplyResult, Command, LeaseId, Outcome, StateReader } from '@latchkey/state-machine';
+import {
+  queueNeed,
+  type ApplyResult,
+  type Command,
+  type LeaseId,
+  type Outcome,
+  type StateReader,
+} from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';
 import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
 import { leaveQueue } from './leave-queue.js';
@@ -9,8 +16,11 @@ import { hadLock } from './past-holding.js';
 import type { QueuePlace } from './queue-place.js';
 import type { Waiter, Waiters } from './waiters.js';
 import { placeOfAcquire } from './lock-command.js';
+import type { Guard } from '../auth/principal.js';
 
-export type AcquireReply = {
+export type AcquireReply = Guard & {
+  /** On behalf of the caller. @throws ReplicaError */
+  readonly propose: AcquisitionParts['propose'];
   readonly granted: (result: AcquireResult) => void;
   readonly failed: (error: ErrorBody) => void;
 };
@@ -29,6 +39,8 @@ export type AcquisitionParts = {
 /** Whoever waits for less is queued at once: its time counts from there. */
 const MIN_PATIENT_WAIT_MS = 100;
 
+/** In a deadlock's cycle, for a lock that the caller may not read. */
+const HIDDEN_LOCK = '(hidden)';
 const MAY_BE_GRANTED = 'the queue entry may still exist and be granted the lock; release it or acquire again';
 
 type CancelReason = 'CANCELLED' | 'UNAVAILABLE';
@@ -86,7 +98,13 @@ export class Acquisition implements Waiter {
             : errorBodyOfRefusal(outcome),
         );
       case 'deadlock':
-        return this.fail(deadlock(outcome.cycle.map(textOfBytes)));
+        return this.fail(
+          deadlock(
+            outcome.cycle.map((name) =>
+              this.reply.may(queueNeed('read', 'locks', name)) ? textOfBytes(name) : HIDDEN_LOCK,
+            ),
+          ),
+        );
       case 'held': {
         const holder = this.parts.view.holder(this.place.space, this.place.name, outcome.holder);
         const other = holder.lease === this.place.leaseId ? 'caller' : 'lease';
@@ -140,7 +158,9 @@ export class Acquisition implements Waiter {
       if (this.phase !== 'leaving') this.fail(this.lostPlace());
       return;
     }
-    if (entry.holding) this.grant(entry.record.createRevision);
+    if (entry.holding) return this.grant(entry.record.createRevision);
+    const denial = this.reply.denial();
+    if (denial !== null) void this.leave(denial);
   }
 
   /** The client does not want it any more, or cannot wait here: answered with the reason, or the grant if that came first. */
@@ -159,7 +179,7 @@ export class Acquisition implements Waiter {
 
   private async enterAnew(command: Command): Promise<void> {
     try {
-      const { outcomes } = await this.parts.propose([command]);
+      const { outcomes } = await this.reply.propose([command]);
       for (const outcome of outcomes) this.entered(outcome);
     } catch (error) {
       const body = errorBodyOfReplica(error);
@@ -178,9 +198,9 @@ export class Acquisition implements Waiter {
       this.timer = this.parts.clock.setTimer(this.waitMs, () => void this.leave('LOCK_WAIT_TIMEOUT'));
   }
 
-  private async leave(reason: LeaveReason): Promise<void> {
+  private async leave(reason: LeaveReason | ErrorBody): Promise<void> {
     if (this.phase !== 'waiting') return;
-    const gaveUp = errorBody(reason, LEAVE_MESSAGES[reason]);
+    const gaveUp = typeof reason === 'string' ? errorBody(reason, LEAVE_MESSAGES[reason]) : reason;
     // The client has repeated itself, and waits there with its other request.
     if (this.parts.waiters.countAt(this.place) > 1) return this.fail(gaveUp);
     this.phase = 'leaving';

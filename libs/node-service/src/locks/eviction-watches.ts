@@ -3,7 +3,11 @@ import type { ApplyResult, LeaseId, StateReader } from '@latchkey/state-machine'
 import { SharedMessage } from '../watch/shared-message.js';
 import { wireRecord } from '../wire/to-result.js';
 
-export type EvictionWatch = { readonly leaseId: LeaseId; readonly deliver: (message: SharedMessage) => void };
+export type EvictionWatch = {
+  readonly leaseId: LeaseId;
+  readonly deliver: (message: SharedMessage) => void;
+  readonly denial: () => ErrorBody | null;
+};
 
 /** Beyond this many evictions in one log entry, the client reads its remaining entries instead. */
 const MAX_EVENTS = 1_000;
@@ -35,8 +39,10 @@ export class EvictionWatches {
   }
 
   applied({ evictions, leaseChanges }: ApplyResult): void {
-    for (const { type, leaseId } of leaseChanges)
+    for (const { type, leaseId } of leaseChanges) {
+      if (type === 'granted') this.endDenied([leaseId]);
       if (type === 'ended') this.end(leaseId, errorBody('LEASE_NOT_FOUND', 'the lease has ended'));
+    }
     if (evictions === undefined) return;
     const { revision } = this.reader;
     const eventsByLease = new Map<LeaseId, WireEvent[]>();
@@ -47,9 +53,23 @@ export class EvictionWatches {
       events.push({ type: 'delete', key: previous.key, revision, previous });
       eventsByLease.set(record.leaseId, events);
     }
+    // A lease that predates authentication may have found another owner.
+    this.endDenied(eventsByLease.keys());
     for (const [leaseId, events] of eventsByLease) {
       if (events.length > MAX_EVENTS) this.end(leaseId, RESYNC);
       else this.tell(leaseId, new SharedMessage({ type: 'events', revision, events }));
+    }
+  }
+
+  /** Ends the watches whose callers have lost access. */
+  endDenied(leaseIds: Iterable<LeaseId> = this.byLease.keys()): void {
+    for (const leaseId of leaseIds) {
+      for (const watch of this.byLease.get(leaseId) ?? []) {
+        const error = watch.denial();
+        if (error === null) continue;
+        this.close(watch);
+        watch.deliver(new SharedMessage({ type: 'ended', error }));
+      }
     }
   }
 

@@ -41,10 +41,11 @@ export class LockView {
     return this.lockOf(space, bytesOfText(name), { bytes: MAX_LISTED_BYTES });
   }
 
-  list(space: WireQueueSpace, prefix: string): ResultOf<'lockList'> {
+  list(space: WireQueueSpace, prefix: string, isVisible: (name: string) => boolean = () => true): ResultOf<'lockList'> {
     const room: Room = { bytes: MAX_LISTED_BYTES };
     const locks: WireLock[] = [];
     for (const name of this.reader.queueNames(space, bytesOfText(prefix))) {
+      if (!isVisible(name)) continue;
       if (locks.length === MAX_LISTED_LOCKS || room.bytes <= 0) return { locks, more: true };
       locks.push(this.lockOf(space, name, room));
     }

@@ -19,6 +19,8 @@ import type { Watch, WatchSink } from '../watch/watch.js';
 import type { WatchOpener } from '../watch/watch-opener.js';
 import { answerBytes, refusalBytes } from './answer-bytes.js';
 import type { EvictionWatch, EvictionWatches } from '../locks/eviction-watches.js';
+import type { AccessControl } from '../auth/access-control.js';
+import { ANONYMOUS, type Principal } from '../auth/principal.js';
 
 type Response = ResponseFrame[number];
 
@@ -35,6 +37,7 @@ export interface ClientLink {
 }
 
 export type ConnectionParts = {
+  readonly access: Pick<AccessControl, 'admit' | 'requestDenial'>;
   readonly executor: RequestExecutor;
   readonly watches: WatchOpener;
   readonly evictions: EvictionWatches;
@@ -70,6 +73,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
   constructor(
     private readonly parts: ConnectionParts,
     private readonly link: ClientLink,
+    private readonly principal: Principal = ANONYMOUS,
   ) {}
 
   get isWritable(): boolean {
@@ -103,14 +107,14 @@ export class ClientConnection implements AnswerSink, WatchSink {
         );
       else if (request.op === 'cancel') this.cancel(id, request.request);
       else if (request.op === 'watch') void this.watch(id, request);
-      else if (request.op === 'watchEvictions') this.watchEvictions(id, request.lease);
+      else if (request.op === 'watchEvictions') void this.watchEvictions(id, request.lease);
       else if (request.op === 'unwatch') this.unwatch(id, request.watchId);
       else {
         if (request.op === 'acquire') this.waiting.set(id, null);
         executable.push({ id, request });
       }
     }
-    if (executable.length > 0) this.parts.executor.execute(executable, originOf(frame), this);
+    if (executable.length > 0) this.parts.executor.execute(executable, originOf(frame), this, this.principal);
   }
 
   succeed(id: number, result: ClientResult): void {
@@ -162,7 +166,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
     if (this.watches.has(id))
       return this.fail(id, errorBody('INVALID_ARGUMENT', 'id: this watch exists', { field: 'id' }));
     this.watches.set(id, 'opening');
-    const opening = await this.parts.watches.prepare(request);
+    const opening = await this.parts.watches.prepare(request, this.principal);
     // The client may have gone, or taken it back, while a leader was asked.
     if (this.isClosed || this.watches.get(id) !== 'opening') return;
     if ('error' in opening) {
@@ -174,11 +178,20 @@ export class ClientConnection implements AnswerSink, WatchSink {
     if (!watch.isOver) this.watches.set(id, watch);
   }
 
-  private watchEvictions(id: number, lease: string): void {
+  private async watchEvictions(id: number, lease: string): Promise<void> {
+    const { access } = this.parts;
+    const request = { op: 'watchEvictions', lease } as const;
+    const decision = access.admit(this.principal, request);
+    const denial = decision === null ? null : await decision;
+    if (denial !== null) return this.fail(id, denial);
     if (this.isClosed || this.isOverloaded)
       return this.fail(id, errorBody('OVERLOADED', 'response buffer full; retry later'));
     if (this.evictionWatch !== null) this.parts.evictions.close(this.evictionWatch);
-    this.evictionWatch = { leaseId: leaseId(lease), deliver: (message) => this.deliver({ id }, message) };
+    this.evictionWatch = {
+      leaseId: leaseId(lease),
+      deliver: (message) => this.deliver({ id }, message),
+      denial: () => access.requestDenial(this.principal, request),
+    };
     this.succeed(id, this.parts.evictions.open(this.evictionWatch));
   }
 

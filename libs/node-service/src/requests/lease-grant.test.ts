@@ -7,6 +7,7 @@ import { LocalLog, NO_LEADER } from '../../../lessor/src/test-support/local-log.
 import { ManualClock } from '../../../lessor/src/test-support/manual-clock.js';
 import { leaseIdOfKey } from './new-lease-id.js';
 import { RequestExecutor, type ExecutorParts } from './request-executor.js';
+import { OPEN_ACCESS } from '../test-support/open-access.js';
 
 const TTL_MS = 10_000;
 const KEY = 'worker-7';
@@ -38,6 +39,7 @@ function world() {
   // A grant needs no more of the executor.
   const acquisitions = { reader: log.machine };
   const executor = new RequestExecutor({
+    access: OPEN_ACCESS,
     random: { integer: randomInt, bytes: randomBytes, uuid: randomUUID },
     proposer: { propose, isGated: () => false },
     leases,

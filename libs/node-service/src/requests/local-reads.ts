@@ -1,5 +1,14 @@
 import type { ClientResult, HistoryRequest, HistoryResult, RangeRequest, RangeResult } from '@latchkey/contracts';
-import { leaseId, pastValueBytes, revision, type PastRecord, type StateReader } from '@latchkey/state-machine';
+import {
+  leaseId,
+  leaseNeed,
+  pastValueBytes,
+  queueNeed,
+  type Need,
+  revision,
+  type PastRecord,
+  type StateReader,
+} from '@latchkey/state-machine';
 import type { PastValues } from '../history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
 import { keyOfText, rangeOfWire, textOfBytes } from '../wire/key-text.js';
@@ -12,6 +21,7 @@ import { heldVersions } from '../config/setting-history.js';
 export const MAX_RANGE_RECORDS = 10_000;
 export const MAX_RANGE_BYTES = 3 * 1024 * 1024;
 const RECORD_OVERHEAD_BYTES = 128;
+const ALLOW_ALL = (): boolean => true;
 
 /** Answers from this node's applied state, as it is at the moment. */
 export class LocalReads {
@@ -23,8 +33,8 @@ export class LocalReads {
     private readonly requireUpgrade: (feature: string) => Promise<void> = () => Promise.resolve(),
   ) {}
 
-  /** At once, unless old values have to be read first. @throws WireError for a refusal */
-  read(request: ReadRequest): ClientResult | Promise<ClientResult> {
+  /** At once, unless old values have to be read first. `may` filters lists. @throws WireError for a refusal */
+  read(request: ReadRequest, may: (need: Need) => boolean = ALLOW_ALL): ClientResult | Promise<ClientResult> {
     const { reader } = this;
     // A node that starts would say of each key that there is none, to whoever asks without a read barrier.
     if (reader.lastApplied === 0) throw wireError('UNAVAILABLE', 'this node has not loaded its state yet');
@@ -40,13 +50,19 @@ export class LocalReads {
       case 'history':
         return this.history(request);
       case 'leaseList':
-        return { leases: [...reader.leases()].map(({ leaseId: id, ttlMs }) => ({ id, ttlMs })) };
+        return {
+          leases: [...reader.leases()]
+            .filter((lease) => may(leaseNeed(lease.leaseId)))
+            .map(({ leaseId: id, ttlMs }) => ({ id, ttlMs })),
+        };
       case 'lockInspect':
         return this.locks.inspect(request.space, request.name);
       case 'lockHistory':
         return this.requireUpgrade('lock history').then(() => this.locks.history(request.name));
       case 'lockList':
-        return this.locks.list(request.space, request.prefix ?? '');
+        return this.locks.list(request.space, request.prefix ?? '', (name) =>
+          may(queueNeed('read', request.space, name)),
+        );
     }
   }
 

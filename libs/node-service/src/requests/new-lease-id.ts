@@ -15,8 +15,9 @@ export function randomLeaseId(random: RandomSource): LeaseId {
 }
 
 /** The same on every node: a grant that is repeated has to be the same command. */
-export function leaseIdOfKey(idempotencyKey: string): LeaseId {
-  const hash = createHash('sha256').update(KEY_DOMAIN).update(idempotencyKey).digest();
+export function leaseIdOfKey(idempotencyKey: string, identity: string | null = null): LeaseId {
+  const scopedKey = identity === null ? idempotencyKey : `${identity}\n${idempotencyKey}`;
+  const hash = createHash('sha256').update(KEY_DOMAIN).update(scopedKey).digest();
   return leaseId(idText(hash.subarray(0, ID_BYTES)));
 }
 

@@ -8,6 +8,7 @@ import { LockView } from '../locks/lock-view.js';
 import { QueueTimes } from '../locks/queue-times.js';
 import { Waiters } from '../locks/waiters.js';
 import { RequestExecutor, type ExecutorParts } from './request-executor.js';
+import { OPEN_ACCESS } from '../test-support/open-access.js';
 
 const HOLDER = '0000000000000001';
 const WAITER = '0000000000000002';
@@ -28,6 +29,7 @@ function reader() {
   const answered: number[] = [];
   const parts = {
     clock,
+    access: OPEN_ACCESS,
     replica: () => ({ readBarrier: async () => 1 }),
     reads: { read: () => ({ revision: 1, record: null }) },
   } as unknown as ExecutorParts;
@@ -69,6 +71,7 @@ function world() {
   });
   const proposed: ProposeOptions[] = [];
   const parts = {
+    access: OPEN_ACCESS,
     proposer: {
       isGated: () => false,
       propose: (_commands: unknown, _origin: unknown, options: ProposeOptions) => {

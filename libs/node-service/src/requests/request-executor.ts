@@ -10,6 +10,7 @@ import type { Clock, Replica } from '@latchkey/replica';
 import {
   leaseId,
   MAX_LEASES,
+  needsOfCommand,
   type ApplyResult,
   type Command,
   type CommandOrigin,
@@ -27,7 +28,10 @@ import { answerOf } from '../wire/write-answer.js';
 import { errorBodyOfReplica, TOO_MANY_LEASES, wireError } from '../wire/wire-error.js';
 import { isRead, isWrite, type ReadRequest, type WriteRequest } from '../wire/write-request.js';
 import { quotaExceeded } from '../quota/quota-alarm.js';
-import { isConfigRequest, type ConfigRequests } from '../config/config-requests.js';
+import { isConfigRequest, type ConfigRequest, type ConfigRequests } from '../config/config-requests.js';
+import { throwIfDenied, type AccessControl } from '../auth/access-control.js';
+import { needsOfRequest, type RuledRequest } from '../auth/operation-rules.js';
+import { ANONYMOUS, type Principal } from '../auth/principal.js';
 
 /** One log entry holds about this much of a frame; the rest of the frame goes into the next. */
 const MAX_BATCH_BYTES = 1024 * 1024;
@@ -53,6 +57,8 @@ export interface AnswerSink {
 
 export type IdentifiedRequest = { readonly id: number; readonly request: ClientRequest };
 type Identified<Request> = { readonly id: number; readonly request: Request };
+/** Who sent a frame, and where its answers go. */
+type Caller = { readonly origin: RequestOrigin; readonly sink: AnswerSink; readonly principal: Principal };
 type LeaseGranted = Extract<Outcome, { readonly type: 'leaseGranted' }>;
 type Prepared = {
   readonly id: number;
@@ -65,6 +71,7 @@ export type ExecutorParts = {
   readonly replica: () => Pick<Replica<ApplyResult>, 'readBarrier'>;
   readonly proposer: Pick<Proposer, 'propose' | 'isGated'>;
   readonly config: Pick<ConfigRequests, 'execute'>;
+  readonly access: AccessControl;
   readonly reads: LocalReads;
   readonly leases: LeaseClient;
   readonly acquisitions: AcquisitionParts;
@@ -80,47 +87,75 @@ export type ExecutorParts = {
 export class RequestExecutor {
   constructor(private readonly parts: ExecutorParts) {}
 
-  execute(requests: readonly IdentifiedRequest[], origin: RequestOrigin, sink: AnswerSink): void {
+  execute(
+    requests: readonly IdentifiedRequest[],
+    origin: RequestOrigin,
+    sink: AnswerSink,
+    principal: Principal = ANONYMOUS,
+  ): void {
+    const { access } = this.parts;
+    const caller = { origin, sink, principal };
     const newLeaseId = (): LeaseId =>
-      origin.type === 'idempotencyKey' ? leaseIdOfKey(origin.idempotencyKey) : randomLeaseId(this.parts.random);
+      origin.type === 'idempotencyKey'
+        ? leaseIdOfKey(origin.idempotencyKey, access.identityOf(principal))
+        : randomLeaseId(this.parts.random);
     const writes: Prepared[] = [];
     const linearizable: Identified<ReadRequest>[] = [];
     for (const { id, request } of requests) {
       if (isWrite(request)) {
-        const write = this.prepare({ id, request }, newLeaseId, sink);
+        const write = this.prepare({ id, request }, newLeaseId, caller);
+        if (access.isEnabled && access.denial(principal, needsOfCommand(write.command)) !== null)
+          void this.writeIfConfirmed(write, caller);
         // In an entry of its own, so that its refusal does not fail the other writes of the frame.
-        if (this.parts.proposer.isGated(write.command)) void this.write([write], origin, sink);
+        else if (this.parts.proposer.isGated(write.command)) void this.write([write], caller);
         else writes.push(write);
       } else if (isRead(request)) {
-        if ('consistency' in request && request.consistency === 'serializable') this.read({ id, request }, sink);
+        if ('consistency' in request && request.consistency === 'serializable') this.executeLocal(id, request, caller);
         else linearizable.push({ id, request });
       } else if (isConfigRequest(request)) {
-        answerWith(this.parts.config.execute(request, commandOrigin(origin, [{ id }])), id, sink, bodyOf);
-      } else this.executeOther(id, request, sink);
+        answerWith(this.executeConfig({ id, request }, caller), id, sink, bodyOf);
+      } else this.executeLocal(id, request, caller);
     }
     for (let start = 0; start < writes.length;) {
       const end = endOfBatch(writes, start);
-      void this.write(start === 0 && end === writes.length ? writes : writes.slice(start, end), origin, sink);
+      void this.write(start === 0 && end === writes.length ? writes : writes.slice(start, end), caller);
       start = end;
     }
-    if (linearizable.length > 0) void this.readAll(linearizable, sink);
+    if (linearizable.length > 0) void this.readAll(linearizable, caller);
   }
 
-  private prepare({ id, request }: Identified<WriteRequest>, newLeaseId: () => LeaseId, sink: AnswerSink): Prepared {
+  private prepare(
+    { id, request }: Identified<WriteRequest>,
+    newLeaseId: () => LeaseId,
+    { sink, principal }: Caller,
+  ): Prepared {
     const command = commandOf(request, newLeaseId);
     if (request.op !== 'acquire') return { id, request, command, acquisition: null };
+    const { access, proposer } = this.parts;
     const acquisition = new Acquisition(this.parts.acquisitions, request, {
       granted: (result) => sink.succeed(id, result),
       failed: (error) => sink.fail(id, error),
+      denial: () => (access.isEnabled ? access.denial(principal, needsOfCommand(command)) : null),
+      may: (need) => access.denial(principal, [need]) === null,
+      propose: (commands) => proposer.propose(commands, access.originOf(principal)),
     });
     sink.waits(id, acquisition);
     return { id, request, command, acquisition };
   }
 
-  private async write(writes: readonly Prepared[], origin: RequestOrigin, sink: AnswerSink): Promise<void> {
+  /** A denied write stays out of the log, but this node may not have applied the grant yet. */
+  private async writeIfConfirmed(write: Prepared, caller: Caller): Promise<void> {
+    const denial = await this.parts.access.confirm(caller.principal, needsOfCommand(write.command));
+    if (denial === null) return this.write([write], caller);
+    if (write.acquisition === null) caller.sink.fail(write.id, denial);
+    else write.acquisition.fail(denial);
+  }
+
+  private async write(writes: readonly Prepared[], caller: Caller): Promise<void> {
+    const { origin, sink } = caller;
     const sentAtMs = this.parts.clock.nowMs();
     try {
-      const { outcomes, leaseChanges } = await this.propose(writes, origin);
+      const { outcomes, leaseChanges } = await this.propose(writes, caller);
       for (let index = 0; index < writes.length; index += 1) {
         const write = writes[index];
         // A batch that is refused as a whole (malformed) has one outcome for all.
@@ -167,23 +202,24 @@ export class RequestExecutor {
     return origin.type !== 'session' || this.parts.acquisitions.reader.leaseCount >= MAX_LEASES;
   }
 
-  private async propose(writes: readonly Prepared[], origin: RequestOrigin): Promise<ApplyResult> {
+  private async propose(writes: readonly Prepared[], { origin, principal }: Caller): Promise<ApplyResult> {
+    const source = this.parts.access.originOf(principal, commandOrigin(origin, writes));
     const commands = writes.map(({ command }) => command);
-    const result = await this.parts.proposer.propose(commands, commandOrigin(origin, writes), {
+    const result = await this.parts.proposer.propose(commands, source, {
       canWait: writes.every(mustQueue) ? () => writes.every(mustQueue) : undefined,
     });
     const [write] = writes;
     if (origin.type !== 'idempotencyKey' || write?.request.op !== 'leaseGrant') return result;
     const hasIdOfKey = write.request.id === undefined;
-    return hasIdOfKey && isRefused(result, 'TOO_MANY') ? this.grantAnew(write.command) : result;
+    return hasIdOfKey && isRefused(result, 'TOO_MANY') ? this.grantAnew(write.command, principal) : result;
   }
 
   /**
    * The key keeps the refusal of a grant that found no room, and there may be room by now. Without the key it is still granted once
    * only, as the id of the lease is made of the key.
    */
-  private async grantAnew(command: Command): Promise<ApplyResult> {
-    const result = await this.parts.proposer.propose([command]);
+  private async grantAnew(command: Command, principal: Principal): Promise<ApplyResult> {
+    const result = await this.parts.proposer.propose([command], this.parts.access.originOf(principal));
     if (command.type !== 'leaseGrant' || !isRefused(result, 'LEASE_EXISTS')) return result;
     const { revision } = this.parts.acquisitions.reader;
     return { ...result, outcomes: [{ ...command, type: 'leaseGranted', revision }] };
@@ -196,31 +232,34 @@ export class RequestExecutor {
     return { revision, id, ...left };
   }
 
-  private async readAll(reads: readonly Identified<ReadRequest>[], sink: AnswerSink): Promise<void> {
+  private async readAll(reads: readonly Identified<ReadRequest>[], caller: Caller): Promise<void> {
     try {
       await this.parts.replica().readBarrier();
     } catch (error) {
       const body = bodyOf(error);
-      for (const { id } of reads) sink.fail(id, body);
+      for (const { id } of reads) caller.sink.fail(id, body);
       return;
     }
     const firstPart = Math.max(MIN_READS_IN_FIRST_PART, Math.ceil(reads.length / 2));
-    for (const read of reads.slice(0, firstPart)) this.read(read, sink);
+    for (const read of reads.slice(0, firstPart)) this.read(read, caller);
     if (reads.length <= firstPart) return;
     // What was answered leaves at the end of this turn.
     this.parts.clock.defer(() => {
-      for (const read of reads.slice(firstPart)) this.read(read, sink);
+      for (const read of reads.slice(firstPart)) this.read(read, caller);
     });
   }
 
-  private read({ id, request }: Identified<ReadRequest>, sink: AnswerSink): void {
+  private read({ id, request }: Identified<ReadRequest>, { sink, principal }: Caller): void {
+    const { access, reads } = this.parts;
+    const denial = access.requestDenial(principal, request);
+    if (denial !== null) return sink.fail(id, denial);
     if (sink.isOverloaded === true)
       return sink.fail(
         id,
         errorBody('OVERLOADED', `response buffer full (limit: ${sink.maxUnreadBytes} bytes); retry later`),
       );
     try {
-      const answer = this.parts.reads.read(request);
+      const answer = reads.read(request, access.isEnabled ? access.guard(principal, []).may : undefined);
       if (answer instanceof Promise) answerWith(answer, id, sink, bodyOf);
       else sink.succeed(id, answer);
     } catch (error) {
@@ -228,14 +267,40 @@ export class RequestExecutor {
     }
   }
 
-  private executeOther(id: number, request: ClientRequest, sink: AnswerSink): void {
+  private async executeConfig(
+    { id, request }: Identified<ConfigRequest>,
+    { origin, principal }: Caller,
+  ): Promise<ClientResult> {
+    const { access, config } = this.parts;
+    const needs = needsOfRequest(request);
+    const decision = access.isEnabled ? access.confirm(principal, needs) : access.admit(principal, request);
+    if (decision !== null) throwIfDenied(await decision);
+    return config.execute(
+      request,
+      access.originOf(principal, commandOrigin(origin, [{ id }])),
+      access.guard(principal, needs),
+    );
+  }
+
+  /** A request that begins with neither a log entry nor a read barrier. */
+  private executeLocal(id: number, request: RuledRequest, caller: Caller): void {
+    const decision = this.parts.access.admit(caller.principal, request);
+    if (decision === null) return this.executeAdmitted(id, request, caller);
+    void decision.then((denial) =>
+      denial === null ? this.executeAdmitted(id, request, caller) : caller.sink.fail(id, denial),
+    );
+  }
+
+  private executeAdmitted(id: number, request: RuledRequest, caller: Caller): void {
+    const { sink, principal } = caller;
+    if (isRead(request)) return this.read({ id, request }, caller);
     switch (request.op) {
       case 'status':
         return sink.succeed(id, this.parts.status());
       case 'leaseKeepAlive':
         return answerWith(this.keepAlive(leaseId(request.id)), id, sink, keepAliveBody);
       case 'leaseInfo':
-        return answerWith(this.leaseInfo(leaseId(request.id)), id, sink, keepAliveBody);
+        return answerWith(this.leaseInfo(leaseId(request.id), principal), id, sink, keepAliveBody);
       default:
         return sink.fail(
           id,
@@ -250,8 +315,9 @@ export class RequestExecutor {
     return { revision: this.parts.acquisitions.reader.revision, id, ...left };
   }
 
-  private async leaseInfo(id: LeaseId): Promise<ClientResult> {
+  private async leaseInfo(id: LeaseId, principal: Principal): Promise<ClientResult> {
     await this.parts.replica().readBarrier();
+    throwIfDenied(this.parts.access.requestDenial(principal, { op: 'leaseInfo', id }));
     const { ttlMs, keys } = this.parts.reads.leaseKeys(id);
     const left = await this.parts.leases.askRemaining(id);
     if (left === null) throw leaseNotFound();

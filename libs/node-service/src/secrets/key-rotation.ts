@@ -1,5 +1,11 @@
 import type { ResultOf } from '@latchkey/contracts';
-import { CONFIG_PREFIX, prefixRange, type ConfigChangeCommand, type Key } from '@latchkey/state-machine';
+import {
+  CONFIG_PREFIX,
+  prefixRange,
+  type ConfigChangeCommand,
+  type Key,
+  type CommandOrigin,
+} from '@latchkey/state-machine';
 import { commit, untilUndisturbed, type ConfigParts } from '../config/config-parts.js';
 import { WireError } from '../wire/wire-error.js';
 import { keyIdOf, settingPath } from './secret-sealer.js';
@@ -32,14 +38,14 @@ export async function keysInUse(parts: ConfigParts): Promise<ResultOf<'secretKey
 }
 
 /** Writes one batch of secrets again under the active key. A repeat finds other secrets or none, so it needs no origin. @throws WireError */
-export function reencrypt(parts: ConfigParts): Promise<ResultOf<'secretReencrypt'>> {
+export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<ResultOf<'secretReencrypt'>> {
   const keyId = parts.sealer.activeKeyId();
   const note = { author: '', comment: `re-encrypted with key ${keyId}` };
   return untilUndisturbed(async () => {
     const { writes, more, skipped } = await nextBatch(parts, keyId);
     const change = { ...note, prefix: CONFIG_PREFIX, writes, lock: null, basis: null, requestHash: '' };
     try {
-      if (writes.length > 0) await commit(parts, { type: 'configChange', ...change });
+      if (writes.length > 0) await commit(parts, { type: 'configChange', ...change }, origin);
     } catch (error) {
       if (error instanceof WireError && error.body.code === 'REVISION_MISMATCH') return null;
       throw error;

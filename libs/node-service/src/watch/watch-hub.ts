@@ -23,7 +23,7 @@ export type WatchHubOptions = {
   readonly past: Pick<PastValues, 'with'>;
 };
 
-export type NewWatch = {
+export type NewWatch = Pick<Watch, 'denial'> & {
   readonly id: number;
   readonly range: KeyRange;
   /** Inclusive; null = what comes from now on. May lie in the future. */
@@ -107,18 +107,37 @@ export class WatchHub {
   }
 
   /** The first message, `created`, is delivered before this returns. */
-  add({ id, range, fromRevision, withPrevious, sink }: NewWatch): Watch {
+  add({ id, range, fromRevision, withPrevious, sink, denial }: NewWatch): Watch {
     const { clock, reader } = this.options;
     const cursor = fromRevision === null ? reader.revision : fromRevision - 1;
     const lastMessageAtMs = clock.nowMs();
-    const watch: Watch = { id, range, withPrevious, sink, cursor, behindSinceMs: null, lastMessageAtMs, isOver: false };
+    const watch: Watch = {
+      id,
+      range,
+      withPrevious,
+      sink,
+      denial,
+      cursor,
+      behindSinceMs: null,
+      lastMessageAtMs,
+      isOver: false,
+    };
     this.count += 1;
     if (this.live.isEmpty && this.undistributed.length === 0) this.distributedRevision = reader.revision;
     sink.deliver(watch, new SharedMessage({ type: 'created', revision: reader.revision }));
     if (cursor >= this.distributedRevision) this.live.add(watch);
     else this.fallBehind(watch);
     this.keepHouse();
+    this.endDenied([watch]);
     return watch;
+  }
+
+  /** Ends the watches whose callers have lost access. */
+  endDenied(watches: readonly Watch[] = [...this.live.all(), ...this.behind]): void {
+    for (const watch of watches) {
+      const error = watch.denial?.() ?? null;
+      if (error !== null && !watch.isOver) this.end(watch, error);
+    }
   }
 
   /** Also for one that has ended by itself. */

@@ -5,6 +5,8 @@ import { rangeOfWire } from '../wire/key-text.js';
 import { errorBodyOfReplica, WireError } from '../wire/wire-error.js';
 import type { Watch, WatchSink } from './watch.js';
 import type { WatchHub } from './watch-hub.js';
+import type { AccessControl } from '../auth/access-control.js';
+import { ANONYMOUS, type Principal } from '../auth/principal.js';
 
 type PreparedWatch = {
   /** Of this node's state, now. */
@@ -19,20 +21,25 @@ export class WatchOpener {
     private readonly hub: WatchHub,
     private readonly replica: () => Pick<Replica<ApplyResult>, 'readBarrier'>,
     private readonly reader: StateReader,
+    private readonly access: Pick<AccessControl, 'admit' | 'requestDenial'>,
   ) {}
 
-  async prepare(request: WatchRequest): Promise<PreparedWatch | { readonly error: ErrorBody }> {
+  async prepare(
+    request: WatchRequest,
+    principal: Principal = ANONYMOUS,
+  ): Promise<PreparedWatch | { readonly error: ErrorBody }> {
     const { fromRevision } = request;
-    if (fromRevision === undefined) {
-      // "From now on" must not mean this node's past: what was acknowledged before the call is not an event after it.
-      const error = await this.catchUp();
-      if (error !== null) return { error };
-    }
+    const asked = { op: 'watch', range: request.range } as const;
+    const denial = (): ErrorBody | null => this.access.requestDenial(principal, asked);
+    // "From now on" must not mean this node's past: what was acknowledged before the call is not an event after it.
+    const catchingUp = this.access.admit(principal, asked) ?? (fromRevision === undefined ? this.catchUp() : null);
+    const error = (catchingUp === null ? null : await catchingUp) ?? denial();
+    if (error !== null) return { error };
     const range = rangeOfWire(request.range);
     const withPrevious = request.previous === true;
     return {
       revision: this.reader.revision,
-      open: (id, sink) => this.hub.add({ id, sink, range, withPrevious, fromRevision: fromRevision ?? null }),
+      open: (id, sink) => this.hub.add({ id, sink, denial, range, withPrevious, fromRevision: fromRevision ?? null }),
     };
   }
 

@@ -1,5 +1,6 @@
 import type { KeyRange } from '@latchkey/state-machine';
 import type { SharedMessage } from './shared-message.js';
+import type { ErrorBody } from '@latchkey/contracts';
 
 /** Where a watch's messages go: a client's connection, or a stream of server-sent events. */
 export interface WatchSink {
@@ -14,6 +15,8 @@ export type Watch = {
   readonly range: KeyRange;
   readonly withPrevious: boolean;
   readonly sink: WatchSink;
+  /** Null while its caller may read the range. */
+  readonly denial?: (() => ErrorBody | null) | undefined;
   /** Everything up to and including this revision has been delivered or is not wanted. */
   cursor: number;
   /** Since when it could not follow; null for one that does. */

@@ -1,0 +1,57 @@
+import { ReplicaError } from '@latchkey/replica';
+import type { ClusterNode } from '../cluster/cluster-node.js';
+import { AccessChanges } from './access-changes.js';
+import { AccessControl } from './access-control.js';
+import { ConfiguredTokens, type ConfiguredTokensParts } from './configured-tokens.js';
+
+type Parts = Omit<ConfiguredTokensParts, 'reader'> & { readonly node: ClusterNode };
+
+/** `start` and `stop` include the node's own. */
+type AttachedAccess = {
+  readonly access: AccessControl;
+  readonly start: () => Promise<void>;
+  readonly stop: () => Promise<void>;
+};
+
+/** Must precede the other apply listeners, so that a watch ends before it sees anything written after a revocation. */
+export function attachAccess(parts: Parts): AttachedAccess {
+  const { node, clock, proposer } = parts;
+  const { reader } = node.state;
+  const tokens = new ConfiguredTokens({ ...parts, reader });
+  const changes = new AccessChanges(reader, clock);
+  node.state.onApply(() => changes.check());
+  node.state.onReplaced(() => changes.check());
+  // A node that restarts without a quorum has only its checkpoint to tell it that authentication is on.
+  const unsubscribe = changes.subscribe(() => {
+    unsubscribe();
+    clock.defer(() => void checkpoint(node));
+  });
+  return {
+    access: new AccessControl({
+      reader,
+      node,
+      proposer,
+      tokens,
+      changes,
+      clock,
+      readBarrier: () => node.replica.readBarrier(),
+    }),
+    start: async () => {
+      await node.start();
+      tokens.start();
+    },
+    stop: () => {
+      tokens.stop();
+      return node.stop().finally(() => changes.stop());
+    },
+  };
+}
+
+async function checkpoint(node: ClusterNode): Promise<void> {
+  try {
+    await node.replica.checkpoint();
+  } catch (error) {
+    // A later checkpoint saves it.
+    if (!(error instanceof ReplicaError)) throw error;
+  }
+}
