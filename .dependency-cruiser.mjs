@@ -197,11 +197,18 @@ export default {
       ],
       'What an application must install to use Latchkey stays small.',
     ),
+    mayImportOnly(
+      'dashboard',
+      '^apps/dashboard/',
+      ['apps/dashboard/', 'libs/contracts/', '.*node_modules/'],
+      'The dashboard is a client of the HTTP API.',
+    ),
+    noBuiltIns('dashboard', '^apps/dashboard/'),
     {
       name: 'sdk-contracts-types-only',
       comment: 'Types vanish when compiled; class-validator must not come along.',
       severity: 'error',
-      from: { path: '^apps/sdk/', pathNot: TEST_FILE },
+      from: { path: '^apps/(sdk|dashboard)/', pathNot: TEST_FILE },
       to: { path: '^libs/contracts/', dependencyTypesNot: ['type-only'] },
     },
     {
@@ -251,7 +258,7 @@ export default {
     {
       name: 'no-dev-dependency-in-production',
       severity: 'error',
-      // The server and its adapters ship as a bundle that contains their libraries (docs/packages.md).
+      // The server, its adapters and the dashboard ship as a bundle that contains their libraries (docs/packages.md).
       // The benchmark runs only in a checkout.
       from: {
         path: '^(apps|libs)/',
@@ -261,6 +268,7 @@ export default {
           '^apps/sdk/src/nest/',
           '^libs/(conformance|storage-postgres|transport-socketio)/',
           '^apps/bench/',
+          '^apps/dashboard/',
         ],
       },
       to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },

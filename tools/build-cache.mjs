@@ -7,32 +7,36 @@ import { fileURLToPath } from 'node:url';
 export const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const INPUT_FILES = ['package.json', 'package-lock.json', 'tsconfig.json'];
 const INPUT_FOLDERS = ['apps', 'libs', 'tools'];
-const FINGERPRINT = fingerprint();
+const FINGERPRINT = fingerprint(INPUT_FOLDERS, INPUT_FILES);
 
 /**
  * @param {string} folder where the step writes, relative to the checkout
  * @param {(folder: string) => unknown} step gets the folder, empty and as an absolute path
+ * @param {string} inputs the fingerprint of what the step reads; by default, of all sources
  * @returns {Promise<void>}
  */
-export async function buildIfStale(folder, step) {
+export async function buildIfStale(folder, step, inputs = FINGERPRINT) {
   const output = join(ROOT, folder);
   const stamp = join(output, '.built-from');
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === FINGERPRINT) return;
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === inputs) return;
   rmSync(output, { recursive: true, force: true });
   mkdirSync(output, { recursive: true });
   await step(output);
-  writeFileSync(stamp, FINGERPRINT);
+  writeFileSync(stamp, inputs);
 }
 
-/** @returns {string} a hash of every input's path, size and modification time */
-function fingerprint() {
-  const sources = INPUT_FOLDERS.flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }),
-  )
+/**
+ * @param {readonly string[]} folders
+ * @param {readonly string[]} files
+ * @returns {string} a hash of every input's path, size and modification time
+ */
+export function fingerprint(folders, files) {
+  const sources = folders
+    .flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name));
   const hash = createHash('sha256');
-  for (const path of [...INPUT_FILES.map((file) => join(ROOT, file)), ...sources]) {
+  for (const path of [...files.map((file) => join(ROOT, file)), ...sources]) {
     const { size, mtimeMs } = statSync(path);
     hash.update(`${path.slice(ROOT.length)}\0${size}\0${mtimeMs}\n`);
   }

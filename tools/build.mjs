@@ -1,5 +1,6 @@
 // Builds the named apps (all without a name), leaving out those whose sources have not changed since.
 import { buildIfStale, ROOT } from './build-cache.mjs';
+import { buildDashboard } from './build-dashboard.mjs';
 import { bundleCli } from './bundle-cli.mjs';
 import { bundleServer } from './bundle-server.mjs';
 import { compileApp } from './compile-app.mjs';
@@ -19,4 +20,5 @@ for (const app of wanted.length > 0 ? wanted : APPS) {
     await compileApp(ROOT, app);
     if (app === 'server') await bundleServer(ROOT);
   });
+  if (app === 'server' && !process.env.SKIP_DASHBOARD) await buildDashboard();
 }

@@ -7,6 +7,7 @@ const bin = (name) => fileURLToPath(new URL(`../node_modules/.bin/${name}`, impo
 
 const CHECKS = [
   ['types', bin('tsc'), ['--noEmit', '--incremental', 'false']],
+  ['dashboard types', bin('tsc'), ['--project', 'apps/dashboard']],
   ['lint', bin('oxlint'), ['--type-aware', '--quiet']],
   ['imports', bin('depcruise'), ['--config', '.dependency-cruiser.mjs', 'apps', 'libs']],
   ['unused code', bin('knip'), ['--no-progress']],

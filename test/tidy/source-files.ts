@@ -7,10 +7,14 @@ export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Every TypeScript file of the repository that git tracks or would track, with paths from the root. */
 export function typescriptFiles(): string[] {
-  const output = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '--', '*.ts'], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
+  const output = execFileSync(
+    'git',
+    ['ls-files', '--cached', '--others', '--exclude-standard', '--', '*.ts', '*.tsx'],
+    {
+      cwd: ROOT,
+      encoding: 'utf8',
+    },
+  );
   return output.split('\n').filter((path) => path !== '' && existsSync(`${ROOT}/${path}`));
 }
 

@@ -32,7 +32,8 @@ const projectsOf = (type: string) =>
 
 describe('workspace', () => {
   it('names every folder of apps and libs in nest-cli.json, and nothing else', () => {
-    expect(projectsOf('application')).toEqual(folders('apps'));
+    // Vite builds the dashboard.
+    expect(projectsOf('application')).toEqual(folders('apps').filter((app) => app !== 'dashboard'));
     expect(projectsOf('library')).toEqual(folders('libs'));
   });
 

@@ -3,6 +3,7 @@ import type { Loggers } from '@latchkey/node-service';
 import { BackupModule } from './backup/backup.module.js';
 import { createPeerTransport, createStores } from './cluster/adapters.js';
 import { NodeModule } from './cluster/node.module.js';
+import { DashboardModule } from './dashboard/dashboard.module.js';
 import { DocsModule } from './docs/docs.module.js';
 import { GatewayModule } from './gateway/gateway.module.js';
 import { HttpModule } from './http/http.module.js';
@@ -24,6 +25,7 @@ export class AppModule {
         BackupModule,
         HttpModule,
         DocsModule,
+        DashboardModule,
       ],
     };
   }

@@ -69,6 +69,7 @@ function readyText(cluster: ReadyCluster): string {
     indent(table),
     '',
     `Leader is ${view.leaderId ?? 'not known'}; ready after ${formatDuration(cluster.tookMs)}. Data and logs: ${dataRoot}`,
+    `Dashboard: ${dashboardUrl(nodes)}`,
     ...memory,
     '',
     'Try, in another terminal:',
@@ -78,6 +79,10 @@ function readyText(cluster: ReadyCluster): string {
     '',
     'Ctrl-C stops everything.',
   ].join('\n');
+}
+
+function dashboardUrl(nodes: readonly NodeState[]): string {
+  return `${(nodes.find(({ process }) => process !== null) ?? nodes[0])?.clientUrl}/ui/`;
 }
 
 function roleOf({ id, process }: NodeState, view: ClusterView): string {
@@ -95,7 +100,14 @@ export function jsonReport(write: Write): UpReport {
   return {
     progress: (message) => event('progress', { message }),
     ready: ({ nodes, view, tookMs, dataRoot, storage }) =>
-      event('ready', { leaderId: view.leaderId, tookMs: Math.round(tookMs), data: dataRoot, storage, nodes }),
+      event('ready', {
+        leaderId: view.leaderId,
+        tookMs: Math.round(tookMs),
+        data: dataRoot,
+        storage,
+        nodes,
+        dashboard: dashboardUrl(nodes),
+      }),
     notice: (id, notice) => event('notice', { node: id, ...notice }),
     died: ({ id, exit, reason, restartInMs, removed }) =>
       event('died', { node: id, ...exit, reason, restartInMs, removed }),

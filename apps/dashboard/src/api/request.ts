@@ -1,0 +1,58 @@
+import type { ErrorBody } from '@latchkey/contracts';
+
+/** Relative to the page, so that a proxy's path prefix is kept. */
+const API_ROOT = new URL('../v1/', location.href);
+/** One host may serve several clusters under different prefixes. */
+const TOKEN_ITEM = `latchkey-token:${API_ROOT.pathname}`;
+const READ_TIMEOUT_MS = 5_000;
+const WRITE_TIMEOUT_MS = 30_000;
+
+export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
+
+type RequestOptions = {
+  readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  readonly query?: Query;
+  /** JSON text. */
+  readonly body?: string;
+  /** A revision or fencing token; 0 means that the target must not exist. */
+  readonly ifMatch?: number;
+};
+
+/** A refusal by the node. */
+export class ApiError extends Error {
+  constructor(readonly body: ErrorBody) {
+    super(body.message);
+  }
+}
+
+export const hasCode = (error: unknown, code: ErrorBody['code']): error is ApiError =>
+  error instanceof ApiError && error.body.code === code;
+
+export const storedToken = (): string | null => sessionStorage.getItem(TOKEN_ITEM);
+
+export function storeToken(token: string | null): void {
+  if (token === null) sessionStorage.removeItem(TOKEN_ITEM);
+  else sessionStorage.setItem(TOKEN_ITEM, token);
+}
+
+/** @throws ApiError, or Error if no response came from the node */
+export async function request<Result>(path: string, options: RequestOptions = {}): Promise<Result> {
+  const { method = 'GET', query = {}, body = null, ifMatch } = options;
+  const url = new URL(path, API_ROOT);
+  for (const [name, value] of Object.entries(query))
+    if (value !== undefined && value !== '') url.searchParams.set(name, String(value));
+  const headers = new Headers(body === null ? {} : { 'content-type': 'application/json' });
+  const token = storedToken();
+  if (token !== null) headers.set('authorization', `Bearer ${token}`);
+  if (ifMatch === 0) headers.set('if-none-match', '*');
+  else if (ifMatch !== undefined) headers.set('if-match', `"${ifMatch}"`);
+
+  const signal = AbortSignal.timeout(method === 'GET' ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS);
+  const response = await fetch(url, { method, headers, body, signal, cache: 'no-store' }).catch(() => undefined);
+  const json = await response?.json().catch(() => undefined);
+  if (response?.ok === true && json !== undefined) return json;
+  if (typeof json?.code === 'string') throw new ApiError(json);
+  const status = response === undefined ? '' : ` (HTTP ${response.status})`;
+  const outcome = method === 'GET' ? '' : ' The change may or may not have been applied.';
+  throw new Error(`The node did not respond${status}.${outcome}`);
+}

@@ -1,0 +1,82 @@
+import type { ActivitySample } from '@latchkey/contracts';
+import { useComputedColorScheme } from '@mantine/core';
+import { useElementSize } from '@mantine/hooks';
+import { useEffect, useRef, useState, type ReactNode } from 'react';
+import UPlot from 'uplot';
+import { formatCount, formatTime } from '../format.js';
+
+const HEIGHT_PIXELS = 200;
+const MIN_SPAN_MS = 30_000;
+
+export type Series = { readonly field: keyof ActivitySample; readonly label: string; readonly color: string };
+
+type Props = { readonly samples: readonly ActivitySample[]; readonly series: readonly Series[]; readonly unit: string };
+
+/** The legend gives the values under the pointer, or else the latest ones. */
+export function Chart({ samples, series, unit }: Props): ReactNode {
+  const { ref: frame, width } = useElementSize();
+  const target = useRef<HTMLDivElement>(null);
+  const [plot, setPlot] = useState<UPlot | null>(null);
+  const isDark = useComputedColorScheme() === 'dark';
+  useEffect(() => {
+    if (target.current === null || width === 0) return undefined;
+    const created = new UPlot(
+      { ...optionsOf(series, unit, isDark), width },
+      [[], ...series.map(() => [])],
+      target.current,
+    );
+    setPlot(created);
+    return () => created.destroy();
+  }, [series, unit, isDark, width]);
+  useEffect(() => {
+    plot?.setData([
+      samples.map(({ atMs }) => atMs),
+      ...series.map(({ field }) => samples.map((sample) => sample[field])),
+    ]);
+  }, [plot, samples, series]);
+  return (
+    <div ref={frame} style={{ minHeight: HEIGHT_PIXELS }}>
+      <div ref={target} />
+    </div>
+  );
+}
+
+function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Omit<UPlot.Options, 'width'> {
+  const axis = {
+    stroke: isDark ? '#9fa8bc' : '#5a6275',
+    grid: { stroke: '#8890a426', width: 1 },
+    ticks: { show: false },
+  };
+  const withUnit = (value: number): string => formatCount(value) + unit;
+  const legend =
+    (format: (value: number) => string): UPlot.Series.Value =>
+    (plot, _value, row, index) => {
+      const value = plot.data[row]?.at(index ?? -1);
+      return typeof value === 'number' ? format(value) : '–';
+    };
+  return {
+    height: HEIGHT_PIXELS,
+    ms: 1,
+    cursor: { y: false, drag: { x: false } },
+    scales: {
+      x: { range: (_plot, min, max) => (max === null ? [null, null] : [Math.min(min, max - MIN_SPAN_MS), max]) },
+      y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.1)] },
+    },
+    axes: [
+      { ...axis, size: 28, space: 90, values: (_plot, ticks) => ticks.map(formatTime) },
+      { ...axis, size: 66, values: (_plot, ticks) => ticks.map(withUnit) },
+    ],
+    series: [
+      { label: 'Time', value: legend(formatTime) },
+      // Points keep a single measurement between two idle intervals visible.
+      ...series.map(({ label, color }) => ({
+        label,
+        stroke: color,
+        fill: `${color}14`,
+        width: 2,
+        points: { show: true, size: 3, fill: color },
+        value: legend(withUnit),
+      })),
+    ],
+  };
+}

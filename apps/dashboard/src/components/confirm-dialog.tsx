@@ -1,0 +1,55 @@
+import { Button, Group, Modal, Stack } from '@mantine/core';
+import { useMutation } from '@tanstack/react-query';
+import { useEffect, useState, type ReactNode } from 'react';
+import { hasCode } from '../api/request.js';
+import { Notice } from './tones.js';
+
+type Props = {
+  readonly title: string;
+  readonly confirmLabel: string;
+  /** Null while there is nothing to confirm. */
+  readonly action: (() => Promise<unknown>) | null;
+  readonly onClose: () => void;
+  readonly children: ReactNode;
+};
+
+/** Mantine returns the focus when a dialog closes, but not when it unmounts. */
+export function useFocusRestore(): void {
+  const [opener] = useState(document.activeElement);
+  useEffect(
+    () => () => {
+      if (opener instanceof HTMLElement) opener.focus();
+    },
+    [opener],
+  );
+}
+
+/** Cancel has the focus, so that a repeated Enter changes nothing. */
+export function ConfirmDialog({ title, confirmLabel, action, onClose, children }: Props): ReactNode {
+  const { mutate, error, isPending } = useMutation({ mutationFn: async () => action?.(), onSuccess: onClose });
+  const isOutdated = hasCode(error, 'REVISION_MISMATCH');
+  useFocusRestore();
+  return (
+    <Modal opened title={title} size="lg" zIndex={300} onClose={onClose}>
+      <Stack>
+        {children}
+        {error !== null && (
+          <Notice
+            tone="bad"
+            title={isOutdated ? 'It has changed in the meantime, so nothing was done' : 'The request failed'}
+          >
+            {error.message}
+          </Notice>
+        )}
+        <Group justify="end" gap="xs">
+          <Button variant="default" data-autofocus onClick={onClose}>
+            Cancel
+          </Button>
+          <Button color="red" disabled={action === null || isOutdated} loading={isPending} onClick={() => mutate()}>
+            {confirmLabel}
+          </Button>
+        </Group>
+      </Stack>
+    </Modal>
+  );
+}

@@ -1,0 +1,35 @@
+import { Table } from '@mantine/core';
+import type { ReactNode } from 'react';
+
+type Props<Row> = {
+  readonly label: string;
+  readonly rows: readonly Row[];
+  readonly keyOf: (row: Row) => string | number;
+  /** Cells by their headings. */
+  readonly columns: Readonly<Record<string, (row: Row, index: number) => ReactNode>>;
+};
+
+export function DataTable<Row>({ label, rows, keyOf, columns }: Props<Row>): ReactNode {
+  return (
+    <div className="scroll" tabIndex={0} role="group" aria-label={label}>
+      <Table aria-label={label} miw={560} verticalSpacing={8}>
+        <Table.Thead>
+          <Table.Tr>
+            {Object.keys(columns).map((heading) => (
+              <Table.Th key={heading}>{heading}</Table.Th>
+            ))}
+          </Table.Tr>
+        </Table.Thead>
+        <Table.Tbody>
+          {rows.map((row, index) => (
+            <Table.Tr key={keyOf(row)}>
+              {Object.entries(columns).map(([heading, cell]) => (
+                <Table.Td key={heading}>{cell(row, index) ?? '–'}</Table.Td>
+              ))}
+            </Table.Tr>
+          ))}
+        </Table.Tbody>
+      </Table>
+    </div>
+  );
+}

@@ -1,0 +1,121 @@
+import { Checkbox, Stack, Text } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import { useState, type ReactNode } from 'react';
+import { request } from '../api/request.js';
+import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { Pager } from '../components/listing.js';
+import { Loaded } from '../components/loaded.js';
+import { formatCount } from '../format.js';
+import { Diff } from './diff.js';
+import { namespaceOf, restoreSetting, routeOf, textOf, useHistory, useNote, type Version } from './settings-api.js';
+
+const PLAN_PAGE_SIZE = 5;
+
+type Plan = {
+  readonly changes: readonly { readonly key: string; readonly before?: unknown; readonly after?: unknown }[];
+};
+type DialogProps = { readonly path: string; readonly onClose: () => void };
+/** An undefined `target` deletes the setting. */
+export type Restoration = { readonly current: Version | undefined; readonly target: Version | undefined };
+
+/** Takes back the change at `revision`: of one setting, or with all later changes of its namespace. */
+export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly revision: number }): ReactNode {
+  const [isWhole, setWhole] = useState(false);
+  const note = useNote(`undo revision ${revision}`);
+  const history = useHistory(path, revision);
+  const [current, target] = history.data?.versions.toReversed() ?? [];
+  const isKnown = target !== undefined || current?.version === 1;
+  const rollBack = (dryRun: boolean): Promise<Plan> =>
+    request(`${routeOf(path)}/rollback`, {
+      method: 'POST',
+      body: JSON.stringify({ ...note, revision: revision - 1, dryRun }),
+    });
+  const plan = useQuery({
+    queryKey: ['plan', path, revision],
+    queryFn: () => rollBack(true),
+    enabled: isWhole,
+    staleTime: Infinity,
+  });
+  const shown = plan.data?.changes;
+  const undo = async (): Promise<unknown> => {
+    if (!isWhole) return restoreSetting({ path, current, note }, target);
+    // A namespace rollback takes no precondition, so the plan is compared once more.
+    const { data } = await plan.refetch({ throwOnError: true });
+    if (JSON.stringify(data?.changes) === JSON.stringify(shown)) return rollBack(false);
+    throw new Error('The namespace has changed, so nothing was done. Review the updated list and confirm again.');
+  };
+  return (
+    <ConfirmDialog
+      title={`Undo the change of ${path}?`}
+      confirmLabel="Undo"
+      action={(isWhole ? shown !== undefined : isKnown) ? undo : null}
+      onClose={onClose}
+    >
+      <Checkbox
+        className="wrap"
+        label={`Roll back all of ${namespaceOf(path)} to before this change`}
+        checked={isWhole}
+        onChange={(event) => setWhole(event.target.checked)}
+      />
+      {isWhole && <Loaded query={plan}>{({ changes }) => <PlanPreview changes={changes} />}</Loaded>}
+      {!isWhole && (
+        <Loaded query={history}>
+          {() =>
+            isKnown ? (
+              <Preview current={current} target={target} />
+            ) : (
+              <Text>The previous version is no longer kept.</Text>
+            )
+          }
+        </Loaded>
+      )}
+    </ConfirmDialog>
+  );
+}
+
+export function RestoreDialog({ path, current, target, onClose }: DialogProps & Restoration): ReactNode {
+  const note = useNote(target === undefined ? '' : `roll back to revision ${target.revision}`);
+  const verb = target === undefined ? 'Delete' : 'Roll back';
+  return (
+    <ConfirmDialog
+      title={`${verb} ${path}?`}
+      confirmLabel={verb}
+      action={() => restoreSetting({ path, current, note }, target)}
+      onClose={onClose}
+    >
+      <Preview current={current} target={target} />
+    </ConfirmDialog>
+  );
+}
+
+function Preview({ current, target }: Restoration): ReactNode {
+  return (
+    <>
+      <Text>
+        {target?.type === 'set'
+          ? `The setting returns to its value of revision ${target.revision}.`
+          : 'The setting will be deleted.'}{' '}
+        Its history is kept.
+      </Text>
+      <Diff label="Planned change" before={textOf(current)} after={textOf(target)} />
+    </>
+  );
+}
+
+function PlanPreview({ changes }: Plan): ReactNode {
+  const [offset, setOffset] = useState(0);
+  return (
+    <>
+      <Text>
+        {formatCount(changes.length)} {changes.length === 1 ? 'setting' : 'settings'} will change, in one revision.
+      </Text>
+      {changes.slice(offset, offset + PLAN_PAGE_SIZE).map(({ key, before, after }) => (
+        <Stack key={key} gap={4}>
+          <Text className="mono wrap">{key}</Text>
+          <Diff label={key} before={textOf({ value: before })} after={textOf({ value: after })} />
+        </Stack>
+      ))}
+      <Pager total={changes.length} offset={offset} size={PLAN_PAGE_SIZE} onChange={setOffset} />
+    </>
+  );
+}

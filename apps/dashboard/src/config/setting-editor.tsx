@@ -1,0 +1,148 @@
+import type { SchemaViolation } from '@latchkey/contracts';
+import { Button, Checkbox, Group, Stack, Text, Textarea, TextInput } from '@mantine/core';
+import { useMutation } from '@tanstack/react-query';
+import { useState, type ReactNode, type SyntheticEvent } from 'react';
+import { hasCode } from '../api/request.js';
+import { Notice } from '../components/tones.js';
+import { Diff } from './diff.js';
+import { saveSetting, textOf, useNote, type Version } from './settings-api.js';
+
+/** `base` is the version from which the edit started. */
+export type Draft = { readonly text: string; readonly base: Version | undefined };
+
+type Props = {
+  readonly path: string;
+  readonly current: Version | undefined;
+  readonly isMasked: boolean;
+  readonly canWrite: boolean;
+  readonly draft: Draft | null;
+  readonly onDraft: (draft: Draft | null) => void;
+};
+
+export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraft }: Props): ReactNode {
+  const [comment, setComment] = useState('');
+  const [wantsSecret, setWantsSecret] = useState(false);
+  const note = useNote(comment);
+  const stored = isMasked ? '' : textOf(current);
+  const { text, base } = draft ?? { text: stored, base: current };
+  const isSecret = wantsSecret || current?.secret === true;
+  const save = useMutation({
+    mutationFn: async () => saveSetting({ path, current: base, note }, checkedJson(text), isSecret),
+    onSuccess: () => {
+      onDraft(null);
+      setComment('');
+    },
+  });
+  const edit = (next: Draft | null): void => {
+    save.reset();
+    onDraft(next);
+  };
+  const submit = (event: SyntheticEvent): void => {
+    event.preventDefault();
+    save.mutate();
+  };
+  const hasConflict = base?.revision !== current?.revision && !save.isPending;
+  const isChanged = draft !== null || (isSecret && current?.secret !== true);
+  return (
+    <Stack component="form" gap="sm" onSubmit={submit}>
+      {hasConflict && <Conflict base={base} current={current} onKeep={() => edit({ text, base: current })} />}
+      <ValueField
+        text={text}
+        isMasked={isMasked}
+        readOnly={!canWrite || save.isPending}
+        error={hasConflict ? null : save.error}
+        onChange={(typed) => edit({ text: typed, base })}
+      />
+      {text !== stored && stored !== '' && <Diff label="Your change" before={stored} after={text} />}
+      {canWrite && (
+        <Group gap="sm">
+          <TextInput
+            aria-label="Comment"
+            placeholder="Comment (optional)"
+            flex="1 1 12rem"
+            value={comment}
+            onChange={(event) => setComment(event.target.value)}
+          />
+          <Checkbox
+            label="Secret"
+            checked={isSecret}
+            disabled={current?.secret === true}
+            onChange={(event) => setWantsSecret(event.target.checked)}
+          />
+          <Button variant="default" disabled={draft === null} onClick={() => edit(null)}>
+            Discard
+          </Button>
+          <Button type="submit" disabled={!isChanged || hasConflict} loading={save.isPending}>
+            Save
+          </Button>
+        </Group>
+      )}
+      {save.isSuccess && save.data.revision === current?.revision && (
+        <Notice tone="good" title={`Saved as revision ${current.revision}`} />
+      )}
+    </Stack>
+  );
+}
+
+type FieldProps = {
+  readonly text: string;
+  readonly isMasked: boolean;
+  readonly readOnly: boolean;
+  readonly error: Error | null;
+  readonly onChange: (text: string) => void;
+};
+
+function ValueField({ text, isMasked, readOnly, error, onChange }: FieldProps): ReactNode {
+  return (
+    <Textarea
+      label="Value (JSON)"
+      classNames={{ input: 'mono', error: 'wrap' }}
+      value={text}
+      readOnly={readOnly}
+      placeholder={isMasked ? '********' : undefined}
+      description={isMasked && !readOnly && 'The secret is hidden. Type a new value to replace it.'}
+      rows={Math.max(3, text.split('\n', 18).length)}
+      resize="vertical"
+      spellCheck={false}
+      autoComplete="off"
+      error={error && problemText(error)}
+      errorProps={{ role: 'alert', fz: 'sm', style: { whiteSpace: 'pre-line' } }}
+      onChange={(event) => onChange(event.target.value)}
+    />
+  );
+}
+
+function Conflict({
+  base,
+  current,
+  onKeep,
+}: Pick<Draft, 'base'> & Pick<Props, 'current'> & { readonly onKeep: () => void }): ReactNode {
+  return (
+    <Notice tone="warn" title="This setting changed while you were editing">
+      <Stack gap="xs">
+        <Text>
+          {current?.author ?? 'Another client'} made this change. Keep your edit to overwrite it, or discard yours.
+        </Text>
+        <Diff label="Their change" before={textOf(base)} after={textOf(current)} />
+        <Button variant="default" size="xs" mr="auto" onClick={onKeep}>
+          Keep my edit
+        </Button>
+      </Stack>
+    </Notice>
+  );
+}
+
+/** @throws SyntaxError */
+function checkedJson(text: string): string {
+  JSON.parse(text);
+  return text;
+}
+
+function problemText(error: Error): string {
+  if (error.name === 'SyntaxError') return `Not valid JSON (text needs double quotes): ${error.message}`;
+  const violations = hasCode(error, 'SCHEMA_VIOLATION') ? error.body.details['violations'] : null;
+  if (!Array.isArray(violations)) return error.message;
+  return violations
+    .map(({ path, message, rule }: SchemaViolation) => `${path || 'The value'} ${message} (schema rule: ${rule})`)
+    .join('\n');
+}

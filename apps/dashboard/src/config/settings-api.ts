@@ -1,0 +1,83 @@
+import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
+import { ownMember, POLL_MS, useAuth, useCluster } from '../api/queries.js';
+import { request } from '../api/request.js';
+
+/** The first cluster version that stores authors and comments. */
+const NOTES_VERSION = 5;
+
+/** An entry of `GET /v1/config/{namespace}/{key}/history`. A deletion has no `value`. */
+export type Version = {
+  readonly type: 'set' | 'delete';
+  readonly revision: number;
+  readonly value?: unknown;
+  readonly raw?: true;
+  readonly secret?: true;
+  readonly revealError?: unknown;
+  readonly version?: number;
+  readonly updatedAt?: string;
+  readonly author?: string;
+  readonly comment?: string;
+};
+
+/** Oldest first. */
+export type History = { readonly versions: readonly Version[]; readonly more: boolean };
+
+type Note = { readonly author?: string; readonly comment?: string };
+/** `current` is the version that the user saw. The node refuses the change if it is no longer the latest. */
+type Change = { readonly path: string; readonly current: Version | undefined; readonly note: Note };
+
+export const namespaceOf = (path: string): string => path.slice(0, path.indexOf('/'));
+export const routeOf = (path: string): string => `config/${encodeURIComponent(namespaceOf(path))}`;
+const keyOf = (path: string): string => path.slice(path.indexOf('/') + 1);
+const tagOf = (version: Version | undefined): number => (version?.type === 'set' ? version.revision : 0);
+
+export function textOf({ value, raw }: Pick<Version, 'value' | 'raw'> = {}): string {
+  if (value === undefined) return '';
+  return raw === true && typeof value === 'string' ? value : JSON.stringify(value, null, 2);
+}
+
+export const fetchHistory = (path: string, revision: number, reveal?: true): Promise<History> =>
+  request(`${routeOf(path)}/-/history`, { query: { key: keyOf(path), before: revision + 1, reveal } });
+
+/** The versions up to `revision`. They may be megabytes, so they are not polled. */
+export function useHistory(path: string, revision: number): UseQueryResult<History> {
+  return useQuery({
+    queryKey: ['history', path, revision],
+    queryFn: () => fetchHistory(path, revision),
+    staleTime: Infinity,
+    placeholderData: keepPreviousData,
+    refetchInterval: ({ state }) => state.status === 'error' && POLL_MS,
+  });
+}
+
+export function useNote(comment: string): Note {
+  const author = useAuth().data?.identity ?? 'dashboard';
+  const version = ownMember(useCluster().data)?.report?.status.clusterVersion ?? NOTES_VERSION;
+  if (version < NOTES_VERSION) return {};
+  return comment === '' ? { author } : { author, comment };
+}
+
+/** `json` must be valid. It is sent as typed: parsing it here would silently round a number that the node refuses. */
+export function saveSetting(
+  { path, current, note }: Change,
+  json: string,
+  isSecret: boolean,
+): Promise<{ readonly revision: number }> {
+  const fields = JSON.stringify(isSecret ? { ...note, secret: true } : note).slice(1, -1);
+  const body = `{${fields}${fields === '' ? '' : ','}"value":${json}}`;
+  return request(`${routeOf(path)}/-`, { method: 'PUT', query: { key: keyOf(path) }, body, ifMatch: tagOf(current) });
+}
+
+/** Deletes the setting if `target` has no value. */
+export function restoreSetting({ path, current, note }: Change, target: Version | undefined): Promise<unknown> {
+  const query = { key: keyOf(path) };
+  const ifMatch = tagOf(current);
+  if (target?.type !== 'set')
+    return request(`${routeOf(path)}/-`, { method: 'DELETE', query: { ...query, ...note }, ifMatch });
+  return request(`${routeOf(path)}/-/rollback`, {
+    method: 'POST',
+    query,
+    body: JSON.stringify({ ...note, revision: target.revision }),
+    ifMatch,
+  });
+}

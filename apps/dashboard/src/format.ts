@@ -1,0 +1,29 @@
+const COUNT = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
+const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+
+export const formatCount = (count: number): string => COUNT.format(count);
+
+export function formatBytes(bytes: number): string {
+  const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${formatCount(bytes / 1024 ** power)} ${BYTE_UNITS[power]}`;
+}
+
+export function formatDuration(ms: number): string {
+  const seconds = Math.floor(ms / 1_000);
+  const minutes = Math.floor(seconds / 60);
+  const hours = Math.floor(minutes / 60);
+  if (seconds < 1) return `${formatCount(Math.max(0, ms))} ms`;
+  if (minutes < 1) return `${seconds} s`;
+  if (hours < 1) return `${minutes} min ${seconds % 60} s`;
+  return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}
+
+const twoDigits = (numbers: readonly number[]): string[] => numbers.map((number) => String(number).padStart(2, '0'));
+
+/** Local time, with the date unless it is today. */
+export function formatTime(at: number | string): string {
+  const date = new Date(at);
+  const time = twoDigits([date.getHours(), date.getMinutes(), date.getSeconds()]).join(':');
+  if (date.toDateString() === new Date().toDateString()) return time;
+  return `${twoDigits([date.getFullYear(), date.getMonth() + 1, date.getDate()]).join('-')} ${time}`;
+}

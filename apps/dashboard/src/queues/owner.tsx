@@ -1,0 +1,35 @@
+import type { QueueEntrySummary } from '@latchkey/contracts';
+import { Group, Text } from '@mantine/core';
+import type { ReactNode } from 'react';
+import { Tag } from '../components/tones.js';
+
+type Props = Pick<QueueEntrySummary, 'owner' | 'lease'> & Partial<QueueEntrySummary>;
+
+/** The owner is what the client says it is; the identity is authenticated. */
+export function Owner({ owner, lease, identity, mode, weight, delayed }: Props): ReactNode {
+  return (
+    <Group gap={6} maw={360}>
+      <Text className="wrap" lineClamp={2} title={owner ?? undefined}>
+        {readable(owner ?? '') || `session ${lease}`}
+      </Text>
+      {typeof identity === 'string' && <Tag tone="accent">{identity}</Tag>}
+      {mode === 'shared' && <Tag tone="plain">shared</Tag>}
+      {mode === 'semaphore' && <Tag tone="plain">{weight === 1 ? '1 permit' : `${weight} permits`}</Tag>}
+      {delayed === true && <Tag tone="warn">expired, in lock delay</Tag>}
+    </Group>
+  );
+}
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
+
+function readable(json: string): string {
+  try {
+    const value: unknown = JSON.parse(json);
+    if (typeof value !== 'object' || Array.isArray(value)) return typeof value === 'string' ? value : json;
+    return Object.entries(value ?? {})
+      .map(([name, field]) => `${name}: ${textOf(field)}`)
+      .join(', ');
+  } catch {
+    return json;
+  }
+}

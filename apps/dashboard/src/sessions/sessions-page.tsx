@@ -1,0 +1,67 @@
+import type { SessionSummary } from '@latchkey/contracts';
+import { Group, Stack, Text } from '@mantine/core';
+import { useState, type ReactNode } from 'react';
+import { DataTable } from '../components/data-table.js';
+import { Listing } from '../components/listing.js';
+import { NameLink } from '../components/name-link.js';
+import { Empty, Panel } from '../components/panel.js';
+import { SearchBox } from '../components/search-box.js';
+import { Tag } from '../components/tones.js';
+import { formatCount, formatDuration } from '../format.js';
+import { useRoute } from '../shell/route.js';
+
+export function SessionsPage(): ReactNode {
+  const { name } = useRoute();
+  return <Sessions key={name} initialSearch={name} />;
+}
+
+function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactNode {
+  const [search, setSearch] = useState(initialSearch);
+  const empty = (
+    <Empty title="No sessions">A client's session keeps its locks for as long as the client renews it.</Empty>
+  );
+  return (
+    <Panel
+      title="Sessions and leases"
+      actions={<SearchBox label="Search by id or identity" initial={initialSearch} onSearch={setSearch} />}
+    >
+      <Listing<SessionSummary> path="sessions" search={search} empty={empty}>
+        {(sessions) => (
+          <DataTable
+            label="Sessions"
+            rows={sessions}
+            keyOf={({ id }) => id}
+            columns={{
+              Id: ({ id }) => <span className="mono">{id}</span>,
+              Identity: ({ identity }) => identity,
+              'Time to live': ({ ttlMs }) => formatDuration(ttlMs),
+              'Holds or waits for': ({ keys, keyCount }) =>
+                keyCount === 0 ? null : (
+                  <Stack gap={4}>
+                    {keys.map((key) => (
+                      <LeasedKey key={key} fullKey={key} />
+                    ))}
+                    {keyCount > keys.length && (
+                      <Text size="xs" c="dimmed">
+                        {formatCount(keyCount - keys.length)} more
+                      </Text>
+                    )}
+                  </Stack>
+                ),
+            }}
+          />
+        )}
+      </Listing>
+    </Panel>
+  );
+}
+
+function LeasedKey({ fullKey }: { readonly fullKey: string }): ReactNode {
+  const [, kind = 'key', name] = /^(lock|election)s\/(.+)\/[^/]+$/s.exec(fullKey) ?? [];
+  return (
+    <Group gap={6} wrap="nowrap">
+      <Tag tone="plain">{kind}</Tag>
+      {name === undefined ? <span className="mono wrap">{fullKey}</span> : <NameLink page={`${kind}s`} name={name} />}
+    </Group>
+  );
+}

@@ -1,0 +1,58 @@
+import { Text } from '@mantine/core';
+import type { ReactNode } from 'react';
+import { ownMember, useCluster } from '../api/queries.js';
+import { Notice, Tag } from '../components/tones.js';
+import { formatCount, formatTime } from '../format.js';
+
+/** A healthy follower under load is a few entries behind. */
+export const MAX_HEALTHY_LAG_ENTRIES = 1_000;
+
+type Problem = { readonly tone: 'warn' | 'bad'; readonly title: string; readonly text: string };
+
+const stale = (text: string): Problem => ({ tone: 'warn', title: 'Stale data', text });
+
+function useProblem(): Problem | null {
+  const { data, error, dataUpdatedAt } = useCluster();
+  if (error !== null)
+    return stale(
+      data === undefined ? error.message : `Last updated at ${formatTime(dataUpdatedAt)}; retrying. ${error.message}`,
+    );
+  if (data === undefined) return null;
+  const { nodeId, leaderId, members } = data;
+  if (leaderId === null) {
+    const reachable = members.filter((member) => member.reachable).length;
+    const text = `${nodeId} reaches ${reachable} of ${members.length} members and shows its last known state. Changes fail until a majority elects a leader.`;
+    return { tone: 'bad', title: 'No leader', text };
+  }
+  const own = ownMember(data);
+  if (typeof own?.report?.notReady === 'string') return stale(`${nodeId} is not ready: ${own.report.notReady}.`);
+  const lag = own?.lagEntries ?? 0;
+  return lag > MAX_HEALTHY_LAG_ENTRIES
+    ? stale(`${nodeId} is ${formatCount(lag)} log entries behind the leader.`)
+    : null;
+}
+
+export function FreshnessBadge(): ReactNode {
+  const { data } = useCluster();
+  const problem = useProblem();
+  if (data === undefined) return null;
+  return (
+    <>
+      <Text c="dimmed" size="xs">
+        Served by {data.nodeId}
+      </Text>
+      <Tag tone={problem?.tone ?? 'good'}>{problem?.title ?? 'Live'}</Tag>
+    </>
+  );
+}
+
+export function FreshnessNotice(): ReactNode {
+  const problem = useProblem();
+  return (
+    problem !== null && (
+      <Notice tone={problem.tone} title={problem.title}>
+        {problem.text}
+      </Notice>
+    )
+  );
+}

@@ -1,0 +1,45 @@
+import { Button, Center, Paper, Stack, Text, TextInput, Title } from '@mantine/core';
+import { useState, type ReactNode, type SyntheticEvent } from 'react';
+import { storeToken } from '../api/request.js';
+import { Brand } from './brand.js';
+
+/** Reloads, so that nothing that the previous token read stays in memory. */
+export function switchToken(token: string | null): void {
+  storeToken(token);
+  location.reload();
+}
+
+export function SignIn({ refusal }: { readonly refusal: string | null }): ReactNode {
+  const [token, setToken] = useState('');
+  const [problem, setProblem] = useState(refusal);
+  const submit = (event: SyntheticEvent): void => {
+    event.preventDefault();
+    if (/^[!-~]{1,256}$/.test(token.trim())) switchToken(token.trim());
+    else setProblem('A token has at most 256 ASCII characters and no spaces.');
+  };
+  return (
+    <Center component="main" h="100vh" p="md">
+      <Paper component="form" onSubmit={submit} withBorder p="xl" w={400}>
+        <Stack>
+          <Brand />
+          <Title order={1} size="h3">
+            Sign in
+          </Title>
+          <Text c="dimmed">
+            This cluster requires a token. It is kept in this browser tab until you sign out or close it.
+          </Text>
+          <TextInput
+            label="Token"
+            type="password"
+            autoComplete="off"
+            autoFocus
+            value={token}
+            error={problem}
+            onChange={(event) => setToken(event.target.value)}
+          />
+          <Button type="submit">Sign in</Button>
+        </Stack>
+      </Paper>
+    </Center>
+  );
+}
