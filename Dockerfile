@@ -17,12 +17,12 @@ COPY --from=build /app/package.json ./
 COPY --from=build /app/node_modules ./node_modules
 COPY --from=build /app/dist/server ./dist/server
 COPY --from=build /app/dist/cli ./dist/cli
-COPY --from=build /app/tools/idle-if-removed.sh ./tools/
+COPY --from=build /app/tools/idle-if-removed.sh /app/tools/probe.mjs ./tools/
 RUN printf '#!/bin/sh\nexec node /app/dist/cli/apps/cli/src/main.js "$@"\n' > /usr/local/bin/latchkey && chmod 755 /usr/local/bin/latchkey
 USER node
 EXPOSE 7301 7401
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=6 \
-  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.LATCHKEY_CLIENT_PORT || 7301}/readyz`).then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "tools/probe.mjs", "/readyz"]
 # A container has its own 127.0.0.1: who can reach the port is decided where it is published.
 CMD ["sh", "-c", "LATCHKEY_CLIENT_HOST=${LATCHKEY_CLIENT_HOST:-0.0.0.0} exec node --enable-source-maps dist/server/bundle/main.js"]
