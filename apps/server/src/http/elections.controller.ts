@@ -1,15 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { Body, Controller, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
-import {
-  CampaignBody,
-  ListLocksQuery,
-  ProclaimBody,
-  ResignBody,
-  type WireLock,
-  type WireQueueEntry,
-} from '@latchkey/contracts';
-import { WireError, wireError } from '@latchkey/node-service';
-import { configBytes, configValue } from './config-key.js';
+import { CampaignBody, ListLocksQuery, ProclaimBody, ResignBody } from '@latchkey/contracts';
+import { configBytes } from './config-key.js';
+import { jsonElection, proclaim, rethrowWithLeader } from './elections.js';
 import { HttpRequests } from './http-requests.js';
 import { LeaderStreams } from './leader-streams.js';
 import { validated } from './validated.js';
@@ -62,18 +55,7 @@ export class ElectionsController {
     @Body(validated(ProclaimBody)) { lease, value }: ProclaimBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    const [leader] = (await this.requests.ask('lockInspect', { space: SPACE, name })).holders;
-    if (leader?.lease !== lease) throw notLeader();
-    const key = `${SPACE}/${name}/${lease}`;
-    const compare = [{ range: { key }, target: 'createRevision', result: 'equal', operand: leader.fencingToken }];
-    const success = [{ op: 'put', key, value: configBytes(value), lease }];
-    const { succeeded, revision } = await this.requests.ask(
-      'txn',
-      { compare, success, failure: [] },
-      { idempotencyKey },
-    );
-    if (!succeeded) throw notLeader();
-    return { revision };
+    return proclaim(this.requests, { name, lease, value }, idempotencyKey);
   }
 
   @Post(':name/resign')
@@ -85,26 +67,4 @@ export class ElectionsController {
   ): Promise<object> {
     return this.requests.ask('release', { space: SPACE, name, lease }, { idempotencyKey });
   }
-}
-
-const notLeader = (): Error => wireError('LOCK_NOT_HELD', 'this lease is not the leader');
-
-function jsonElection({ name, holders: [leader], queue, more }: WireLock): object {
-  return {
-    name,
-    leader: leader === undefined ? null : jsonCandidate(leader),
-    candidates: queue.map(jsonCandidate),
-    more,
-  };
-}
-
-function jsonCandidate({ owner, mode: _mode, ...entry }: Partial<WireQueueEntry>): object {
-  return { ...entry, ...(owner instanceof Uint8Array ? configValue(owner) : { value: null }) };
-}
-
-function rethrowWithLeader(error: unknown): never {
-  if (!(error instanceof WireError) || error.body.code !== 'LOCK_HELD') throw error;
-  throw wireError('LOCK_HELD', 'another lease is the leader', {
-    leader: jsonCandidate(error.body.details['holder'] ?? {}),
-  });
 }

@@ -3,7 +3,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { ClusterNode, WatchHub, WatchOpener, WireError } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
 import { CLOCK } from '../cluster/tokens.js';
-import { configValue } from './config-key.js';
+import { leaderChanges } from './elections.js';
 import { EventStream, eventText } from './event-stream.js';
 import { OpenStreams } from './open-streams.js';
 
@@ -42,18 +42,10 @@ export class LeaderStreams {
 
   /** The returned function gives an event if the leader or its value has changed since its last call, and otherwise ''. */
   private changesOf(name: string): () => string {
-    const { reader } = this.node.state;
-    const nameBytes = Buffer.from(name).toString('latin1');
-    let sentRevision: number | undefined = 0;
+    const nextEvent = leaderChanges(this.node.state.reader, name);
     return () => {
-      const record = reader.queue('elections', nameBytes)[0]?.record;
-      if (record?.modRevision === sentRevision) return '';
-      sentRevision = record?.modRevision;
-      const leader =
-        record === undefined
-          ? null
-          : { lease: record.leaseId, fencingToken: record.createRevision, ...configValue(record.value) };
-      return eventText({ name, revision: reader.revision, leader }, null);
+      const event = nextEvent();
+      return event === null ? '' : eventText(event, null);
     };
   }
 }

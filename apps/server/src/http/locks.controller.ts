@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
 import { AcquireAllBody, AcquireLockBody, ListLocksQuery, ReleaseLockBody, type WireLock } from '@latchkey/contracts';
 import { HttpRequests } from './http-requests.js';
+import { wireMode } from './lock-mode.js';
 import { forceRelease } from './preconditions/conditional-release.js';
 import { ABSENT, type WriteHeaders } from './preconditions/entity-tags.js';
 import { ConditionalWrite, EntityTag } from './preconditions/preconditions.interceptor.js';
@@ -49,14 +50,11 @@ export class LocksController {
   @HttpCode(200)
   async acquire(
     @Param('name') name: string,
-    @Body(validated(AcquireLockBody)) { mode, ...fields }: AcquireLockBody,
+    @Body(validated(AcquireLockBody)) { ...fields }: AcquireLockBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
     @Res({ passthrough: true }) response: ServerResponse,
   ): Promise<object> {
-    const implied = typeof fields.permits === 'number' ? 'semaphore' : null;
-    // An explicit `exclusive` is the plain lock, which every cluster version has.
-    const kind = mode === 'exclusive' ? null : (mode ?? implied);
-    return this.waiting.acquire({ ...fields, space: SPACE, name, mode: kind }, idempotencyKey, response);
+    return this.waiting.acquire({ ...fields, space: SPACE, name, mode: wireMode(fields) }, idempotencyKey, response);
   }
 
   @Post(':name/release')

@@ -1,4 +1,4 @@
-import type { ServerResponse } from 'node:http';
+import type { EventEmitter } from 'node:events';
 import { errorBody } from '@latchkey/contracts';
 import { wireError, type ClusterNode } from '@latchkey/node-service';
 import type { Clock, Timer } from '@latchkey/replica';
@@ -18,7 +18,7 @@ export type OpenStreamsOptions = {
  * there were none: so they end, and their clients come back, by way of a load balancer to another node.
  */
 export class OpenStreams {
-  private readonly streams = new Set<EventStream>();
+  private readonly streams = new Set<Pick<EventStream, 'endWith'>>();
   private timer: Timer | null = null;
 
   constructor(private readonly options: OpenStreamsOptions) {
@@ -33,7 +33,8 @@ export class OpenStreams {
     throw wireError('TOO_MANY', message, { limit: 'eventStreams', max });
   }
 
-  add(stream: EventStream, response: ServerResponse): void {
+  /** @param response emits `close` when the stream is over */
+  add(stream: Pick<EventStream, 'endWith'>, response: EventEmitter): void {
     this.streams.add(stream);
     response.once('close', () => this.streams.delete(stream));
     this.look();
