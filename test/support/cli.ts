@@ -11,11 +11,13 @@ export async function runCli(
   endpoints: readonly string[],
   args: readonly string[],
   entry = CLI_ENTRY,
+  input?: string,
 ): Promise<CliEnd> {
   const child = spawn(process.execPath, [entry, ...args], {
     env: { ...process.env, LATCHKEY_ENDPOINTS: endpoints.join(',') },
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: 'pipe',
   });
+  child.stdin.end(input);
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));

@@ -44,7 +44,12 @@ type TestNode = {
   output: string;
 };
 
-type StartOptions = { readonly entry?: string; readonly settings?: Readonly<Record<string, string>> };
+type StartOptions = {
+  /** Gets all that the node prints; `output` keeps only the end. */
+  readonly onOutput?: (chunk: Buffer) => void;
+  readonly entry?: string;
+  readonly settings?: Readonly<Record<string, string>>;
+};
 
 export type TestClusterOptions = {
   readonly size?: number;
@@ -149,7 +154,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** `entry` runs another build of the server. It and `settings` apply to this start only. */
-  startNode(id: string, { entry = SERVER_ENTRY, settings = {} }: StartOptions = {}): void {
+  startNode(id: string, { entry = SERVER_ENTRY, settings = {}, onOutput }: StartOptions = {}): void {
     const node = this.node(id);
     node.exitCode = null;
     const child = spawn(process.execPath, [entry], {
@@ -159,6 +164,7 @@ export class TestCluster implements AsyncDisposable {
     node.process = child;
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (chunk: Buffer) => {
+        onOutput?.(chunk);
         node.output = (node.output + chunk.toString()).slice(-OUTPUT_KEPT_CHARACTERS);
       });
     }

@@ -22,6 +22,7 @@ import { processOutput, type Output } from './output/output.js';
 import { printable, printableJson } from './output/printable.js';
 import { reportOf, type FailureReport } from './report-error.js';
 import { VERSION } from './version.js';
+import { addSecretsCommands } from './commands/secrets.js';
 
 const NAME = 'latchkey';
 
@@ -60,6 +61,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addLocksCommand(program, output);
   addElectCommand(program, output);
   addConfigCommands(program, output);
+  addSecretsCommands(program, output);
   addKvCommands(program, output);
   addLeaseCommands(program, output);
   addMemberCommands(program, output);

@@ -17,7 +17,7 @@ export { ElectionHandle } from './elections/election-handle.js';
 export type { Leader } from './elections/election-observer.js';
 export { Leadership } from './elections/leadership.js';
 
-export type { ConfigWriteOptions } from './config/config-client.js';
+export type { ConfigSetOptions, ConfigWriteOptions } from './config/config-client.js';
 export { ConfigClient } from './config/config-client.js';
 export type { ConfigEntry, ConfigVersion } from './config/config-entry.js';
 export type { ConfigChange, ConfigWatchOptions } from './config/config-watch.js';
@@ -69,3 +69,5 @@ export type {
   ConfigWrite,
 } from './config/config-changes.js';
 export type { ConfigFormat, SchemaViolation } from '@latchkey/contracts';
+export type { RevealOptions } from './config/secrets/reveal.js';
+export { SECRET_MASK } from './config/secrets/secret-value.js';

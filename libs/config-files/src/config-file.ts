@@ -55,7 +55,7 @@ export function readConfigFile(
 
 /** Reads one JSON value of any type. @throws ConfigFileError */
 export function readJsonFile(name: string, bytes: Uint8Array): unknown {
-  const file = new SourceFile(name, bytes, false);
+  const file = new SourceFile(name, bytes, false, Buffer.from(bytes).includes('"secret"'));
   const value = readJsonValue(file);
   if (value === undefined) throw file.error('the file is empty');
   return value;

@@ -24,6 +24,7 @@ const CLIENT_SETTINGS: ReadonlySet<string> = new Set([
 
 /** A secret may come in two forms; the caller's replaces the file's, in whichever form it comes. */
 const SECRETS: readonly string[] = [
+  'LATCHKEY_ENCRYPTION_KEYS',
   'LATCHKEY_PEER_SECRET',
   'LATCHKEY_DATABASE_URL',
   'LATCHKEY_STORAGE_OPTIONS',

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import type { ConfigChange } from '@latchkey/sdk';
+import type { ConfigChange, RevealOptions } from '@latchkey/sdk';
 import { listenForInterrupt } from '../client/interrupt.js';
 import { withClient } from '../client/with-client.js';
 import type { Output } from '../output/output.js';
@@ -9,8 +9,9 @@ import { globalOptions } from './global-options.js';
 import { showValue } from './json-value.js';
 import { parseRevision } from './revision.js';
 import { layersOption, viewOf, type LayersFlag } from './config/layers-flag.js';
+import { revealOption } from './config/secret-flags.js';
 
-type WatchFlags = LayersFlag & { readonly fromRevision?: number };
+type WatchFlags = LayersFlag & RevealOptions & { readonly fromRevision?: number };
 
 export function addConfigWatchCommand(config: Command, output: Output): void {
   config
@@ -19,14 +20,15 @@ export function addConfigWatchCommand(config: Command, output: Output): void {
     .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
     .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision))
     .addOption(layersOption().conflicts('fromRevision'))
-    .action(async (path: string, { fromRevision, ...flags }: WatchFlags, command: Command) => {
+    .addOption(revealOption())
+    .action(async (path: string, { fromRevision, reveal, ...flags }: WatchFlags, command: Command) => {
       const options = globalOptions(command);
       const { namespace, prefix } = parseConfigPrefix(path);
       const { signal, stopListening } = listenForInterrupt();
       try {
         await withClient(options, async (latchkey) => {
           const since = fromRevision === undefined ? {} : { fromRevision };
-          for await (const change of viewOf(latchkey, namespace, flags).watch(prefix, { ...since, signal })) {
+          for await (const change of viewOf(latchkey, namespace, flags).watch(prefix, { ...since, signal, reveal })) {
             if (options.json) output.json(change);
             else
               for (const line of changeLines(change))

@@ -1,5 +1,6 @@
 import { Option, type Command } from 'commander';
-import type { ConfigEntry, ConfigWriteOptions } from '@latchkey/sdk';
+import { SECRET_MASK } from '@latchkey/contracts';
+import type { ConfigEntry, ConfigSetOptions, ConfigWriteOptions, RevealOptions } from '@latchkey/sdk';
 import { withClient } from '../client/with-client.js';
 import { keyNotFound } from '../cli-error.js';
 import type { Output } from '../output/output.js';
@@ -15,6 +16,7 @@ import { addHistoryCommands } from './config/history.js';
 import { addSchemaCommands } from './config/schema.js';
 import { addExecCommand } from './config/exec.js';
 import { layersOption, viewOf, type LayersFlag } from './config/layers-flag.js';
+import { revealOption, secretValue } from './config/secret-flags.js';
 
 const KEY_HELP = 'namespace and key: payments/limits/max';
 
@@ -47,13 +49,16 @@ function addGet(config: Command, output: Output): void {
     .description('Prints a value: a string unquoted, anything else as JSON.')
     .argument('<key>', KEY_HELP)
     .addOption(layersOption())
-    .action(async (path: string, flags: LayersFlag, command: Command) => {
+    .addOption(revealOption())
+    .action(async (path: string, flags: LayersFlag & RevealOptions, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
-      const entry = await withClient(options, (latchkey) => viewOf(latchkey, namespace, flags).get(key));
+      const entry = await withClient(options, (latchkey) => viewOf(latchkey, namespace, flags).get(key, flags));
       if (entry === null) throw keyNotFound(path);
       if (options.json) output.json(entry);
       else output.line(showValue(entry.value));
+      if (entry.secret === true && flags.reveal !== true && !options.json)
+        output.note(`latchkey: note: ${path} is a secret; --reveal prints its value`);
     });
 }
 
@@ -61,22 +66,32 @@ function addSet(config: Command, output: Output): void {
   withChangeFlags(config.command('set'))
     .description('Sets a value. Valid JSON (100, true, {"a":1}) is stored as JSON, anything else as a string.')
     .argument('<key>', KEY_HELP)
-    .argument('<value>')
+    .argument('[value]', 'with --secret, omit it or give - to read standard input')
+    .option('--secret', 'store the value encrypted')
+    .option('--no-secret', 'replace a secret with plain text')
     .option('--string', 'store the value as text even if it is valid JSON', false)
     .addOption(ifRevisionOption())
     .action(
       async (
         path: string,
-        text: string,
-        { string, ...flags }: ConfigWriteOptions & { string: boolean },
+        text: string | undefined,
+        { string, ...flags }: ConfigSetOptions & { string: boolean },
         command: Command,
       ) => {
         const options = globalOptions(command);
         const { namespace, key } = parseConfigKey(path);
-        const value = parseValue(text, string, output.note);
+        const value =
+          flags.secret === true
+            ? await secretValue(text, string)
+            : parseValue(
+                text ??
+                  command.error("error: missing required argument 'value'", { code: 'commander.missingArgument' }),
+                string,
+                output.note,
+              );
         const { revision } = await withClient(options, (latchkey) => latchkey.config(namespace).set(key, value, flags));
         if (options.json) output.json({ key, revision });
-        else output.line(`${path} = ${showValue(value)} (revision ${revision})`);
+        else output.line(`${path} = ${flags.secret === true ? SECRET_MASK : showValue(value)} (revision ${revision})`);
       },
     );
 }
@@ -102,10 +117,11 @@ function addList(config: Command, output: Output): void {
     .description('Lists the keys and values under a namespace or prefix.')
     .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
     .addOption(layersOption())
-    .action(async (path: string, flags: LayersFlag, command: Command) => {
+    .addOption(revealOption())
+    .action(async (path: string, flags: LayersFlag & RevealOptions, command: Command) => {
       const options = globalOptions(command);
       const { namespace, prefix } = parseConfigPrefix(path);
-      const entries = await withClient(options, (latchkey) => viewOf(latchkey, namespace, flags).getAll(prefix));
+      const entries = await withClient(options, (latchkey) => viewOf(latchkey, namespace, flags).getAll(prefix, flags));
       if (options.json) return output.json({ entries });
       output.line(entries.length === 0 ? `nothing under ${path}` : entryTable(entries));
     });

@@ -11,6 +11,7 @@ import type { LogNotice } from './log-notices.js';
 import { identityOf } from './process-identity.js';
 import type { ServerExit } from './server-process.js';
 import { SupervisedNode, type NodeDeath } from './supervised-node.js';
+import { withEncryptionKey } from './default-encryption-key.js';
 
 export type SupervisorOptions = {
   readonly data: DataDirectory;
@@ -112,7 +113,10 @@ export class ClusterSupervisor {
       startDatabase,
       environment: (databaseUrl) => {
         this.#describeDatabase(id, databaseUrl);
-        return environmentOfSupervisedNode(description, { ...node, databaseUrl }, this.#options.environment);
+        return withEncryptionKey(
+          this.#options.data,
+          environmentOfSupervisedNode(description, { ...node, databaseUrl }, this.#options.environment),
+        );
       },
       events: {
         changed: () => this.#writeState(),

@@ -2,7 +2,9 @@ import type { ChangeContext, ConfigDiffResult, ConfigFormat, RequestOf } from '@
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { toJsonBytes } from '../kv/text-codec.js';
-import { configValue } from './config-entry.js';
+import { settingValue } from './config-entry.js';
+import type { Revealable } from './secrets/reveal.js';
+import { secretField } from './secrets/secret-value.js';
 
 export type ConfigChangeOptions = {
   /** Kept in the history. */
@@ -14,7 +16,7 @@ export type ConfigChangeOptions = {
 
 /** One write of an atomic change. `ifRevision`: the entry's revision that must be current; 0 if it must not exist. */
 export type ConfigWrite = { readonly key: string; readonly ifRevision?: number } & (
-  { readonly value: unknown } | { readonly delete: true }
+  { readonly value: unknown; readonly secret?: boolean } | { readonly delete: true }
 );
 
 export type ConfigDifference = {
@@ -23,6 +25,8 @@ export type ConfigDifference = {
   /** Undefined where the setting does not exist. */
   readonly before: unknown;
   readonly after: unknown;
+  /** One side is a secret, or both. */
+  readonly secret?: true;
 };
 
 /** `changes` are in key order. */
@@ -47,6 +51,8 @@ export type ConfigImportOptions = ConfigChangeOptions & {
   readonly documents?: readonly number[];
   /** Deletes the settings that the file lacks. */
   readonly prune?: boolean;
+  /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
+  readonly secret?: boolean;
   /** Reports the changes and checks the schemas, but writes nothing. */
   readonly dryRun?: boolean;
 };
@@ -73,12 +79,14 @@ export function wireWrite(write: ConfigWrite): RequestOf<'configChange'>['change
   throw new InvalidArgumentError(`${write.key}: give a value, or delete: true`, { details: { field: 'value' } });
 }
 
-export const configDiff = ({ revision, changes }: ConfigDiffResult): ConfigDiff => ({
-  revision,
-  changes: changes.map(({ key, before, after }) => ({
-    key,
-    type: before === null ? 'added' : after === null ? 'removed' : 'changed',
-    before: before === null ? undefined : configValue(before),
-    after: after === null ? undefined : configValue(after),
-  })),
-});
+export function configDiff(result: ConfigDiffResult, revealed: readonly Revealable[] = []): ConfigDiff {
+  const sides = new Map(revealed.map((side) => [side.value, side]));
+  const changes = result.changes.map(({ key, ...stored }): ConfigDifference => {
+    const [before, after] = [stored.before, stored.after].map((value) =>
+      value === null ? null : settingValue(sides.get(value) ?? { value }),
+    );
+    const type = before === null ? 'added' : after === null ? 'removed' : 'changed';
+    return { key, type, before: before?.value, after: after?.value, ...secretField(before?.secret ?? after?.secret) };
+  });
+  return { revision: result.revision, changes };
+}

@@ -8,7 +8,7 @@ import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchStream } from '../watch/watch-stream.js';
 import type { ConfigEntry, ConfigVersion } from './config-entry.js';
-import { configEntry, configValue } from './config-entry.js';
+import { configEntry, configValue, settingValue } from './config-entry.js';
 import type { ConfigChange, ConfigWatchOptions } from './config-watch.js';
 import { watchConfig } from './config-watch.js';
 import type { LiveConfig, LiveOptions } from './live-config.js';
@@ -24,10 +24,17 @@ import {
   type ConfigRollbackOptions,
   type ConfigWrite,
 } from './config-changes.js';
+import { revealRecords, type Revealable, type RevealOptions } from './secrets/reveal.js';
+import { isSecretValue } from './secrets/secret-value.js';
 
 export type ConfigWriteOptions = ConfigChangeOptions & {
   /** The entry's revision that must be current; 0 = it must not exist. */
   readonly ifRevision?: number;
+};
+
+export type ConfigSetOptions = ConfigWriteOptions & {
+  /** True encrypts the value. False lets plain text replace a secret, which is refused otherwise. */
+  readonly secret?: boolean | undefined;
 };
 
 type HistoryCut = { readonly revision: number; readonly purged: number };
@@ -39,7 +46,7 @@ const checkRollback = optionCheck<RollbackOptions>('config.rollback', {
   comment: true,
   ifLockHeld: true,
 });
-const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', { fromRevision: true, signal: true });
+const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', { fromRevision: true, signal: true, reveal: true });
 
 /** One namespace of settings: JSON values under text keys. A view of the keys `config/<namespace>/…`. */
 export class ConfigClient {
@@ -58,20 +65,27 @@ export class ConfigClient {
     this.#keyPrefix = `config/${namespace}/`;
   }
 
-  async get<Value = unknown>(key: string): Promise<ConfigEntry<Value> | null> {
+  async get<Value = unknown>(key: string, { reveal }: RevealOptions = {}): Promise<ConfigEntry<Value> | null> {
     const { record } = await this.requests.call({ op: 'get', key: this.#fullKey(key) });
-    return record === null ? null : configEntry<Value>(record, this.#keyPrefix);
+    const [shown = null] = reveal === true ? await revealRecords(this.requests, [record], { reveal }) : [record];
+    return shown === null ? null : configEntry<Value>(shown, this.#keyPrefix);
   }
 
   /** Every entry whose key begins with `prefix`, in key order, all as of one revision. */
-  async getAll<Value = unknown>(prefix = ''): Promise<readonly ConfigEntry<Value>[]> {
+  async getAll<Value = unknown>(prefix = '', { reveal }: RevealOptions = {}): Promise<readonly ConfigEntry<Value>[]> {
     const { records } = await readSnapshot(this.requests, { prefix: this.#keyPrefix + prefix });
-    return records.map((record) => configEntry<Value>(record, this.#keyPrefix));
+    const shown = await revealRecords(this.requests, records, { reveal });
+    return shown.map((record) => configEntry<Value>(record, this.#keyPrefix));
   }
 
   /** @throws RevisionMismatchError when `ifRevision` is not the current one */
-  async set(key: string, value: unknown, options: ConfigWriteOptions = {}): Promise<{ readonly revision: number }> {
+  async set(
+    key: string,
+    value: unknown,
+    { secret, ...options }: ConfigSetOptions = {},
+  ): Promise<{ readonly revision: number }> {
     checkConditions(options);
+    if (secret !== undefined) return { revision: (await this.#applyOne({ key, value, secret }, options)).revision };
     if (hasChangeOptions(options)) return { revision: (await this.#applyOne({ key, value }, options)).revision };
     const request = { op: 'put', key: this.#fullKey(key), value: toJsonBytes(value), ...options } as const;
     const { revision } = await this.requests.call(request);
@@ -109,14 +123,30 @@ export class ConfigClient {
   }
 
   /** Every version that is still kept, oldest first. */
-  async history<Value = unknown>(key: string): Promise<readonly ConfigVersion<Value>[]> {
+  async history<Value = unknown>(
+    key: string,
+    { reveal }: RevealOptions = {},
+  ): Promise<readonly ConfigVersion<Value>[]> {
     const versions = await this.#versions(this.#fullKey(key));
-    return versions.map(({ revision, record, updatedAtMs, ...note }) => {
+    const shown = await revealRecords(
+      this.requests,
+      versions.map(({ record }) => record),
+      { reveal, arePast: true },
+    );
+    return versions.map(({ revision, record, updatedAtMs, ...note }, index) => {
       const deletedAt = updatedAtMs === undefined ? null : new Date(updatedAtMs);
       if (record === null)
         return { revision, deleted: true, value: undefined, version: 0, updatedAt: deletedAt, ...note };
-      const { value, version, updatedAt } = configEntry<Value>(record, this.#keyPrefix);
-      return { revision, deleted: false, value, version, updatedAt, ...note };
+      const { revealError, ...stored }: Revealable = shown[index] ?? record;
+      const content = { ...settingValue<Value>(stored), ...(revealError === undefined ? {} : { revealError }) };
+      return {
+        revision,
+        deleted: false,
+        ...content,
+        version: record.version,
+        updatedAt: new Date(record.updatedAtMs),
+        ...note,
+      };
     });
   }
 
@@ -149,12 +179,19 @@ export class ConfigClient {
   }
 
   /** How the entries differ between two revisions. `toRevision` defaults to now. */
-  async diff(options: {
+  async diff({
+    reveal,
+    ...options
+  }: RevealOptions & {
     readonly fromRevision: number;
     readonly toRevision?: number;
     readonly prefix?: string;
   }): Promise<ConfigDiff> {
-    return configDiff(await this.requests.call({ ...options, op: 'configDiff', namespace: this.namespace }));
+    const result = await this.requests.call({ ...options, op: 'configDiff', namespace: this.namespace });
+    const sides = result.changes.flatMap(({ key, before, after }) =>
+      [before, after].flatMap((value) => (value === null ? [] : [{ key: this.#keyPrefix + key, value }])),
+    );
+    return configDiff(result, await revealRecords(this.requests, sides, { reveal }));
   }
 
   /** Drops the past versions of one entry, or of all. Current values stay. */
@@ -200,7 +237,7 @@ export class ConfigClient {
   }
 
   /** The namespace as the text of a file; JSON by default. */
-  async export(options: { readonly format?: ConfigFormat } = {}): Promise<string> {
+  async export(options: { readonly format?: ConfigFormat; readonly reveal?: boolean } = {}): Promise<string> {
     return (await this.requests.call({ format: 'json', ...options, op: 'configExport', namespace: this.namespace }))
       .text;
   }
@@ -235,6 +272,13 @@ export class ConfigClient {
     const ifRevision = now.record?.modRevision ?? 0;
     if (then !== null) {
       const { value } = then;
+      if (now.record !== null && isSecretValue(now.record.value)) {
+        // The version may be from before the setting became a secret.
+        const changes = [{ key: fullKey.slice(this.#keyPrefix.length), value, ifRevision, secret: false }];
+        return {
+          revision: (await this.requests.call({ op: 'configChange', namespace: this.namespace, changes })).revision,
+        };
+      }
       const { revision } = await this.requests.call({ op: 'put', key: fullKey, value, ifRevision });
       return { revision };
     }

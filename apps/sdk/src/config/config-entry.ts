@@ -1,12 +1,16 @@
 import type { WireRecord } from '@latchkey/contracts';
 import { isNestedTooDeep } from '../kv/exact-json.js';
 import { fromJsonBytes, toText } from '../kv/text-codec.js';
+import type { Revealable } from './secrets/reveal.js';
+import { isSecretValue, SECRET_MASK, secretField } from './secrets/secret-value.js';
 
 /** One setting. `revision` is what `ifRevision` and `rollback` want. */
 export type ConfigEntry<Value = unknown> = {
   /** Without the namespace. */
   readonly key: string;
   readonly value: Value;
+  /** `value` is `SECRET_MASK` unless the call had `reveal`. */
+  readonly secret?: true;
   readonly revision: number;
   /** 1 when created, one more with every change since. */
   readonly version: number;
@@ -19,6 +23,9 @@ export type ConfigVersion<Value = unknown> = {
   readonly revision: number;
   readonly deleted: boolean;
   readonly value: Value | undefined;
+  readonly secret?: true;
+  /** Why this version is still masked despite `reveal`. */
+  readonly revealError?: string;
   readonly version: number;
   readonly updatedAt: Date | null;
   readonly author?: string;
@@ -28,11 +35,18 @@ export type ConfigVersion<Value = unknown> = {
 export function configEntry<Value>(record: WireRecord, keyPrefix: string): ConfigEntry<Value> {
   return {
     key: record.key.slice(keyPrefix.length),
-    value: configValue<Value>(record.value),
+    ...settingValue<Value>(record),
     revision: record.modRevision,
     version: record.version,
     updatedAt: new Date(record.updatedAtMs),
   };
+}
+
+export function settingValue<Value>({
+  value,
+  revealed,
+}: Omit<Revealable, 'key'>): Pick<ConfigEntry<Value>, 'value' | 'secret'> {
+  return { value: configValue<Value>(revealed ?? value), ...secretField(isSecretValue(value)) };
 }
 
 /**
@@ -41,6 +55,7 @@ export function configEntry<Value>(record: WireRecord, keyPrefix: string): Confi
  */
 export function configValue<Value>(bytes: Uint8Array): Value {
   // The caller names the type of its settings.
+  if (isSecretValue(bytes)) return SECRET_MASK as Value;
   try {
     const value = fromJsonBytes(bytes);
     return (isNestedTooDeep(value) ? toText(bytes) : value) as Value;

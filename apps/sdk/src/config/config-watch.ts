@@ -1,5 +1,5 @@
 import type { WireEvent, WireRange } from '@latchkey/contracts';
-import { ClientClosedError, CompactedError, UnavailableError } from '../errors/latchkey-error.js';
+import { ClientClosedError, CompactedError, hasCode, UnavailableError } from '../errors/latchkey-error.js';
 import { readSnapshot } from '../kv/range-reader.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { eventRevision } from '../watch/watch-buffer.js';
@@ -8,13 +8,15 @@ import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchSource, WatchStream } from '../watch/watch-stream.js';
 import { streamFrom } from '../watch/watch-stream.js';
 import type { ConfigEntry } from './config-entry.js';
-import { configEntry, configValue } from './config-entry.js';
+import { configEntry, settingValue } from './config-entry.js';
+import { revealEvents, revealRecords, type RevealOptions } from './secrets/reveal.js';
 
 export type ConfigChange<Value = unknown> =
   | {
       readonly type: 'set';
       readonly key: string;
       readonly value: Value;
+      readonly secret?: true;
       /** null when there was none. */
       readonly previous: Value | null;
       readonly revision: number;
@@ -42,7 +44,7 @@ export type ConfigChange<Value = unknown> =
 
 type ConfigReset<Value> = Extract<ConfigChange<Value>, { readonly type: 'reset' }>;
 
-export type ConfigWatchOptions = {
+export type ConfigWatchOptions = RevealOptions & {
   /** First revision wanted, inclusive; absent = from now on. */
   readonly fromRevision?: number;
   readonly signal?: AbortSignal;
@@ -83,6 +85,7 @@ export function configSource<Value>(parts: ConfigWatchParts): WatchSource<Config
     });
   let subscription = subscribe(options.fromRevision);
   let stopped = false;
+  const isStopped = (): boolean => stopped || options.signal?.aborted === true;
 
   const reset = async (): Promise<readonly ConfigReset<Value>[] | null> => {
     const { receivedThrough } = subscription;
@@ -103,7 +106,9 @@ export function configSource<Value>(parts: ConfigWatchParts): WatchSource<Config
     const { revision, records } = snapshot;
     historyEpoch = snapshotEpoch;
     if (!stopped) subscription = subscribe(revision + 1);
-    const entries = records.map((record) => configEntry<Value>(record, keyPrefix));
+    const shown = await untilAvailable(watches, isStopped, () => revealRecords(requests, records, options));
+    if (shown === null) return null;
+    const entries = shown.map((record) => configEntry<Value>(record, keyPrefix));
     return [{ type: 'reset', key: prefix, value: null, previous: null, revision, entries }];
   };
 
@@ -111,7 +116,9 @@ export function configSource<Value>(parts: ConfigWatchParts): WatchSource<Config
     opened: () => subscription.opened(),
     pull: async () => {
       try {
-        return await subscription.next();
+        const events = await subscription.next();
+        if (events === null || options.reveal !== true) return events;
+        return await untilAvailable(watches, isStopped, () => revealEvents(requests, events));
       } catch (error) {
         if (error instanceof CompactedError) return reset();
         // It was closed while the snapshot was read.
@@ -127,12 +134,35 @@ export function configSource<Value>(parts: ConfigWatchParts): WatchSource<Config
   };
 }
 
+/** An outage between an event and its decryption must not end the watch. Null once the watch or the client is closed. */
+async function untilAvailable<Result>(
+  watches: WatchHub,
+  isStopped: () => boolean,
+  call: () => Promise<Result>,
+): Promise<Result | null> {
+  while (!isStopped()) {
+    try {
+      return await call();
+    } catch (error) {
+      if (hasCode(error, 'CLIENT_CLOSED')) break;
+      if (!hasCode(error, 'UNAVAILABLE', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'TOO_MANY')) throw error;
+    }
+    await watches.pause();
+  }
+  return null;
+}
+
 function configChange<Value>(event: WireEvent, keyPrefix: string): ConfigChange<Value> {
   const revision = eventRevision(event);
-  const previous = event.previous === null ? null : configValue<Value>(event.previous.value);
+  const previous = event.previous === null ? null : settingValue<Value>(event.previous).value;
   if (event.type === 'delete') {
     return { type: 'delete', key: event.key.slice(keyPrefix.length), value: null, previous, revision };
   }
-  const { key, value } = configEntry<Value>(event.record, keyPrefix);
-  return { type: 'set', key, value, previous, revision };
+  return {
+    type: 'set',
+    key: event.record.key.slice(keyPrefix.length),
+    ...settingValue<Value>(event.record),
+    previous,
+    revision,
+  };
 }

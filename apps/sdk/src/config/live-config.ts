@@ -8,13 +8,16 @@ import { NamespaceFeed, type ConfigFeed, type ConfigState, type FeedParts } from
 import { LastKnownGoodFile } from './live/last-known-good.js';
 import { folderOf, isWithin, objectOf, rangeOf } from './live/settings-object.js';
 import { validated, type ConfigValidator } from './live/validation.js';
+import type { RevealOptions } from './secrets/reveal.js';
 
-export type LiveOptions<Value> = {
+export type LiveOptions<Value> = RevealOptions & {
   readonly signal?: AbortSignal;
   /** Checks every value. An update that fails is reported, and the last good value stays. */
   readonly validate?: ConfigValidator<Value>;
   /** Keeps the last good value in this file, and starts from it if the cluster gives none within a second. */
   readonly lastKnownGoodFile?: string;
+  /** Writes revealed secrets to that file, in plain text. By default they are left out. */
+  readonly lastKnownGoodSecrets?: boolean;
 };
 
 export type LiveConfigParts<Value> = {
@@ -39,6 +42,8 @@ const checkLive = optionCheck<LiveOptions<object>>('config.live', {
   signal: true,
   validate: true,
   lastKnownGoodFile: true,
+  lastKnownGoodSecrets: true,
+  reveal: true,
 });
 
 /**
@@ -168,7 +173,7 @@ export async function openLiveConfig<Value extends object>(parts: LiveConfigPart
   const file =
     options.lastKnownGoodFile === undefined
       ? null
-      : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path]);
+      : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path], options);
   const saved = file === null ? null : await file.load();
   // A file that no longer passes the validator is no fallback.
   const fallback = saved === null ? null : await accept(parts, saved).catch(() => null);
@@ -185,17 +190,23 @@ export async function openLiveConfig<Value extends object>(parts: LiveConfigPart
     feed.stop();
     // The file bridges an outage. It must not hide wrong credentials.
     if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED')) throw error;
+    if (saved !== null && saved.missingSecrets.length > 0)
+      warnOnce(
+        'LATCHKEY_LAST_KNOWN_GOOD',
+        `the last-known-good file lacks the secrets ${saved.missingSecrets.join(', ')}; set lastKnownGoodSecrets to keep them`,
+      );
     if (saved === null || fallback === null) throw error;
     return new LiveConfig(parts, { accepted: fallback, ageMs: saved.ageMs, feed: feedOf(parts), file });
   }
 }
 
-function feedOf({ requests, watches, namespaces, path }: Omit<LiveConfigParts<object>, 'options'>): ConfigFeed {
+function feedOf({ requests, watches, namespaces, path, options }: LiveConfigParts<object>): ConfigFeed {
   const parts: FeedParts = {
     requests,
     watches,
     rangeOf: (keyPrefix) => rangeOf(keyPrefix, path),
     includes: (key) => isWithin(path, key),
+    reveal: options.reveal,
   };
   const [only, ...others] = namespaces;
   return only !== undefined && others.length === 0 ? new NamespaceFeed(parts, only) : new LayersFeed(parts, namespaces);
@@ -206,9 +217,13 @@ async function accept<Value extends object>(
   state: ConfigState,
 ): Promise<Accepted<Value>> {
   const input = objectOf(path, state.settings, namespaces);
+  const secretPaths = state.settings
+    .filter(({ secret }) => secret)
+    .map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
   // Without a validator the caller only names the shape.
   return {
     ...state,
-    value: options.validate === undefined ? (input as Value) : await validated(options.validate, input, path),
+    value:
+      options.validate === undefined ? (input as Value) : await validated(options.validate, input, path, secretPaths),
   };
 }

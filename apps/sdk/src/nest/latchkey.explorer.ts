@@ -83,7 +83,7 @@ export class LatchkeyExplorer implements OnModuleInit, OnApplicationBootstrap {
       case 'OnConfigChange': {
         const config = configOf(client, trigger.namespace);
         const open = (): ReturnType<typeof openWithRetries> =>
-          openWithRetries(() => config.watch(trigger.prefix, { signal: stopping }), stopping);
+          openWithRetries(() => config.watch(trigger.prefix, { signal: stopping, reveal: trigger.reveal }), stopping);
         const opened = options.waitForCluster === false ? null : await open();
         this.tasks.push({ label, run: async () => deliverChanges(opened ?? (await open()), label, call) });
       }

@@ -7,7 +7,12 @@ const TRIGGERS = 'latchkey:triggers';
 export type Trigger =
   | { readonly decorator: 'LeaderOnly'; readonly name: string; readonly autoStart: boolean }
   | { readonly decorator: 'CronOnce'; readonly name: string | undefined; readonly schedule: Schedule }
-  | { readonly decorator: 'OnConfigChange'; readonly namespace: Namespaces; readonly prefix: string };
+  | {
+      readonly decorator: 'OnConfigChange';
+      readonly namespace: Namespaces;
+      readonly prefix: string;
+      readonly reveal: boolean;
+    };
 
 /** Stores the trigger on the prototype, where it survives decorators that replace the method. */
 export function addTrigger(prototype: object, key: string | symbol, trigger: Trigger): void {

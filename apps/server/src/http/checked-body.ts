@@ -1,4 +1,4 @@
-import { findInexactNumber, errorBody, type ErrorBody } from '@latchkey/contracts';
+import { findInexactNumber, errorBody, SECRET_MASK, type ErrorBody } from '@latchkey/contracts';
 
 /** Base64 of the largest values that one transaction can carry, and the JSON around them. */
 export const MAX_BODY_BYTES = 3 * 1024 * 1024;
@@ -15,11 +15,11 @@ const MAX_SHOWN_CHARACTERS = 64;
  * @throws Error that the body parser reports like invalid JSON
  */
 export function checkBody(_request: unknown, _response: unknown, body: Buffer, charset: string): void {
-  const inexact = findInexactNumber(decode(body, charset));
-  if (inexact !== null)
-    throw new Error(
-      `the number ${inexact.slice(0, MAX_SHOWN_CHARACTERS)} cannot be stored exactly; send it as a string`,
-    );
+  const text = decode(body, charset);
+  const inexact = findInexactNumber(text);
+  if (inexact === null) return;
+  const shown = text.includes('"secret"') ? SECRET_MASK : inexact.slice(0, MAX_SHOWN_CHARACTERS);
+  throw new Error(`the number ${shown} cannot be stored exactly; send it as a string`);
 }
 
 function decode(body: Buffer, charset: string): string {

@@ -11,10 +11,11 @@ import {
   type ConfigDiffResult,
 } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
-import { configBytes, configValue } from './config-key.js';
+import { configBytes, configKey, configValue, settingValue, type Revealable } from './config-key.js';
 import { HttpRequests } from './http-requests.js';
 import { optionalNumber } from './optional-number.js';
 import { validated } from './validated.js';
+import { revealIfAsked } from './secrets/reveal.js';
 
 /** The operations on a namespace as a whole. */
 @Controller('v1/config/:namespace')
@@ -38,16 +39,18 @@ export class ConfigNamespaceController {
   @Get('-/diff')
   async diff(
     @Param('namespace') namespace: string,
-    @Query(validated(ConfigDiffQuery)) { from, to, prefix }: ConfigDiffQuery,
+    @Query(validated(ConfigDiffQuery)) { from, to, prefix, reveal }: ConfigDiffQuery,
   ): Promise<object> {
-    return diffBody(
-      await this.requests.ask('configDiff', {
-        namespace,
-        prefix,
-        fromRevision: Number(from),
-        toRevision: optionalNumber(to),
-      }),
+    const result = await this.requests.ask('configDiff', {
+      namespace,
+      prefix,
+      fromRevision: Number(from),
+      toRevision: optionalNumber(to),
+    });
+    const sides = result.changes.flatMap(({ key, before, after }) =>
+      [before, after].flatMap((value) => (value === null ? [] : [{ key: configKey(namespace, key), value }])),
     );
+    return diffBody(result, await revealIfAsked(this.requests, { reveal }, sides));
   }
 
   @Post('rollback')
@@ -78,9 +81,9 @@ export class ConfigNamespaceController {
   @Get('-/export')
   export(
     @Param('namespace') namespace: string,
-    @Query(validated(ConfigExportQuery)) { format = 'json' }: ConfigExportQuery,
+    @Query(validated(ConfigExportQuery)) { format = 'json', reveal }: ConfigExportQuery,
   ): Promise<object> {
-    return this.requests.ask('configExport', { namespace, format });
+    return this.requests.ask('configExport', { namespace, format, reveal: reveal === 'true' });
   }
 
   @Put('schema')
@@ -135,12 +138,14 @@ function wireWrite(write: unknown, index: number): object {
   throw wireError('INVALID_ARGUMENT', `${field}: must have either a value or "delete": true`, { field });
 }
 
-const diffBody = (result: ConfigDiffResult): object => ({
-  ...result,
-  changes: result.changes.map(({ key, before, after }) => ({
-    key,
-    type: before === null ? 'added' : after === null ? 'removed' : 'changed',
-    ...(before === null ? {} : { before: configValue(before).value }),
-    ...(after === null ? {} : { after: configValue(after).value }),
-  })),
-});
+function diffBody(result: ConfigDiffResult, revealed: readonly Revealable[] = []): object {
+  const sides = new Map(revealed.map((side) => [side.value, side]));
+  const changes = result.changes.map(({ key, ...stored }) => {
+    const [before, after] = [stored.before, stored.after].map((value) =>
+      value === null ? null : settingValue(sides.get(value) ?? { value }),
+    );
+    const type = before === null ? 'added' : after === null ? 'removed' : 'changed';
+    return { key, type, before: before?.value, after: after?.value, secret: before?.secret ?? after?.secret };
+  });
+  return { ...result, changes };
+}

@@ -2,20 +2,29 @@ import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, 
 import {
   ChangeNote,
   ConfigHistoryQuery,
-  GetKeyQuery,
+  GetConfigQuery,
   ListConfigQuery,
   PutConfigBody,
   RollbackBody,
   type WireRecord,
 } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
-import { checkedConfigKey, configBytes, configEntry, configKey, configPrefix, configValue } from './config-key.js';
+import {
+  checkedConfigKey,
+  configBytes,
+  configEntry,
+  configKey,
+  configPrefix,
+  configValue,
+  settingValue,
+} from './config-key.js';
 import { HttpRequests } from './http-requests.js';
 import { optionalNumber } from './optional-number.js';
 import type { WriteHeaders } from './preconditions/entity-tags.js';
 import { ConditionalWrite, EntityTag } from './preconditions/preconditions.interceptor.js';
 import { writeSetting } from './setting-write.js';
 import { validated } from './validated.js';
+import { revealIfAsked } from './secrets/reveal.js';
 
 const MAX_LISTED_RECORDS = 10_000;
 
@@ -26,14 +35,16 @@ export class ConfigController {
   @Get()
   async list(
     @Param('namespace') namespace: string,
-    @Query(validated(ListConfigQuery)) { prefix = '' }: ListConfigQuery,
+    @Query(validated(ListConfigQuery)) { prefix = '', reveal }: ListConfigQuery,
   ): Promise<object> {
     const { revision, records, more } = await this.records(configPrefix(namespace), prefix);
     return {
       namespace,
       revision,
       more,
-      entries: records.map((record) => configEntry(record, configPrefix(namespace))),
+      entries: (await revealIfAsked(this.requests, { reveal }, records)).map((record) =>
+        configEntry(record, configPrefix(namespace)),
+      ),
     };
   }
 
@@ -42,7 +53,7 @@ export class ConfigController {
   async get(
     @Param('namespace') namespace: string,
     @Param('key') key: string,
-    @Query(validated(GetKeyQuery)) query: GetKeyQuery,
+    @Query(validated(GetConfigQuery)) query: GetConfigQuery,
   ): Promise<object> {
     const { revision, record } = await this.requests.ask('get', {
       key: configKey(namespace, checkedConfigKey(key)),
@@ -50,7 +61,8 @@ export class ConfigController {
       consistency: query.consistency,
     });
     if (record === null) throw wireError('KEY_NOT_FOUND', 'no such configuration key', { currentRevision: revision });
-    return { namespace, ...configEntry(record, configPrefix(namespace)) };
+    const [shown = record] = await revealIfAsked(this.requests, query, [record]);
+    return { namespace, ...configEntry(shown, configPrefix(namespace)) };
   }
 
   @Put(':key')
@@ -79,21 +91,27 @@ export class ConfigController {
   async history(
     @Param('namespace') namespace: string,
     @Param('key') key: string,
-    @Query(validated(ConfigHistoryQuery)) { before }: ConfigHistoryQuery,
+    @Query(validated(ConfigHistoryQuery)) { before, reveal }: ConfigHistoryQuery,
   ): Promise<object> {
     const { revision, versions, more } = await this.requests.ask('history', {
       key: configKey(namespace, checkedConfigKey(key)),
       beforeRevision: optionalNumber(before),
     });
+    const shown = await revealIfAsked(
+      this.requests,
+      { reveal },
+      versions.map(({ record }) => record),
+      true,
+    );
     return {
       namespace,
       key,
       revision,
       more,
-      versions: versions.map(({ record, updatedAtMs = record?.updatedAtMs, ...version }) => ({
+      versions: versions.map(({ record, updatedAtMs = record?.updatedAtMs, ...version }, index) => ({
         type: record === null ? 'delete' : 'set',
         ...version,
-        ...(record === null ? {} : { ...configValue(record.value), version: record.version }),
+        ...(record === null ? {} : { ...settingValue(shown[index] ?? record), version: record.version }),
         ...(updatedAtMs === undefined ? {} : { updatedAt: new Date(updatedAtMs).toISOString() }),
       })),
     };
@@ -112,7 +130,12 @@ export class ConfigController {
     const fullKey = configKey(namespace, checkedConfigKey(key));
     const record = await this.recordAt(fullKey, revision);
     if (record === null) throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${revision}`);
-    return writeSetting(this.requests, { ...options, namespace, key, value: record.value }, headers);
+    // The version may be from before the setting became a secret. Decided by the history, so that a repeat is the same request.
+    const { versions } = await this.requests.ask('history', { key: fullKey });
+    const secret = versions.some((each) => each.record !== null && configValue(each.record.value).secret)
+      ? false
+      : undefined;
+    return writeSetting(this.requests, { ...options, namespace, key, secret, value: record.value }, headers);
   }
 
   /** Reaches further back than a read: a compaction keeps the version that is current then, however old it is. */

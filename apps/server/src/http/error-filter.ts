@@ -8,6 +8,8 @@ import { isEventSource, sendReconnect } from './event-stream.js';
 const NOT_FOUND_STATUS = 404;
 const TOO_LARGE_STATUS = 413;
 const UNDECODABLE_PATH = /decode|URI/;
+/** `JSON.parse` quotes the text around an unexpected token, which may be a secret. */
+const QUOTED_BODY = /^.*"(\.\.\.)? is not valid JSON$/s;
 const CLIENT_ERROR_STATUSES = { from: 400, to: 499 };
 
 /** Every failed answer is `{code, message, retry, details}`, also for routes that do not exist and bodies that are no JSON. */
@@ -47,7 +49,7 @@ function bodyOfHttpError(error: unknown): ErrorBody | null {
   if (status === NOT_FOUND_STATUS) return errorBody('NOT_FOUND', 'no such route; see /docs');
   if (status === TOO_LARGE_STATUS) return BODY_TOO_LARGE;
   if (status === null || status < CLIENT_ERROR_STATUSES.from || status > CLIENT_ERROR_STATUSES.to) return null;
-  const message = error instanceof Error ? error.message : 'is malformed';
+  const message = error instanceof Error ? error.message.replace(QUOTED_BODY, 'is not valid JSON') : 'is malformed';
   // Nest makes one kind of exception of both; the router's own words are the only difference.
   const field = UNDECODABLE_PATH.test(message) ? 'path' : 'body';
   return errorBody('INVALID_ARGUMENT', `${field}: ${message}`, { field });

@@ -20,6 +20,7 @@ import { WatchController } from './watch.controller.js';
 import { ElectionsController } from './elections.controller.js';
 import { WaitingAcquires } from './waiting-acquires.js';
 import { LeaderStreams } from './leader-streams.js';
+import { SecretsController } from './secrets/secrets.controller.js';
 
 @Module({
   imports: [MetricsModule],
@@ -33,6 +34,7 @@ import { LeaderStreams } from './leader-streams.js';
     ConfigNamespaceController,
     ConfigController,
     LayersController,
+    SecretsController,
     LeasesController,
     LocksController,
     ElectionsController,

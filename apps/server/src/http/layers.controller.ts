@@ -1,12 +1,11 @@
 import type { ServerResponse } from 'node:http';
 import { Controller, Get, Inject, Query, Res } from '@nestjs/common';
-import { LayersQuery } from '@latchkey/contracts';
+import { LayersQuery, type WireRecord } from '@latchkey/contracts';
 import {
   ClusterNode,
   rangeOfWire,
   WatchHub,
   WatchOpener,
-  WireError,
   wireError,
   wireRecord,
   type WatchSink,
@@ -18,6 +17,8 @@ import { EventStream, eventText } from './event-stream.js';
 import { HttpRequests } from './http-requests.js';
 import { OpenStreams } from './open-streams.js';
 import { validated } from './validated.js';
+import { revealIfAsked } from './secrets/reveal.js';
+import { RevealingSink } from './secrets/revealing-sink.js';
 
 const MAX_VIEW_RECORDS = 10_000;
 const MAX_VIEW_BYTES = 3 * 1024 * 1024;
@@ -78,16 +79,13 @@ export class LayersController {
 
   private sinkOf(query: LayersQuery, stream: EventStream): WatchSink {
     let isDue = false;
-    const send = (): void => {
-      isDue = false;
-      try {
-        const view = this.view(query);
+    const queue = new RevealingSink(this.requests, stream, () => this.hub.writable());
+    const send = (): void =>
+      queue.enqueue(async () => {
+        isDue = false;
+        const view = await this.view(query);
         stream.write(eventText(view, view.revision));
-      } catch (error) {
-        if (!(error instanceof WireError)) throw error;
-        stream.endWith(error.body);
-      }
-    };
+      });
     return {
       get isWritable() {
         return stream.isWritable;
@@ -102,9 +100,10 @@ export class LayersController {
   }
 
   /** Read in one turn, and so at one revision. @throws WireError */
-  private view(query: LayersQuery): View {
+  private async view(query: LayersQuery): Promise<View> {
     const { reader } = this.node.state;
-    const entries = new Map<string, object>();
+    const { revision } = reader;
+    const winners = new Map<string, WireRecord & { readonly namespace: string }>();
     let byteCount = 0;
     for (const { namespace, range } of layersOf(query)) {
       const { records, more } = reader.range({
@@ -119,14 +118,17 @@ export class LayersController {
           'TOO_LARGE',
           `the layers exceed the limit of ${MAX_VIEW_RECORDS} settings each or ${MAX_VIEW_BYTES} bytes in all; use a prefix`,
         );
-      for (const record of records) {
-        const entry = configEntry(wireRecord(record), configPrefix(namespace));
-        entries.set(String(entry['key']), { namespace, ...entry });
-      }
+      for (const record of records.map(wireRecord))
+        winners.set(record.key.slice(configPrefix(namespace).length), { ...record, namespace });
     }
+    const sorted = [...winners].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, record]) => record);
+    const shown = await revealIfAsked(this.requests, query, sorted);
     return {
-      revision: reader.revision,
-      entries: [...entries].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry),
+      revision,
+      entries: shown.map(({ namespace, ...record }) => ({
+        namespace,
+        ...configEntry(record, configPrefix(namespace)),
+      })),
     };
   }
 }

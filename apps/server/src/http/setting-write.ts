@@ -11,16 +11,17 @@ type SettingWrite = Pick<ChangeNote, 'author' | 'comment'> & {
   /** Null deletes the setting. */
   readonly value: Uint8Array | null;
   readonly ifLockHeld?: object;
+  readonly secret?: boolean | undefined;
 };
 
-/** Without a note or a lock this is a plain put or delete, which a cluster of any version takes. @throws WireError */
+/** Without a note, a lock or `secret` this is a plain put or delete, which a cluster of any version takes. @throws WireError */
 export async function writeSetting(
   requests: HttpRequests,
-  { namespace, key, value, ...options }: SettingWrite,
+  { namespace, key, value, secret, ...options }: SettingWrite,
   headers: WriteHeaders,
 ): Promise<object> {
   const fullKey = configKey(namespace, checkedConfigKey(key));
-  if (Object.values(options).every((option) => option === undefined))
+  if (secret === undefined && Object.values(options).every((option) => option === undefined))
     return writeKey(
       requests,
       value === null ? { op: 'delete', range: { key: fullKey } } : { op: 'put', key: fullKey, value },
@@ -31,12 +32,12 @@ export async function writeSetting(
   if (precondition !== null && ifRevision === undefined)
     throw wireError(
       'INVALID_ARGUMENT',
-      'with author, comment or ifLockHeld, use If-Match with one revision, or If-None-Match: *',
+      'with secret, author, comment or ifLockHeld, use If-Match with one revision, or If-None-Match: *',
       { field: 'If-Match' },
     );
   const { revision, changed } = await requests.ask(
     'configChange',
-    { ...options, namespace, changes: [{ key, value, ifRevision }] },
+    { ...options, namespace, changes: [{ key, value, ifRevision, secret }] },
     { idempotencyKey: headers['idempotency-key'] },
   );
   return value === null ? { revision, deleted: changed } : { revision };

@@ -1,5 +1,5 @@
 import type { WatchMessage, WireEvent } from '@latchkey/contracts';
-import { configEntry, configValue } from './config-key.js';
+import { configEntry, settingValue } from './config-key.js';
 import { eventText, idText } from './event-stream.js';
 import { jsonRecord } from './json-shapes.js';
 
@@ -15,10 +15,10 @@ function kvEvent(event: WireEvent): Readonly<Record<string, unknown>> {
 
 function configEvent(event: WireEvent, prefix: string): Readonly<Record<string, unknown>> {
   const revision = revisionOf(event);
-  const previous = event.previous === null ? null : configValue(event.previous.value).value;
+  const previous = event.previous === null ? null : settingValue(event.previous).value;
   if (event.type === 'delete') return { type: 'delete', key: event.key.slice(prefix.length), previous, revision };
-  const { key, value, raw, valueBase64, version, updatedAt } = configEntry(event.record, prefix);
-  return { type: 'set', key, value, raw, valueBase64, previous, revision, version, updatedAt };
+  const { key, value, secret, raw, valueBase64, version, updatedAt } = configEntry(event.record, prefix);
+  return { type: 'set', key, value, secret, raw, valueBase64, previous, revision, version, updatedAt };
 }
 
 /** `GET /v1/watch` */

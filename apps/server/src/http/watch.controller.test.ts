@@ -9,6 +9,7 @@ import { LocalLog } from '../../../../libs/lessor/src/test-support/local-log.js'
 import { ManualClock } from '../../../../libs/lessor/src/test-support/manual-clock.js';
 import { OpenStreams } from './open-streams.js';
 import { WatchController } from './watch.controller.js';
+import type { HttpRequests } from './http-requests.js';
 
 /** More than the sockets' buffers take from a client that does not read, and in pieces that a value may have. */
 const UNREAD_VALUES = 64;
@@ -75,6 +76,8 @@ function world() {
     node,
     clock,
     new OpenStreams({ clock, node: leadership, maxStreams: 1 }),
+    // Used only to reveal secrets.
+    {} as HttpRequests,
   );
   const put = (name: string) => log.apply([putCommand(name)]);
 

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { Controller, Get, Headers, Inject, Param, Query, Res } from '@nestjs/common';
-import { WatchQuery, errorBody } from '@latchkey/contracts';
+import { ConfigWatchQuery, WatchQuery, errorBody, type WireRecord } from '@latchkey/contracts';
 import {
   ClusterNode,
   rangeOfWire,
@@ -18,6 +18,9 @@ import { optionalNumber } from './optional-number.js';
 import { OpenStreams } from './open-streams.js';
 import { validated } from './validated.js';
 import { configWatchText, kvWatchText } from './watch-texts.js';
+import { HttpRequests } from './http-requests.js';
+import { revealRecords } from './secrets/reveal.js';
+import { RevealingSink } from './secrets/revealing-sink.js';
 
 const KV_TEXT = Symbol('kv events');
 const NO_ID = 0;
@@ -35,6 +38,7 @@ export class WatchController {
     @Inject(ClusterNode) private readonly node: ClusterNode,
     @Inject(CLOCK) private readonly clock: Clock,
     @Inject(OpenStreams) private readonly streams: OpenStreams,
+    @Inject(HttpRequests) private readonly requests: HttpRequests,
   ) {}
 
   @Get('watch')
@@ -71,7 +75,7 @@ export class WatchController {
   @Get('config/:namespace/watch')
   async watchConfig(
     @Param('namespace') namespace: string,
-    @Query(validated(WatchQuery)) query: WatchQuery,
+    @Query(validated(ConfigWatchQuery)) query: ConfigWatchQuery,
     @Headers('last-event-id') lastEventId: string | undefined,
     @Res() response: ServerResponse,
   ): Promise<void> {
@@ -91,15 +95,17 @@ export class WatchController {
       encode: (message) => configWatchText(message, prefix),
       onEnded: ({ error }) => {
         if (error.code !== 'COMPACTED') return false;
-        void this.reset({ prefix, range, response, stream });
+        void this.reset({ prefix, range, response, stream, revealing });
         return true;
       },
       onWritable: () => this.hub.writable(),
     });
     this.streams.add(stream, response);
-    if (!isSameHistory) return this.reset({ prefix, range, response, stream });
+    const revealing =
+      query.reveal === 'true' ? new RevealingSink(this.requests, stream, () => this.hub.writable()) : null;
+    if (!isSameHistory) return this.reset({ prefix, range, response, stream, revealing });
     if (fromRevision === undefined) stream.write(idText(prepared.revision));
-    const watch = prepared.open(NO_ID, stream);
+    const watch = prepared.open(NO_ID, revealing ?? stream);
     response.once('close', () => this.watches.close(watch));
   }
 
@@ -114,8 +120,9 @@ export class WatchController {
     readonly range: { readonly prefix: string };
     readonly response: ServerResponse;
     readonly stream: EventStream;
+    readonly revealing: RevealingSink | null;
   }): Promise<void> {
-    const { prefix, range, response, stream } = watched;
+    const { prefix, range, response, stream, revealing } = watched;
     const prepared = await this.watches.prepare({ range, previous: true });
     if (response.destroyed) return;
     // No leader for the snapshot: the client reconnects with the id that it has.
@@ -128,9 +135,14 @@ export class WatchController {
       return stream.endWith(
         errorBody('TOO_LARGE', `the namespace exceeds the limit of ${MAX_RESET_BYTES} bytes for a reset event`),
       );
-    const entries = records.map((record) => configEntry(wireRecord(record), prefix));
-    stream.write(eventText({ type: 'reset', revision: reader.revision, entries }, reader.revision));
-    const watch = prepared.open(NO_ID, stream);
+    const { revision } = reader;
+    const send = (shown: readonly WireRecord[]): void =>
+      stream.write(
+        eventText({ type: 'reset', revision, entries: shown.map((record) => configEntry(record, prefix)) }, revision),
+      );
+    if (revealing === null) send(records.map(wireRecord));
+    else revealing.enqueue(() => revealRecords(this.requests, records.map(wireRecord)).then(send));
+    const watch = prepared.open(NO_ID, revealing ?? stream);
     response.once('close', () => this.watches.close(watch));
   }
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ConfigEntry } from '@latchkey/sdk';
+import type { ConfigEntry, RevealOptions } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import { runGuarded } from '../../command-runner/guarded-command.js';
@@ -8,6 +8,7 @@ import { parseConfigPrefix } from '../config-path.js';
 import { globalOptions } from '../global-options.js';
 import { showValue } from '../json-value.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
+import { revealOption } from './secret-flags.js';
 
 /** Well-known variables that would let whoever writes a setting choose the code that runs. */
 const LOADER_VARIABLE =
@@ -16,7 +17,7 @@ const LOADER_VARIABLE =
 const MAX_VARIABLE_BYTES = 128 * 1024 - 1;
 const KILL_AFTER_MS = 10_000;
 
-type ExecFlags = LayersFlag & { readonly envPrefix?: string; readonly keepCase?: true };
+type ExecFlags = LayersFlag & RevealOptions & { readonly envPrefix?: string; readonly keepCase?: true };
 
 export function addExecCommand(config: Command, output: Output): void {
   config
@@ -28,10 +29,11 @@ export function addExecCommand(config: Command, output: Output): void {
     .addOption(layersOption())
     .option('--env-prefix <text>', 'put this before every name, such as APP_')
     .option('--keep-case', 'do not convert names to upper case')
+    .addOption(revealOption())
     .action(async (path: string, [program = '', ...args]: readonly string[], flags: ExecFlags, command: Command) => {
       const { namespace, prefix } = parseConfigPrefix(path);
       const entries = await withClient<readonly ConfigEntry[]>(globalOptions(command), (latchkey) =>
-        viewOf(latchkey, namespace, flags).getAll(prefix),
+        viewOf(latchkey, namespace, flags).getAll(prefix, flags),
       );
       if (entries.length === 0) output.note(`warning: no settings under ${path}`);
       const environment = { ...process.env, ...variablesOf(entries, flags) };
@@ -49,9 +51,14 @@ export function addExecCommand(config: Command, output: Output): void {
 }
 
 /** @throws CliError (usage) */
-function variablesOf(entries: readonly ConfigEntry[], { envPrefix = '', keepCase }: ExecFlags): Record<string, string> {
+function variablesOf(
+  entries: readonly ConfigEntry[],
+  { envPrefix = '', keepCase, reveal }: ExecFlags,
+): Record<string, string> {
   const keys = new Map<string, string>();
-  const variables = entries.map(({ key, value }): [string, string] => {
+  const variables = entries.map(({ key, value, secret }): [string, string] => {
+    if (secret === true && reveal !== true)
+      throw usageError(`${key} is a secret; pass --reveal to give secrets to the command`);
     const name = (envPrefix + (keepCase === true ? key : key.toUpperCase())).replaceAll(/\W/g, '_');
     const text = showValue(value);
     if (keys.has(name)) throw usageError(`${keys.get(name)} and ${key} would both become ${name}; rename one`);

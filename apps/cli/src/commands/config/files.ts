@@ -7,6 +7,7 @@ import { globalOptions } from '../global-options.js';
 import { withChangeFlags } from './change-flags.js';
 import { changeText } from './diff-text.js';
 import { readInput, readJsonInput } from './input-file.js';
+import { revealOption } from './secret-flags.js';
 
 const FORMATS: readonly ConfigFormat[] = ['json', 'yaml', 'env', 'properties', 'toml'];
 
@@ -23,6 +24,7 @@ function addImport(config: Command, output: Output): void {
     .argument('<file>', 'a path, or - for standard input')
     .addOption(new Option('--format <format>', 'default: by the file name').choices(FORMATS))
     .option('--documents <numbers>', 'the YAML documents to merge, such as 1,3', parseDocuments)
+    .option('--secret', 'store every setting of the file encrypted')
     .option('--prune', 'delete the settings that the file lacks')
     .option('--dry-run', 'show the changes and write nothing')
     .action(async (namespace: string, fileName: string, flags: ConfigImportOptions, command: Command) => {
@@ -43,10 +45,13 @@ function addExport(config: Command, output: Output): void {
     .description('Writes a namespace to standard output.')
     .argument('<namespace>')
     .addOption(new Option('--format <format>', 'the file format').choices(FORMATS).default('json'))
-    .action(async (namespace: string, flags: { readonly format: ConfigFormat }, command: Command) => {
-      const text = await withClient(globalOptions(command), (latchkey) => latchkey.config(namespace).export(flags));
-      output.line(text.replace(/\n$/, ''));
-    });
+    .addOption(revealOption())
+    .action(
+      async (namespace: string, flags: { readonly format: ConfigFormat; readonly reveal?: true }, command: Command) => {
+        const text = await withClient(globalOptions(command), (latchkey) => latchkey.config(namespace).export(flags));
+        output.line(text.replace(/\n$/, ''));
+      },
+    );
 }
 
 function addApply(config: Command, output: Output): void {
@@ -55,7 +60,7 @@ function addApply(config: Command, output: Output): void {
     .argument('<namespace>')
     .argument(
       '<file>',
-      'a JSON list of {key, value, ifRevision?} and {key, delete: true, ifRevision?}; - for standard input',
+      'a JSON list of {key, value, secret?, ifRevision?} and {key, delete: true, ifRevision?}; - for standard input',
     )
     .action(async (namespace: string, path: string, flags: ConfigChangeOptions, command: Command) => {
       const options = globalOptions(command);

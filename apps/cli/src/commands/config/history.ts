@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ConfigChangeOptions, ConfigVersion } from '@latchkey/sdk';
+import type { ConfigChangeOptions, ConfigVersion, RevealOptions } from '@latchkey/sdk';
 import { keyNotFound, usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
@@ -10,7 +10,9 @@ import { showValue } from '../json-value.js';
 import { parseRevision } from '../revision.js';
 import { withChangeFlags } from './change-flags.js';
 import { changeText, diffText } from './diff-text.js';
+import { revealOption } from './secret-flags.js';
 
+type DiffFlags = RevealOptions & { readonly from: number; readonly to?: number };
 type RollbackFlags = ConfigChangeOptions & { readonly to: number; readonly prefix?: true; readonly dryRun?: true };
 
 export function addHistoryCommands(config: Command, output: Output): void {
@@ -26,13 +28,16 @@ function addHistory(config: Command, output: Output): void {
     .command('history')
     .description('Shows the retained versions of a key, newest first.')
     .argument('<key>', 'namespace and key: payments/limits/max')
-    .action(async (path: string, _flags: unknown, command: Command) => {
+    .addOption(revealOption())
+    .action(async (path: string, flags: RevealOptions, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
-      const versions = await withClient(options, (latchkey) => latchkey.config(namespace).history(key));
+      const versions = await withClient(options, (latchkey) => latchkey.config(namespace).history(key, flags));
       if (versions.length === 0) throw keyNotFound(path);
       if (options.json) output.json({ key, versions });
       else output.line(historyTable(versions));
+      for (const problem of new Set(versions.flatMap(({ revealError }) => revealError ?? [])))
+        output.note(`warning: ${problem}`);
     });
 }
 
@@ -62,10 +67,11 @@ function addDiff(config: Command, output: Output): void {
     .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
     .requiredOption('--from <revision>', 'the earlier revision', parseRevision)
     .option('--to <revision>', 'the later revision (default: now)', parseRevision)
-    .action(async (path: string, { from, to }: { readonly from: number; readonly to?: number }, command: Command) => {
+    .addOption(revealOption())
+    .action(async (path: string, { from, to, reveal }: DiffFlags, command: Command) => {
       const options = globalOptions(command);
       const { namespace, prefix } = parseConfigPrefix(path);
-      const range = { prefix, fromRevision: from, ...(to === undefined ? {} : { toRevision: to }) };
+      const range = { prefix, reveal, fromRevision: from, ...(to === undefined ? {} : { toRevision: to }) };
       const diff = await withClient(options, (latchkey) => latchkey.config(namespace).diff(range));
       if (options.json) output.json(diff);
       else output.line(diffText(diff, `revision ${from} to ${to ?? diff.revision}`));

@@ -6,6 +6,8 @@ import { streamFrom, type WatchStream } from '../../watch/watch-stream.js';
 import { openLiveConfig, type LiveConfig, type LiveOptions } from '../live-config.js';
 import type { ConfigState, FeedParts } from '../live/config-feed.js';
 import { LayersFeed, readLayers, type LayeredEntry } from './layers-feed.js';
+import type { RevealOptions } from '../secrets/reveal.js';
+import { secretField } from '../secrets/secret-value.js';
 
 const MAX_LAYERS = 16;
 
@@ -15,10 +17,13 @@ export type LayeredChange<Value = unknown> = {
   readonly namespace: string;
   readonly previous: Value | null;
   readonly revision: number;
-} & ({ readonly type: 'set'; readonly value: Value } | { readonly type: 'delete'; readonly value: null });
+} & (
+  | { readonly type: 'set'; readonly value: Value; readonly secret?: true }
+  | { readonly type: 'delete'; readonly value: null }
+);
 
-type WatchOptions = { readonly signal?: AbortSignal };
-const checkWatch = optionCheck<WatchOptions>('layers.watch', { signal: true });
+type WatchOptions = RevealOptions & { readonly signal?: AbortSignal };
+const checkWatch = optionCheck<WatchOptions>('layers.watch', { signal: true, reveal: true });
 
 /** Several namespaces as one read-only view. For each key, the last namespace that has it wins. */
 export class LayeredConfig {
@@ -34,19 +39,22 @@ export class LayeredConfig {
       });
   }
 
-  async get<Value = unknown>(key: string): Promise<LayeredEntry<Value> | null> {
+  async get<Value = unknown>(key: string, options: RevealOptions = {}): Promise<LayeredEntry<Value> | null> {
     const { settings } = await readLayers<Value>(
-      this.#parts((keyPrefix) => ({ key: keyPrefix + key })),
+      this.#parts((keyPrefix) => ({ key: keyPrefix + key }), options),
       this.namespaces,
     );
     return settings[0] ?? null;
   }
 
   /** In key order, all as of one revision. */
-  async getAll<Value = unknown>(prefix: string = ''): Promise<readonly LayeredEntry<Value>[]> {
+  async getAll<Value = unknown>(
+    prefix: string = '',
+    options: RevealOptions = {},
+  ): Promise<readonly LayeredEntry<Value>[]> {
     return (
       await readLayers<Value>(
-        this.#parts((keyPrefix) => ({ prefix: keyPrefix + prefix })),
+        this.#parts((keyPrefix) => ({ prefix: keyPrefix + prefix }), options),
         this.namespaces,
       )
     ).settings;
@@ -56,7 +64,7 @@ export class LayeredConfig {
   watch<Value = unknown>(prefix: string = '', options: WatchOptions = {}): WatchStream<LayeredChange<Value>> {
     checkWatch(options);
     const feed = new LayersFeed<Value>(
-      this.#parts((keyPrefix) => ({ prefix: keyPrefix + prefix })),
+      this.#parts((keyPrefix) => ({ prefix: keyPrefix + prefix }), options),
       this.namespaces,
     );
     const stop = (): void => {
@@ -86,8 +94,8 @@ export class LayeredConfig {
     return openLiveConfig({ requests, watches, namespaces, path, options });
   }
 
-  #parts(rangeOf: FeedParts['rangeOf']): FeedParts {
-    return { requests: this.requests, watches: this.watches, rangeOf, includes: () => true };
+  #parts(rangeOf: FeedParts['rangeOf'], { reveal }: RevealOptions): FeedParts {
+    return { requests: this.requests, watches: this.watches, rangeOf, includes: () => true, reveal };
   }
 }
 
@@ -97,11 +105,21 @@ function changesBetween<Value>(
 ): LayeredChange<Value>[] {
   const remaining = new Map(before.settings.map((entry) => [entry.key, entry]));
   const changes: LayeredChange<Value>[] = [];
-  for (const { key, value, namespace } of settings) {
+  for (const { key, value, namespace, secret, revision: changedAt } of settings) {
     const previous = remaining.get(key);
     remaining.delete(key);
-    if (previous?.namespace !== namespace || JSON.stringify(previous.value) !== JSON.stringify(value))
-      changes.push({ type: 'set', key, value, namespace, previous: previous?.value ?? null, revision });
+    // Two masks are equal whatever they hide.
+    const isNewSecret = secret === true && previous?.revision !== changedAt;
+    if (isNewSecret || previous?.namespace !== namespace || JSON.stringify(previous.value) !== JSON.stringify(value))
+      changes.push({
+        type: 'set',
+        key,
+        value,
+        ...secretField(secret),
+        namespace,
+        previous: previous?.value ?? null,
+        revision,
+      });
   }
   for (const { key, value, namespace } of remaining.values())
     changes.push({ type: 'delete', key, value: null, namespace, previous: value, revision });

@@ -1,31 +1,38 @@
+import type { WireRecord } from '@latchkey/contracts';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { readSnapshots } from '../../kv/range-reader.js';
 import type { Subscription } from '../../watch/subscription.js';
 import { configEntry, type ConfigEntry } from '../config-entry.js';
 import type { ConfigFeed, ConfigState, FeedParts } from '../live/config-feed.js';
+import { revealRecords } from '../secrets/reveal.js';
 
 /** The entry of the last layer that has the key. */
 export type LayeredEntry<Value = unknown> = ConfigEntry<Value> & { readonly namespace: string };
 
 /** All layers as of one revision, in key order. */
 export async function readLayers<Value>(
-  { requests, rangeOf, includes }: FeedParts,
+  { requests, rangeOf, includes, reveal }: FeedParts,
   namespaces: readonly string[],
 ): Promise<ConfigState<LayeredEntry<Value>>> {
   const snapshots = await readSnapshots(
     requests,
     namespaces.map((namespace) => rangeOf(`config/${namespace}/`)),
   );
-  const entries = new Map<string, LayeredEntry<Value>>();
+  const winners = new Map<string, WireRecord & { readonly namespace: string }>();
   for (const [index, namespace] of namespaces.entries()) {
     for (const record of snapshots[index]?.records ?? []) {
-      const entry = configEntry<Value>(record, `config/${namespace}/`);
-      if (includes(entry.key)) entries.set(entry.key, { ...entry, namespace });
+      const key = record.key.slice(`config/${namespace}/`.length);
+      if (includes(key)) winners.set(key, { ...record, namespace });
     }
   }
+  const shown = await revealRecords(requests, [...winners.values()], { reveal });
+  const entries = shown.map(({ namespace, ...record }) => ({
+    ...configEntry<Value>(record, `config/${namespace}/`),
+    namespace,
+  }));
   return {
     revision: snapshots[0]?.revision ?? 0,
-    settings: [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
+    settings: entries.sort((a, b) => (a.key < b.key ? -1 : 1)),
   };
 }
 

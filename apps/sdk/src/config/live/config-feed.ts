@@ -2,10 +2,17 @@ import type { WireRange } from '@latchkey/contracts';
 import { readSnapshot } from '../../kv/range-reader.js';
 import type { RequestPort } from '../../requests/request-port.js';
 import type { WatchHub } from '../../watch/watch-hub.js';
-import { configValue } from '../config-entry.js';
+import { configEntry } from '../config-entry.js';
 import { configSource } from '../config-watch.js';
+import { revealRecords, type RevealOptions } from '../secrets/reveal.js';
+import { secretField } from '../secrets/secret-value.js';
 
-export type SourcedSetting = { readonly key: string; readonly value: unknown; readonly namespace: string };
+export type SourcedSetting = {
+  readonly key: string;
+  readonly value: unknown;
+  readonly namespace: string;
+  readonly secret?: true;
+};
 /** Settings as of one revision. */
 export type ConfigState<Setting = SourcedSetting> = {
   readonly revision: number;
@@ -19,7 +26,7 @@ export interface ConfigFeed<Setting = SourcedSetting> {
   stop(): void;
 }
 
-export type FeedParts = {
+export type FeedParts = RevealOptions & {
   readonly requests: RequestPort;
   readonly watches: WatchHub;
   /** The keys to read, given `config/<namespace>/`. */
@@ -30,7 +37,7 @@ export type FeedParts = {
 
 /** Follows one namespace: a snapshot, then a watch. */
 export class NamespaceFeed implements ConfigFeed {
-  readonly #values = new Map<string, unknown>();
+  readonly #values = new Map<string, SourcedSetting>();
   #changes: ReturnType<typeof configSource> | null = null;
   #isStopped = false;
 
@@ -48,7 +55,7 @@ export class NamespaceFeed implements ConfigFeed {
       for (const change of parts.map(source.itemOf)) {
         if (change === null || (change.type !== 'reset' && !this.parts.includes(change.key))) continue;
         ({ revision } = change);
-        if (change.type === 'set') this.#values.set(change.key, change.value);
+        if (change.type === 'set') this.#set(change);
         else if (change.type === 'delete') this.#values.delete(change.key);
         else this.#replace(change.entries);
       }
@@ -63,12 +70,15 @@ export class NamespaceFeed implements ConfigFeed {
   }
 
   async #open(): Promise<ConfigState> {
-    const { requests, watches, rangeOf } = this.parts;
+    const { requests, watches, rangeOf, includes, reveal } = this.parts;
     const keyPrefix = `config/${this.namespace}/`;
     const range = rangeOf(keyPrefix);
     const historyEpoch = watches.history.epoch;
     const { revision, records } = await readSnapshot(requests, range);
-    this.#replace(records.map(({ key, value }) => ({ key: key.slice(keyPrefix.length), value: configValue(value) })));
+    const included = records.filter(({ key }) => includes(key.slice(keyPrefix.length)));
+    this.#replace(
+      (await revealRecords(requests, included, { reveal })).map((record) => configEntry(record, keyPrefix)),
+    );
     this.#changes = configSource({
       requests,
       watches,
@@ -76,21 +86,22 @@ export class NamespaceFeed implements ConfigFeed {
       prefix: '',
       range,
       historyEpoch,
-      options: { fromRevision: revision + 1 },
+      options: { fromRevision: revision + 1, reveal },
     });
     if (this.#isStopped) this.#changes.stop();
     return this.#state(revision);
   }
 
-  #replace(entries: readonly Pick<SourcedSetting, 'key' | 'value'>[]): void {
+  #replace(entries: readonly Omit<SourcedSetting, 'namespace'>[]): void {
     this.#values.clear();
-    for (const { key, value } of entries) if (this.parts.includes(key)) this.#values.set(key, value);
+    for (const entry of entries) if (this.parts.includes(entry.key)) this.#set(entry);
+  }
+
+  #set({ key, value, secret }: Omit<SourcedSetting, 'namespace'>): void {
+    this.#values.set(key, { key, value, namespace: this.namespace, ...secretField(secret) });
   }
 
   #state(revision: number): ConfigState {
-    return {
-      revision,
-      settings: Array.from(this.#values, ([key, value]) => ({ key, value, namespace: this.namespace })),
-    };
+    return { revision, settings: [...this.#values.values()] };
   }
 }

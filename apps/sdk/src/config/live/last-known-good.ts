@@ -2,7 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { warnOnce } from '../../option-warnings.js';
-import type { ConfigState } from './config-feed.js';
+import type { ConfigState, SourcedSetting } from './config-feed.js';
+import type { RevealOptions } from '../secrets/reveal.js';
+import { SECRET_MASK } from '../secrets/secret-value.js';
 
 const FORMAT = 1;
 
@@ -15,9 +17,10 @@ export class LastKnownGoodFile {
   constructor(
     private readonly path: string,
     private readonly scope: readonly string[],
+    private readonly secrets: RevealOptions & { readonly lastKnownGoodSecrets?: boolean },
   ) {}
 
-  async load(): Promise<(ConfigState & { readonly ageMs: number }) | null> {
+  async load(): Promise<(ConfigState & { readonly ageMs: number; readonly missingSecrets: readonly string[] }) | null> {
     try {
       const { format, scope, savedAt, revision, settings } = JSON.parse((await readFile(this.path, 'utf8')).trim());
       const ageMs = Math.max(1, Date.now() - Date.parse(savedAt));
@@ -29,7 +32,16 @@ export class LastKnownGoodFile {
       if (format !== FORMAT || !isWhole) throw new Error(`it is not a file of format ${FORMAT}`);
       if (JSON.stringify(scope) !== JSON.stringify(this.scope))
         throw new Error('it holds other namespaces or another path');
-      return { revision, settings, ageMs };
+      const kept = this.#masked(settings);
+      // A caller that expects real values must not take the mask for a password.
+      const isMissing = ({ secret, value }: SourcedSetting): boolean =>
+        this.secrets.reveal === true && secret === true && value === SECRET_MASK;
+      return {
+        revision,
+        settings: kept.filter((each) => !isMissing(each)),
+        ageMs,
+        missingSecrets: kept.filter(isMissing).map(({ key }) => key),
+      };
     } catch (error) {
       if (codeOf(error) !== 'ENOENT') this.#warn('ignoring', error);
       return null;
@@ -39,8 +51,13 @@ export class LastKnownGoodFile {
   /** Resolves when this state, or a later one, is on disk. Never rejects. */
   save(state: ConfigState): Promise<void> {
     if (this.#pending === null) this.#writing = this.#writing.then(() => this.#write());
-    this.#pending = state;
+    this.#pending = { ...state, settings: this.#masked(state.settings) };
     return this.#writing;
+  }
+
+  #masked(settings: readonly SourcedSetting[]): readonly SourcedSetting[] {
+    if (this.secrets.reveal === true && this.secrets.lastKnownGoodSecrets === true) return settings;
+    return settings.map((setting) => (setting.secret === true ? { ...setting, value: SECRET_MASK } : setting));
   }
 
   async #write(): Promise<void> {

@@ -22,19 +22,21 @@ type Problem = { readonly path: string; readonly rule: string; readonly message:
 /**
  * Returns the validator's output, with its defaults and conversions.
  * @param key the path of the live object, for the error
+ * @param secretPaths where `input` holds secrets, as `/db/password`
  * @throws SchemaViolationError
  */
 export async function validated<Value extends object>(
   validator: ConfigValidator<Value>,
   input: unknown,
   key: string,
+  secretPaths: readonly string[],
 ): Promise<Value> {
   if (typeof validator !== 'function' && validator?.['~standard'] === undefined)
     throw invalidOption('must be a Standard Schema or a class');
   if ('~standard' in validator) {
     const result = await validator['~standard'].validate(input);
     if (result.issues === undefined) return result.value;
-    throw violation(key, result.issues.map(problemOfIssue));
+    throw violation(key, withoutSecrets(result.issues.map(problemOfIssue), secretPaths));
   }
   if (typeof input !== 'object' || input === null || Array.isArray(input))
     throw violation(key, [{ path: '', rule: 'type', message: 'must be an object' }]);
@@ -42,7 +44,7 @@ export async function validated<Value extends object>(
   const instance = plainToInstance(validator, input);
   const errors = await validate(instance);
   if (errors.length === 0) return instance;
-  throw violation(key, problemsOfErrors(errors, ''));
+  throw violation(key, withoutSecrets(problemsOfErrors(errors, ''), secretPaths));
 }
 
 function classLibraries(): [typeof import('class-validator'), typeof import('class-transformer')] {
@@ -53,6 +55,19 @@ function classLibraries(): [typeof import('class-validator'), typeof import('cla
     throw invalidOption('is a class, which needs the packages class-validator and class-transformer');
   }
 }
+
+/** Validators may quote the value that they refuse, and these errors are logged. */
+const withoutSecrets = (problems: readonly Problem[], secretPaths: readonly string[]): readonly Problem[] =>
+  problems.map((problem) => {
+    const { path, rule } = problem;
+    const enclosing = secretPaths.find((secret) => `${path}/`.startsWith(`${secret}/`));
+    if (enclosing === undefined && !secretPaths.some((secret) => secret.startsWith(`${path}/`))) return problem;
+    return {
+      path: enclosing ?? path,
+      rule,
+      message: 'is not valid (the reason is withheld, because it may quote a secret)',
+    };
+  });
 
 const problemOfIssue = ({ message, path = [] }: StandardIssue): Problem => ({
   path: Array.from(path, (segment) => `/${String(typeof segment === 'object' ? segment.key : segment)}`).join(''),

@@ -1,3 +1,4 @@
+import type { RevealOptions } from '../../config/secrets/reveal.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import type { WatchStream } from '../../watch/watch-stream.js';
 import { logFailure } from '../logging.js';
@@ -8,8 +9,12 @@ import type { Namespaces } from './config-source.js';
 const RETRY_DELAY_MS = 1_000;
 
 /** Calls the method on every replica with each change of a key that begins with `prefix`, one call at a time and in order. */
-export function OnConfigChange(namespace: Namespaces, prefix: string = ''): MethodDecorator {
-  return (target, key) => addTrigger(target, key, { decorator: 'OnConfigChange', namespace, prefix });
+export function OnConfigChange(
+  namespace: Namespaces,
+  prefix: string = '',
+  { reveal = false }: RevealOptions = {},
+): MethodDecorator {
+  return (target, key) => addTrigger(target, key, { decorator: 'OnConfigChange', namespace, prefix, reveal });
 }
 
 /** Retries while the cluster is down: a watch of layers begins with a read, which can time out. */
