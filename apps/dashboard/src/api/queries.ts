@@ -45,6 +45,9 @@ export function useAuth(): UseQueryResult<AuthInfo> {
     queryKey: ['auth'],
     queryFn: () => request<AuthInfo>('auth'),
     staleTime: Infinity,
+    // A refetch would forget a refusal, and so hide the sign-in form for a moment.
+    refetchOnWindowFocus: false,
+    refetchOnReconnect: false,
     refetchInterval: ({ state: { error } }) =>
       !hasCode(error, 'UNAUTHENTICATED') && (error === null ? AUTH_POLL_MS : POLL_MS),
   });

@@ -13,11 +13,8 @@ const stale = (text: string): Problem => ({ tone: 'warn', title: 'Stale data', t
 
 function useProblem(): Problem | null {
   const { data, error, dataUpdatedAt } = useCluster();
-  if (error !== null)
-    return stale(
-      data === undefined ? error.message : `Last updated at ${formatTime(dataUpdatedAt)}; retrying. ${error.message}`,
-    );
   if (data === undefined) return null;
+  if (error !== null) return stale(`Last updated at ${formatTime(dataUpdatedAt)}; retrying. ${error.message}`);
   const { nodeId, leaderId, members } = data;
   if (leaderId === null) {
     const reachable = members.filter((member) => member.reachable).length;

@@ -34,7 +34,7 @@ const PAGES = [
   { id: 'audit', title: 'Audit log', icon: <ScrollText />, content: <AuditPage /> },
 ] as const;
 
-export function Layout({ auth }: { readonly auth: AuthInfo }): ReactNode {
+export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): ReactNode {
   const route = useRoute();
   const heading = useRef<HTMLHeadingElement>(null);
   const page = PAGES.find(({ id }) => id === route.page) ?? PAGES[0];
@@ -59,7 +59,7 @@ export function Layout({ auth }: { readonly auth: AuthInfo }): ReactNode {
         </nav>
         <Stack gap="xs" px="xs">
           <Text size="xs" c="dimmed" className="wrap">
-            {auth.enabled ? `Signed in as ${auth.identity}` : 'Authentication is off'}
+            {auth && (auth.enabled ? `Signed in as ${auth.identity}` : 'Authentication is off')}
           </Text>
           {storedToken() !== null && (
             <Button variant="default" size="xs" onClick={() => switchToken(null)}>

@@ -22,6 +22,9 @@ export const PATH_DESCRIPTIONS: Readonly<Record<string, string>> = {
 
 /** Of query and body fields: by `Dto.field`, or by `field` where it means the same in every DTO. */
 export const FIELD_DESCRIPTIONS: Readonly<Record<string, string>> = {
+  'BrowseQueueQuery.name': 'The name of the lock or election.',
+  'BrowseQueueQuery.space': 'The kind of queue.',
+  'BrowseSettingQuery.path': '`<namespace>/<key>`',
   'ConfigDiffQuery.from': 'The earlier revision.',
   'ConfigDiffQuery.to': 'The later revision. Default: the current one.',
   'GetKeyQuery.revision': 'Reads the state at this revision.',
@@ -37,6 +40,7 @@ export const FIELD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   documents: 'Selects documents of a file that has several.',
   dryRun: 'Returns the changes without applying them.',
   fileName: 'Its extension selects the format if `format` is absent.',
+  folder: 'A path that ends in a slash. Default: the root, whose folders are the namespaces.',
   format: 'The file format.',
   fromRevision: 'The first revision to send. Default: only future changes.',
   historyId: 'From /v1/status. Detects a cluster that was recreated or restored since.',
@@ -47,12 +51,14 @@ export const FIELD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   lockDelayMs: 'Keeps the lock unavailable for this long if the lease expires while it is held.',
   mode: 'Default: semaphore if `permits` is given, otherwise exclusive.',
   namespaces: 'Separated by commas. For each key, the last namespace that has it wins.',
+  offset: 'The number of matches to skip.',
   owner: 'Any JSON, shown when the lock is inspected.',
   peerUrl: 'Where the other nodes reach the member.',
   permits: 'The size of the semaphore.',
   prefix: 'Only names that start with this text.',
   prune: 'Deletes the settings that the file lacks.',
   schema: 'A JSON Schema, or null to remove it.',
+  search: 'Only names that contain this text, in any case.',
   ttlMs: 'The lease expires this long after its last renewal.',
   waitMs: 'Default: 0, which fails with LOCK_HELD instead of waiting.',
   weight: 'The permits to take. Default: 1.',

@@ -1,5 +1,5 @@
-import type { BrowsePage, SettingSummary, SettingTreeEntry } from '@latchkey/contracts';
-import { prefixRange, type Key } from '@latchkey/state-machine';
+import { SECRET_MASK, type BrowsePage, type SettingSummary, type SettingTreeEntry } from '@latchkey/contracts';
+import { isSecretValue, prefixRange, type Key } from '@latchkey/state-machine';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { matcherOf, pageOf, previewOf, scan, type ListingContext, type PageRequest } from './listing.js';
 
@@ -51,10 +51,10 @@ export function describeSetting({ reader, viewer }: ListingContext, key: Key): S
   if (latest === undefined) return null;
   const note = noted?.modRevision === latest.modRevision ? noted : { author: '', comment: '' };
   const preview = current === null ? null : previewOf(current.value);
-  const secret = preview?.startsWith('latchkey:secret:') === true;
+  const secret = current !== null && isSecretValue(current.value);
   return {
     path: pathOf(key),
-    preview: secret ? '********' : preview,
+    preview: secret ? SECRET_MASK : preview,
     secret,
     revision: latest.modRevision,
     updatedAtMs: latest.updatedAtMs,

@@ -1,3 +1,4 @@
+import { BROWSE } from './browse.js';
 import { CLUSTER, DOCUMENTATION } from './cluster.js';
 import { NAMESPACES, SETTINGS_GROUP } from './configuration.js';
 import { ELECTIONS, LEASES, LOCKS } from './coordination.js';
@@ -12,6 +13,7 @@ export const OPERATION_GROUPS: readonly OperationGroup[] = [
   LOCKS,
   ELECTIONS,
   KEYS,
+  BROWSE,
   CLUSTER,
   DOCUMENTATION,
 ];
