@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { reportOf, simulate, type PlanOptions } from '../../libs/simulator/src/index.js';
+import { MUTANTS } from '../../tools/mutation/mutants.mjs';
 
 const SECONDS = 10;
 /** A checkpoint that was never written shows when the node begins again, for which it has to crash after one. */
@@ -11,9 +12,10 @@ const TEST_TIMEOUT_MS = 120_000;
 
 type Regression = {
   readonly what: string;
-  readonly options: PlanOptions;
-  /** The promise that the run still breaks; null once it is mended. */
-  readonly breaks: string | null;
+  /** Reverts the fix. */
+  readonly mutant: string;
+  /** Absent when the seed no longer reaches the bug. */
+  readonly options?: PlanOptions;
 };
 
 const regressions = JSON.parse(
@@ -55,12 +57,16 @@ describe('simulated clusters', () => {
 });
 
 describe('failures that were found once', () => {
-  it.each(regressions)(
+  it('each have a mutant with a direct test', () => {
+    const guarded = MUTANTS.filter(({ tests }) => tests !== undefined).map(({ id }) => id);
+    expect(regressions.filter(({ mutant }) => !guarded.includes(mutant))).toEqual([]);
+  });
+
+  it.each(regressions.flatMap(({ what, options }) => (options === undefined ? [] : [{ what, options }])))(
     '$what',
-    async ({ options, breaks }) => {
+    async ({ options }) => {
       const result = await simulate(options);
-      if (result.violation !== null && breaks === null) expect.fail(reportOf(result));
-      expect(result.violation?.invariant ?? null).toBe(breaks);
+      if (result.violation !== null) expect.fail(reportOf(result));
     },
     TEST_TIMEOUT_MS,
   );

@@ -11,9 +11,6 @@ import { commandEntry, noop, persistEffect, ScriptedReplica } from '../test-supp
 const EVERY = 4;
 const OTHER_INCARNATION = 1;
 
-/** Times whose sums are rounded, so that a timer that is due at the end of the delay comes a little earlier. */
-const TAKEN_AT_MS = 31.03;
-const DURABLE_AFTER_MS = 2.84;
 const PATIENCE = { passingRows: 10, maxDelayMs: 2_000, maxDelayBytes: 1_000 };
 
 type StartOptions = {
@@ -166,19 +163,10 @@ describe('a checkpoint of which later entries may make much unnecessary', () => 
     expect(node.checkpointedIndexes).toEqual([EVERY]);
   });
 
-  it('waits no longer when its time has come but for the rounding of a number', async () => {
-    const node = await started({ isPatient: true });
-    node.machine.passingCount = PATIENCE.passingRows;
-    await node.clock.advance(TAKEN_AT_MS);
-    node.store.stall();
-    await applied(node, 1, EVERY);
-    await node.clock.advance(DURABLE_AFTER_MS);
-    node.store.release();
-    await node.clock.settle();
-    expect(node.clock.nowMs() + (TAKEN_AT_MS + PATIENCE.maxDelayMs - node.clock.nowMs())).toBeLessThan(
-      TAKEN_AT_MS + PATIENCE.maxDelayMs,
-    );
-    await node.clock.advance(PATIENCE.maxDelayMs);
+  it('does not wait for less than a timer can measure', async () => {
+    const node = await waiting();
+    await node.clock.advance(PATIENCE.maxDelayMs - 1e-6);
+    await applied(node, EVERY + 1, EVERY + 1);
     expect(node.checkpointedIndexes).toEqual([EVERY]);
   });
 
