@@ -3,6 +3,9 @@ import { MAX_VALUE_BYTES } from '@latchkey/contracts';
 import { DEFAULT_QUOTA_BYTES } from '@latchkey/node-service';
 import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 
+const TOKEN = /^$|^[\x21-\x7e]{32,256}$/;
+const TOKEN_RULE = 'must be 32 to 256 random visible ASCII characters, such as the output of `openssl rand -hex 32`';
+
 const MAX_PORT = 65_535;
 /** Apart from its own values a node keeps at least this much history, or a watch would be cut off by the next write. */
 const MIN_HISTORY_REVISIONS = 0;
@@ -75,6 +78,12 @@ export class Environment {
 
   @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
   LATCHKEY_PEER_SECRET = '';
+
+  @Matches(TOKEN, { message: TOKEN_RULE })
+  LATCHKEY_BOOTSTRAP_TOKEN = '';
+
+  @Matches(TOKEN, { message: TOKEN_RULE })
+  LATCHKEY_RECOVERY_TOKEN = '';
 
   /** Accepted as well while the secret is rotated. */
   @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
@@ -182,6 +191,8 @@ export type VariableName = keyof Environment;
 /** Variables whose value may stand in a file named by `<variable>_FILE`, so that it is not in the environment. */
 export const SECRET_VARIABLES: readonly VariableName[] = [
   'LATCHKEY_PEER_SECRET',
+  'LATCHKEY_BOOTSTRAP_TOKEN',
+  'LATCHKEY_RECOVERY_TOKEN',
   'LATCHKEY_PREVIOUS_PEER_SECRET',
   'LATCHKEY_DATABASE_URL',
   'LATCHKEY_STORAGE_OPTIONS',

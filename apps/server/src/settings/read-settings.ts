@@ -89,6 +89,8 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
     databaseUrl: storage === 'postgres' || typeof storage === 'object' ? environment.LATCHKEY_DATABASE_URL : '',
     dataDir: environment.LATCHKEY_DATA_DIR,
     ...readTransportSecurity(environment, transport === 'socketio'),
+    bootstrapToken: environment.LATCHKEY_BOOTSTRAP_TOKEN,
+    recoveryToken: environment.LATCHKEY_RECOVERY_TOKEN,
     heartbeatMs: environment.LATCHKEY_HEARTBEAT_MS,
     electionTimeoutMs: environment.LATCHKEY_ELECTION_TIMEOUT_MS,
     snapshotEntries: environment.LATCHKEY_SNAPSHOT_ENTRIES,
