@@ -79,6 +79,8 @@ export class Environment {
   @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
   LATCHKEY_PEER_SECRET = '';
 
+  LATCHKEY_ENCRYPTION_KEYS = '';
+
   @Matches(TOKEN, { message: TOKEN_RULE })
   LATCHKEY_BOOTSTRAP_TOKEN = '';
 
@@ -191,6 +193,7 @@ export type VariableName = keyof Environment;
 /** Variables whose value may stand in a file named by `<variable>_FILE`, so that it is not in the environment. */
 export const SECRET_VARIABLES: readonly VariableName[] = [
   'LATCHKEY_PEER_SECRET',
+  'LATCHKEY_ENCRYPTION_KEYS',
   'LATCHKEY_BOOTSTRAP_TOKEN',
   'LATCHKEY_RECOVERY_TOKEN',
   'LATCHKEY_PREVIOUS_PEER_SECRET',

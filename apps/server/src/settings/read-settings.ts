@@ -10,6 +10,7 @@ import { readAdapters } from './plugin-settings.js';
 import type { NodeSettings } from './settings.js';
 import { SettingsError } from './settings-error.js';
 import { readTransportSecurity } from './tls-settings.js';
+import { readEncryptionKeys } from './encryption-keys.js';
 
 /** A leader must be heard several times within an election timeout, or one late packet costs an election. */
 const MIN_HEARTBEATS_PER_ELECTION_TIMEOUT = 3;
@@ -34,7 +35,10 @@ export function readSettings(variables: Variables, factories: PluginFactories = 
   const [problem] = validateSync(environment, { stopAtFirstError: true });
   if (problem !== undefined)
     throw new SettingsError(problem.property, Object.values(problem.constraints ?? {})[0] ?? 'is not valid');
-  return checkTogether(environment, factories);
+  return {
+    ...checkTogether(environment, factories),
+    ...readEncryptionKeys(environment.LATCHKEY_ENCRYPTION_KEYS, variables['LATCHKEY_ENCRYPTION_KEYS_FILE']),
+  };
 }
 
 function checkTogether(environment: Environment, factories: PluginFactories): NodeSettings {

@@ -51,7 +51,7 @@ export class ConfigRequests {
     try {
       await this.parts.readBarrier();
       throwIfDenied(guard.denial());
-      return await this.dispatch(request, origin);
+      return await this.dispatch(request, origin, guard);
     } finally {
       this.runningCount -= 1;
     }
@@ -60,6 +60,7 @@ export class ConfigRequests {
   private async dispatch(
     request: Exclude<ConfigRequest, { readonly op: 'configReveal' }>,
     origin: CommandOrigin,
+    guard: Guard,
   ): Promise<ClientResult> {
     const { parts } = this;
     const { revision, configSchemas } = parts.reader;
@@ -76,7 +77,7 @@ export class ConfigRequests {
         return applyPlan(parts, { request, origin, isExact: request.key === undefined, targetOf: () => target });
       }
       case 'configImport':
-        return importFile(parts, request, origin);
+        return importFile(parts, request, origin, guard);
       case 'configExport':
         return exportFile(parts, request);
       case 'configSetSchema':

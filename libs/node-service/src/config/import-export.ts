@@ -1,12 +1,13 @@
 import { ConfigFileError, formatOfFileName, type Settings } from '@latchkey/config-files';
 import { CONFIG_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
-import { isSecretValue, type CommandOrigin } from '@latchkey/state-machine';
+import { isSecretValue, prefixRange, type CommandOrigin } from '@latchkey/state-machine';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { applyPlan } from './planned-change.js';
 import { settingJson } from './setting-json.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
+import type { Guard } from '../auth/principal.js';
 
 /** Stands for a secret in an export. Unlike the mask, it is no value that a file would hold for another reason. */
 const SECRET_PLACEHOLDER = '<latchkey:secret>';
@@ -17,6 +18,7 @@ export async function importFile(
   parts: ConfigParts,
   request: RequestOf<'configImport'>,
   origin: CommandOrigin,
+  guard: Guard,
 ): Promise<ResultOf<'configImport'>> {
   const {
     content: bytes,
@@ -44,10 +46,11 @@ export async function importFile(
     throw wireError('INVALID_ARGUMENT', `${name}: the file has no settings; refusing to prune the whole namespace`, {
       field: 'content',
     });
+  const mayReveal = guard.may({ permission: 'reveal', range: prefixRange(settingKey(request.namespace)) });
   const targetOf = (current: Snapshot): Snapshot => {
     const target = new Map(prune ? [] : current);
     for (const [key, value] of settings) {
-      const imported = importedValue(parts, request, current, { key, value });
+      const imported = importedValue(parts, { ...request, mayReveal }, current, { key, value });
       if (imported !== undefined) target.set(key, imported);
     }
     return target;
@@ -62,7 +65,7 @@ export async function importFile(
 /** What to store for one setting of a file; undefined for nothing. @throws WireError */
 function importedValue(
   parts: ConfigParts,
-  request: RequestOf<'configImport'>,
+  request: RequestOf<'configImport'> & { readonly mayReveal: boolean },
   current: Snapshot,
   { key, value }: { readonly key: string; readonly value: unknown },
 ): Uint8Array | undefined {
@@ -71,7 +74,9 @@ function importedValue(
   const plain = Buffer.from(JSON.stringify(value));
   if (value === SECRET_PLACEHOLDER) return held;
   if (held !== undefined && isSecretValue(held)) {
-    const isSame = value === SECRET_MASK || isSameJson(secretOrPlaceholder(parts, fullKey, held), value);
+    // "No change" would confirm a guess to a caller who may not see the secret.
+    const isSame =
+      value === SECRET_MASK || (request.mayReveal && isSameJson(secretOrPlaceholder(parts, fullKey, held), value));
     return isSame ? held : parts.sealer.seal(fullKey, plain);
   }
   if (request.secret === true || (held === undefined && isBelowSecret(current, key)))
