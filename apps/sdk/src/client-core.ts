@@ -5,7 +5,13 @@ import { FailoverConnection } from './connection/failover-connection.js';
 import { LivenessProbe } from './connection/liveness-probe.js';
 import type { Credentials } from './credentials/credentials.js';
 import { tryCredentials } from './credentials/try-credentials.js';
-import { ClientClosedError, type LatchkeyError, UnavailableError, errorFromBody } from './errors/latchkey-error.js';
+import {
+  ClientClosedError,
+  type LatchkeyError,
+  type SessionLostError,
+  UnavailableError,
+  errorFromBody,
+} from './errors/latchkey-error.js';
 import { Claims } from './locks/claims.js';
 import { LocalTurns } from './locks/local-turns.js';
 import type { Clock } from './ports/clock.js';
@@ -13,6 +19,7 @@ import type { ConnectionEnd, Connector } from './ports/connector.js';
 import type { Heartbeat } from './ports/heartbeat.js';
 import { isForLeader } from './requests/operation-traits.js';
 import { RequestPipeline } from './requests/request-pipeline.js';
+import { HeartbeatStarter } from './session/heartbeat-starter.js';
 import type { KeptLease } from './session/kept-lease.js';
 import { LeaseGranter } from './session/lease-granter.js';
 import { SessionKeeper } from './session/session-keeper.js';
@@ -46,6 +53,7 @@ export class ClientCore {
   readonly watches: WatchHub;
   readonly claims: Claims;
   readonly granter: LeaseGranter;
+  readonly heartbeatStarter: HeartbeatStarter;
   readonly #sessions: SessionKeeper;
   readonly #connection: FailoverConnection;
   readonly #probe: LivenessProbe;
@@ -84,26 +92,18 @@ export class ClientCore {
         },
       },
     });
+    const sessionNeeded = (): void => this.heartbeatStarter.start();
     this.requests = new RequestPipeline({
       clock,
       random,
       requestTimeoutMs: settings.requestTimeoutMs,
       send: (frame) => this.#send(frame),
+      sessionNeeded,
       sessionRefused: (session) => this.#sessions.refused(session),
       nodeUseless: (reason) => this.#connection.failOver(reason),
     });
     this.watches = new WatchHub(this.requests, clock, (reason) => this.#historyChanged(reason));
-    this.#probe = new LivenessProbe({
-      clock,
-      traffic: () =>
-        this.requests.awaitsAnswers ? 'requests' : this.watches.size + this.claims.heldCount > 0 ? 'watches' : 'none',
-      receivedBytes: () => this.#connection.receivedBytes,
-      ask: () => {
-        void this.requests.call({ op: 'status' }).catch(() => undefined);
-        this.#connection.suspect();
-      },
-      dead: () => this.#connection.failOver('no response'),
-    });
+    this.#probe = this.#createProbe();
     this.granter = new LeaseGranter({ requests: this.requests, heartbeat, clock, newLeaseId });
     this.#sessions = new SessionKeeper({
       clock,
@@ -111,18 +111,23 @@ export class ClientCore {
       ttlMs: settings.sessionTtlMs,
       sessionChanged: (lease) => this.requests.setSession(lease?.id ?? null),
       inJeopardy: (lease) => this.events.emit('sessionJeopardy', { remainingMs: lease.remainingMs }),
-      lost: (lease, error) => {
-        this.requests.endSession(lease.id, error);
-        // After the signals of all that was held under it.
-        void Promise.resolve().then(() => this.events.emit('sessionLost', { error }));
-      },
+      lost: (lease, error) => this.#sessionLost(lease, error),
       limitReached: (error) => this.requests.refuseWaitingWrites(error),
       failed: (error) => this.#rejectOpening(error),
     });
-    const { requests, watches } = this;
+    const { requests, watches, granter } = this;
     const { sessionTtlMs } = settings;
     const turns = new LocalTurns(clock);
-    this.claims = new Claims({ requests, watches, clock, turns, sessions: this.#sessions, sessionTtlMs });
+    this.claims = new Claims({
+      requests,
+      watches,
+      clock,
+      turns,
+      sessions: this.#sessions,
+      sessionTtlMs,
+      sessionNeeded,
+    });
+    this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.#sessions, sessionTtlMs });
   }
 
   get session(): KeptLease | null {
@@ -144,6 +149,7 @@ export class ClientCore {
   /** Connects and makes the session. On any failure the client is closed and the promise rejects. */
   async open(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
+    this.heartbeatStarter.open();
     if (this.settings.waitForCluster === false) {
       this.#connection.start();
       return this.#sessions.start();
@@ -204,9 +210,24 @@ export class ClientCore {
     this.#shutDown();
   }
 
+  #createProbe(): LivenessProbe {
+    return new LivenessProbe({
+      clock: this.platform.clock,
+      traffic: () =>
+        this.requests.awaitsAnswers ? 'requests' : this.watches.size + this.claims.heldCount > 0 ? 'watches' : 'none',
+      receivedBytes: () => this.#connection.receivedBytes,
+      ask: () => {
+        void this.requests.call({ op: 'status' }).catch(() => undefined);
+        this.#connection.suspect();
+      },
+      dead: () => this.#connection.failOver('no response'),
+    });
+  }
+
   #shutDown(): void {
     this.#sessions.close();
     this.granter.close();
+    this.heartbeatStarter.close();
     this.platform.heartbeat.close();
     this.#probe.stop();
     this.#connection.close();
@@ -225,6 +246,14 @@ export class ClientCore {
   #historyChanged(reason: string): void {
     this.granter.reconfirm();
     this.events.emit('historyChanged', { reason });
+  }
+
+  #sessionLost(lease: KeptLease, error: SessionLostError): void {
+    this.requests.endSession(lease.id, error);
+    // Nothing has used this session, and a listener that is being added must not hear of it.
+    if (!this.heartbeatStarter.isStarted) return;
+    // After the signals of all that was held under it.
+    void Promise.resolve().then(() => this.events.emit('sessionLost', { error }));
   }
 
   #heard(): void {

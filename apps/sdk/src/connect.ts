@@ -6,6 +6,7 @@ import { createHeartbeat } from './node/create-heartbeat.js';
 import { newLeaseId } from './node/lease-id.js';
 import { nodeClock } from './node/node-clock.js';
 import { createSocketConnector } from './node/socket-connector.js';
+import { DeferredHeartbeat } from './session/deferred-heartbeat.js';
 
 /**
  * Connects to a cluster and makes a session.
@@ -20,7 +21,10 @@ export async function connect(options: ConnectOptions): Promise<Latchkey> {
     {
       clock: nodeClock,
       connector: createSocketConnector(settings.clientName ?? undefined),
-      heartbeat: createHeartbeat(settings.endpoints, settings.clientName, settings.credentials?.() ?? {}),
+      heartbeat: new DeferredHeartbeat(
+        (credentials) => createHeartbeat(settings.endpoints, settings.clientName, credentials),
+        settings.credentials?.() ?? {},
+      ),
       random: Math.random,
       newLeaseId,
     },

@@ -89,6 +89,8 @@ export class Latchkey implements AsyncDisposable {
   /** A lease of its own, renewed by the same heartbeat as the session. */
   async lease(options: { readonly ttlMs: number }): Promise<Lease> {
     checkLease(options);
+    const starting = this.core.heartbeatStarter.startForLease(options.ttlMs, this.core.deadlineMs());
+    if (starting !== null) await starting;
     const lease = await this.core.granter.grant(options.ttlMs, this.core.deadlineMs(), () => undefined);
     return new Lease(lease, this.core.granter);
   }
@@ -107,7 +109,13 @@ export class Latchkey implements AsyncDisposable {
   }
 
   async status(): Promise<ClientStatus> {
+    // The caller learns the session's id, and may attach keys to it.
+    const { heartbeatStarter } = this.core;
+    const isFirstUse = !heartbeatStarter.isStarted;
+    const deadlineMs = this.core.deadlineMs();
+    heartbeatStarter.start();
     const node = await this.core.requests.call({ op: 'status' }).catch(() => null);
+    if (isFirstUse && node !== null && node.leaderId !== null) await heartbeatStarter.sessionReplaced(deadlineMs);
     const { session, endpoint, heartbeat } = this.core;
     return {
       node,
@@ -126,6 +134,7 @@ export class Latchkey implements AsyncDisposable {
    * The answer takes the listener back.
    */
   on<Name extends keyof ClientEvents>(name: Name, listener: (event: ClientEvents[Name]) => void): () => void {
+    if (name === 'sessionLost' || name === 'sessionJeopardy') this.core.heartbeatStarter.start();
     return this.core.events.on(name, listener);
   }
 

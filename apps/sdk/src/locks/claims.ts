@@ -45,6 +45,8 @@ export type ClaimsParts = {
   readonly clock: Clock;
   readonly turns: LocalTurns;
   readonly sessionTtlMs: number;
+  /** Called before a request is bound to the session. */
+  readonly sessionNeeded: () => void;
   readonly sessions: Pick<SessionKeeper, 'live' | 'whenReady'>;
 };
 
@@ -118,6 +120,7 @@ export class Claims {
   }
 
   async #acquire(request: ClaimRequest): Promise<Claim> {
+    this.parts.sessionNeeded();
     const { waitMs } = request;
     const waitUntilMs = waitMs === undefined ? Number.POSITIVE_INFINITY : this.parts.clock.nowMs() + waitMs;
     const warning = this.#watchSelfWait(request);

@@ -1,28 +1,34 @@
-import { parentPort, workerData } from 'node:worker_threads';
+import { parentPort } from 'node:worker_threads';
+import type { Credentials } from '../credentials/credentials.js';
 import { LeaseRenewer } from '../session/lease-renewer.js';
 import { nodeClock } from './node-clock.js';
 import { createSocketConnector } from './socket-connector.js';
-import type { Credentials } from '../credentials/credentials.js';
 
-/** What the heartbeat thread is started with. */
-export type HeartbeatWorkerData = {
+/** How the heartbeat thread connects for one client. */
+export type HeartbeatTarget = {
   readonly endpoints: readonly string[];
   readonly clientName: string | null;
   readonly credentials?: Credentials | undefined;
 };
 
-export type ToHeartbeatWorker =
+export type HeartbeatCommand =
+  | { readonly type: 'open'; readonly target: HeartbeatTarget }
   /** `sentAt`: one BigInt64, nanoseconds of the last acknowledged renewal's sending; 0 = none yet. */
   | { readonly type: 'keep'; readonly leaseId: string; readonly ttlMs: number; readonly sentAt: SharedArrayBuffer }
   | { readonly type: 'credentials'; readonly credentials: Credentials }
-  | { readonly type: 'drop'; readonly leaseId: string };
+  | { readonly type: 'drop'; readonly leaseId: string }
+  | { readonly type: 'close' };
 
-export type FromHeartbeatWorker = { readonly type: 'gone'; readonly leaseId: string };
+export type ToHeartbeatWorker = HeartbeatCommand & { readonly clientId: number };
 
-/** The thread that renews leases while the application's own thread may be busy. Started by WorkerHeartbeat only. */
-function run(): void {
-  // WorkerHeartbeat starts this file with exactly this.
-  const { endpoints, clientName, credentials } = workerData as HeartbeatWorkerData;
+export type FromHeartbeatWorker = { readonly clientId: number; readonly goneLeaseId: string };
+
+type Client = { readonly renewer: LeaseRenewer; readonly sentAt: Map<string, BigInt64Array> };
+
+/** Clients share only the thread: each has its own connection and credentials. */
+const clients = new Map<number, Client>();
+
+function open(clientId: number, { endpoints, clientName, credentials }: HeartbeatTarget): void {
   const sentAt = new Map<string, BigInt64Array>();
   const renewer = new LeaseRenewer({
     endpoints,
@@ -36,21 +42,30 @@ function run(): void {
     },
     gone: (leaseId) => {
       sentAt.delete(leaseId);
-      parentPort?.postMessage({ type: 'gone', leaseId } satisfies FromHeartbeatWorker);
+      parentPort?.postMessage({ clientId, goneLeaseId: leaseId } satisfies FromHeartbeatWorker);
     },
   });
-  parentPort?.on('message', (message: ToHeartbeatWorker) => {
-    if (message.type === 'keep') {
-      sentAt.set(message.leaseId, new BigInt64Array(message.sentAt));
-      renewer.keep(message.leaseId, message.ttlMs);
-    } else if (message.type === 'credentials') {
-      renewer.setCredentials(message.credentials);
-    } else {
-      sentAt.delete(message.leaseId);
-      renewer.drop(message.leaseId);
-    }
-  });
+  clients.set(clientId, { renewer, sentAt });
   renewer.start();
 }
 
-run();
+function handle(message: ToHeartbeatWorker): void {
+  if (message.type === 'open') return open(message.clientId, message.target);
+  const client = clients.get(message.clientId);
+  if (client === undefined) return;
+  switch (message.type) {
+    case 'keep':
+      client.sentAt.set(message.leaseId, new BigInt64Array(message.sentAt));
+      return client.renewer.keep(message.leaseId, message.ttlMs);
+    case 'credentials':
+      return client.renewer.setCredentials(message.credentials);
+    case 'drop':
+      client.sentAt.delete(message.leaseId);
+      return client.renewer.drop(message.leaseId);
+    case 'close':
+      clients.delete(message.clientId);
+      return client.renewer.close();
+  }
+}
+
+parentPort?.on('message', handle);

@@ -7,6 +7,8 @@ export type PipelineParts = {
   readonly requestTimeoutMs: number;
   /** Sends on the current connection; only called between `connected` and `disconnected`. */
   readonly send: (frame: RequestFrame) => void;
+  /** Called before a request is bound to the session. */
+  readonly sessionNeeded?: () => void;
   /** A node does not know this session any longer. */
   readonly sessionRefused: (session: string) => void;
   /** The connected node cannot serve. */

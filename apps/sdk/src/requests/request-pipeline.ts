@@ -202,6 +202,7 @@ export class RequestPipeline implements RequestPort {
       resolve,
       reject,
     };
+    if (pending.kind === 'sessionWrite') this.parts.sessionNeeded?.();
     if (options.afterAllEarlier === true) {
       this.#settledThrough = this.#lastId;
       this.#followUps.add({ pending, after: this.#lastId });

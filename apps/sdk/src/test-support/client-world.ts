@@ -1,5 +1,6 @@
 import { ClientCore } from '../client-core.js';
 import { Latchkey } from '../latchkey.js';
+import type { Heartbeat } from '../ports/heartbeat.js';
 import { MainThreadHeartbeat } from '../session/main-thread-heartbeat.js';
 import { FakeCluster } from './fake-cluster.js';
 import { VirtualClock } from './virtual-clock.js';
@@ -23,7 +24,7 @@ export class ClientWorld {
   constructor(private readonly settings: { readonly sessionTtlMs?: number; readonly requestTimeoutMs?: number } = {}) {}
 
   /** A client that is not connected yet. */
-  makeCore(): ClientCore {
+  makeCore(heartbeat?: Heartbeat): ClientCore {
     const { clock, cluster, endpoints } = this;
     this.#clients += 1;
     const client = this.#clients;
@@ -33,7 +34,7 @@ export class ClientWorld {
       {
         clock,
         connector: cluster,
-        heartbeat: new MainThreadHeartbeat({ endpoints, connector: cluster, clock, random }),
+        heartbeat: heartbeat ?? new MainThreadHeartbeat({ endpoints, connector: cluster, clock, random }),
         random,
         newLeaseId: () => `${client}${String((this.#leases += 1)).padStart(15, '0')}`,
       },

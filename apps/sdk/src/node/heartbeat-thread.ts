@@ -1,0 +1,54 @@
+import { Worker } from 'node:worker_threads';
+// Types only, so the file is not run here, but the compiler includes it in every program that has this one.
+import type { FromHeartbeatWorker, HeartbeatCommand, HeartbeatTarget, ToHeartbeatWorker } from './heartbeat.worker.js';
+
+type ThreadListener = {
+  readonly gone: (leaseId: string) => void;
+  readonly failed: (cause: unknown) => void;
+};
+
+/** One client's use of the thread. */
+export type ThreadHandle = { readonly post: (command: HeartbeatCommand) => void; readonly close: () => void };
+
+/** The worker that renews the leases of all clients in the process. It ends with its last client. */
+export class HeartbeatThread {
+  static #running: HeartbeatThread | null = null;
+  readonly #worker: Worker;
+  readonly #listeners = new Map<number, ThreadListener>();
+  #lastClientId = 0;
+
+  private constructor(script: URL | string) {
+    // Without the application's flags (--inspect, --import of a loader): it needs none of them.
+    this.#worker = new Worker(script, { eval: typeof script === 'string', execArgv: [], name: 'latchkey-heartbeat' });
+    this.#worker.on('message', ({ clientId, goneLeaseId }: FromHeartbeatWorker) =>
+      this.#listeners.get(clientId)?.gone(goneLeaseId),
+    );
+    this.#worker.on('error', (error) => this.#fail(error));
+    this.#worker.on('exit', (code) => this.#fail(`exit code ${code}`));
+    // The client's own connection keeps the process alive, not the heartbeat.
+    this.#worker.unref();
+  }
+
+  /** @param script a file, or source text @throws if no thread can be started */
+  static join(script: URL | string, target: HeartbeatTarget, listener: ThreadListener): ThreadHandle {
+    const thread = (HeartbeatThread.#running ??= new HeartbeatThread(script));
+    const clientId = (thread.#lastClientId += 1);
+    const post = (command: HeartbeatCommand): void =>
+      thread.#worker.postMessage({ ...command, clientId } satisfies ToHeartbeatWorker);
+    thread.#listeners.set(clientId, listener);
+    post({ type: 'open', target });
+    const close = (): void => {
+      if (!thread.#listeners.delete(clientId)) return;
+      if (thread.#listeners.size > 0) return post({ type: 'close' });
+      HeartbeatThread.#running = null;
+      void thread.#worker.terminate();
+    };
+    return { post, close };
+  }
+
+  #fail(cause: unknown): void {
+    if (HeartbeatThread.#running === this) HeartbeatThread.#running = null;
+    for (const listener of this.#listeners.values()) listener.failed(cause);
+    this.#listeners.clear();
+  }
+}

@@ -1,0 +1,52 @@
+import type { Credentials } from '../credentials/credentials.js';
+import type { Heartbeat, RenewalClock } from '../ports/heartbeat.js';
+
+/** Stands in for a heartbeat until `start` creates it. A thread costs more than all the rest of a client. */
+export class DeferredHeartbeat implements Heartbeat {
+  onGone: ((leaseId: string) => void) | null = null;
+  readonly #leases = new Map<string, { readonly ttlMs: number; clock: RenewalClock | undefined }>();
+  #started: Heartbeat | null = null;
+  #isClosed = false;
+
+  constructor(
+    private readonly create: (credentials: Credentials) => Heartbeat,
+    private credentials: Credentials,
+  ) {}
+
+  get thread(): 'worker' | 'main' {
+    return this.#started?.thread ?? 'main';
+  }
+
+  /** True once the started heartbeat has renewed one of the current leases. */
+  get isRenewing(): boolean {
+    return [...this.#leases.values()].some(({ clock }) => Number.isFinite(clock?.lastSentAtMs()));
+  }
+
+  start(): void {
+    if (this.#started !== null || this.#isClosed) return;
+    this.#started = this.create(this.credentials);
+    this.#started.onGone = (leaseId) => this.onGone?.(leaseId);
+    for (const [leaseId, lease] of this.#leases) lease.clock = this.#started.keep(leaseId, lease.ttlMs);
+  }
+
+  keep(leaseId: string, ttlMs: number): RenewalClock {
+    const lease = { ttlMs, clock: this.#started?.keep(leaseId, ttlMs) };
+    this.#leases.set(leaseId, lease);
+    return { lastSentAtMs: () => lease.clock?.lastSentAtMs() ?? Number.NEGATIVE_INFINITY };
+  }
+
+  drop(leaseId: string): void {
+    this.#leases.delete(leaseId);
+    this.#started?.drop(leaseId);
+  }
+
+  setCredentials(credentials: Credentials): void {
+    this.credentials = credentials;
+    this.#started?.setCredentials(credentials);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#started?.close();
+  }
+}
