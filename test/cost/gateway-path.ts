@@ -86,7 +86,9 @@ function connectionTo(link: ClientLink): ClientConnection {
       throw new Error('nobody asks for the status');
     },
   });
-  const watches = new WatchOpener(new WatchHub({ clock, reader, past }), () => replica, reader, OPEN_ACCESS);
+  const watches = new WatchOpener(new WatchHub({ clock, reader, past }), () => replica, reader, {
+    access: OPEN_ACCESS,
+  });
   return new ClientConnection(
     {
       executor,

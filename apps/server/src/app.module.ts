@@ -1,5 +1,6 @@
 import { Module, type DynamicModule } from '@nestjs/common';
 import type { Loggers } from '@latchkey/node-service';
+import { AuthModule } from './auth/auth.module.js';
 import { BackupModule } from './backup/backup.module.js';
 import { createPeerTransport, createStores } from './cluster/adapters.js';
 import { NodeModule } from './cluster/node.module.js';
@@ -21,6 +22,7 @@ export class AppModule {
       imports: [
         NodeModule.forRoot({ settings, loggers, stores, transport }),
         OriginsModule,
+        AuthModule,
         GatewayModule,
         BackupModule,
         HttpModule,

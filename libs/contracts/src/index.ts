@@ -148,3 +148,13 @@ export type {
 } from './browse.js';
 export { BrowseQuery, BrowseQueueQuery, BrowseSettingQuery, BrowseSettingsQuery } from './http/browse.dto.js';
 export { SECRET_MASK, storedSecretBytes } from './secret-requests.js';
+export {
+  AuditQuery,
+  CreateRoleBody,
+  CreateTokenBody,
+  ForceQuery,
+  GrantsBody,
+  MapCertificateBody,
+  RotateTokenBody,
+  UnmapCertificateQuery,
+} from './http/auth.dto.js';

@@ -15,6 +15,9 @@ import { ValidatingProposer } from './config/validating-proposer.js';
 import { ClusterHealth } from './health/cluster-health.js';
 import { HistoryCompactor } from './history/history-compactor.js';
 import { PastValues } from './history/past-values.js';
+import { ConnectionSlots, type ConnectionSlot } from './limits/connection-slots.js';
+import { IdentityQuotas } from './limits/identity-quotas.js';
+import { DEFAULT_IDENTITY_LIMITS } from './limits/limit-options.js';
 import type { AcquisitionParts } from './locks/acquisition.js';
 import { LockView } from './locks/lock-view.js';
 import { QueueTimes } from './locks/queue-times.js';
@@ -68,12 +71,13 @@ export type NodeService = {
   readonly auth: AuthAdministration;
   readonly administration: Administration;
   readonly browse: Browse;
+  readonly slots: ConnectionSlots;
   /** Opens the stores and listens to peers. @throws LogStoreError, and the transport's errors */
   start(): Promise<void>;
   /** Transfers leadership, then closes the transport and the stores. */
   stop(): Promise<void>;
   /** Serves one client over `link`, until the caller closes the returned connection. */
-  connect(link: ClientLink, principal?: Principal): ClientConnection;
+  connect(link: ClientLink, principal?: Principal, slot?: ConnectionSlot): ClientConnection;
 };
 
 type Core = {
@@ -109,8 +113,11 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   attachLessor(core);
   const watchHub = attachWatchHub(core, past);
 
-  const watches = new WatchOpener(watchHub, replica, reader, access);
+  const { identityLimits = DEFAULT_IDENTITY_LIMITS } = options;
+  const quotas = new IdentityQuotas(access, reader, identityLimits);
+  const watches = new WatchOpener(watchHub, replica, reader, { access, quotas });
   const executor = new RequestExecutor({
+    quotas,
     access,
     replica,
     ...configParts(core, past, parts),
@@ -133,11 +140,12 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     administration: attachAdministration(core, status),
     browse: new Browse({ node, events, clock, locks: acquisitions.view }),
     access,
+    slots: new ConnectionSlots(access, clock, identityLimits),
     auth: new AuthAdministration(access, reader, random),
     start,
     stop,
-    connect: (link, principal) =>
-      new ClientConnection({ access, executor, watches, evictions, limits: options }, link, principal),
+    connect: (link, principal, slot) =>
+      new ClientConnection({ access, executor, watches, evictions, limits: options }, link, principal, slot),
   };
 }
 

@@ -37,3 +37,5 @@ export type { PageRequest } from './browse/listing.js';
 export { AccessControl } from './auth/access-control.js';
 export { AuthAdministration } from './auth/auth-administration.js';
 export { ANONYMOUS, principalOf, type Credentials, type Principal } from './auth/principal.js';
+export type { ConnectionSlot } from './limits/connection-slots.js';
+export { DEFAULT_IDENTITY_LIMITS } from './limits/limit-options.js';

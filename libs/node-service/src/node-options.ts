@@ -1,5 +1,6 @@
 import type { KeyObject } from 'node:crypto';
 import type { NodeId } from '@latchkey/raft';
+import type { IdentityLimitOptions } from './limits/limit-options.js';
 
 /** Fits a node with 1 GiB of memory (docs/quota.md). */
 export const DEFAULT_QUOTA_BYTES = 256 * 1024 * 1024;
@@ -29,6 +30,8 @@ export type NodeOptions = {
   /** The database is looked at for damage this long after the last look has ended; 0 = never. */
   readonly verifyIntervalMs: number;
   readonly maxValueBytes: number;
+  /** Default: `DEFAULT_IDENTITY_LIMITS`. */
+  readonly identityLimits?: IdentityLimitOptions;
   /** Turns authentication on with this admin token, unless it is on already. Empty: none. */
   readonly bootstrapToken?: string;
   /** Installed once as a further admin token. Empty: none. */

@@ -1,8 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Controller, Get, Inject, Req, Res } from '@nestjs/common';
-import type { Loggers } from '@latchkey/node-service';
+import { AccessControl, type Loggers, type Principal } from '@latchkey/node-service';
+import { Caller } from '../auth/auth.guard.js';
 import { LOGGERS } from '../logging/part-logger.js';
 import { OriginPolicy } from '../origins/origin-policy.js';
+import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { Backups } from './backups.js';
 import { sendBackup } from './send-backup.js';
 
@@ -13,17 +15,25 @@ export class BackupController {
     @Inject(Backups) private readonly backups: Backups,
     @Inject(LOGGERS) private readonly loggers: Loggers,
     @Inject(OriginPolicy) private readonly origins: OriginPolicy,
+    @Inject(AccessControl) private readonly access: AccessControl,
+    @Inject(SETTINGS) private readonly settings: NodeSettings,
   ) {}
 
   @Get('backup')
-  async backup(@Req() request: IncomingMessage, @Res() response: ServerResponse): Promise<void> {
+  async backup(
+    @Caller() principal: Principal,
+    @Req() request: IncomingMessage,
+    @Res() response: ServerResponse,
+  ): Promise<void> {
     // It only reads, but it costs as much as a write: no page of another site shall start one.
     this.origins.checkWrite(request);
     if (request.method === 'HEAD') {
+      await this.access.authorize(principal, [{ permission: 'admin' }]);
       response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' }).end();
       return;
     }
-    const backup = await this.backups.open();
+    const note = { action: 'backup', target: this.settings.nodeId };
+    const backup = await this.access.audited(principal, note, () => this.backups.open());
     const { revision, appliedIndex } = backup.header;
     const { byteCount, brokenBy } = await sendBackup(backup, response);
     const logger = this.loggers.part('backup');

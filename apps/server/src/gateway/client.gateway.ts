@@ -17,6 +17,7 @@ import {
   type NodeService,
   type PartLogger,
 } from '@latchkey/node-service';
+import { ClientAdmission } from '../auth/client-admission.js';
 import { NODE_SERVICE } from '../cluster/tokens.js';
 import { ConnectionLimit } from '../http/limits/connection-limit.js';
 import { LOGGERS } from '../logging/part-logger.js';
@@ -62,6 +63,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     @Inject(SETTINGS) private readonly settings: NodeSettings,
     @Inject(ClusterNode) private readonly node: ClusterNode,
     @Inject(ConnectionLimit) private readonly limit: ConnectionLimit,
+    @Inject(ClientAdmission) private readonly admission: ClientAdmission,
     @Inject(LOGGERS) loggers: Loggers,
   ) {
     this.logger = loggers.part('gateway');
@@ -90,6 +92,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
       if (refusal === null) return next();
       next(Object.assign(new Error(refusal.message), { data: refusal }));
     });
+    server.use((socket, next) => void this.admission.handshake(socket).then(next));
     server.engine.on('connection_error', (error: { message: string }) =>
       this.logger.debug('a connection was refused', { reason: error.message }),
     );
@@ -97,7 +100,8 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
 
   handleConnection(socket: Socket): void {
     const link = new SocketLink(socket, () => this.service.watchHub.writable());
-    const connection = this.service.connect(link);
+    const { principal, slot } = this.admission.clientOf(socket);
+    const connection = this.service.connect(link, principal, slot);
     this.connections.set(connection, link);
     link.announce(this.announcement(this.node.leaderId));
     link.onMessage((message) => this.receive(socket, connection, link, message));

@@ -10,7 +10,8 @@ import {
   NamespaceRollbackBody,
   type ConfigDiffResult,
 } from '@latchkey/contracts';
-import { wireError } from '@latchkey/node-service';
+import { wireError, type Principal } from '@latchkey/node-service';
+import { Caller } from '../auth/auth.guard.js';
 import { configBytes, configKey, configValue, settingValue, type Revealable } from './config-key.js';
 import { HttpRequests } from './http-requests.js';
 import { optionalNumber } from './optional-number.js';
@@ -25,23 +26,23 @@ export class ConfigNamespaceController {
   @Post('-/changes')
   @HttpCode(200)
   change(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Body(validated(ConfigChangeBody)) { changes, ...options }: ConfigChangeBody,
     @Headers('idempotency-key') idempotencyKey?: string,
   ): Promise<object> {
-    return this.requests.ask(
-      'configChange',
-      { ...options, namespace, changes: changes.map(wireWrite) },
-      { idempotencyKey },
-    );
+    return this.requests
+      .as(principal)
+      .ask('configChange', { ...options, namespace, changes: changes.map(wireWrite) }, { idempotencyKey });
   }
 
   @Get('-/diff')
   async diff(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Query(validated(ConfigDiffQuery)) { from, to, prefix, reveal }: ConfigDiffQuery,
   ): Promise<object> {
-    const result = await this.requests.ask('configDiff', {
+    const result = await this.requests.as(principal).ask('configDiff', {
       namespace,
       prefix,
       fromRevision: Number(from),
@@ -50,24 +51,28 @@ export class ConfigNamespaceController {
     const sides = result.changes.flatMap(({ key, before, after }) =>
       [before, after].flatMap((value) => (value === null ? [] : [{ key: configKey(namespace, key), value }])),
     );
-    return diffBody(result, await revealIfAsked(this.requests, { reveal }, sides));
+    return diffBody(result, await revealIfAsked(this.requests.as(principal), { reveal }, sides));
   }
 
   @Post('rollback')
   @HttpCode(200)
   async rollback(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Body(validated(NamespaceRollbackBody)) { revision: toRevision, ...options }: NamespaceRollbackBody,
     @Headers('idempotency-key') idempotencyKey?: string,
   ): Promise<object> {
     return diffBody(
-      await this.requests.ask('configRollback', { ...options, namespace, toRevision }, { idempotencyKey }),
+      await this.requests
+        .as(principal)
+        .ask('configRollback', { ...options, namespace, toRevision }, { idempotencyKey }),
     );
   }
 
   @Post('-/import')
   @HttpCode(200)
   async import(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Body(validated(ConfigImportBody)) { content: text, contentBase64, ...options }: ConfigImportBody,
     @Headers('idempotency-key') idempotencyKey?: string,
@@ -75,53 +80,61 @@ export class ConfigNamespaceController {
     if ((typeof text === 'string') === (typeof contentBase64 === 'string'))
       throw wireError('INVALID_ARGUMENT', 'content: give either content or contentBase64', { field: 'content' });
     const content = typeof text === 'string' ? Buffer.from(text) : Buffer.from(contentBase64 ?? '', 'base64');
-    return diffBody(await this.requests.ask('configImport', { ...options, namespace, content }, { idempotencyKey }));
+    return diffBody(
+      await this.requests.as(principal).ask('configImport', { ...options, namespace, content }, { idempotencyKey }),
+    );
   }
 
   @Get('-/export')
   export(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Query(validated(ConfigExportQuery)) { format = 'json', reveal }: ConfigExportQuery,
   ): Promise<object> {
-    return this.requests.ask('configExport', { namespace, format, reveal: reveal === 'true' });
+    return this.requests.as(principal).ask('configExport', { namespace, format, reveal: reveal === 'true' });
   }
 
   @Put('schema')
   setSchema(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Body(validated(ConfigSchemaBody)) { prefix = '', schema }: ConfigSchemaBody,
     @Headers('idempotency-key') idempotencyKey?: string,
   ): Promise<object> {
-    return this.requests.ask(
-      'configSetSchema',
-      { namespace, prefix, schema: schema === null ? null : configBytes(schema) },
-      { idempotencyKey },
-    );
+    return this.requests
+      .as(principal)
+      .ask(
+        'configSetSchema',
+        { namespace, prefix, schema: schema === null ? null : configBytes(schema) },
+        { idempotencyKey },
+      );
   }
 
   @Get('-/schemas')
-  async schemas(@Param('namespace') namespace: string): Promise<object> {
-    const { revision, schemas } = await this.requests.ask('configSchemas', { namespace });
+  async schemas(@Caller() principal: Principal, @Param('namespace') namespace: string): Promise<object> {
+    const { revision, schemas } = await this.requests.as(principal).ask('configSchemas', { namespace });
     return { revision, schemas: schemas.map(({ prefix, schema }) => ({ prefix, schema: configValue(schema).value })) };
   }
 
   @Post('-/purge')
   @HttpCode(200)
   purge(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Body(validated(ConfigPurgeBody)) { key }: ConfigPurgeBody,
     @Headers('idempotency-key') idempotencyKey?: string,
   ): Promise<object> {
-    return this.requests.ask('configPurge', { namespace, key }, { idempotencyKey });
+    return this.requests.as(principal).ask('configPurge', { namespace, key }, { idempotencyKey });
   }
 
   @Put('-/retention')
   setRetention(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Body(validated(ConfigRetentionBody)) { versions }: ConfigRetentionBody,
     @Headers('idempotency-key') idempotencyKey?: string,
   ): Promise<object> {
-    return this.requests.ask('configRetention', { namespace, versions }, { idempotencyKey });
+    return this.requests.as(principal).ask('configRetention', { namespace, versions }, { idempotencyKey });
   }
 }
 

@@ -8,7 +8,8 @@ import {
   RollbackBody,
   type WireRecord,
 } from '@latchkey/contracts';
-import { wireError } from '@latchkey/node-service';
+import { wireError, type Principal } from '@latchkey/node-service';
+import { Caller } from '../auth/auth.guard.js';
 import {
   checkedConfigKey,
   configBytes,
@@ -34,15 +35,16 @@ export class ConfigController {
 
   @Get()
   async list(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Query(validated(ListConfigQuery)) { prefix = '', reveal }: ListConfigQuery,
   ): Promise<object> {
-    const { revision, records, more } = await this.records(configPrefix(namespace), prefix);
+    const { revision, records, more } = await this.records(principal, configPrefix(namespace), prefix);
     return {
       namespace,
       revision,
       more,
-      entries: (await revealIfAsked(this.requests, { reveal }, records)).map((record) =>
+      entries: (await revealIfAsked(this.requests.as(principal), { reveal }, records)).map((record) =>
         configEntry(record, configPrefix(namespace)),
       ),
     };
@@ -51,54 +53,62 @@ export class ConfigController {
   @Get(':key')
   @EntityTag(({ modRevision }) => modRevision)
   async get(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Query(validated(GetConfigQuery)) query: GetConfigQuery,
   ): Promise<object> {
-    const { revision, record } = await this.requests.ask('get', {
+    const { revision, record } = await this.requests.as(principal).ask('get', {
       key: configKey(namespace, checkedConfigKey(key)),
       revision: optionalNumber(query.revision),
       consistency: query.consistency,
     });
     if (record === null) throw wireError('KEY_NOT_FOUND', 'no such configuration key', { currentRevision: revision });
-    const [shown = record] = await revealIfAsked(this.requests, query, [record]);
+    const [shown = record] = await revealIfAsked(this.requests.as(principal), query, [record]);
     return { namespace, ...configEntry(shown, configPrefix(namespace)) };
   }
 
   @Put(':key')
   @ConditionalWrite()
   async set(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Body(validated(PutConfigBody)) { value, ...options }: PutConfigBody,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
-    return writeSetting(this.requests, { ...options, namespace, key, value: configBytes(value) }, headers);
+    return writeSetting(
+      this.requests.as(principal),
+      { ...options, namespace, key, value: configBytes(value) },
+      headers,
+    );
   }
 
   @Delete(':key')
   @ConditionalWrite()
   async delete(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Headers() headers: WriteHeaders,
     @Query(validated(ChangeNote)) { ...note }: ChangeNote,
   ): Promise<object> {
-    return writeSetting(this.requests, { ...note, namespace, key, value: null }, headers);
+    return writeSetting(this.requests.as(principal), { ...note, namespace, key, value: null }, headers);
   }
 
   @Get(':key/history')
   async history(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Query(validated(ConfigHistoryQuery)) { before, reveal }: ConfigHistoryQuery,
   ): Promise<object> {
-    const { revision, versions, more } = await this.requests.ask('history', {
+    const { revision, versions, more } = await this.requests.as(principal).ask('history', {
       key: configKey(namespace, checkedConfigKey(key)),
       beforeRevision: optionalNumber(before),
     });
     const shown = await revealIfAsked(
-      this.requests,
+      this.requests.as(principal),
       { reveal },
       versions.map(({ record }) => record),
       true,
@@ -122,35 +132,41 @@ export class ConfigController {
   @ConditionalWrite()
   @HttpCode(200)
   async rollback(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Param('key') key: string,
     @Body(validated(RollbackBody)) { revision, ...options }: RollbackBody,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
     const fullKey = configKey(namespace, checkedConfigKey(key));
-    const record = await this.recordAt(fullKey, revision);
+    const record = await this.recordAt(principal, fullKey, revision);
     if (record === null) throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${revision}`);
     // The version may be from before the setting became a secret. Decided by the history, so that a repeat is the same request.
-    const { versions } = await this.requests.ask('history', { key: fullKey });
+    const { versions } = await this.requests.as(principal).ask('history', { key: fullKey });
     const secret = versions.some((each) => each.record !== null && configValue(each.record.value).secret)
       ? false
       : undefined;
-    return writeSetting(this.requests, { ...options, namespace, key, secret, value: record.value }, headers);
+    return writeSetting(
+      this.requests.as(principal),
+      { ...options, namespace, key, secret, value: record.value },
+      headers,
+    );
   }
 
   /** Reaches further back than a read: a compaction keeps the version that is current then, however old it is. */
-  private async recordAt(key: string, revision: number): Promise<WireRecord | null> {
-    const history = await this.requests.ask('history', { key, beforeRevision: revision + 1 });
+  private async recordAt(principal: Principal, key: string, revision: number): Promise<WireRecord | null> {
+    const history = await this.requests.as(principal).ask('history', { key, beforeRevision: revision + 1 });
     const version = history.versions.at(-1);
     if (version !== undefined && revision <= history.revision) return version.record;
-    return (await this.requests.ask('get', { key, revision })).record;
+    return (await this.requests.as(principal).ask('get', { key, revision })).record;
   }
 
   private async records(
+    principal: Principal,
     namespacePrefix: string,
     prefix: string,
   ): Promise<{ readonly revision: number; readonly records: readonly WireRecord[]; readonly more: boolean }> {
-    const { revision, records, more } = await this.requests.ask('range', {
+    const { revision, records, more } = await this.requests.as(principal).ask('range', {
       range: { prefix: namespacePrefix + prefix },
       limit: MAX_LISTED_RECORDS,
     });

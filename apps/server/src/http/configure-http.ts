@@ -1,6 +1,8 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { NestExpressApplication } from '@nestjs/platform-express';
 import { WireError, type PartLogger } from '@latchkey/node-service';
+import { AuthGuard } from '../auth/auth.guard.js';
+import { ClientAdmission } from '../auth/client-admission.js';
 import { OriginPolicy } from '../origins/origin-policy.js';
 import { BODY_TOO_LARGE, checkBody, MAX_BODY_BYTES } from './checked-body.js';
 import { ErrorFilter } from './error-filter.js';
@@ -23,6 +25,8 @@ export function configureHttp(app: NestExpressApplication, logger: PartLogger, o
   const unread = app.get(UnreadAnswers);
   const connections = app.get(ConnectionLimit);
   connections.attach(server);
+  const admission = app.get(ClientAdmission);
+  admission.attach(server);
   const origins = app.get(OriginPolicy);
 
   app.disable('x-powered-by');
@@ -33,6 +37,7 @@ export function configureHttp(app: NestExpressApplication, logger: PartLogger, o
   app.use((request: IncomingMessage, response: ServerResponse, next: () => void) => {
     incomplete.follow(request, response);
     connections.check(request, response);
+    admission.follow(request, response);
     // The body parser would read the whole body before refusing it.
     if (Number(request.headers['content-length']) > MAX_BODY_BYTES) throw new WireError(BODY_TOO_LARGE);
     request.url = canonicalUrl(request.url ?? '/');
@@ -41,6 +46,6 @@ export function configureHttp(app: NestExpressApplication, logger: PartLogger, o
   // JSON whatever its content type says: curl's default is that of a form.
   app.useBodyParser('json', { limit: MAX_BODY_BYTES, strict: false, type: () => true, verify: checkBody });
   app.useGlobalFilters(new ErrorFilter(logger, onBug));
-  app.useGlobalGuards(new SameOriginGuard(origins), new UnaskedFieldsGuard());
+  app.useGlobalGuards(new SameOriginGuard(origins), app.get(AuthGuard), new UnaskedFieldsGuard());
   app.useGlobalInterceptors(new PreconditionsInterceptor());
 }

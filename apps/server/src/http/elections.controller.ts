@@ -1,6 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { Body, Controller, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
 import { CampaignBody, ListLocksQuery, ProclaimBody, ResignBody } from '@latchkey/contracts';
+import type { Principal } from '@latchkey/node-service';
+import { Caller, Unthrottled } from '../auth/auth.guard.js';
 import { configBytes } from './config-key.js';
 import { jsonElection, proclaim, rethrowWithLeader } from './elections.js';
 import { HttpRequests } from './http-requests.js';
@@ -19,52 +21,63 @@ export class ElectionsController {
   ) {}
 
   @Get()
-  async list(@Query(validated(ListLocksQuery)) { prefix }: ListLocksQuery): Promise<object> {
-    const { locks, ...rest } = await this.requests.ask('lockList', { space: SPACE, prefix });
+  async list(
+    @Caller() principal: Principal,
+    @Query(validated(ListLocksQuery)) { prefix }: ListLocksQuery,
+  ): Promise<object> {
+    const { locks, ...rest } = await this.requests.as(principal).ask('lockList', { space: SPACE, prefix });
     return { elections: locks.map(jsonElection), ...rest };
   }
 
   @Get(':name')
-  async inspect(@Param('name') name: string): Promise<object> {
-    return jsonElection(await this.requests.ask('lockInspect', { space: SPACE, name }));
+  async inspect(@Caller() principal: Principal, @Param('name') name: string): Promise<object> {
+    return jsonElection(await this.requests.as(principal).ask('lockInspect', { space: SPACE, name }));
   }
 
   @Get(':name/watch')
-  async watch(@Param('name') name: string, @Res() response: ServerResponse): Promise<void> {
+  async watch(
+    @Caller() principal: Principal,
+    @Param('name') name: string,
+    @Res() response: ServerResponse,
+  ): Promise<void> {
     // Refuses what any other read of the election would.
-    await this.requests.ask('lockInspect', { space: SPACE, name });
-    await this.leaders.open(name, response);
+    await this.requests.as(principal).ask('lockInspect', { space: SPACE, name });
+    await this.leaders.open(name, response, principal);
   }
 
   @Post(':name/campaign')
   @HttpCode(200)
   async campaign(
+    @Caller() principal: Principal,
     @Param('name') name: string,
     @Body(validated(CampaignBody)) { lease, waitMs, value = null }: CampaignBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
     @Res({ passthrough: true }) response: ServerResponse,
   ): Promise<object> {
     const fields = { space: SPACE, name, lease, waitMs, value: configBytes(value) };
-    return this.waiting.acquire(fields, idempotencyKey, response).catch(rethrowWithLeader);
+    return this.waiting.acquire(principal, fields, idempotencyKey, response).catch(rethrowWithLeader);
   }
 
   @Post(':name/proclaim')
   @HttpCode(200)
   async proclaim(
+    @Caller() principal: Principal,
     @Param('name') name: string,
     @Body(validated(ProclaimBody)) { lease, value }: ProclaimBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    return proclaim(this.requests, { name, lease, value }, idempotencyKey);
+    return proclaim(this.requests.as(principal), { name, lease, value }, idempotencyKey);
   }
 
   @Post(':name/resign')
+  @Unthrottled()
   @HttpCode(200)
   async resign(
+    @Caller() principal: Principal,
     @Param('name') name: string,
     @Body(validated(ResignBody)) { lease }: ResignBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    return this.requests.ask('release', { space: SPACE, name, lease }, { idempotencyKey });
+    return this.requests.as(principal).ask('release', { space: SPACE, name, lease }, { idempotencyKey });
   }
 }

@@ -35,6 +35,9 @@ export class ErrorFilter implements ExceptionFilter {
       return;
     }
     if (body.retry === 'safe' && isEventSource(response.req)) return sendReconnect(response, body);
+    if (body.code === 'UNAUTHENTICATED') response.setHeader('www-authenticate', 'Bearer');
+    if (body.code === 'TOO_MANY')
+      response.setHeader('retry-after', Math.ceil(Number(body.details['retryAfterMs'] ?? 1) / 1_000));
     response
       .writeHead(ERROR_TRAITS[body.code].httpStatus, { 'content-type': 'application/json; charset=utf-8' })
       .end(JSON.stringify(body));

@@ -16,6 +16,8 @@ import {
   wireError,
   type Acquisition,
   type RequestOrigin,
+  ANONYMOUS,
+  type Principal,
 } from '@latchkey/node-service';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { UnreadAnswers } from './unread-answers.js';
@@ -33,11 +35,20 @@ const VISIBLE_ASCII = /^[\x21-\x7e]+$/;
 /** Single requests of the HTTP wire: the same validation and the same execution as a frame of the SDK. */
 @Injectable()
 export class HttpRequests {
+  principal: Principal = ANONYMOUS;
+
   constructor(
     @Inject(RequestExecutor) private readonly executor: RequestExecutor,
     @Inject(SETTINGS) private readonly settings: NodeSettings,
     @Inject(UnreadAnswers) private readonly unread: UnreadAnswers,
   ) {}
+
+  /** The same requests on behalf of a caller. Without this they are anonymous, and refused once authentication is on. */
+  as(principal: Principal): HttpRequests {
+    const requests = new HttpRequests(this.executor, this.settings, this.unread);
+    requests.principal = principal;
+    return requests;
+  }
 
   /** @throws WireError */
   ask<Name extends OperationName>(
@@ -55,18 +66,23 @@ export class HttpRequests {
     const origin = originOf(options.idempotencyKey);
     const { unread } = this;
     return new Promise((resolve, reject) => {
-      this.executor.execute([{ id: ONLY_ID, request }], origin, {
-        maxUnreadBytes: unread.maxUnreadBytes,
-        get isOverloaded() {
-          return unread.areTooMany;
+      this.executor.execute(
+        [{ id: ONLY_ID, request }],
+        origin,
+        {
+          maxUnreadBytes: unread.maxUnreadBytes,
+          get isOverloaded() {
+            return unread.areTooMany;
+          },
+          succeed: (_id, result) => {
+            unread.gather(answerBytes(result));
+            resolve(result);
+          },
+          fail: (_id, error) => reject(new WireError(error)),
+          waits: (_id, acquisition) => options.onWaiting?.(acquisition),
         },
-        succeed: (_id, result) => {
-          unread.gather(answerBytes(result));
-          resolve(result);
-        },
-        fail: (_id, error) => reject(new WireError(error)),
-        waits: (_id, acquisition) => options.onWaiting?.(acquisition),
-      });
+        this.principal,
+      );
     });
   }
 }

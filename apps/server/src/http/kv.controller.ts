@@ -1,6 +1,7 @@
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Put, Query } from '@nestjs/common';
 import { CompactBody, GetKeyQuery, ListKeysQuery, PutKeyBody, PutKeyQuery, TxnBody } from '@latchkey/contracts';
-import { wireError } from '@latchkey/node-service';
+import { wireError, type Principal } from '@latchkey/node-service';
+import { Caller } from '../auth/auth.guard.js';
 import { HttpRequests } from './http-requests.js';
 import { optionalNumber } from './optional-number.js';
 import { writeKey } from './preconditions/conditional-write.js';
@@ -16,8 +17,8 @@ export class KvController {
   constructor(@Inject(HttpRequests) private readonly requests: HttpRequests) {}
 
   @Get('kv')
-  async list(@Query(validated(ListKeysQuery)) query: ListKeysQuery): Promise<object> {
-    const { revision, records, count, more } = await this.requests.ask('range', {
+  async list(@Caller() principal: Principal, @Query(validated(ListKeysQuery)) query: ListKeysQuery): Promise<object> {
+    const { revision, records, count, more } = await this.requests.as(principal).ask('range', {
       range: { prefix: query.prefix ?? '' },
       limit: optionalNumber(query.limit),
       revision: optionalNumber(query.revision),
@@ -29,8 +30,12 @@ export class KvController {
 
   @Get('kv/:key')
   @EntityTag(({ modRevision }) => modRevision)
-  async get(@Param('key') key: string, @Query(validated(GetKeyQuery)) query: GetKeyQuery): Promise<object> {
-    const { revision, record } = await this.requests.ask('get', {
+  async get(
+    @Caller() principal: Principal,
+    @Param('key') key: string,
+    @Query(validated(GetKeyQuery)) query: GetKeyQuery,
+  ): Promise<object> {
+    const { revision, record } = await this.requests.as(principal).ask('get', {
       key,
       revision: optionalNumber(query.revision),
       consistency: query.consistency,
@@ -42,33 +47,44 @@ export class KvController {
   @Put('kv/:key')
   @ConditionalWrite()
   async put(
+    @Caller() principal: Principal,
     @Param('key') key: string,
     @Query(validated(PutKeyQuery)) { lease }: PutKeyQuery,
     @Body(validated(PutKeyBody)) body: PutKeyBody,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
     const put = { key, value: bytesOfJson(body), ...(lease === undefined ? {} : { lease }) };
-    return writeKey(this.requests, { op: 'put', ...put }, headers);
+    return writeKey(this.requests.as(principal), { op: 'put', ...put }, headers);
   }
 
   @Delete('kv/:key')
   @ConditionalWrite()
-  async delete(@Param('key') key: string, @Headers() headers: WriteHeaders): Promise<object> {
-    return writeKey(this.requests, { op: 'delete', range: { key } }, headers);
+  async delete(
+    @Caller() principal: Principal,
+    @Param('key') key: string,
+    @Headers() headers: WriteHeaders,
+  ): Promise<object> {
+    return writeKey(this.requests.as(principal), { op: 'delete', range: { key } }, headers);
   }
 
   @Post('txn')
   @HttpCode(200)
   async txn(
+    @Caller() principal: Principal,
     @Body(validated(TxnBody)) { compare, success, failure }: TxnBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    return jsonTxnResult(await this.requests.ask('txn', txnOfJson({ compare, success, failure }), { idempotencyKey }));
+    return jsonTxnResult(
+      await this.requests.as(principal).ask('txn', txnOfJson({ compare, success, failure }), { idempotencyKey }),
+    );
   }
 
   @Post('compact')
   @HttpCode(200)
-  async compact(@Body(validated(CompactBody)) { revision }: CompactBody): Promise<object> {
-    return this.requests.ask('compact', { revision });
+  async compact(
+    @Caller() principal: Principal,
+    @Body(validated(CompactBody)) { revision }: CompactBody,
+  ): Promise<object> {
+    return this.requests.as(principal).ask('compact', { revision });
   }
 }

@@ -6,11 +6,14 @@ import {
   rangeOfWire,
   WatchHub,
   WatchOpener,
+  WireError,
   wireError,
   wireRecord,
   type WatchSink,
+  type Principal,
 } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
+import { Caller } from '../auth/auth.guard.js';
 import { CLOCK } from '../cluster/tokens.js';
 import { configEntry, configPrefix } from './config-key.js';
 import { EventStream, eventText } from './event-stream.js';
@@ -42,21 +45,29 @@ export class LayersController {
   ) {}
 
   @Get()
-  async read(@Query(validated(LayersQuery)) query: LayersQuery): Promise<View> {
+  async read(@Caller() principal: Principal, @Query(validated(LayersQuery)) query: LayersQuery): Promise<View> {
     // Validates each range, and makes the view linearizable.
     await Promise.all(
-      layersOf(query).map(({ range }) => this.requests.ask('range', { range, limit: 1, keysOnly: true })),
+      layersOf(query).map(({ range }) => this.requests.as(principal).ask('range', { range, limit: 1, keysOnly: true })),
     );
-    return this.view(query);
+    return this.view(principal, query);
   }
 
   /** Sends the whole view at the start and after each change, so a client that reconnects needs no position. */
   @Get('watch')
-  async watch(@Query(validated(LayersQuery)) query: LayersQuery, @Res() response: ServerResponse): Promise<void> {
-    const first = await this.read(query);
+  async watch(
+    @Caller() principal: Principal,
+    @Query(validated(LayersQuery)) query: LayersQuery,
+    @Res() response: ServerResponse,
+  ): Promise<void> {
+    const first = await this.read(principal, query);
     const prepared = await Promise.all(
-      layersOf(query).map(({ range }) => this.watches.prepare({ range, fromRevision: first.revision + 1 })),
+      layersOf(query).map(({ range }) => this.watches.prepare({ range, fromRevision: first.revision + 1 }, principal)),
     );
+    const openers = prepared.map((each) => {
+      if ('error' in each) throw new WireError(each.error);
+      return each;
+    });
     if (response.destroyed) return;
     this.streams.checkRoom();
     const stream = new EventStream({
@@ -69,21 +80,20 @@ export class LayersController {
     });
     this.streams.add(stream, response);
     stream.write(eventText(first, first.revision));
-    const sink = this.sinkOf(query, stream);
-    for (const each of prepared) {
-      if ('error' in each) return stream.endWith(each.error);
+    const sink = this.sinkOf(principal, query, stream);
+    for (const each of openers) {
       const watch = each.open(NO_ID, sink);
       response.once('close', () => this.watches.close(watch));
     }
   }
 
-  private sinkOf(query: LayersQuery, stream: EventStream): WatchSink {
+  private sinkOf(principal: Principal, query: LayersQuery, stream: EventStream): WatchSink {
     let isDue = false;
-    const queue = new RevealingSink(this.requests, stream, () => this.hub.writable());
+    const queue = new RevealingSink(this.requests.as(principal), stream, () => this.hub.writable());
     const send = (): void =>
       queue.enqueue(async () => {
         isDue = false;
-        const view = await this.view(query);
+        const view = await this.view(principal, query);
         stream.write(eventText(view, view.revision));
       });
     return {
@@ -100,7 +110,7 @@ export class LayersController {
   }
 
   /** Read in one turn, and so at one revision. @throws WireError */
-  private async view(query: LayersQuery): Promise<View> {
+  private async view(principal: Principal, query: LayersQuery): Promise<View> {
     const { reader } = this.node.state;
     const { revision } = reader;
     const winners = new Map<string, WireRecord & { readonly namespace: string }>();
@@ -122,7 +132,7 @@ export class LayersController {
         winners.set(record.key.slice(configPrefix(namespace).length), { ...record, namespace });
     }
     const sorted = [...winners].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, record]) => record);
-    const shown = await revealIfAsked(this.requests, query, sorted);
+    const shown = await revealIfAsked(this.requests.as(principal), query, sorted);
     return {
       revision,
       entries: shown.map(({ namespace, ...record }) => ({

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
-import { ClusterNode, WatchHub, WatchOpener, WireError } from '@latchkey/node-service';
+import { ClusterNode, WatchHub, WatchOpener, WireError, type Principal } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
 import { CLOCK } from '../cluster/tokens.js';
 import { leaderChanges } from './elections.js';
@@ -19,8 +19,8 @@ export class LeaderStreams {
   ) {}
 
   /** @throws WireError */
-  async open(name: string, response: ServerResponse): Promise<void> {
-    const prepared = await this.watches.prepare({ range: { prefix: `elections/${name}/` } });
+  async open(name: string, response: ServerResponse, principal: Principal): Promise<void> {
+    const prepared = await this.watches.prepare({ range: { prefix: `elections/${name}/` } }, principal);
     if ('error' in prepared) throw new WireError(prepared.error);
     if (response.destroyed) return;
     this.streams.checkRoom();

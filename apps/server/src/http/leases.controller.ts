@@ -1,5 +1,7 @@
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Put } from '@nestjs/common';
 import { GrantLeaseBody } from '@latchkey/contracts';
+import type { Principal } from '@latchkey/node-service';
+import { Caller, Unthrottled } from '../auth/auth.guard.js';
 import { HttpRequests } from './http-requests.js';
 import { validated } from './validated.js';
 
@@ -10,32 +12,36 @@ export class LeasesController {
   @Post()
   @HttpCode(200)
   async grant(
+    @Caller() principal: Principal,
     @Body(validated(GrantLeaseBody)) { ttlMs, id }: GrantLeaseBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    return this.requests.ask('leaseGrant', { ttlMs, id }, { idempotencyKey });
+    return this.requests.as(principal).ask('leaseGrant', { ttlMs, id }, { idempotencyKey });
   }
 
   @Get()
-  async list(): Promise<object> {
-    return this.requests.ask('leaseList', {});
+  async list(@Caller() principal: Principal): Promise<object> {
+    return this.requests.as(principal).ask('leaseList', {});
   }
 
   @Get(':id')
-  async info(@Param('id') id: string): Promise<object> {
-    return this.requests.ask('leaseInfo', { id });
+  async info(@Caller() principal: Principal, @Param('id') id: string): Promise<object> {
+    return this.requests.as(principal).ask('leaseInfo', { id });
   }
 
   @Put(':id/keepalive')
-  async keepAlive(@Param('id') id: string): Promise<object> {
-    return this.requests.ask('leaseKeepAlive', { id });
+  @Unthrottled()
+  async keepAlive(@Caller() principal: Principal, @Param('id') id: string): Promise<object> {
+    return this.requests.as(principal).ask('leaseKeepAlive', { id });
   }
 
   @Delete(':id')
+  @Unthrottled()
   async revoke(
+    @Caller() principal: Principal,
     @Param('id') id: string,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    return this.requests.ask('leaseRevoke', { id }, { idempotencyKey });
+    return this.requests.as(principal).ask('leaseRevoke', { id }, { idempotencyKey });
   }
 }

@@ -1,6 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
 import { AcquireAllBody, AcquireLockBody, ListLocksQuery, ReleaseLockBody, type WireLock } from '@latchkey/contracts';
+import type { Principal } from '@latchkey/node-service';
+import { Caller, Unthrottled } from '../auth/auth.guard.js';
 import { HttpRequests } from './http-requests.js';
 import { wireMode } from './lock-mode.js';
 import { forceRelease } from './preconditions/conditional-release.js';
@@ -19,58 +21,76 @@ export class LocksController {
   ) {}
 
   @Get()
-  async list(@Query(validated(ListLocksQuery)) { prefix }: ListLocksQuery): Promise<{ locks: readonly WireLock[] }> {
-    return this.requests.ask('lockList', { space: SPACE, prefix });
+  async list(
+    @Caller() principal: Principal,
+    @Query(validated(ListLocksQuery)) { prefix }: ListLocksQuery,
+  ): Promise<{ locks: readonly WireLock[] }> {
+    return this.requests.as(principal).ask('lockList', { space: SPACE, prefix });
   }
 
   @Get(':name')
   @EntityTag(({ holders }: WireLock) => holders[0]?.fencingToken ?? ABSENT)
-  async inspect(@Param('name') name: string): Promise<object> {
-    return this.requests.ask('lockInspect', { space: SPACE, name });
+  async inspect(@Caller() principal: Principal, @Param('name') name: string): Promise<object> {
+    return this.requests.as(principal).ask('lockInspect', { space: SPACE, name });
   }
 
   @Get(':name/history')
-  async history(@Param('name') name: string): Promise<object> {
-    return this.requests.ask('lockHistory', { name });
+  async history(@Caller() principal: Principal, @Param('name') name: string): Promise<object> {
+    return this.requests.as(principal).ask('lockHistory', { name });
   }
 
   /** Releasing any one of the locks releases all. */
   @Post('-/acquire-all')
   @HttpCode(200)
   async acquireAll(
+    @Caller() principal: Principal,
     @Body(validated(AcquireAllBody)) { names: [name, ...otherNames], ...fields }: AcquireAllBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
     @Res({ passthrough: true }) response: ServerResponse,
   ): Promise<object> {
-    return this.waiting.acquire({ ...fields, space: SPACE, name, otherNames }, idempotencyKey, response);
+    return this.waiting.acquire(principal, { ...fields, space: SPACE, name, otherNames }, idempotencyKey, response);
   }
 
   /** Waits at most `waitMs`. A client that hangs up does not wait any longer. */
   @Post(':name/acquire')
   @HttpCode(200)
   async acquire(
+    @Caller() principal: Principal,
     @Param('name') name: string,
     @Body(validated(AcquireLockBody)) { ...fields }: AcquireLockBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
     @Res({ passthrough: true }) response: ServerResponse,
   ): Promise<object> {
-    return this.waiting.acquire({ ...fields, space: SPACE, name, mode: wireMode(fields) }, idempotencyKey, response);
+    return this.waiting.acquire(
+      principal,
+      { ...fields, space: SPACE, name, mode: wireMode(fields) },
+      idempotencyKey,
+      response,
+    );
   }
 
   @Post(':name/release')
+  @Unthrottled()
   @HttpCode(200)
   async release(
+    @Caller() principal: Principal,
     @Param('name') name: string,
     @Body(validated(ReleaseLockBody)) { lease, caller }: ReleaseLockBody,
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
-    return this.requests.ask('release', { space: SPACE, name, lease, caller: caller ?? undefined }, { idempotencyKey });
+    return this.requests
+      .as(principal)
+      .ask('release', { space: SPACE, name, lease, caller: caller ?? undefined }, { idempotencyKey });
   }
 
   /** Takes the lock from all of its holders; with `If-Match`, only from the holder with that fencing token. */
   @Delete(':name')
   @ConditionalWrite()
-  async forceRelease(@Param('name') name: string, @Headers() headers: WriteHeaders): Promise<object> {
-    return forceRelease(this.requests, name, headers);
+  async forceRelease(
+    @Caller() principal: Principal,
+    @Param('name') name: string,
+    @Headers() headers: WriteHeaders,
+  ): Promise<object> {
+    return forceRelease(this.requests.as(principal), name, headers);
   }
 }

@@ -11,8 +11,9 @@ import {
   type PipeTransform,
 } from '@nestjs/common';
 import { AddMemberBody, TransferLeadershipBody, type MembersResult, type TransferResult } from '@latchkey/contracts';
-import { Administration, wireError } from '@latchkey/node-service';
+import { Administration, wireError, type Principal } from '@latchkey/node-service';
 import { nodeId, type NodeId } from '@latchkey/raft';
+import { Caller } from '../auth/auth.guard.js';
 import { peerUrlOfText } from '../settings/list-settings.js';
 import { validated } from './validated.js';
 
@@ -28,39 +29,43 @@ export class MembersController {
 
   @Get('members')
   @Header('cache-control', 'no-store')
-  async list(): Promise<MembersResult> {
-    return this.administration.members();
+  async list(@Caller() principal: Principal): Promise<MembersResult> {
+    return this.administration.members(principal);
   }
 
   /** As a learner: it receives everything and has no vote, so that a wrong address endangers nothing. */
   @Post('members')
   @HttpCode(200)
-  async add(@Body(validated(AddMemberBody)) { id, peerUrl }: AddMemberBody): Promise<MembersResult> {
+  async add(
+    @Caller() principal: Principal,
+    @Body(validated(AddMemberBody)) { id, peerUrl }: AddMemberBody,
+  ): Promise<MembersResult> {
     const url = peerUrlOfText(peerUrl);
     if (url === null)
       throw wireError('INVALID_ARGUMENT', 'peerUrl: must be a URL such as http://10.0.0.4:7401', { field: 'peerUrl' });
-    return this.administration.addMember(nodeId(id), url);
+    return this.administration.addMember(nodeId(id), url, principal);
   }
 
   /** Gives a learner that has caught up its vote. */
   @Post('members/:id/promote')
   @HttpCode(200)
-  async promote(@Param('id') id: string): Promise<MembersResult> {
-    return this.administration.promoteMember(nodeOfPath(id));
+  async promote(@Caller() principal: Principal, @Param('id') id: string): Promise<MembersResult> {
+    return this.administration.promoteMember(nodeOfPath(id), principal);
   }
 
   /** Voter or learner, also the leader itself. */
   @Delete('members/:id')
-  async remove(@Param('id') id: string): Promise<MembersResult> {
-    return this.administration.removeMember(nodeOfPath(id));
+  async remove(@Caller() principal: Principal, @Param('id') id: string): Promise<MembersResult> {
+    return this.administration.removeMember(nodeOfPath(id), principal);
   }
 
   @Post('leadership/transfer')
   @HttpCode(200)
   async transfer(
+    @Caller() principal: Principal,
     @Body(EMPTY_IF_ABSENT, validated(TransferLeadershipBody)) { to }: TransferLeadershipBody,
   ): Promise<TransferResult> {
-    return this.administration.transferLeadership(to === undefined ? null : nodeId(to));
+    return this.administration.transferLeadership(to === undefined ? null : nodeId(to), principal);
   }
 }
 

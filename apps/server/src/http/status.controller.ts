@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { Controller, Get, Header, Inject, Res } from '@nestjs/common';
 import type { StatusResult } from '@latchkey/contracts';
 import { ClusterNode, NodeStatus, wireError } from '@latchkey/node-service';
+import { Public } from '../auth/auth.guard.js';
 import { Metrics } from '../metrics/metrics.js';
 
 /** What an operator asks. */
@@ -14,11 +15,13 @@ export class StatusController {
   ) {}
 
   @Get('healthz')
+  @Public()
   health(): object {
     return { status: 'ok' };
   }
 
   @Get('readyz')
+  @Public()
   ready(): object {
     if (!this.node.isReady) throw wireError('UNAVAILABLE', this.nodeStatus.whyNotReady());
     const { clusterVersion, supportedClusterVersion, laggingMembers } = this.nodeStatus.status();

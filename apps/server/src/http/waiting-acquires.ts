@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import type { AcquireResult } from '@latchkey/contracts';
-import { wireError, type Acquisition } from '@latchkey/node-service';
+import { wireError, type Acquisition, type Principal } from '@latchkey/node-service';
 import { HttpRequests } from './http-requests.js';
 
 /** HTTP requests that wait for a lock or for leadership. A client that disconnects leaves the queue. */
@@ -13,17 +13,24 @@ export class WaitingAcquires {
   constructor(@Inject(HttpRequests) private readonly requests: HttpRequests) {}
 
   /** Fields that are null count as absent. @throws WireError */
-  acquire(fields: object, idempotencyKey: string | undefined, response: ServerResponse): Promise<AcquireResult> {
+  acquire(
+    principal: Principal,
+    fields: object,
+    idempotencyKey: string | undefined,
+    response: ServerResponse,
+  ): Promise<AcquireResult> {
     // It may have hung up while its body was unpacked: nothing would end its wait any more.
     if (response.destroyed) throw wireError('CANCELLED', 'the client disconnected; request not executed');
     const given = Object.fromEntries(
       Object.entries(fields).filter(([, value]) => value !== null && value !== undefined),
     );
-    return this.requests.ask(
-      'acquire',
-      { waitMs: 0, ...given },
-      { idempotencyKey, onWaiting: (acquisition) => this.waitFor(acquisition, response) },
-    );
+    return this.requests
+      .as(principal)
+      .ask(
+        'acquire',
+        { waitMs: 0, ...given },
+        { idempotencyKey, onWaiting: (acquisition) => this.waitFor(acquisition, response) },
+      );
   }
 
   /** Call while the node still reaches the log: a client that is merely cut off keeps its queue entry, and may be granted the lock. */

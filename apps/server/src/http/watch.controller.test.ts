@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { MAX_BEHIND_MS, valueAtHand, WatchHub, WatchOpener, type ClusterNode } from '@latchkey/node-service';
+import { ANONYMOUS, MAX_BEHIND_MS, valueAtHand, WatchHub, WatchOpener, type ClusterNode } from '@latchkey/node-service';
 import { logIndex, nodeId, type LogIndex, type NodeId } from '@latchkey/raft';
 import { key, type Command } from '@latchkey/state-machine';
 import { LocalLog } from '../../../../libs/lessor/src/test-support/local-log.js';
@@ -44,8 +44,10 @@ function world() {
   log.onApply((result) => hub.applied(result));
   let barrier = Promise.resolve(logIndex(0));
   const opener = new WatchOpener(hub, () => ({ readBarrier: () => barrier }), log.machine, {
-    admit: () => null,
-    requestDenial: () => null,
+    access: {
+      admit: () => null,
+      requestDenial: () => null,
+    },
   });
   /** From now on the leader answers when the returned function is called. */
   const holdLeader = () => {
@@ -98,7 +100,9 @@ function world() {
 describe('a client of server-sent events', () => {
   it('that stops reading loses its stream, and the node does not write to it any more', async () => {
     const { clock, hub, controller, put, ask } = world();
-    const { client, response, answered } = await ask((to) => controller.watchKeys({ prefix: 'a' }, undefined, to));
+    const { client, response, answered } = await ask((to) =>
+      controller.watchKeys(ANONYMOUS, { prefix: 'a' }, undefined, to),
+    );
     await answered;
     client.pause();
     for (let count = 0; count < UNREAD_VALUES; count += 1) put('a');
@@ -113,7 +117,9 @@ describe('a client of server-sent events', () => {
   it('that leaves while a leader is asked leaves no watch behind', async () => {
     const { hub, holdLeader, controller, ask } = world();
     const answerOfLeader = holdLeader();
-    const { client, response, answered } = await ask((to) => controller.watchKeys({ prefix: 'a' }, undefined, to));
+    const { client, response, answered } = await ask((to) =>
+      controller.watchKeys(ANONYMOUS, { prefix: 'a' }, undefined, to),
+    );
     client.destroy();
     await once(response, 'close');
     answerOfLeader();
@@ -127,7 +133,9 @@ describe('a client of server-sent events', () => {
     log.apply([{ type: 'compact', revision: log.machine.revision }]);
     const answerOfLeader = holdLeader();
     const query = { fromRevision: '1' };
-    const { client, response, answered } = await ask((to) => controller.watchConfig('payments', query, undefined, to));
+    const { client, response, answered } = await ask((to) =>
+      controller.watchConfig(ANONYMOUS, 'payments', query, undefined, to),
+    );
     await answered;
     await clock.settle();
     client.destroy();
@@ -139,7 +147,7 @@ describe('a client of server-sent events', () => {
 
   it('is told when its node knows no leader any more, and not when another one leads soon', async () => {
     const { clock, hub, follow, controller, ask } = world();
-    const { client, answered } = await ask((to) => controller.watchKeys({ prefix: 'a' }, undefined, to));
+    const { client, answered } = await ask((to) => controller.watchKeys(ANONYMOUS, { prefix: 'a' }, undefined, to));
     let told = '';
     client.on('data', (text) => (told += String(text)));
     await answered;
@@ -160,7 +168,7 @@ describe('a client of server-sent events', () => {
     const { clock, follow, controller, ask } = world();
     follow(null);
     const query = { fromRevision: '1' };
-    const { client, answered } = await ask((to) => controller.watchKeys(query, undefined, to));
+    const { client, answered } = await ask((to) => controller.watchKeys(ANONYMOUS, query, undefined, to));
     let told = '';
     client.on('data', (text) => (told += String(text)));
     await answered;

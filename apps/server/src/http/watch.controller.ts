@@ -9,8 +9,10 @@ import {
   WireError,
   wireError,
   wireRecord,
+  type Principal,
 } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
+import { Caller } from '../auth/auth.guard.js';
 import { CLOCK } from '../cluster/tokens.js';
 import { configEntry, configPrefix } from './config-key.js';
 import { EventStream, eventText, idText } from './event-stream.js';
@@ -43,6 +45,7 @@ export class WatchController {
 
   @Get('watch')
   async watchKeys(
+    @Caller() principal: Principal,
     @Query(validated(WatchQuery)) query: WatchQuery,
     @Headers('last-event-id') lastEventId: string | undefined,
     @Res() response: ServerResponse,
@@ -53,7 +56,7 @@ export class WatchController {
     if (!isSameHistory) throw wireError('COMPACTED', HISTORY_CHANGED, { compactRevision, reason: 'historyChanged' });
     if (fromRevision !== undefined && fromRevision <= compactRevision)
       throw wireError('COMPACTED', 'the requested revision has been compacted', { compactRevision });
-    const prepared = await this.watches.prepare(withRevision({ prefix: query.prefix ?? '' }, fromRevision));
+    const prepared = await this.watches.prepare(withRevision({ prefix: query.prefix ?? '' }, fromRevision), principal);
     if ('error' in prepared) throw new WireError(prepared.error);
     // The client may have gone while a leader was asked: nothing would end its watch any more.
     if (response.destroyed) return;
@@ -74,6 +77,7 @@ export class WatchController {
 
   @Get('config/:namespace/watch')
   async watchConfig(
+    @Caller() principal: Principal,
     @Param('namespace') namespace: string,
     @Query(validated(ConfigWatchQuery)) query: ConfigWatchQuery,
     @Headers('last-event-id') lastEventId: string | undefined,
@@ -83,7 +87,7 @@ export class WatchController {
     const range = { prefix: prefix + (query.prefix ?? '') };
     const fromRevision = firstRevision(query, lastEventId);
     const isSameHistory = await this.continues(query, lastEventId);
-    const prepared = await this.watches.prepare({ ...withRevision(range, fromRevision), previous: true });
+    const prepared = await this.watches.prepare({ ...withRevision(range, fromRevision), previous: true }, principal);
     if ('error' in prepared) throw new WireError(prepared.error);
     // The client may have gone while a leader was asked: nothing would end its watch any more.
     if (response.destroyed) return;
@@ -95,15 +99,17 @@ export class WatchController {
       encode: (message) => configWatchText(message, prefix),
       onEnded: ({ error }) => {
         if (error.code !== 'COMPACTED') return false;
-        void this.reset({ prefix, range, response, stream, revealing });
+        void this.reset(principal, { prefix, range, response, stream, revealing });
         return true;
       },
       onWritable: () => this.hub.writable(),
     });
     this.streams.add(stream, response);
     const revealing =
-      query.reveal === 'true' ? new RevealingSink(this.requests, stream, () => this.hub.writable()) : null;
-    if (!isSameHistory) return this.reset({ prefix, range, response, stream, revealing });
+      query.reveal === 'true'
+        ? new RevealingSink(this.requests.as(principal), stream, () => this.hub.writable())
+        : null;
+    if (!isSameHistory) return this.reset(principal, { prefix, range, response, stream, revealing });
     if (fromRevision === undefined) stream.write(idText(prepared.revision));
     const watch = prepared.open(NO_ID, revealing ?? stream);
     response.once('close', () => this.watches.close(watch));
@@ -115,15 +121,18 @@ export class WatchController {
   }
 
   /** The history is gone, so the whole of what is there now is sent, and the watch goes on from there without a gap. */
-  private async reset(watched: {
-    readonly prefix: string;
-    readonly range: { readonly prefix: string };
-    readonly response: ServerResponse;
-    readonly stream: EventStream;
-    readonly revealing: RevealingSink | null;
-  }): Promise<void> {
+  private async reset(
+    principal: Principal,
+    watched: {
+      readonly prefix: string;
+      readonly range: { readonly prefix: string };
+      readonly response: ServerResponse;
+      readonly stream: EventStream;
+      readonly revealing: RevealingSink | null;
+    },
+  ): Promise<void> {
     const { prefix, range, response, stream, revealing } = watched;
-    const prepared = await this.watches.prepare({ range, previous: true });
+    const prepared = await this.watches.prepare({ range, previous: true }, principal);
     if (response.destroyed) return;
     // No leader for the snapshot: the client reconnects with the id that it has.
     if ('error' in prepared) return stream.endWith(prepared.error);
@@ -141,7 +150,7 @@ export class WatchController {
         eventText({ type: 'reset', revision, entries: shown.map((record) => configEntry(record, prefix)) }, revision),
       );
     if (revealing === null) send(records.map(wireRecord));
-    else revealing.enqueue(() => revealRecords(this.requests, records.map(wireRecord)).then(send));
+    else revealing.enqueue(() => revealRecords(this.requests.as(principal), records.map(wireRecord)).then(send));
     const watch = prepared.open(NO_ID, revealing ?? stream);
     response.once('close', () => this.watches.close(watch));
   }

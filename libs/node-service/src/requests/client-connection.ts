@@ -21,6 +21,8 @@ import { answerBytes, refusalBytes } from './answer-bytes.js';
 import type { EvictionWatch, EvictionWatches } from '../locks/eviction-watches.js';
 import type { AccessControl } from '../auth/access-control.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
+import type { ConnectionSlot } from '../limits/connection-slots.js';
+import { isEssential } from '../limits/request-rates.js';
 
 type Response = ResponseFrame[number];
 
@@ -74,6 +76,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
     private readonly parts: ConnectionParts,
     private readonly link: ClientLink,
     private readonly principal: Principal = ANONYMOUS,
+    private readonly slot?: Pick<ConnectionSlot, 'admit'>,
   ) {}
 
   get isWritable(): boolean {
@@ -93,6 +96,12 @@ export class ClientConnection implements AnswerSink, WatchSink {
     const executable: IdentifiedRequest[] = [];
     for (const [id, value] of frame.requests) {
       this.pendingCount += 1;
+      // Before validation, so that a refusal costs little.
+      const refusal = this.slot?.admit(isEssential(Object(value).op)) ?? null;
+      if (refusal !== null) {
+        this.fail(id, refusal);
+        continue;
+      }
       const request = parseRequest(value, this.parts.limits);
       if (request instanceof InvalidRequest) this.fail(id, request.body);
       else if (request.op === 'acquire' && this.waiting.size >= MAX_WAITING_ACQUIRES)

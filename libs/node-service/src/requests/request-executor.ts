@@ -32,6 +32,7 @@ import { isConfigRequest, type ConfigRequest, type ConfigRequests } from '../con
 import { throwIfDenied, type AccessControl } from '../auth/access-control.js';
 import { needsOfRequest, type RuledRequest } from '../auth/operation-rules.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
+import type { IdentityQuotas } from '../limits/identity-quotas.js';
 
 /** One log entry holds about this much of a frame; the rest of the frame goes into the next. */
 const MAX_BATCH_BYTES = 1024 * 1024;
@@ -72,6 +73,7 @@ export type ExecutorParts = {
   readonly proposer: Pick<Proposer, 'propose' | 'isGated'>;
   readonly config: Pick<ConfigRequests, 'execute'>;
   readonly access: AccessControl;
+  readonly quotas?: Pick<IdentityQuotas, 'reserve' | 'settle'>;
   readonly reads: LocalReads;
   readonly leases: LeaseClient;
   readonly acquisitions: AcquisitionParts;
@@ -104,7 +106,9 @@ export class RequestExecutor {
     for (const { id, request } of requests) {
       if (isWrite(request)) {
         const write = this.prepare({ id, request }, newLeaseId, caller);
-        if (access.isEnabled && access.denial(principal, needsOfCommand(write.command)) !== null)
+        const refusal = this.parts.quotas?.reserve(principal, write.command) ?? null;
+        if (refusal !== null) sink.fail(id, refusal);
+        else if (access.isEnabled && access.denial(principal, needsOfCommand(write.command)) !== null)
           void this.writeIfConfirmed(write, caller);
         // In an entry of its own, so that its refusal does not fail the other writes of the frame.
         else if (this.parts.proposer.isGated(write.command)) void this.write([write], caller);
@@ -147,6 +151,7 @@ export class RequestExecutor {
   private async writeIfConfirmed(write: Prepared, caller: Caller): Promise<void> {
     const denial = await this.parts.access.confirm(caller.principal, needsOfCommand(write.command));
     if (denial === null) return this.write([write], caller);
+    this.parts.quotas?.settle([write]);
     if (write.acquisition === null) caller.sink.fail(write.id, denial);
     else write.acquisition.fail(denial);
   }
@@ -193,6 +198,8 @@ export class RequestExecutor {
         if (acquisition === null) sink.fail(id, body);
         else acquisition.fail(body);
       }
+    } finally {
+      this.parts.quotas?.settle(writes);
     }
   }
 

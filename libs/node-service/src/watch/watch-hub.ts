@@ -23,7 +23,7 @@ export type WatchHubOptions = {
   readonly past: Pick<PastValues, 'with'>;
 };
 
-export type NewWatch = Pick<Watch, 'denial'> & {
+export type NewWatch = Pick<Watch, 'denial' | 'onRemoved'> & {
   readonly id: number;
   readonly range: KeyRange;
   /** Inclusive; null = what comes from now on. May lie in the future. */
@@ -107,7 +107,7 @@ export class WatchHub {
   }
 
   /** The first message, `created`, is delivered before this returns. */
-  add({ id, range, fromRevision, withPrevious, sink, denial }: NewWatch): Watch {
+  add({ id, range, fromRevision, withPrevious, sink, denial, onRemoved }: NewWatch): Watch {
     const { clock, reader } = this.options;
     const cursor = fromRevision === null ? reader.revision : fromRevision - 1;
     const lastMessageAtMs = clock.nowMs();
@@ -117,6 +117,7 @@ export class WatchHub {
       withPrevious,
       sink,
       denial,
+      onRemoved,
       cursor,
       behindSinceMs: null,
       lastMessageAtMs,
@@ -145,6 +146,7 @@ export class WatchHub {
     if (watch.isOver) return;
     watch.isOver = true;
     this.count -= 1;
+    watch.onRemoved?.();
     this.live.remove(watch);
     this.behind.delete(watch);
     this.reading.delete(watch);

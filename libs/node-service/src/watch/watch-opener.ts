@@ -7,6 +7,7 @@ import type { Watch, WatchSink } from './watch.js';
 import type { WatchHub } from './watch-hub.js';
 import type { AccessControl } from '../auth/access-control.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
+import type { IdentityQuotas } from '../limits/identity-quotas.js';
 
 type PreparedWatch = {
   /** Of this node's state, now. */
@@ -15,14 +16,25 @@ type PreparedWatch = {
   readonly open: (id: number, sink: WatchSink) => Watch;
 };
 
+type WatchRules = {
+  readonly access: Pick<AccessControl, 'admit' | 'requestDenial'>;
+  readonly quotas?: Pick<IdentityQuotas, 'watchRefusal' | 'countWatch'>;
+};
+
 /** Makes watches for clients of either wire. */
 export class WatchOpener {
+  private readonly access: WatchRules['access'];
+  private readonly quotas: WatchRules['quotas'];
+
   constructor(
     private readonly hub: WatchHub,
     private readonly replica: () => Pick<Replica<ApplyResult>, 'readBarrier'>,
     private readonly reader: StateReader,
-    private readonly access: Pick<AccessControl, 'admit' | 'requestDenial'>,
-  ) {}
+    { access, quotas }: WatchRules,
+  ) {
+    this.access = access;
+    this.quotas = quotas;
+  }
 
   async prepare(
     request: WatchRequest,
@@ -33,13 +45,26 @@ export class WatchOpener {
     const denial = (): ErrorBody | null => this.access.requestDenial(principal, asked);
     // "From now on" must not mean this node's past: what was acknowledged before the call is not an event after it.
     const catchingUp = this.access.admit(principal, asked) ?? (fromRevision === undefined ? this.catchUp() : null);
-    const error = (catchingUp === null ? null : await catchingUp) ?? denial();
+    const error =
+      (catchingUp === null ? null : await catchingUp) ?? denial() ?? this.quotas?.watchRefusal(principal) ?? null;
     if (error !== null) return { error };
     const range = rangeOfWire(request.range);
     const withPrevious = request.previous === true;
     return {
       revision: this.reader.revision,
-      open: (id, sink) => this.hub.add({ id, sink, denial, range, withPrevious, fromRevision: fromRevision ?? null }),
+      open: (id, sink) => {
+        // Watches that were prepared together have all seen the same count.
+        const refusal = this.quotas?.watchRefusal(principal) ?? null;
+        return this.hub.add({
+          id,
+          sink,
+          range,
+          withPrevious,
+          fromRevision: fromRevision ?? null,
+          denial: refusal === null ? denial : () => refusal,
+          onRemoved: this.quotas?.countWatch(principal),
+        });
+      },
     };
   }
 

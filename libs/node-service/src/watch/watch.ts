@@ -17,6 +17,7 @@ export type Watch = {
   readonly sink: WatchSink;
   /** Null while its caller may read the range. */
   readonly denial?: (() => ErrorBody | null) | undefined;
+  readonly onRemoved?: (() => void) | undefined;
   /** Everything up to and including this revision has been delivered or is not wanted. */
   cursor: number;
   /** Since when it could not follow; null for one that does. */

@@ -1,4 +1,6 @@
 import { Controller, Get, HttpCode, Inject, Post } from '@nestjs/common';
+import type { Principal } from '@latchkey/node-service';
+import { Caller } from '../../auth/auth.guard.js';
 import { HttpRequests } from '../http-requests.js';
 
 /** Rotation of the keys that encrypt secret settings. */
@@ -7,13 +9,13 @@ export class SecretsController {
   constructor(@Inject(HttpRequests) private readonly requests: HttpRequests) {}
 
   @Get('keys')
-  keys(): Promise<object> {
-    return this.requests.ask('secretKeys', {});
+  keys(@Caller() principal: Principal): Promise<object> {
+    return this.requests.as(principal).ask('secretKeys', {});
   }
 
   @Post('reencrypt')
   @HttpCode(200)
-  reencrypt(): Promise<object> {
-    return this.requests.ask('secretReencrypt', {});
+  reencrypt(@Caller() principal: Principal): Promise<object> {
+    return this.requests.as(principal).ask('secretReencrypt', {});
   }
 }

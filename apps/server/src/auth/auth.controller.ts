@@ -1,0 +1,45 @@
+import type { IncomingMessage } from 'node:http';
+import { Controller, Get, Header, HttpCode, Inject, Post, Query, Req } from '@nestjs/common';
+import { AuditQuery, type AuditResult, type AuthInfo, type IssuedToken } from '@latchkey/contracts';
+import { AuthAdministration, AccessControl, principalOf, type Principal } from '@latchkey/node-service';
+import { validated } from '../http/validated.js';
+import { Caller, Public } from './auth.guard.js';
+import { optionalNumber } from '../http/optional-number.js';
+import { credentialsOf } from './request-credentials.js';
+
+@Controller('v1')
+export class AuthController {
+  constructor(
+    @Inject(AuthAdministration) private readonly auth: AuthAdministration,
+    @Inject(AccessControl) private readonly access: AccessControl,
+  ) {}
+
+  /** Public, so that a client can find out whether it needs credentials. */
+  @Get('auth')
+  @Public()
+  @Header('cache-control', 'no-store')
+  async describe(@Req() request: IncomingMessage): Promise<AuthInfo> {
+    return this.access.describe(principalOf(credentialsOf(request)));
+  }
+
+  @Post('auth/enable')
+  @HttpCode(200)
+  @Header('cache-control', 'no-store')
+  async enable(@Caller() principal: Principal): Promise<IssuedToken> {
+    return this.auth.enable(principal);
+  }
+
+  @Get('audit')
+  @Header('cache-control', 'no-store')
+  async audit(
+    @Caller() principal: Principal,
+    @Query(validated(AuditQuery)) { before, limit, identity, action }: AuditQuery,
+  ): Promise<AuditResult> {
+    return this.auth.audit(principal, {
+      before: optionalNumber(before),
+      limit: optionalNumber(limit),
+      identity,
+      action,
+    });
+  }
+}

@@ -1,0 +1,50 @@
+import type { IncomingMessage } from 'node:http';
+import {
+  createParamDecorator,
+  Inject,
+  Injectable,
+  SetMetadata,
+  type CanActivate,
+  type CustomDecorator,
+  type ExecutionContext,
+} from '@nestjs/common';
+import { Reflector } from '@nestjs/core';
+import { ANONYMOUS, WireError, type Principal } from '@latchkey/node-service';
+import { ClientAdmission } from './client-admission.js';
+
+const EXEMPTION = 'latchkey:exemption';
+const principals = new WeakMap<IncomingMessage, Principal>();
+
+/** The route needs no credentials. */
+export const Public = (): CustomDecorator => SetMetadata(EXEMPTION, 'public');
+
+/** The route renews or releases something, so no limit per identity refuses it. */
+export const Unthrottled = (): CustomDecorator => SetMetadata(EXEMPTION, 'unthrottled');
+
+/** The request's principal, for the node service to authorize. */
+export const Caller = createParamDecorator(
+  (_data: unknown, context: ExecutionContext): Principal =>
+    principals.get(context.switchToHttp().getRequest()) ?? ANONYMOUS,
+);
+
+/** Authenticates every route that is not `@Public()`. A guard sees the matched handler, so no spelling of a path can avoid it. */
+@Injectable()
+export class AuthGuard implements CanActivate {
+  constructor(
+    @Inject(Reflector) private readonly reflector: Reflector,
+    @Inject(ClientAdmission) private readonly admission: ClientAdmission,
+  ) {}
+
+  async canActivate(context: ExecutionContext): Promise<boolean> {
+    // Sockets authenticate in their handshake.
+    if (context.getType() !== 'http') return true;
+    const exemption: unknown = this.reflector.getAllAndOverride(EXEMPTION, [context.getHandler(), context.getClass()]);
+    if (exemption === 'public') return true;
+    const request: IncomingMessage = context.switchToHttp().getRequest();
+    const { principal, slot } = await this.admission.admit(request);
+    const refusal = slot.admit(exemption === 'unthrottled');
+    if (refusal !== null) throw new WireError(refusal);
+    principals.set(request, principal);
+    return true;
+  }
+}

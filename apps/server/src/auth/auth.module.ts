@@ -1,0 +1,15 @@
+import { Global, Module } from '@nestjs/common';
+import { AuthController } from './auth.controller.js';
+import { AuthGuard } from './auth.guard.js';
+import { CertificatesController } from './certificates.controller.js';
+import { ClientAdmission } from './client-admission.js';
+import { RolesController } from './roles.controller.js';
+import { TokensController } from './tokens.controller.js';
+
+@Global()
+@Module({
+  controllers: [AuthController, TokensController, RolesController, CertificatesController],
+  providers: [ClientAdmission, AuthGuard],
+  exports: [ClientAdmission],
+})
+export class AuthModule {}

@@ -1,0 +1,27 @@
+import { X509Certificate } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import type { Credentials } from '@latchkey/node-service';
+
+const subjects = new WeakMap<Socket, string | undefined>();
+
+/** Of an HTTP or upgrade request. Other schemes than Bearer are ignored: they are meant for a proxy. */
+export function credentialsOf({ headers, socket }: IncomingMessage): Credentials {
+  return {
+    token: /^Bearer +(\S.*)$/i.exec(headers.authorization ?? '')?.[1],
+    certificateSubject: verifiedSubject(socket),
+  };
+}
+
+/** In the form of RFC 4514, such as `CN=billing,O=Example`. Node has already escaped commas and line ends within values. */
+function verifiedSubject(socket: Socket): string | undefined {
+  if (!(socket instanceof TLSSocket) || !socket.authorized || socket.destroyed) return undefined;
+  if (!subjects.has(socket)) {
+    // A resumed session without a certificate counts as authorized, and a certificate may have no subject.
+    const { raw } = socket.getPeerCertificate();
+    const subject = raw === undefined ? undefined : new X509Certificate(raw).subject;
+    subjects.set(socket, subject?.split('\n').toReversed().join(','));
+  }
+  return subjects.get(socket);
+}

@@ -1,0 +1,40 @@
+import { errorBody, type ErrorBody } from '@latchkey/contracts';
+
+/** What each identity may use while authentication is on; 0 = unlimited. Leases count across the cluster, the others per node. */
+export type IdentityLimitOptions = {
+  readonly connections: number;
+  readonly leases: number;
+  readonly watches: number;
+  /** Per second, with bursts of as many. */
+  readonly requestRate: number;
+  /** Of all callers together. */
+  readonly unauthenticatedConnections: number;
+};
+
+export const DEFAULT_IDENTITY_LIMITS: IdentityLimitOptions = {
+  connections: 4_000,
+  leases: 10_000,
+  watches: 20_000,
+  requestRate: 50_000,
+  unauthenticatedConnections: 1_000,
+};
+
+const DESCRIPTIONS = {
+  connections: 'connections to this node (LATCHKEY_IDENTITY_MAX_CONNECTIONS)',
+  leases: 'leases (LATCHKEY_IDENTITY_MAX_LEASES)',
+  watches: 'watches on this node (LATCHKEY_IDENTITY_MAX_WATCHES)',
+  requestRate: 'requests per second (LATCHKEY_IDENTITY_MAX_REQUEST_RATE)',
+} as const;
+
+export function limitReached(
+  identity: string,
+  limit: keyof typeof DESCRIPTIONS,
+  max: number,
+  retryAfterMs: number = 1_000,
+): ErrorBody {
+  return errorBody('TOO_MANY', `${identity} is at its limit of ${max} ${DESCRIPTIONS[limit]}`, {
+    limit,
+    max,
+    retryAfterMs,
+  });
+}

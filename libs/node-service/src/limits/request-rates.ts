@@ -1,0 +1,62 @@
+import type { ErrorBody, OperationName } from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
+import { limitReached } from './limit-options.js';
+
+/** Long enough that a client retries in batches. */
+const MIN_RETRY_AFTER_MS = 100;
+const SECOND_MS = 1_000;
+const PRUNE_INTERVAL_MS = 60_000;
+
+const ESSENTIAL_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
+  'leaseKeepAlive',
+  'leaseRevoke',
+  'release',
+  'cancel',
+  'unwatch',
+  'watchEvictions',
+]);
+
+/** Whether the operation keeps or frees what the caller already holds. No limit per identity refuses it. */
+export const isEssential = (op: unknown): boolean => ESSENTIAL_OPERATIONS.has(op);
+
+type Bucket = { tokens: number; filledAtMs: number; readonly refusal: ErrorBody };
+
+/** A token bucket for each identity that holds one second's worth of requests. */
+export class RequestRates {
+  private readonly buckets = new Map<string, Bucket>();
+  private prunedAtMs = 0;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'nowMs'>,
+    private readonly perSecond: number,
+  ) {}
+
+  /** Counts one request, or returns its refusal. */
+  take(identity: string): ErrorBody | null {
+    const { perSecond } = this;
+    if (perSecond === 0) return null;
+    const nowMs = this.clock.nowMs();
+    const bucket = this.buckets.get(identity) ?? this.add(identity, nowMs);
+    bucket.tokens = Math.min(perSecond, bucket.tokens + ((nowMs - bucket.filledAtMs) * perSecond) / SECOND_MS);
+    bucket.filledAtMs = nowMs;
+    if (bucket.tokens < 1) return bucket.refusal;
+    bucket.tokens -= 1;
+    return null;
+  }
+
+  private add(identity: string, nowMs: number): Bucket {
+    const { buckets, perSecond } = this;
+    if (nowMs - this.prunedAtMs > PRUNE_INTERVAL_MS) {
+      this.prunedAtMs = nowMs;
+      for (const [name, { filledAtMs }] of buckets) if (nowMs - filledAtMs > SECOND_MS) buckets.delete(name);
+    }
+    const retryAfterMs = Math.max(MIN_RETRY_AFTER_MS, Math.ceil(SECOND_MS / perSecond));
+    const bucket = {
+      tokens: perSecond,
+      filledAtMs: nowMs,
+      refusal: limitReached(identity, 'requestRate', perSecond, retryAfterMs),
+    };
+    buckets.set(identity, bucket);
+    return bucket;
+  }
+}
