@@ -1,4 +1,5 @@
 import { Command, CommanderError } from 'commander';
+import { addAuthCommands } from './commands/auth/auth.js';
 import { addBackupCommand } from './commands/backup.js';
 import { addCompactCommand } from './commands/compact.js';
 import { addConfigCommands } from './commands/config.js';
@@ -64,6 +65,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addSecretsCommands(program, output);
   addKvCommands(program, output);
   addLeaseCommands(program, output);
+  addAuthCommands(program, output);
   addMemberCommands(program, output);
   addTransferLeaderCommand(program, output);
   addCompactCommand(program, output);
@@ -85,6 +87,11 @@ function failureLine({ code, message, details }: Omit<FailureReport, 'exitCode'>
 
 /** Commander's words as one of our lines, its suggestion included. */
 function usageLine(text: string, json: boolean): string {
-  const message = messageOf(text).replace(/^error: /, '');
+  const message = messageOf(text)
+    .replace(/^error: /, '')
+    .replace(
+      /'--token(=.*)?'.*/,
+      "'--token'; set LATCHKEY_TOKEN or use --token-file, because other users can see arguments",
+    );
   return failureLine({ code: 'INVALID_ARGUMENT', message, details: {} }, json);
 }

@@ -1,0 +1,120 @@
+import { GRANT_PERMISSIONS, GRANT_RESOURCES, type Grant, type RoleInfo } from '@latchkey/contracts';
+import type { Command } from 'commander';
+import { usageError } from '../../cli-error.js';
+import type { Output } from '../../output/output.js';
+import { formatTable } from '../../output/table.js';
+import { forceOption, requestAndPrint, type ForceFlag } from './auth-request.js';
+
+const PATH = '/v1/auth/roles';
+
+export function addRoleCommands(program: Command, output: Output): void {
+  const role = program
+    .command('role')
+    .summary('create roles and grant permissions')
+    .description('Manages roles. Requires the admin permission.');
+  role
+    .command('create')
+    .description('Creates a role that permits nothing yet.')
+    .argument('<role>')
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      await requestAndPrint(
+        command,
+        output,
+        { method: 'POST', path: PATH, body: { name } },
+        () => `created role ${name}`,
+      );
+    });
+  addGrantChange(role, output, 'grant').description('Adds permissions to a role.');
+  addGrantChange(role, output, 'revoke')
+    .description('Removes permissions, named as they were granted.')
+    .addOption(forceOption());
+  role
+    .command('list')
+    .description('Lists the roles and their grants.')
+    .action(async (_flags: unknown, command: Command) => {
+      await requestAndPrint(command, output, { method: 'GET', path: PATH }, roleTable);
+    });
+  role
+    .command('delete')
+    .description('Deletes a role.')
+    .argument('<role>')
+    .addOption(forceOption())
+    .action(async (name: string, { force }: ForceFlag, command: Command) => {
+      await requestAndPrint(
+        command,
+        output,
+        { method: 'DELETE', path: `${rolePath(name)}?force=${force}` },
+        () => `deleted role ${name}`,
+      );
+    });
+}
+
+/** As `role grant` takes it. */
+export function grantText(grant: Grant): string {
+  return grant.permission === 'admin' ? 'admin' : `${grant.permission} ${grant.resource} ${grant.name || "''"}`;
+}
+
+function addGrantChange(parent: Command, output: Output, verb: 'grant' | 'revoke'): Command {
+  const command = parent.command(verb);
+  const examples = [
+    'read,write config payments',
+    'read key prices/',
+    "lock lock 'orders/*'",
+    'lock election scheduler',
+    'admin',
+  ];
+  return command
+    .argument('<role>')
+    .argument('<permissions>', `comma-separated: ${GRANT_PERMISSIONS.join(', ')}`)
+    .argument('[resource]', GRANT_RESOURCES.join(', '))
+    .argument('[name]', 'a key prefix, namespace, lock or election; a final * matches any ending')
+    .addHelpText(
+      'after',
+      `\nExamples:\n${examples.map((each) => `  latchkey role ${verb} billing ${each}`).join('\n')}`,
+    )
+    .action(async (role: string, permissions: string, resource?: string, name?: string) => {
+      const grants = permissions.split(',').map((permission) => parseGrant(permission.trim(), resource, name));
+      const path = `${rolePath(role)}/${verb}${command.opts<ForceFlag>().force ? '?force=true' : ''}`;
+      await requestAndPrint<RoleInfo>(command, output, { method: 'POST', path, body: { grants } }, (changed) =>
+        roleTable({ roles: [changed] }),
+      );
+    });
+}
+
+function parseGrant(text: string, resource: string | undefined, name: string | undefined): Grant {
+  const permission = oneOf('permission', text, GRANT_PERMISSIONS);
+  if (permission === 'admin') {
+    if (resource !== undefined) throw usageError('admin applies to the whole cluster and takes no resource');
+    return { permission };
+  }
+  if (resource === undefined || name === undefined)
+    throw usageError(
+      `${permission} needs a resource (${GRANT_RESOURCES.join(', ')}) and a name, as in "read config payments" or "lock lock orders"`,
+    );
+  return { permission, resource: oneOf('resource', resource, GRANT_RESOURCES), name };
+}
+
+function oneOf<Word extends string>(what: string, text: string, words: readonly Word[]): Word {
+  const word = words.find((each) => each === text);
+  if (word === undefined) throw usageError(`unknown ${what} "${text}"; use one of ${words.join(', ')}`);
+  return word;
+}
+
+function rolePath(name: string): string {
+  // A URL would drop these segments.
+  if (/^\.{0,2}$/.test(name)) throw usageError(`"${name}" is not a role name`);
+  return `${PATH}/${encodeURIComponent(name)}`;
+}
+
+function roleTable({ roles }: { readonly roles: readonly RoleInfo[] }): string {
+  const rows = roles.flatMap(({ name, grants }) =>
+    (grants.length === 0 ? ['-'] : grants.map(grantText)).map((grant) => ({ name, grant })),
+  );
+  return formatTable(
+    [
+      { heading: 'ROLE', cell: ({ name }) => name },
+      { heading: 'GRANT', cell: ({ grant }) => grant },
+    ],
+    rows,
+  );
+}
