@@ -1,6 +1,6 @@
 import { IsIn, IsInt, IsString, Matches, Max, Min } from 'class-validator';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
-import { DEFAULT_QUOTA_BYTES } from '@latchkey/node-service';
+import { DEFAULT_IDENTITY_LIMITS, DEFAULT_QUOTA_BYTES } from '@latchkey/node-service';
 import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 
 const TOKEN = /^$|^[\x21-\x7e]{32,256}$/;
@@ -179,6 +179,26 @@ export class Environment {
   @IsInt({ message: 'must be an integer' })
   @Min(1, { message: 'must be 1 or more' })
   LATCHKEY_MAX_EVENT_STREAMS = 5_000;
+
+  @IsInt({ message: 'must be an integer' })
+  @Min(0, { message: 'must be 0 (unlimited) or more' })
+  LATCHKEY_IDENTITY_MAX_CONNECTIONS: number = DEFAULT_IDENTITY_LIMITS.connections;
+
+  @IsInt({ message: 'must be an integer' })
+  @Min(0, { message: 'must be 0 (unlimited) or more' })
+  LATCHKEY_IDENTITY_MAX_LEASES: number = DEFAULT_IDENTITY_LIMITS.leases;
+
+  @IsInt({ message: 'must be an integer' })
+  @Min(0, { message: 'must be 0 (unlimited) or more' })
+  LATCHKEY_IDENTITY_MAX_WATCHES: number = DEFAULT_IDENTITY_LIMITS.watches;
+
+  @IsInt({ message: 'must be an integer' })
+  @Min(0, { message: 'must be 0 (unlimited) or more' })
+  LATCHKEY_IDENTITY_MAX_REQUEST_RATE: number = DEFAULT_IDENTITY_LIMITS.requestRate;
+
+  @IsInt({ message: 'must be an integer' })
+  @Min(0, { message: 'must be 0 (unlimited) or more' })
+  LATCHKEY_MAX_UNAUTHENTICATED_CONNECTIONS: number = DEFAULT_IDENTITY_LIMITS.unauthenticatedConnections;
 
   /** Origins of the web pages that may use this node, separated by commas. */
   @IsString()

@@ -84,6 +84,7 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
     clientHost: listenHost(environment.LATCHKEY_CLIENT_HOST, 'LATCHKEY_CLIENT_HOST'),
     clientPort: environment.LATCHKEY_CLIENT_PORT,
     maxConnections: environment.LATCHKEY_MAX_CONNECTIONS,
+    identityLimits: identityLimitsOf(environment),
     maxEventStreams: environment.LATCHKEY_MAX_EVENT_STREAMS,
     allowedOrigins: parseAllowedOrigins(environment.LATCHKEY_ALLOWED_ORIGINS),
     peerHost: listenHost(environment.LATCHKEY_PEER_HOST, 'LATCHKEY_PEER_HOST'),
@@ -143,4 +144,14 @@ function assign(environment: Environment, name: VariableName, text: string | und
   const isNumber = typeof environment[name] === 'number';
   // NaN fails the integer check, with the variable's own message.
   Object.assign(environment, { [name]: isNumber ? (/^\d{1,15}$/.test(text) ? Number(text) : Number.NaN) : text });
+}
+
+function identityLimitsOf(environment: Environment): NonNullable<NodeSettings['identityLimits']> {
+  return {
+    connections: environment.LATCHKEY_IDENTITY_MAX_CONNECTIONS,
+    leases: environment.LATCHKEY_IDENTITY_MAX_LEASES,
+    watches: environment.LATCHKEY_IDENTITY_MAX_WATCHES,
+    requestRate: environment.LATCHKEY_IDENTITY_MAX_REQUEST_RATE,
+    unauthenticatedConnections: environment.LATCHKEY_MAX_UNAUTHENTICATED_CONNECTIONS,
+  };
 }
