@@ -30,7 +30,7 @@ const MAX_NOTE_CHARACTERS = 300;
 
 export type AccessParts = {
   readonly reader: StateReader;
-  readonly node: Pick<ClusterNode, 'hasCaughtUp' | 'leaderId'>;
+  readonly node: Pick<ClusterNode, 'hasCaughtUp'>;
   readonly readBarrier: () => Promise<unknown>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly tokens: Pick<ConfiguredTokens, 'hasBootstrapToken' | 'install'>;
@@ -174,18 +174,9 @@ export class AccessControl {
 
   private canDecide(needs: readonly Need[]): boolean {
     const { node, reader } = this.parts;
+    if (!node.hasCaughtUp) return false;
     // A lease that is unknown here may have an owner at the leader.
-    if (node.hasCaughtUp)
-      return (
-        !this.isEnabled || needs.every((need) => need.permission !== 'lease' || reader.lease(need.leaseId) !== null)
-      );
-    // An open cluster serves stale reads after a restart without quorum. All that this node holds was written while it was open.
-    return (
-      !this.isEnabled &&
-      reader.lastApplied > 0 &&
-      node.leaderId === null &&
-      needs.every(({ permission }) => permission === 'read')
-    );
+    return !this.isEnabled || needs.every((need) => need.permission !== 'lease' || reader.lease(need.leaseId) !== null);
   }
 
   private actorOf({ credential }: Principal): Actor | null {

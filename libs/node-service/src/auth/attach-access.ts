@@ -1,4 +1,3 @@
-import { ReplicaError } from '@latchkey/replica';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import { AccessChanges } from './access-changes.js';
 import { AccessControl } from './access-control.js';
@@ -21,11 +20,6 @@ export function attachAccess(parts: Parts): AttachedAccess {
   const changes = new AccessChanges(reader, clock);
   node.state.onApply(() => changes.check());
   node.state.onReplaced(() => changes.check());
-  // A node that restarts without a quorum has only its checkpoint to tell it that authentication is on.
-  const unsubscribe = changes.subscribe(() => {
-    unsubscribe();
-    clock.defer(() => void checkpoint(node));
-  });
   return {
     access: new AccessControl({
       reader,
@@ -45,13 +39,4 @@ export function attachAccess(parts: Parts): AttachedAccess {
       return node.stop().finally(() => changes.stop());
     },
   };
-}
-
-async function checkpoint(node: ClusterNode): Promise<void> {
-  try {
-    await node.replica.checkpoint();
-  } catch (error) {
-    // A later checkpoint saves it.
-    if (!(error instanceof ReplicaError)) throw error;
-  }
 }

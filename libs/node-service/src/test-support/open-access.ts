@@ -4,7 +4,7 @@ import { AccessControl } from '../auth/access-control.js';
 /** Of a node that has caught up with a cluster in which authentication is off. */
 export const OPEN_ACCESS: AccessControl = new AccessControl({
   reader: new StateMachine(),
-  node: { hasCaughtUp: true, leaderId: null },
+  node: { hasCaughtUp: true },
   readBarrier: () => Promise.resolve(),
   proposer: { propose: () => Promise.reject(new Error('an open cluster writes no audit entries')) },
   tokens: { hasBootstrapToken: false, install: () => Promise.resolve() },
