@@ -1,6 +1,6 @@
 import { createSecretKey, randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
-import { createNodeService, type NodeService, type PartLogger } from '@latchkey/node-service';
+import { createNodeService, type NodeOptions, type NodeService, type PartLogger } from '@latchkey/node-service';
 import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '@latchkey/storage-memory';
@@ -43,11 +43,11 @@ export class TestNode {
     private readonly cluster: Cluster,
   ) {}
 
-  async start(): Promise<void> {
+  async start(overrides: Partial<NodeOptions> = {}): Promise<void> {
     const { members, network, clock } = this.cluster;
     const peers = new Map(members.map((member) => [member, endpointOf(member)]));
     const service = createNodeService({
-      options: { ...SETTINGS, nodeId: this.id, clusterId: 'test', peers, joiningPeers: new Map() },
+      options: { ...SETTINGS, nodeId: this.id, clusterId: 'test', peers, joiningPeers: new Map(), ...overrides },
       stores: {
         logStore: new MemoryLogStore(this.disk),
         checkpoints: new MemoryCheckpointStore(this.disk),
