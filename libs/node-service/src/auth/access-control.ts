@@ -14,13 +14,14 @@ import {
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { Proposer } from '../cluster/proposer.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
-import { errorBodyOfRefusal, errorBodyOfReplica, WireError } from '../wire/wire-error.js';
+import { errorBodyOfRefusal, WireError } from '../wire/wire-error.js';
 import type { AccessChanges } from './access-changes.js';
 import type { ConfiguredTokens } from './configured-tokens.js';
 import { permissionDenied, unauthenticated } from './denials.js';
 import { needsOfRequest, type RuledRequest } from './operation-rules.js';
 import { principalOf, type Credentials, type Guard, type Principal } from './principal.js';
 import { wireGrant, wireToken } from './wire-shapes.js';
+import { bodyOf } from '../requests/failures.js';
 
 const NO_NEEDS: readonly Need[] = [];
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
@@ -193,11 +194,4 @@ export function throwIfDenied(denial: ErrorBody | null): void {
 function noteCommand({ action, target, detail = '' }: Note): AuthCommand {
   const stored = (text: string): string => bytesOfText(text.slice(0, MAX_NOTE_CHARACTERS));
   return { type: 'auditNote', action, target: stored(target), detail: stored(detail) };
-}
-
-/** @throws the error itself if it is a bug */
-function bodyOf(error: unknown): ErrorBody {
-  const body = errorBodyOfReplica(error);
-  if (body === null) throw error;
-  return body;
 }

@@ -25,7 +25,7 @@ import { leaseIdOfKey, randomLeaseId } from './new-lease-id.js';
 import type { Proposer } from '../cluster/proposer.js';
 import { batchWeight, commandOf } from '../wire/to-command.js';
 import { answerOf } from '../wire/write-answer.js';
-import { errorBodyOfReplica, TOO_MANY_LEASES, wireError } from '../wire/wire-error.js';
+import { TOO_MANY_LEASES } from '../wire/wire-error.js';
 import { isRead, isWrite, type ReadRequest, type WriteRequest } from '../wire/write-request.js';
 import { quotaExceeded } from '../quota/quota-alarm.js';
 import { isConfigRequest, type ConfigRequest, type ConfigRequests } from '../config/config-requests.js';
@@ -33,6 +33,7 @@ import { throwIfDenied, type AccessControl } from '../auth/access-control.js';
 import { needsOfRequest, type RuledRequest } from '../auth/operation-rules.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import type { IdentityQuotas } from '../limits/identity-quotas.js';
+import { bodyOf, keepAliveBody, leaseNotFound } from './failures.js';
 
 /** One log entry holds about this much of a frame; the rest of the frame goes into the next. */
 const MAX_BATCH_BYTES = 1024 * 1024;
@@ -97,6 +98,19 @@ export class RequestExecutor {
   ): void {
     const { access } = this.parts;
     const caller = { origin, sink, principal };
+    const [first] = requests;
+    // The id of such a lease derives from the identity, which a lagging node does not know yet.
+    const needsIdentity = origin.type === 'idempotencyKey' && first?.request.op === 'leaseGrant';
+    if (!needsIdentity || principal === ANONYMOUS || access.identityOf(principal) !== null)
+      return this.dispatch(requests, caller);
+    void access
+      .confirm(principal, [])
+      .then((denial) => (denial === null ? this.dispatch(requests, caller) : sink.fail(first.id, denial)));
+  }
+
+  private dispatch(requests: readonly IdentifiedRequest[], caller: Caller): void {
+    const { access } = this.parts;
+    const { origin, sink, principal } = caller;
     const newLeaseId = (): LeaseId =>
       origin.type === 'idempotencyKey'
         ? leaseIdOfKey(origin.idempotencyKey, access.identityOf(principal))
@@ -209,12 +223,16 @@ export class RequestExecutor {
     return origin.type !== 'session' || this.parts.acquisitions.reader.leaseCount >= MAX_LEASES;
   }
 
-  private async propose(writes: readonly Prepared[], { origin, principal }: Caller): Promise<ApplyResult> {
+  private async propose(writes: readonly Prepared[], caller: Caller): Promise<ApplyResult> {
+    const { origin, principal } = caller;
     const source = this.parts.access.originOf(principal, commandOrigin(origin, writes));
     const commands = writes.map(({ command }) => command);
     const result = await this.parts.proposer.propose(commands, source, {
       canWait: writes.every(mustQueue) ? () => writes.every(mustQueue) : undefined,
     });
+    // A node that was replaying its log could not attach the credential. It has caught up by now.
+    if (isRefused(result, 'UNAUTHENTICATED') && (source.credential ?? '') !== principal.credential)
+      return this.propose(writes, caller);
     const [write] = writes;
     if (origin.type !== 'idempotencyKey' || write?.request.op !== 'leaseGrant') return result;
     const hasIdOfKey = write.request.id === undefined;
@@ -368,21 +386,4 @@ function answerWith(
     (result) => sink.succeed(id, result),
     (error: unknown) => sink.fail(id, bodyOfFailure(error)),
   );
-}
-
-/** Of a renewal or a question nothing is ever left half done: it may be sent again, whatever became of it. */
-function keepAliveBody(error: unknown): ErrorBody {
-  const body = bodyOf(error);
-  return body.code === 'OUTCOME_UNKNOWN' ? errorBody('UNAVAILABLE', 'the leader did not answer') : body;
-}
-
-/** @throws what is neither a failed operation nor a refusal: a bug, which must stop the node */
-function bodyOf(error: unknown): ErrorBody {
-  const body = errorBodyOfReplica(error);
-  if (body === null) throw error;
-  return body;
-}
-
-function leaseNotFound(): Error {
-  return wireError('LEASE_NOT_FOUND', 'lease not found or expired');
 }

@@ -1,0 +1,101 @@
+import type { ClientRequest, ErrorBody, Grant, WatchMessage } from '@latchkey/contracts';
+import { principalOf, type NodeOptions, type NodeService, type Principal } from '@latchkey/node-service';
+import { nodeId } from '@latchkey/raft';
+import { onTestFinished } from 'vitest';
+import { ClusterClock } from '../../libs/testing/src/cluster-clock.js';
+import { PeerNetwork } from '../../libs/testing/src/peer-network.js';
+import { TestNode } from '../../libs/testing/src/test-node.js';
+
+export const ADMIN_TOKEN = 'the-bootstrap-token-of-this-cluster';
+export const ADMIN: Principal = principalOf({ token: ADMIN_TOKEN });
+
+const MEMBERS = ['n1', 'n2', 'n3'].map(nodeId);
+
+/** Three node services on a clock that can skip ahead. It ends with the test. */
+export class ServiceCluster {
+  readonly clock = new ClusterClock();
+  readonly network = new PeerNetwork(this.clock);
+  private readonly nodes = MEMBERS.map((id) => this.emptyNode(id));
+
+  constructor(private readonly options: Partial<NodeOptions> = { bootstrapToken: ADMIN_TOKEN }) {
+    onTestFinished(() => this.clock.stop());
+  }
+
+  /** Starts all nodes and makes n1 the leader. */
+  async start(): Promise<this> {
+    for (const id of MEMBERS) await this.restart(id);
+    await this.clock.advance(3_000);
+    await this.settle(this.at('n1').administration.transferLeadership(nodeId('n1'), ADMIN));
+    await this.clock.advance(500);
+    return this;
+  }
+
+  at(id: string): NodeService {
+    const service = this.nodes.find((node) => node.id === id)?.service ?? null;
+    if (service === null) throw new Error(`${id} is not running`);
+    return service;
+  }
+
+  async restart(id: string, options: Partial<NodeOptions> = {}): Promise<void> {
+    const node = this.nodes.find((each) => each.id === id);
+    node?.crash();
+    await node?.start({ ...this.options, ...options });
+  }
+
+  async wipe(id: string): Promise<void> {
+    this.nodes.splice(MEMBERS.indexOf(nodeId(id)), 1, this.emptyNode(id))[0]?.crash();
+    await this.restart(id);
+  }
+
+  isolate(id: string): void {
+    this.network.partition([nodeId(id)]);
+  }
+
+  /** Skips time until the promise has settled. */
+  async settle<Result>(promise: Promise<Result>): Promise<Result> {
+    const settled = Promise.allSettled([promise]);
+    while ((await Promise.race([settled, this.clock.advance(10)])) === undefined);
+    return promise;
+  }
+
+  /** A new token whose identity and role are both `name`. */
+  async issue(name: string, grants: readonly Grant[], ttlMs?: number): Promise<Principal & { readonly id: string }> {
+    const { auth } = this.at('n1');
+    await auth.setRole(ADMIN, name, grants);
+    const issued = await auth.createToken(ADMIN, { identity: name, roles: [name], ttlMs });
+    return { ...principalOf(issued), id: issued.id };
+  }
+
+  /** Sends one request on a new connection. */
+  send(
+    id: string,
+    principal: Principal,
+    request: ClientRequest,
+  ): { readonly error: Promise<ErrorBody | null>; readonly messages: readonly WatchMessage[] } {
+    const messages: WatchMessage[] = [];
+    const error = new Promise<ErrorBody | null>((resolve) => {
+      const connection = this.at(id).connect(
+        {
+          unsentBytes: 0,
+          sizeOf: () => 1,
+          scheduleFlush: (flush) => this.clock.defer(flush),
+          sendResponses: ([response]) => resolve(response?.[1] === 0 ? response[2] : null),
+          sendWatch: (entries) => void messages.push(...entries.map(([, { content }]) => content)),
+        },
+        principal,
+      );
+      connection.receive({ session: null, acknowledgedThrough: 0, requests: [[1, request]] });
+    });
+    return { error, messages };
+  }
+
+  /** Sends the requests at once, and gives each one's error code, or `ok`. */
+  async codes(id: string, principal: Principal, ...requests: readonly ClientRequest[]): Promise<readonly string[]> {
+    const errors = await this.settle(Promise.all(requests.map((request) => this.send(id, principal, request).error)));
+    return errors.map((error) => error?.code ?? 'ok');
+  }
+
+  private emptyNode(id: string): TestNode {
+    return new TestNode(nodeId(id), { members: MEMBERS, clock: this.clock, network: this.network });
+  }
+}
