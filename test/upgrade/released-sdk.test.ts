@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Latchkey } from '@latchkey/sdk';
+import { connect, type Latchkey } from '@latchkey/sdk';
+import { newEncryptionKey } from '../../apps/cli/src/cluster/encryption-keys.js';
 import { TestCluster } from '../support/test-cluster.js';
 import { waitFor } from '../support/wait-for.js';
 import { importReleasedSdk } from './released-build.js';
@@ -12,7 +13,7 @@ describe('the released SDK against the current server', () => {
   let client: Latchkey;
   let other: Latchkey;
   beforeAll(async () => {
-    cluster = await TestCluster.start();
+    cluster = await TestCluster.start({ settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() } });
     client = await sdk.connect({ endpoints: cluster.endpoints, ...PATIENT });
     other = await sdk.connect({ endpoints: [cluster.url(await cluster.follower())], ...PATIENT });
   });
@@ -34,6 +35,17 @@ describe('the released SDK against the current server', () => {
     });
     expect(await client.kv.delete({ prefix: 'kv/' })).toMatchObject({ deleted: 2 });
     expect(await client.kv.get('kv/a')).toBeNull();
+  });
+
+  it('reads a secret as ciphertext and rolls it back, but cannot overwrite it', async () => {
+    await using current = await connect({ endpoints: cluster.endpoints, ...PATIENT });
+    const { revision } = await current.config('vault').set('a', 'one', { secret: true });
+    await current.config('vault').set('a', 'two', { secret: true });
+    const config = other.config('vault');
+    expect((await config.get('a'))?.value).toMatch(/^latchkey:secret:/);
+    await expect(config.set('a', 'plain')).rejects.toThrow('is a secret');
+    await config.rollback('a', { toRevision: revision });
+    expect((await current.config('vault').get('a', { reveal: true }))?.value).toBe('one');
   });
 
   it('runs both branches of a transaction', async () => {

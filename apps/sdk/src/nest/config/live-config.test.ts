@@ -54,6 +54,28 @@ const application = (options: LiveConfigOptions<Limits>): ModuleMetadata => ({
 });
 
 describe('configuration in Nest', () => {
+  it('reveals secrets where it is asked to', async () => {
+    class Database {
+      password: unknown;
+
+      constructor(@LiveConfig('db') readonly settings: LiveConfig<object>) {}
+
+      @OnConfigChange('db', '', { reveal: true })
+      changed({ value }: ConfigChange): void {
+        this.password = value;
+      }
+    }
+    const config = (await cluster.connect()).config('db');
+    await config.set('password', 'one', { secret: true });
+    const app = await startReplica({
+      providers: [Database],
+      imports: [LatchkeyModule.forFeature([{ namespace: 'db', reveal: true }])],
+    });
+    expect(app.get(Database).settings.value).toEqual({ password: 'one' });
+    await config.set('password', 'two', { secret: true });
+    await expect.poll(() => app.get(Database).password, { timeout: 30_000 }).toBe('two');
+  });
+
   it('has values in constructors, follows valid updates and reports each change', async () => {
     const admin = await cluster.connect();
     await admin.config('base').set('limits/max', 5);
