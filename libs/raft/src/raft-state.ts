@@ -71,6 +71,8 @@ export type RaftState = {
   yieldedAtMs: number;
   /** A leader whose disk stalls stays in office until then (FAILURE-MODES 30: not too often). */
   mayGiveWayFromMs: number;
+  /** When this node last lost its leadership while a peer was catching up by snapshot. */
+  catchUpInterruptedAtMs: number;
 
   readonly random: RandomSource;
   readonly durability: Durability;
@@ -149,6 +151,7 @@ export function createRaftState(config: RaftConfig, durable: DurableRaftState, n
     hurriedElectionsLeft: 0,
     yieldedAtMs: -Infinity,
     mayGiveWayFromMs: -Infinity,
+    catchUpInterruptedAtMs: -Infinity,
     random: seededRandom(config.seed, config.nodeId),
     durability: new Durability(log.lastIndex),
     output: new StepOutput(),

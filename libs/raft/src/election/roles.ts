@@ -90,6 +90,8 @@ function leaveRole(state: RaftState, next: Role): void {
   const { leader } = state;
   if (leader === null) return;
   state.leader = null;
+  if ([...leader.progress.values()].some(({ snapshotCount }) => snapshotCount > 0))
+    state.catchUpInterruptedAtMs = state.nowMs;
   failLeaderReads(state, leader);
   resetElectionTimer(state);
 }

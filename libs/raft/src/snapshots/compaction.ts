@@ -16,6 +16,9 @@ export const MAX_BYTES_HELD_FOR_PEERS = 64 * 1024 * 1024;
 /** Twice as much after each snapshot that came too late, up to four times: with the same again the next would come too late as well. */
 const MAX_DOUBLINGS = 2;
 
+/** A former leader keeps this much more log for so long: if it leads again, the peer will need what follows its snapshot. */
+const INTERRUPTED_CATCH_UP = { bytes: 2 * MAX_BYTES_HELD_FOR_PEERS, electionTimeouts: 100 };
+
 /** Of large entries fewer are kept than the configuration says: they lie in memory. */
 export const MAX_TRAILING_BYTES = 32 * 1024 * 1024;
 
@@ -50,7 +53,9 @@ function compact(state: RaftState, wantedIndex: LogIndex): void {
 /** `wantedIndex`, or less when a peer still needs entries before it and they are not too many. */
 function lastIndexNotNeeded(state: RaftState, wantedIndex: LogIndex): LogIndex {
   const { log, leader } = state;
-  let index = wantedIndex;
+  const { bytes, electionTimeouts } = INTERRUPTED_CATCH_UP;
+  const isHeld = state.nowMs < state.catchUpInterruptedAtMs + electionTimeouts * state.config.electionTimeoutMs;
+  let index = isHeld && wantedIndex > log.baseIndex ? log.startWithin(wantedIndex, bytes) : wantedIndex;
   for (const progress of leader?.progress.values() ?? []) {
     const heldIndex = lastIndexHeldBy(state, progress);
     if (heldIndex === null || heldIndex < log.baseIndex || heldIndex >= index) continue;

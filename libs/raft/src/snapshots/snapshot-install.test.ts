@@ -151,10 +151,8 @@ describe('a snapshot that is not needed', () => {
     expect(node.takeSentTo(N2)).toEqual([appendAccepted(5, 2)]);
   });
 
-  it('because its leader is of an old term means nothing', () => {
-    const node = follower();
-    expect(receive(node, snapshotAt(9, 4), { leaderTerm: 4, from: N3 })).toEqual([]);
-    expect(node.status).toMatchObject({ leaderId: N2, lastLogIndex: 5 });
+  it('because it is from a former leader and committed here means nothing', () => {
+    expect(receive(follower(), snapshotAt(2, 1), { leaderTerm: 4, from: N3 })).toEqual([]);
   });
 
   it.each([
@@ -167,6 +165,34 @@ describe('a snapshot that is not needed', () => {
 
   it('because two nodes lead in one term stops this one', () => {
     expect(() => receive(follower(), snapshotAt(9, 4), { from: N3 })).toThrow(InvariantViolation);
+  });
+});
+
+describe('a snapshot of a former leader', () => {
+  const FORMER = { leaderTerm: 4, from: N3 };
+
+  it('is installed and acknowledged to the present leader, and does not delay an election', () => {
+    const node = follower();
+    const deadlineMs = node.nextDeadlineMs;
+    node.nowMs += 1;
+    expect(isInstalled(receive(node, snapshotAt(9, 4), FORMER))).toBe(true);
+    expect(node.takeSentTo(N2)).toEqual([appendAccepted(5, 9)]);
+    expect(node.status).toMatchObject({ leaderId: N2, currentTerm: 5, commitIndex: 9 });
+    expect(node.nextDeadlineMs).toBe(deadlineMs);
+  });
+
+  it('ends a campaign, but not a leadership', () => {
+    const [candidate, leader] = [follower(), follower()];
+    candidate.becomeCandidate();
+    leader.becomeLeader();
+    expect(isInstalled(receive(candidate, snapshotAt(9, 4), FORMER))).toBe(true);
+    expect(candidate.status).toMatchObject({ role: 'follower', leaderId: null });
+    expect(receive(leader, snapshotAt(5, 3), FORMER)).toEqual([]);
+  });
+
+  it('is not installed by its only voter', () => {
+    const membership = { voters: [N1], votersOutgoing: [], learners: [] };
+    expect(receive(follower(), { ...snapshotAt(9, 4), membership }, FORMER)).toEqual([]);
   });
 });
 

@@ -4,7 +4,7 @@ import type { Input } from '../inputs.js';
 import type { RaftMessage } from '../messages.js';
 import { MAX_TERM } from '../message-dispatch.js';
 import type { RaftState } from '../raft-state.js';
-import { adoptTerm } from '../election/roles.js';
+import { adoptTerm, becomeFollower } from '../election/roles.js';
 import type { SnapshotMeta } from '../log/snapshot-meta.js';
 
 type SnapshotReceived = Extract<Input, { readonly type: 'snapshotReceived' }>;
@@ -18,11 +18,25 @@ type SnapshotReceived = Extract<Input, { readonly type: 'snapshotReceived' }>;
 export function handleSnapshotReceived(state: RaftState, { from, term, snapshot }: SnapshotReceived): void {
   // A leader has seen every term of its log; what says otherwise is damaged.
   const isDamaged = from === state.config.nodeId || term > MAX_TERM || snapshot.term > term;
-  if (isDamaged || term < state.currentTerm) return;
+  if (isDamaged) return;
+  if (term < state.currentTerm) return installFromFormerLeader(state, snapshot);
   if (term > state.currentTerm) adoptTerm(state, term);
   followLeader(state, from);
   if (snapshot.index <= state.commitIndex) acknowledgeCommitted(state, from);
   else if (!isOnlyVoter(snapshot, state.config.nodeId)) install(state, from, snapshot);
+}
+
+/**
+ * The transfer has outlasted its sender's term. A snapshot holds only committed entries, which every later leader has too (Leader
+ * Completeness, Raft /**
+ * The only voter5.4), so it is as good as one from the present leader. It is no sign of life of any leader.
+ */
+function installFromFormerLeader(state: RaftState, snapshot: SnapshotMeta): void {
+  if (state.role === 'leader' || snapshot.index <= state.commitIndex || isOnlyVoter(snapshot, state.config.nodeId))
+    return;
+  // A campaign counts votes by the membership that the snapshot replaces.
+  if (state.role !== 'follower') becomeFollower(state, null);
+  install(state, state.leaderId, snapshot);
 }
 
 /**
@@ -38,7 +52,7 @@ function isOnlyVoter({ membership }: SnapshotMeta, node: NodeId): boolean {
  * What follows the snapshot in this log stays only if the log holds the snapshot's last entry: else it differs from the
  * leader's, and kept it would be refused and bring on the next snapshot, without end (FAILURE-MODES 19).
  */
-function install(state: RaftState, leaderId: NodeId, snapshot: SnapshotMeta): void {
+function install(state: RaftState, leaderId: NodeId | null, snapshot: SnapshotMeta): void {
   const { log, durability, commitIndex, output } = state;
   const keepsTail = log.termAt(snapshot.index) === snapshot.term;
   durability.noteSnapshot({ snapshot, keepsTail, lastSharedIndex: commitIndex });
@@ -47,7 +61,7 @@ function install(state: RaftState, leaderId: NodeId, snapshot: SnapshotMeta): vo
   state.commitIndex = snapshot.index;
   state.handedOutIndex = snapshot.index;
   output.add({ type: 'membershipCommitted', index: snapshot.index, membership: snapshot.membership });
-  output.send(leaderId, accepted(state, snapshot.index), durability.latestWrite);
+  if (leaderId !== null) output.send(leaderId, accepted(state, snapshot.index), durability.latestWrite);
 }
 
 /** Not needed: all that is committed here is in the leader's log as well (Leader Completeness, Raft §5.4). */

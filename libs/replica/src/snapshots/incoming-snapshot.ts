@@ -73,6 +73,11 @@ export class IncomingSnapshot {
     return this.isWhole;
   }
 
+  /** Whether a part is staged, and the sender was heard from within `silenceMs`. */
+  isProgressing(silenceMs: number): boolean {
+    return this.stagedCount > 0 && this.options.clock.nowMs() - this.heardAtMs < silenceMs;
+  }
+
   /** A repeat, or one after a gap, changes nothing and is answered with what is waited for. */
   take(chunk: SnapshotChunk): void {
     if (this.isEnded) return;

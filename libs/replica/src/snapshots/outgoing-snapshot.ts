@@ -90,6 +90,11 @@ export class OutgoingSnapshot {
     return this.builtByteCount;
   }
 
+  /** The peer has staged a part of it. */
+  get isAccepted(): boolean {
+    return this.acknowledged > 0;
+  }
+
   begin(): void {
     this.callStore(
       () => this.options.checkpoints.openView(),
@@ -161,7 +166,8 @@ export class OutgoingSnapshot {
 
   private giveUpAtMs(): number {
     const { giveUpMs, installMs } = this.options.timing;
-    if (!this.isAllAcknowledged()) return this.progressAtMs + giveUpMs;
+    // Before its first acknowledgement, the peer may be finishing the transfer of a former leader.
+    if (this.isAccepted && !this.isAllAcknowledged()) return this.progressAtMs + giveUpMs;
     return Math.min(this.heardAtMs + giveUpMs, this.progressAtMs + installMs);
   }
 

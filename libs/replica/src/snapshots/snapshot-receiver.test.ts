@@ -71,7 +71,7 @@ describe('a snapshot on its way in', () => {
     expect(world.peer.failure).toMatchObject({ code: 'fenced' });
   });
 
-  it('gives way to one of a later leader, and not to one of an earlier', async () => {
+  it('is replaced by one of a later leader only when its sender is silent, as a deposed 0.1 leader is', async () => {
     const world = worldWith(rowsOf(MANY_ROWS));
     world.begin();
     await world.clock.until(() => world.chunks.length > 3);
@@ -81,6 +81,10 @@ describe('a snapshot on its way in', () => {
     world.deliverToPeer({ ...foreign, leaderTerm: term(2) });
     expect(world.peer.observed).toEqual(['in begun']);
     world.peerView = { role: 'follower', term: term(4), leaderId: nodeId('n3') };
+    world.peer.transfers.takeChunk(nodeId('n3'), { ...foreign, leaderTerm: term(4) }, world.peerView);
+    expect(world.peer.observed).toEqual(['in begun']);
+    world.fateOf = () => [];
+    await world.clock.advance(GIVE_UP_MS + HEARTBEAT_MS);
     world.peer.transfers.takeChunk(nodeId('n3'), { ...foreign, leaderTerm: term(4) }, world.peerView);
     expect(world.peer.observed).toEqual(['in begun', 'in failed', 'in begun']);
     expect(await untilEnded(world)).toEqual([false]);
@@ -93,9 +97,9 @@ describe('a snapshot on its way in', () => {
     await world.clock.until(() => (world.peer.store.stagings[0]?.rows.length ?? 0) > 20);
     const [first] = world.chunks;
     if (first === undefined) throw new Error('no chunk');
-    world.peerView = { role: 'follower', term: term(4), leaderId: nodeId('n3') };
+    world.peerView = { role: 'follower', term: term(4), leaderId: LEADER };
     const foreign = { ...first, transferId: first.transferId + 1_000, leaderTerm: term(4) };
-    world.peer.transfers.takeChunk(nodeId('n3'), foreign, world.peerView);
+    world.peer.transfers.takeChunk(LEADER, foreign, world.peerView);
     await world.clock.advance(10 * HEARTBEAT_MS);
     expect(world.peer.store.stagings.map(({ isDiscarded }) => isDiscarded)).toEqual([true, false]);
     expect(world.peer.store.overlaps).toBe(0);

@@ -13,19 +13,23 @@ export type SnapshotReceiverOptions = {
   readonly calls: DriverCalls;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly idleMs: number;
+  /** Another leader's transfer replaces the current one after its sender has been silent for so long. */
+  readonly takeoverMs: number;
   readonly observer: ReplicaObserver;
   /** Through which entry this node has the state already. */
   readonly appliedIndex: () => LogIndex;
 };
 
 /**
- * The snapshot on its way to this node: at most one. It is only as good as its sender's leadership, and the core has the
- * last word about that; here only what is certainly old is kept out.
+ * The snapshot on its way to this node: at most one. Only a leader can begin one, but it may finish it after its term.
+ * A later leader waits meanwhile.
  */
 export class SnapshotReceiver {
   private current: IncomingSnapshot | null = null;
   /** Transfers that are over, the oldest first: a late copy of a first chunk must not begin one again. */
   private readonly ended = new Set<string>();
+  /** The transfer that waits for the current one. */
+  private waitingKey: string | null = null;
   private lastReleased: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: SnapshotReceiverOptions) {}
@@ -38,9 +42,11 @@ export class SnapshotReceiver {
       this.answer(from, chunk, 'complete');
     } else if (isCurrent) current.take(chunk);
     else if (this.mustRefuse(from, chunk, view)) this.answer(from, chunk, 'refused');
-    // It may be wanted still if the one before it is not installed: its sender asks again.
-    else if (current?.isOffered === true) this.answer(from, chunk, 'receiving');
-    else this.begin(from, chunk);
+    else if (this.mustWait(from)) {
+      // Its sender asks again.
+      this.waitingKey = keyOf(from, chunk.transferId);
+      this.answer(from, chunk, 'receiving');
+    } else this.begin(from, chunk);
   }
 
   nextDeadlineMs(): number {
@@ -75,6 +81,13 @@ export class SnapshotReceiver {
     return this.current !== null && chunk.leaderTerm < this.current.leaderTerm;
   }
 
+  /** A closed connection proves nothing: that of a paused sender closes too. */
+  private mustWait(from: NodeId): boolean {
+    const { current } = this;
+    if (current === null) return false;
+    return current.isOffered || (current.from !== from && current.isProgressing(this.options.takeoverMs));
+  }
+
   private begin(from: NodeId, first: SnapshotChunk): void {
     const { checkpoints, calls, clock, idleMs } = this.options;
     if (this.current !== null) this.drop(this.current, 'superseded by another snapshot');
@@ -100,6 +113,8 @@ export class SnapshotReceiver {
       staging,
       onEnded: (end) => {
         transfer.consumed();
+        // The log probably suffices now. If it does not, that leader begins again with its latest checkpoint.
+        if (end === 'installed' && this.waitingKey !== null) this.ended.add(this.waitingKey);
         this.forget(transfer);
         this.observe(transfer, end === 'installed' ? 'completed' : 'failed');
         this.answer(transfer.from, transfer, end === 'lost' ? 'refused' : 'complete');

@@ -40,7 +40,8 @@ export class SnapshotSender {
   begin(request: SendRequest): void {
     const running = this.transfers.get(request.to);
     if (running !== undefined) {
-      if (running.leaderTerm === request.leaderTerm && running.meta.index >= request.snapshot.index) return;
+      // One from an earlier term goes on. If it turns out too old, the core asks again.
+      if (running.leaderTerm !== request.leaderTerm || running.meta.index >= request.snapshot.index) return;
       this.cancel(running);
     }
     this.waiting.set(request.to, request);
@@ -60,11 +61,15 @@ export class SnapshotSender {
     this.transfers.get(peer)?.resume();
   }
 
-  /** Transfers end with the leadership that began them. The core has forgotten them, so it is not told. */
+  /**
+   * A transfer that the peer has accepted outlives the leadership that began it, or one that takes longer than a term would never end.
+   * The others are dropped; the core has forgotten them, so it is not told.
+   */
   leaderChanged(view: LeaderView): void {
     const isOver = (leaderTerm: Term): boolean => view.role !== 'leader' || leaderTerm !== view.term;
     for (const [peer, { leaderTerm }] of this.waiting) if (isOver(leaderTerm)) this.waiting.delete(peer);
-    for (const transfer of this.transfers.values()) if (isOver(transfer.leaderTerm)) this.cancel(transfer);
+    for (const transfer of this.transfers.values())
+      if (isOver(transfer.leaderTerm) && !transfer.isAccepted) this.cancel(transfer);
   }
 
   nextDeadlineMs(): number {

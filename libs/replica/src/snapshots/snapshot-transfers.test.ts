@@ -123,10 +123,10 @@ describe('a snapshot on its way to a peer', () => {
     await expectClean(world);
   });
 
-  it('ends without a report when leadership ends', async () => {
+  it('ends without a report when leadership ends before the peer has accepted it', async () => {
     const world = worldWith(rowsOf(MANY_ROWS));
     world.begin();
-    await world.clock.until(() => world.chunks.length > 3);
+    await world.clock.until(() => world.chunks.length > 0);
     world.leader.transfers.leaderChanged({ role: 'follower', term: term(4), leaderId: null });
     await expectClean(world);
     expect(ended(world)).toEqual([]);

@@ -37,7 +37,8 @@ export class SnapshotTransfers {
     };
     const idleMs = SNAPSHOT_IDLE_ELECTION_TIMEOUTS * electionTimeoutMs;
     this.sender = shared === null ? null : new SnapshotSender({ ...shared, timing, incarnation });
-    this.receiver = shared === null ? null : new SnapshotReceiver({ ...shared, idleMs, appliedIndex });
+    this.receiver =
+      shared === null ? null : new SnapshotReceiver({ ...shared, idleMs, takeoverMs: timing.giveUpMs, appliedIndex });
   }
 
   /** The effect `sendSnapshot`. */
