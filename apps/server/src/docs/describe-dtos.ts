@@ -26,7 +26,7 @@ function schemaOf(
     const first: unknown = Array.isArray(constraints) ? constraints[0] : undefined;
     if (name === 'isBoolean') type = 'boolean';
     else if (name === 'isInt') type = 'integer';
-    else if (name === 'isString' || name === 'matches' || name === 'isIn') type = 'string';
+    else if (name === 'isString' || name === 'isLength' || name === 'matches' || name === 'isIn') type = 'string';
     if (name === 'min') limits['minimum'] = first;
     if (name === 'max') limits['maximum'] = first;
     if (name === 'maxLength') limits['maxLength'] = first;

@@ -17,9 +17,10 @@ const ANY_ROUTE: readonly ErrorCode[] = [
   'OVERLOADED',
 ];
 const PROTECTED_ROUTE: readonly ErrorCode[] = ['PERMISSION_DENIED', 'UPGRADE_REQUIRED', 'OUTCOME_UNKNOWN'];
-const ERROR_OF_HEADER: Readonly<Record<string, ErrorCode>> = {
+const ERROR_OF_PARAMETER: Readonly<Record<string, ErrorCode>> = {
   'if-match': 'REVISION_MISMATCH',
   'idempotency-key': 'IDEMPOTENCY_KEY_REUSED',
+  reveal: 'SECRET_UNAVAILABLE',
 };
 const ETAG = { ETag: { description: 'For If-Match and If-None-Match.', required: true, schema: { type: 'string' } } };
 const RETRY_AFTER = { 'Retry-After': { description: 'Seconds to wait.', schema: { type: 'integer' } } };
@@ -51,7 +52,7 @@ export function errorResponses({ id, errors = [], isPublic }: Operation, paramet
     ...ANY_ROUTE,
     ...errors,
     ...(isPublic ? [] : PROTECTED_ROUTE),
-    ...parameterNames.flatMap((name) => ERROR_OF_HEADER[name] ?? []),
+    ...parameterNames.flatMap((name) => ERROR_OF_PARAMETER[name] ?? []),
   ]);
   const content = { 'application/json': { schema: reference(ApiError, id) } };
   const responses: Responses = {

@@ -1,8 +1,11 @@
 import type { ServerResponse } from 'node:http';
 import { Controller, Get, Inject, Param, Res } from '@nestjs/common';
 import { wireError } from '@latchkey/node-service';
+import { Public } from '../auth/auth.guard.js';
 import { ApiDocs, type DocsFile } from './api-docs.js';
 
+/** Public, because it holds no data and a browser cannot send a token to open a page. */
+@Public()
 @Controller('docs')
 export class DocsController {
   constructor(@Inject(ApiDocs) private readonly docs: ApiDocs) {}

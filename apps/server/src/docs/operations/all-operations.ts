@@ -4,6 +4,7 @@ import { NAMESPACES, SETTINGS_GROUP } from './configuration.js';
 import { ELECTIONS, LEASES, LOCKS } from './coordination.js';
 import { KEYS } from './keys.js';
 import type { OperationGroup } from './operation.js';
+import { ACCESS, SECRETS } from './security.js';
 
 /** Kept apart from the controllers, where decorators would load Swagger at every start of a node. */
 export const OPERATION_GROUPS: readonly OperationGroup[] = [
@@ -15,5 +16,7 @@ export const OPERATION_GROUPS: readonly OperationGroup[] = [
   KEYS,
   BROWSE,
   CLUSTER,
+  ACCESS,
+  SECRETS,
   DOCUMENTATION,
 ];

@@ -101,7 +101,7 @@ export const BROWSE: OperationGroup = {
     'GET /v1/browse/setting': {
       id: 'browseSetting',
       summary: 'Summarize the latest version of a setting',
-      response: z.object({ setting: Setting.nullable() }),
+      response: z.object({ setting: z.object(Setting.shape).nullable() }),
     },
     'GET /v1/browse/changes': {
       id: 'browseChanges',

@@ -14,7 +14,8 @@ import {
 
 const key = z.string();
 const namespace = z.string();
-const CHANGE_ERRORS = ['LOCK_NOT_HELD', 'SCHEMA_VIOLATION', 'QUOTA_EXCEEDED'] as const;
+const secret = z.boolean().optional().describe('Stored encrypted, and masked unless it is revealed.');
+const CHANGE_ERRORS = ['SECRET_UNAVAILABLE', 'LOCK_NOT_HELD', 'SCHEMA_VIOLATION', 'QUOTA_EXCEEDED'] as const;
 const REVISION_ERRORS = ['COMPACTED', 'FUTURE_REVISION'] as const;
 
 named(
@@ -24,11 +25,11 @@ named(
 named(
   'SettingWrite',
   z
-    .object({ key, value: anyJson.optional(), delete: z.boolean().optional(), ifRevision: z.int().optional() })
+    .object({ key, value: anyJson.optional(), secret, delete: z.boolean().optional(), ifRevision: z.int().optional() })
     .describe('Has either a `value` or `delete: true`.'),
 );
 
-const SettingValue = z.object(JSON_VALUE_FIELDS);
+const SettingValue = z.object({ ...JSON_VALUE_FIELDS, secret });
 const SettingEntry = named(
   'SettingEntry',
   z.object({ key, ...SettingValue.shape, revision: z.int(), ...VERSION_FIELDS, updatedAt: timestamp }),
@@ -44,6 +45,7 @@ const SettingVersion = named(
     revision,
     version: z.int().optional(),
     updatedAt: timestamp.optional(),
+    revealError: z.string().optional().describe('Why this version of a secret could not be decrypted.'),
     author: z.string().optional(),
     comment: z.string().optional(),
   }),
@@ -56,6 +58,7 @@ const Difference = named(
     type: z.enum(['added', 'removed', 'changed']),
     before: anyJson.optional(),
     after: anyJson.optional(),
+    secret,
   }),
 );
 const Diff = named('Diff', z.object({ revision, changes: z.array(Difference) }));
@@ -166,7 +169,7 @@ export const NAMESPACES: OperationGroup = {
       id: 'setSchema',
       summary: 'Set or remove the JSON Schema of a prefix',
       response: Written,
-      errors: ['SCHEMA_VIOLATION', 'QUOTA_EXCEEDED'],
+      errors: ['SCHEMA_VIOLATION', 'SECRET_UNAVAILABLE', 'QUOTA_EXCEEDED'],
     },
     'GET /v1/config/{namespace}/-/schemas': {
       id: 'listSchemas',
