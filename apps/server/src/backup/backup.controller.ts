@@ -26,7 +26,7 @@ export class BackupController {
     @Res() response: ServerResponse,
   ): Promise<void> {
     // It only reads, but it costs as much as a write: no page of another site shall start one.
-    this.origins.checkWrite(request);
+    await this.origins.checkWrite(request);
     if (request.method === 'HEAD') {
       await this.access.authorize(principal, [{ permission: 'admin' }]);
       response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' }).end();

@@ -11,11 +11,11 @@ const OPEN_PATH = /^\/((healthz|readyz|v1\/auth|)\/?|(ui|docs)(\/[^?]*)?)(\?|$)/
 export class SameOriginGuard implements CanActivate {
   constructor(private readonly origins: OriginPolicy) {}
 
-  canActivate(context: ExecutionContext): boolean {
+  async canActivate(context: ExecutionContext): Promise<boolean> {
     if (context.getType() !== 'http') return true;
     const request: IncomingMessage = context.switchToHttp().getRequest();
-    if (!READING_METHODS.has(request.method ?? '')) this.origins.checkWrite(request);
-    else if (!OPEN_PATH.test(request.url ?? '')) this.origins.checkRead(request);
+    if (!READING_METHODS.has(request.method ?? '')) await this.origins.checkWrite(request);
+    else if (!OPEN_PATH.test(request.url ?? '')) await this.origins.checkRead(request);
     return true;
   }
 }

@@ -100,6 +100,17 @@ describe('a page served by the node', () => {
     for (const route of [READ, 'GET /v1/backup', 'GET /v1/kv?prefix=/ui'])
       expect(await browse(route, headers)).toMatchObject(REFUSED);
     expect(await browse(WRITE, { ...headers, origin: 'http://other.example' })).toMatchObject(REFUSED);
-    expect(await browse('GET /docs', headers)).toMatchObject({ status: 200 });
+    for (const route of ['GET /docs', 'GET /v1/auth'])
+      expect(await browse(route, headers)).toMatchObject({ status: 200 });
+  });
+
+  it('works under an unknown name with a valid token', async () => {
+    const { token } = JSON.parse((await browse('POST /v1/auth/enable', {})).body);
+    const page = { host: 'other.example', origin: 'http://other.example' };
+    for (const route of [READ, WRITE, 'GET /v1/backup']) {
+      expect(await browse(route, page)).toMatchObject(REFUSED);
+      expect(await browse(route, { ...page, authorization: 'Bearer wrong' })).toMatchObject({ status: 401 });
+      expect(await browse(route, { ...page, authorization: `Bearer ${token}` })).toMatchObject({ status: 200 });
+    }
   });
 });

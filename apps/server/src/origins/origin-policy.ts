@@ -3,7 +3,8 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { Inject, Injectable } from '@nestjs/common';
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
-import { NodeStatus, WireError } from '@latchkey/node-service';
+import { AccessControl, NodeStatus, WireError } from '@latchkey/node-service';
+import { credentialsOf } from '../auth/request-credentials.js';
 import { isBrowserUnderName } from '../gateway/handshake.js';
 import { ANY_ORIGIN } from '../settings/allowed-origins.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
@@ -26,6 +27,7 @@ export class OriginPolicy {
   constructor(
     @Inject(SETTINGS) private readonly settings: NodeSettings,
     @Inject(NodeStatus) private readonly status: NodeStatus,
+    @Inject(AccessControl) private readonly access: AccessControl,
   ) {
     const { allowedOrigins, clientHost, peerHost, peers } = settings;
     this.allowsAny = allowedOrigins.includes(ANY_ORIGIN);
@@ -48,18 +50,27 @@ export class OriginPolicy {
   }
 
   /** A read needs no check of `Origin`: without CORS headers, the browser withholds the response. @throws WireError */
-  checkRead(request: IncomingMessage): void {
-    if (this.isListed(request)) return;
-    this.enforce(this.hostRefusal(request) ?? embeddingRefusal(request));
+  async checkRead(request: IncomingMessage): Promise<void> {
+    const refusal = this.isListed(request) ? null : (this.hostRefusal(request) ?? embeddingRefusal(request));
+    if (refusal !== null) await this.requireToken(refusal, credentialsOf(request).token);
   }
 
   /** @throws WireError */
-  checkWrite(request: IncomingMessage): void {
-    this.enforce(this.originRefusal(request));
+  async checkWrite(request: IncomingMessage): Promise<void> {
+    const refusal = this.originRefusal(request);
+    if (refusal !== null) await this.requireToken(refusal, credentialsOf(request).token);
   }
 
-  private enforce(refusal: ErrorBody | null): void {
-    if (refusal !== null) throw new WireError(refusal);
+  /** A WebSocket has no preflight that would stop an unlisted origin, so a token admits only the node's own pages. @throws WireError */
+  async checkSocket(request: IncomingMessage, token: string | undefined): Promise<void> {
+    const refusal = this.originRefusal(request);
+    if (refusal !== null) await this.requireToken(refusal, isSameOrigin(request) ? token : undefined);
+  }
+
+  /** A page has a token only if it was given one, whereas the browser presents a client certificate for any page. */
+  private async requireToken(refusal: ErrorBody, token: string | undefined): Promise<void> {
+    if (token === undefined || !this.access.isEnabled) throw new WireError(refusal);
+    await this.access.authenticate({ token });
   }
 
   private originRefusal(request: IncomingMessage): ErrorBody | null {
