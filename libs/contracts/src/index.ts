@@ -108,6 +108,7 @@ export {
   ConfigPurgeBody,
   ConfigRetentionBody,
   ConfigSchemaBody,
+  GuardedChange,
   NamespaceRollbackBody,
 } from './http/config-change.dto.js';
 export type { LockHold, LockKindFields } from './lock-requests.js';

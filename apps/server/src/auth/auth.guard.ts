@@ -12,7 +12,7 @@ import { Reflector } from '@nestjs/core';
 import { ANONYMOUS, WireError, type Principal } from '@latchkey/node-service';
 import { ClientAdmission } from './client-admission.js';
 
-const EXEMPTION = 'latchkey:exemption';
+export const EXEMPTION = 'latchkey:exemption';
 const principals = new WeakMap<IncomingMessage, Principal>();
 
 /** The route needs no credentials. */

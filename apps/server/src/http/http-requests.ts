@@ -29,6 +29,9 @@ type Options = {
   readonly onWaiting?: (acquisition: Acquisition) => void;
 };
 
+/** Bounds the responses that clients have yet to read. */
+type Backlog = Pick<UnreadAnswers, 'maxUnreadBytes' | 'areTooMany' | 'gather'>;
+
 const ONLY_ID = 1;
 const VISIBLE_ASCII = /^[\x21-\x7e]+$/;
 
@@ -40,12 +43,12 @@ export class HttpRequests {
   constructor(
     @Inject(RequestExecutor) private readonly executor: RequestExecutor,
     @Inject(SETTINGS) private readonly settings: NodeSettings,
-    @Inject(UnreadAnswers) private readonly unread: UnreadAnswers,
+    @Inject(UnreadAnswers) private readonly unread: Backlog,
   ) {}
 
   /** The same requests on behalf of a caller. Without this they are anonymous, and refused once authentication is on. */
-  as(principal: Principal): HttpRequests {
-    const requests = new HttpRequests(this.executor, this.settings, this.unread);
+  as(principal: Principal, backlog: Backlog = this.unread): HttpRequests {
+    const requests = new HttpRequests(this.executor, this.settings, backlog);
     requests.principal = principal;
     return requests;
   }

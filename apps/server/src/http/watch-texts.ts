@@ -13,7 +13,7 @@ function kvEvent(event: WireEvent): Readonly<Record<string, unknown>> {
   return { type: 'put', revision, ...jsonRecord(event.record) };
 }
 
-function configEvent(event: WireEvent, prefix: string): Readonly<Record<string, unknown>> {
+export function configEvent(event: WireEvent, prefix: string): Readonly<Record<string, unknown>> {
   const revision = revisionOf(event);
   const previous = event.previous === null ? null : settingValue(event.previous).value;
   if (event.type === 'delete') return { type: 'delete', key: event.key.slice(prefix.length), previous, revision };

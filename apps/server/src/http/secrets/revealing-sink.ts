@@ -10,7 +10,7 @@ export class RevealingSink implements WatchSink {
 
   constructor(
     private readonly requests: Asker,
-    private readonly stream: EventStream,
+    private readonly stream: WatchSink & Pick<EventStream, 'endWith'>,
     private readonly onWritable: () => void,
   ) {}
 

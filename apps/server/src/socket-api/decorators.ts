@@ -1,0 +1,31 @@
+import {
+  applyDecorators,
+  createParamDecorator,
+  UseFilters,
+  UseGuards,
+  UseInterceptors,
+  type Type,
+} from '@nestjs/common';
+import { MessageBody, WebSocketGateway } from '@nestjs/websockets';
+import { validated } from '../http/validated.js';
+import { AcknowledgementInterceptor } from './acknowledgement.interceptor.js';
+import { IdentityLimitsGuard } from './identity-limits.guard.js';
+import { PayloadPipe } from './payload.pipe.js';
+import { SOCKET_API_PATH } from './socket-api.adapter.js';
+import { SocketErrorFilter } from './socket-error.filter.js';
+import { sessionOf } from './socket-session.js';
+
+/** A gateway of the JSON API. They share one server, whose options are in `SocketApiAdapter`. */
+export const JsonGateway = (): ClassDecorator =>
+  applyDecorators(
+    WebSocketGateway({ path: SOCKET_API_PATH }),
+    UseFilters(SocketErrorFilter),
+    UseGuards(IdentityLimitsGuard),
+    UseInterceptors(AcknowledgementInterceptor),
+  );
+
+/** The event's payload, validated against its DTO. */
+export const Payload = (dto: Type<object>): ParameterDecorator => MessageBody(new PayloadPipe(), validated(dto));
+
+/** The `SocketSession` of the client that sent the event. */
+export const Session = createParamDecorator((_data: unknown, context) => sessionOf(context));

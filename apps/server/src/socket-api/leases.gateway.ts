@@ -1,0 +1,36 @@
+import { SubscribeMessage } from '@nestjs/websockets';
+import { Unthrottled } from '../auth/auth.guard.js';
+import { JsonGateway, Payload, Session } from './decorators.js';
+import { GrantLeaseMessage, LeaseMessage, RevokeLeaseMessage } from './messages.dto.js';
+import type { SocketSession } from './socket-session.js';
+
+@JsonGateway()
+export class LeasesGateway {
+  @SubscribeMessage('lease:grant')
+  grant(
+    @Session() { requests }: SocketSession,
+    @Payload(GrantLeaseMessage) { ttlMs, id, idempotencyKey }: GrantLeaseMessage,
+  ): Promise<object> {
+    return requests.ask('leaseGrant', { ttlMs, id }, { idempotencyKey });
+  }
+
+  @SubscribeMessage('lease:keepalive')
+  @Unthrottled()
+  keepAlive(@Session() { requests }: SocketSession, @Payload(LeaseMessage) { id }: LeaseMessage): Promise<object> {
+    return requests.ask('leaseKeepAlive', { id });
+  }
+
+  @SubscribeMessage('lease:get')
+  get(@Session() { requests }: SocketSession, @Payload(LeaseMessage) { id }: LeaseMessage): Promise<object> {
+    return requests.ask('leaseInfo', { id });
+  }
+
+  @SubscribeMessage('lease:revoke')
+  @Unthrottled()
+  revoke(
+    @Session() { requests }: SocketSession,
+    @Payload(RevokeLeaseMessage) { id, idempotencyKey }: RevokeLeaseMessage,
+  ): Promise<object> {
+    return requests.ask('leaseRevoke', { id }, { idempotencyKey });
+  }
+}

@@ -1,0 +1,47 @@
+import type { Socket } from 'socket.io';
+
+/** The same thresholds as on the SDK's wire. Watches pause above the first, and reads are refused above the second. */
+const MAX_WATCH_BYTES = 1024 * 1024;
+const MAX_READ_BYTES = 16 * 1024 * 1024;
+/** Above this the client is disconnected. */
+const MAX_BYTES = 32 * 1024 * 1024;
+
+/**
+ * Measures what is queued for one client. Engine.IO flushes its queue only when the previous batch has been written (WebSocket) or
+ * the client has asked for more (polling), so the queue grows exactly when the client is slow.
+ */
+export class SendBacklog {
+  readonly maxUnreadBytes = MAX_READ_BYTES;
+  private queuedBytes = 0;
+  /** Read from the state in this turn, and perhaps not encoded yet. */
+  private gatheredBytes = 0;
+
+  constructor(connection: Socket['conn'], onWritable: () => void) {
+    connection.on('packetCreate', ({ data }: { readonly data?: unknown }) => {
+      if (this.queuedBytes > MAX_BYTES) connection.close(true);
+      if (typeof data === 'string') this.queuedBytes += Buffer.byteLength(data);
+    });
+    connection.on('flush', () => {
+      const wasWritable = this.isWritable;
+      this.queuedBytes = 0;
+      if (!wasWritable) onWritable();
+    });
+  }
+
+  get unsentBytes(): number {
+    return this.queuedBytes;
+  }
+
+  get isWritable(): boolean {
+    return this.queuedBytes < MAX_WATCH_BYTES;
+  }
+
+  get areTooMany(): boolean {
+    return this.queuedBytes + this.gatheredBytes > MAX_READ_BYTES;
+  }
+
+  gather(byteCount: number): void {
+    if (this.gatheredBytes === 0) setImmediate(() => (this.gatheredBytes = 0));
+    this.gatheredBytes += byteCount;
+  }
+}
