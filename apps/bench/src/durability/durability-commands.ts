@@ -11,6 +11,7 @@ import { runMeasurement } from './run-measurement.js';
 import { measureSizes, type SizesOptions } from './sizes.js';
 import { MINUTES_MIN } from './sustained-goals.js';
 import { measureSustained, type SustainedOptions } from './sustained.js';
+import { measurePausedRejoin, type PausedRejoinOptions } from './paused-rejoin.js';
 
 /** As commander names them. */
 type Shared = { readonly set: NodeSettings; readonly json?: string };
@@ -19,7 +20,7 @@ const SECONDS_PER_MINUTE = 60;
 
 /** What docs/durability.md reports. Each exits with 1 when something was lost, a goal was missed, or it failed. */
 export function durabilityCommands(): readonly Command[] {
-  return [roundsCommand(), sizesCommand(), catchUpCommand(), sustainedCommand()];
+  return [roundsCommand(), sizesCommand(), catchUpCommand(), pausedRejoinCommand(), sustainedCommand()];
 }
 
 function roundsCommand(): Command {
@@ -50,6 +51,20 @@ function catchUpCommand(): Command {
     .description('a follower comes back that has missed many writes')
     .option('--megabytes <count>', 'that it has missed', positiveInteger, 200)
     .addHelpText('after', '\nShort form: --megabytes 10 --set LATCHKEY_SNAPSHOT_ENTRIES=1000');
+}
+
+function pausedRejoinCommand(): Command {
+  const command = measuring('paused-rejoin', (options: PausedRejoinOptions, sheet) =>
+    measurePausedRejoin(options, sheet),
+  );
+  return command
+    .description('a wiped follower rejoins under load while the nodes are paused in turn')
+    .option('--keys <count>', 'of 256 B', positiveInteger, 1_000_000)
+    .addOption(new Option('--storage <kind>', 'of the nodes').choices(STORAGE_KINDS).default('postgres'))
+    .option('--pause-ms <count>', 'length of each pause', positiveInteger, 2_000)
+    .option('--run-ms <count>', 'time between pauses', positiveInteger, 2_000)
+    .option('--limit-seconds <count>', 'until the follower must be ready', positiveInteger, 360)
+    .addHelpText('after', '\nShort form: --keys 100000');
 }
 
 function sustainedCommand(): Command {
