@@ -121,7 +121,9 @@ export class AccessControl {
       if (this.isEnabled) await tokens.install();
     } catch (error) {
       const body = bodyOf(error);
-      return body.code === 'OUTCOME_UNKNOWN' ? BOOTSTRAPPING : body;
+      // These concern the installation of a configured token, not the caller's request.
+      const isOfInstall = body.code === 'OUTCOME_UNKNOWN' || body.code === 'UPGRADE_REQUIRED';
+      return isOfInstall ? errorBody('UNAVAILABLE', `authentication is not set up yet (${body.message})`) : body;
     }
     return this.denial(principal, needs);
   }
