@@ -21,4 +21,18 @@ describe('the simulated workload', () => {
     },
     TEST_TIMEOUT_MS,
   );
+
+  it(
+    'checks revocations under faults, with authentication on',
+    async () => {
+      let revocations = 0;
+      for (let seed = 1; seed <= MAX_SEEDS && revocations < 10; seed += 1) {
+        const result = await simulate({ seed, seconds: 10, profile: 'secure' });
+        if (result.violation !== null) expect.fail(reportOf(result));
+        revocations += result.checkedOperations.revocation ?? 0;
+      }
+      expect(revocations).toBeGreaterThanOrEqual(10);
+    },
+    TEST_TIMEOUT_MS,
+  );
 });

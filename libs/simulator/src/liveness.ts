@@ -47,6 +47,11 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
     return world.trace.note(world.nowMs, null, 'liveness excused');
   }
   if (!hasLeader) return late(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
+  // A bootstrap token waits for the cluster version, which is raised only while the leader reaches every member.
+  const awaitsMembers = ({ life }: SimulatedNode): boolean =>
+    (life?.service.node.clusterVersion.laggingMembers().length ?? 0) > 0;
+  if (world.plan.profile === 'secure' && !(await world.runUntil(deadlineMs, () => !leaders().some(awaitsMembers))))
+    return world.trace.note(world.nowMs, null, 'liveness excused');
   // Where links stay cut not every node reaches the leader, and clients are told to go to one that does. Nor are they told of nodes
   // that have been removed meanwhile: those that do not know it yet would keep them for half a second each.
   const serving = (): readonly SimulatedNode[] =>

@@ -4,6 +4,7 @@ import type { Life } from '../node/simulated-node.js';
 import type { HistoryRecorder } from './history-recorder.js';
 import type { ClientWorld } from './sdk-client.js';
 import { bytesOf } from './text-bytes.js';
+import { originIn } from '../world/node-settings.js';
 
 const MEAN_INTERVAL_MS = 1_500;
 const PUTS_MAX = 40;
@@ -34,7 +35,7 @@ export class Bursts {
     const value = this.history.nextValue();
     const { history } = this;
     const end = history.begin({ type: 'write', client: 'burst', key: KEY, value, invokedAtMs: world.nowMs });
-    life.replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands: [putOf(value)] })).then(
+    life.replica.propose(encodeCommandBatch({ origin: originIn(world.plan), commands: [putOf(value)] })).then(
       ({ outcomes }) => {
         const [outcome] = outcomes;
         if (!life.process.isAlive || outcome?.type !== 'put') return;

@@ -1,4 +1,5 @@
 import { nodeId } from '@latchkey/raft';
+import { ANONYMOUS } from '@latchkey/node-service';
 import { describe, expect, it } from 'vitest';
 import { planFor } from '../plan.js';
 import { World } from '../world/world.js';
@@ -18,6 +19,7 @@ async function connected(rates: Partial<ClientNetworkRates> = {}) {
   await world.runUntil(A_WHILE_MS);
   const network = new ClientNetwork({
     queue: world.queue,
+    principal: ANONYMOUS,
     random: new Random(SEED, 'client network'),
     nodes: world.nodes,
     rates: () => ({ loss: 0, late: 0, ...rates }),

@@ -1,5 +1,5 @@
 import { parseFrame, type NodeAnnouncement, type RequestFrame, type ResponseFrame } from '@latchkey/contracts';
-import type { ClientConnection, ClientLink, SharedMessage } from '@latchkey/node-service';
+import type { ClientConnection, ClientLink, Principal, SharedMessage } from '@latchkey/node-service';
 import type { Connection, ConnectionListener, Connector } from '@latchkey/sdk-core';
 import type { ConnectedClient, Life, SimulatedNode } from '../node/simulated-node.js';
 import type { EventQueue } from '../world/event-queue.js';
@@ -17,6 +17,7 @@ export type ClientNetworkWorld = {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly nodes: readonly SimulatedNode[];
+  readonly principal: Principal;
   readonly rates: () => ClientNetworkRates;
 };
 
@@ -130,7 +131,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
       if (this.isClosedByClient) return;
       this.life = life;
       this.toClient(() => this.ends.listener.opened());
-      this.server = life.service.connect(this);
+      this.server = life.service.connect(this, this.world.principal);
       life.clients.add(this);
       this.announce([node.id, life.service.node.leaderId]);
     });

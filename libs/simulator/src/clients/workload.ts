@@ -15,6 +15,7 @@ import { LockClient } from './lock-client.js';
 import { Prober } from './prober.js';
 import { SdkClient, type ClientWorld } from './sdk-client.js';
 import { Watcher } from './watcher.js';
+import { originIn, principalIn } from '../world/node-settings.js';
 
 /** How long a client's call may take. */
 const REQUEST_TIMEOUTS_MS = [1_000, 3_000, 10_000];
@@ -53,6 +54,7 @@ export class Workload implements ClientBeliefs {
       queue: world.queue,
       random: new Random(plan.seed, 'client network'),
       nodes: world.nodes,
+      principal: principalIn(plan),
       rates: () => (world.areFaultsOver ? CALM : rates),
     });
     this.context = { world, network, random: new Random(plan.seed, 'clients') };
@@ -171,7 +173,7 @@ export class Workload implements ClientBeliefs {
       if (target <= life.reader.compactRevision) continue;
       const commands = [{ type: 'compact', revision: revision(target) } as const];
       // Whether it works does not matter.
-      life.replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands })).catch(() => undefined);
+      life.replica.propose(encodeCommandBatch({ origin: originIn(world.plan), commands })).catch(() => undefined);
     }
   }
 }

@@ -6,6 +6,7 @@ import { repeatWrite, transact, useLease, watchKey } from './write-scenarios.js'
 import { raceSchema, rollBackConfig } from './config-scenarios.js';
 import { evictHolder, mixLockKinds } from './lock-kind-scenarios.js';
 import { keepSecret } from './secret-scenarios.js';
+import { revokeToken } from './auth-scenarios.js';
 
 /** Together they use every operation of the client wire (test/simulation/operations.test.ts). */
 const SCENARIOS: readonly Scenario[] = [
@@ -26,6 +27,8 @@ const SCENARIOS: readonly Scenario[] = [
   raceSchema,
   keepSecret,
 ];
+/** Every other one revokes a token. */
+const SECURE_SCENARIOS: readonly Scenario[] = SCENARIOS.flatMap((scenario) => [scenario, revokeToken]);
 
 const MEAN_THINK_MS = 200;
 
@@ -41,7 +44,7 @@ export class ScenarioClient {
   async run(isOver: () => boolean): Promise<void> {
     const { world, random } = this.context;
     for (;;) {
-      for (const scenario of random.shuffled(SCENARIOS)) {
+      for (const scenario of random.shuffled(world.plan.profile === 'secure' ? SECURE_SCENARIOS : SCENARIOS)) {
         await world.sleep(random.exponential(MEAN_THINK_MS));
         if (isOver()) return;
         await this.play(scenario);

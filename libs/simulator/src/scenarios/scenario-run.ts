@@ -10,7 +10,7 @@ import type { Response, WireClient } from './wire-client.js';
 export type Scenario = (run: ScenarioRun) => Promise<void>;
 
 /** Successful responses by operation; `idempotencyKey` counts those of requests sent with a key. */
-export type OperationCounts = Partial<Record<OperationName | 'idempotencyKey', number>>;
+export type OperationCounts = Partial<Record<OperationName | 'idempotencyKey' | 'revocation', number>>;
 
 export type ScenarioWorld = ClientWorld & { readonly state: CommittedState; readonly counts: OperationCounts };
 
@@ -76,13 +76,17 @@ export class ScenarioRun {
       if (this.isJustified(request, response.error)) throw new Interrupted();
       throw new WrongResult(`${op} failed with ${response.error.code}: ${response.error.message}`);
     }
-    this.counts[op] = (this.counts[op] ?? 0) + 1;
+    this.count(op);
     return response.result;
   }
 
   /** A lease that is not renewed: it cleans up after an interrupted scenario. */
   async lease(): Promise<string> {
     return (await this.call({ op: 'leaseGrant', ttlMs: this.world.plan.leaseTtlMs })).id;
+  }
+
+  count(checked: keyof OperationCounts): void {
+    this.counts[checked] = (this.counts[checked] ?? 0) + 1;
   }
 
   check(condition: boolean, otherwise: string): void {

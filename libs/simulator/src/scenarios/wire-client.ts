@@ -3,6 +3,8 @@ import type { Connection } from '@latchkey/sdk-core';
 import { ClientMachine } from '../clients/client-machine.js';
 import { endpointOf } from '../clients/client-network.js';
 import type { ClientWorld } from '../clients/sdk-client.js';
+import { principalIn } from '../world/node-settings.js';
+import type { Principal, RequestOrigin } from '@latchkey/node-service';
 
 export type Response<Result = ClientResult> = { readonly result: Result } | { readonly error: ErrorBody };
 
@@ -49,6 +51,11 @@ export class WireClient {
 
   /** Calls a random node's executor as the HTTP routes do: only they take an idempotency key. */
   sendWithKey(request: ClientRequest, idempotencyKey: string): Promise<Response> {
+    return this.sendAs(principalIn(this.context.world.plan), request, { type: 'idempotencyKey', idempotencyKey });
+  }
+
+  /** Calls a random node's executor for any caller. */
+  sendAs(principal: Principal, request: ClientRequest, origin: RequestOrigin = { type: 'none' }): Promise<Response> {
     const { world, random } = this.context;
     const node = random.pick(world.nodes);
     const { life } = node;
@@ -56,14 +63,12 @@ export class WireClient {
     return this.withTimeout((respond) => {
       const succeed = (_id: number, result: ClientResult): void =>
         life.process.run(() => {
-          node.responded(idempotencyKey);
+          node.responded(origin.type === 'idempotencyKey' ? origin.idempotencyKey : request.op);
           respond({ result });
         });
       const fail = (_id: number, error: ErrorBody): void => life.process.run(() => respond({ error }));
       const sink = { succeed, fail, waits: (): void => undefined };
-      life.process.run(() =>
-        life.service.executor.execute([{ id: 1, request }], { type: 'idempotencyKey', idempotencyKey }, sink),
-      );
+      life.process.run(() => life.service.executor.execute([{ id: 1, request }], origin, sink, principal));
     });
   }
 

@@ -1,8 +1,9 @@
-import type { NodeOptions } from '@latchkey/node-service';
+import { ANONYMOUS, principalOf, type NodeOptions, type Principal } from '@latchkey/node-service';
 import type { NodeId, RaftConfig } from '@latchkey/raft';
 import type { ReplicaOptions } from '@latchkey/replica';
 import { nodesBeginAnew, type SimulationPlan } from '../plan.js';
 import { Random } from './random.js';
+import type { CommandOrigin } from '@latchkey/state-machine';
 
 export type NodeSettings = {
   readonly raft: Omit<RaftConfig, 'nodeId' | 'seed' | 'hurriedRetryMs'>;
@@ -14,7 +15,19 @@ export type NodeSettings = {
   readonly checkpointEveryEntries: number;
   /** Whether nodes check the identity of each other's stores. */
   readonly knowsStores: boolean;
+  readonly bootstrapToken: string;
 };
+
+const BOOTSTRAP_TOKEN = 'the-bootstrap-token-of-a-simulation';
+export const WORKLOAD_PRINCIPAL: Principal = principalOf({ token: BOOTSTRAP_TOKEN });
+
+/** Who the clients of a run are, unless a scenario issues its own token. */
+export const principalIn = ({ profile }: SimulationPlan): Principal =>
+  profile === 'secure' ? WORKLOAD_PRINCIPAL : ANONYMOUS;
+
+/** For commands that are proposed directly to a replica. */
+export const originIn = ({ profile }: SimulationPlan): CommandOrigin =>
+  profile === 'secure' ? { type: 'none', ...WORKLOAD_PRINCIPAL } : { type: 'none' };
 
 const USUAL = {
   maxInFlightAppends: 256,
@@ -47,6 +60,7 @@ export function nodeSettings(plan: SimulationPlan, ids: readonly NodeId[]): Node
       diskStallTimeoutMs: 2 * plan.electionTimeoutMs,
       ...limits,
     },
+    bootstrapToken: plan.profile === 'secure' ? BOOTSTRAP_TOKEN : '',
     knowsStores: nodesBeginAnew(plan),
     checkpointEveryEntries: plan.checkpoints.everyEntries,
     limits: {
