@@ -62,7 +62,10 @@ export class ElectionView<Value> {
 
   #put(record: WireRecord): void {
     // `elections/a/` also covers the keys of an election named `a/b`.
-    if (!record.key.slice(this.prefix.length).includes('/')) this.#records.set(record.key, record);
+    // As on the node, only a key that is attached to the lease it names is a candidate.
+    const named = record.key.slice(this.prefix.length);
+    if (named === record.lease || named === record.lease?.replace(/^0+/, '')) this.#records.set(record.key, record);
+    else this.#records.delete(record.key);
   }
 }
 
