@@ -39,7 +39,12 @@ export class TestClient {
     });
   }
 
-  static open(url: string, auth: object = { protocolVersion: PROTOCOL_VERSION }, origin?: string): Promise<TestClient> {
+  static open(
+    url: string,
+    auth: object = { protocolVersion: PROTOCOL_VERSION },
+    origin?: string,
+    headers: Readonly<Record<string, string>> = {},
+  ): Promise<TestClient> {
     const socket = io(url, {
       path: CLIENT_SOCKET_PATH,
       parser,
@@ -47,7 +52,7 @@ export class TestClient {
       auth,
       reconnection: false,
       forceNew: true,
-      ...(origin === undefined ? {} : { extraHeaders: { origin } }),
+      extraHeaders: { ...headers, ...(origin === undefined ? {} : { origin }) },
     });
     const client = new TestClient(socket);
     return new Promise((resolve, reject) => {
