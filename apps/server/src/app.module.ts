@@ -10,6 +10,7 @@ import { GatewayModule } from './gateway/gateway.module.js';
 import { HttpModule } from './http/http.module.js';
 import { OriginsModule } from './origins/origins.module.js';
 import type { NodeSettings } from './settings/settings.js';
+import { SocketApiModule } from './socket-api/socket-api.module.js';
 
 @Module({})
 export class AppModule {
@@ -24,6 +25,7 @@ export class AppModule {
         OriginsModule,
         AuthModule,
         GatewayModule,
+        SocketApiModule,
         BackupModule,
         HttpModule,
         DocsModule,

@@ -12,7 +12,6 @@ import { RequestsModule } from './requests.module.js';
 import { StatusController } from './status.controller.js';
 import { WatchController } from './watch.controller.js';
 import { ElectionsController } from './elections.controller.js';
-import { WaitingAcquires } from './waiting-acquires.js';
 import { LeaderStreams } from './leader-streams.js';
 import { SecretsController } from './secrets/secrets.controller.js';
 
@@ -33,6 +32,6 @@ import { SecretsController } from './secrets/secrets.controller.js';
     LocksController,
     ElectionsController,
   ],
-  providers: [LeaderStreams, WaitingAcquires],
+  providers: [LeaderStreams],
 })
 export class HttpModule {}

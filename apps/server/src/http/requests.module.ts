@@ -6,11 +6,13 @@ import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { HttpRequests } from './http-requests.js';
 import { OpenStreams } from './open-streams.js';
 import { UnreadAnswers } from './unread-answers.js';
+import { WaitingAcquires } from './waiting-acquires.js';
 
 /** What the HTTP API and the Socket.IO API share. */
 @Module({
   providers: [
     HttpRequests,
+    WaitingAcquires,
     { provide: UnreadAnswers, useFactory: () => new UnreadAnswers() },
     {
       provide: OpenStreams,
@@ -19,6 +21,6 @@ import { UnreadAnswers } from './unread-answers.js';
         new OpenStreams({ node, clock, maxStreams: settings.maxEventStreams }),
     },
   ],
-  exports: [HttpRequests, OpenStreams],
+  exports: [HttpRequests, OpenStreams, WaitingAcquires],
 })
 export class RequestsModule {}

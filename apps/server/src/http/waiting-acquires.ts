@@ -4,7 +4,7 @@ import type { AcquireResult } from '@latchkey/contracts';
 import { wireError, type Acquisition, type Principal } from '@latchkey/node-service';
 import { HttpRequests } from './http-requests.js';
 
-/** HTTP requests that wait for a lock or for leadership. A client that disconnects leaves the queue. */
+/** HTTP and Socket.IO API requests that wait for a lock or for leadership. A client that disconnects leaves the queue. */
 @Injectable()
 export class WaitingAcquires {
   private readonly waiting = new Set<Acquisition>();
@@ -39,9 +39,18 @@ export class WaitingAcquires {
     for (const acquisition of this.waiting) acquisition.cancel('UNAVAILABLE');
   }
 
-  private waitFor(acquisition: Acquisition, response: ServerResponse): void {
+  /** Has `endWaits` cancel this wait, until it is deleted. */
+  add(acquisition: Acquisition): void {
     this.waiting.add(acquisition);
     if (this.isStopping) acquisition.cancel('UNAVAILABLE');
+  }
+
+  delete(acquisition: Acquisition): void {
+    this.waiting.delete(acquisition);
+  }
+
+  private waitFor(acquisition: Acquisition, response: ServerResponse): void {
+    this.add(acquisition);
     response.once('close', () => {
       this.waiting.delete(acquisition);
       acquisition.cancel();

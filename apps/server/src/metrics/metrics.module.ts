@@ -2,22 +2,25 @@ import { Module } from '@nestjs/common';
 import { ClusterNode, NodeEvents, NodeStatus, Waiters, WatchHub } from '@latchkey/node-service';
 import { ClientGateway } from '../gateway/client.gateway.js';
 import { GatewayModule } from '../gateway/gateway.module.js';
+import { ConnectionGateway } from '../socket-api/connection.gateway.js';
+import { SocketApiModule } from '../socket-api/socket-api.module.js';
 import { Metrics } from './metrics.js';
 
 @Module({
-  imports: [GatewayModule],
+  imports: [GatewayModule, SocketApiModule],
   providers: [
     {
       provide: Metrics,
-      inject: [ClusterNode, NodeEvents, NodeStatus, WatchHub, Waiters, ClientGateway],
+      inject: [ClusterNode, NodeEvents, NodeStatus, WatchHub, Waiters, ClientGateway, ConnectionGateway],
       useFactory: (
-        ...[node, events, status, hub, waiters, gateway]: [
+        ...[node, events, status, hub, waiters, gateway, socketApi]: [
           ClusterNode,
           NodeEvents,
           NodeStatus,
           WatchHub,
           Waiters,
           ClientGateway,
+          ConnectionGateway,
         ]
       ): Metrics => {
         const metrics = new Metrics(() => {
@@ -32,8 +35,8 @@ import { Metrics } from './metrics.js';
             leases: [...reader.leases()].length,
             watches: hub.size,
             lockWaiters: waiters.size,
-            clientConnections: gateway.connectionCount,
-            clientUnsentBytes: gateway.unsentBytes,
+            clientConnections: gateway.connectionCount + socketApi.connectionCount,
+            clientUnsentBytes: gateway.unsentBytes + socketApi.unsentBytes,
             verifiedPages: node.scrubber?.verifiedPages ?? 0,
             verifiedPasses: node.scrubber?.verifiedPasses ?? 0,
             damagedPasses: node.scrubber?.damagedPasses ?? 0,

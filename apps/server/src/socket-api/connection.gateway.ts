@@ -9,6 +9,7 @@ import type { Server } from 'socket.io';
 import { errorBody } from '@latchkey/contracts';
 import { Unthrottled } from '../auth/auth.guard.js';
 import { JsonGateway, Payload, Session } from './decorators.js';
+import { EngineGate } from './engine-gate.js';
 import { CancelWatchMessage } from './messages.dto.js';
 import { SocketAdmission } from './socket-admission.js';
 import { sendError, SocketErrorFilter } from './socket-error.filter.js';
@@ -20,9 +21,9 @@ const MAX_SHOWN_CHARACTERS = 64;
 @JsonGateway()
 export class ConnectionGateway implements OnGatewayInit, OnGatewayConnection, OnGatewayDisconnect {
   private readonly sessions = new Set<SocketSession>();
-  private isStopping = false;
 
   constructor(
+    @Inject(EngineGate) private readonly gate: EngineGate,
     @Inject(SocketAdmission) private readonly admission: SocketAdmission,
     @Inject(SocketErrorFilter) private readonly errors: SocketErrorFilter,
   ) {}
@@ -36,13 +37,13 @@ export class ConnectionGateway implements OnGatewayInit, OnGatewayConnection, On
   }
 
   afterInit(server: Server): void {
+    this.gate.attach(server);
     this.admission.attach(server);
     server.use((socket, next) => void this.shakeHands(socket, next));
   }
 
   handleConnection(socket: ApiSocket): void {
     this.sessions.add(socket.data.session);
-    if (this.isStopping) socket.data.session.end();
     // Nest ignores an unknown event, and its sender would wait for the acknowledgement for ever.
     socket.onAny((name: string | number, ...args: unknown[]) => {
       const event = String(name).slice(0, MAX_SHOWN_CHARACTERS);
@@ -66,12 +67,6 @@ export class ConnectionGateway implements OnGatewayInit, OnGatewayConnection, On
     const watch = watches.get(watchId);
     watch?.close();
     return { cancelled: watch !== undefined };
-  }
-
-  /** Call while the node still reaches the log, so that waiting clients leave their queues. */
-  endSessions(): void {
-    this.isStopping = true;
-    for (const session of this.sessions) session.end();
   }
 
   private async shakeHands(socket: ApiSocket, next: (error?: Error) => void): Promise<void> {

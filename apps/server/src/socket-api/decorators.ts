@@ -11,14 +11,14 @@ import { validated } from '../http/validated.js';
 import { AcknowledgementInterceptor } from './acknowledgement.interceptor.js';
 import { IdentityLimitsGuard } from './identity-limits.guard.js';
 import { PayloadPipe } from './payload.pipe.js';
-import { SOCKET_API_PATH } from './socket-api.adapter.js';
+import { SERVER_OPTIONS } from './server-options.js';
 import { SocketErrorFilter } from './socket-error.filter.js';
 import { sessionOf } from './socket-session.js';
 
-/** A gateway of the JSON API. They share one server, whose options are in `SocketApiAdapter`. */
+/** A gateway of the JSON API, with its limits and acknowledgements. */
 export const JsonGateway = (): ClassDecorator =>
   applyDecorators(
-    WebSocketGateway({ path: SOCKET_API_PATH }),
+    WebSocketGateway(SERVER_OPTIONS),
     UseFilters(SocketErrorFilter),
     UseGuards(IdentityLimitsGuard),
     UseInterceptors(AcknowledgementInterceptor),

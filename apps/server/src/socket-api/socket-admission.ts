@@ -6,13 +6,12 @@ import { ClientAdmission } from '../auth/client-admission.js';
 import { NODE_SERVICE } from '../cluster/tokens.js';
 import { HttpRequests } from '../http/http-requests.js';
 import { ConnectionLimit } from '../http/limits/connection-limit.js';
+import { WaitingAcquires } from '../http/waiting-acquires.js';
 import { OriginPolicy } from '../origins/origin-policy.js';
+import { queryOf } from './engine-gate.js';
 import { EngineSession } from './engine-session.js';
 import { SendBacklog } from './send-backlog.js';
 import { SocketSession } from './socket-session.js';
-
-/** A polling client that reads nothing for this long is cut off, as on the HTTP routes. */
-const MAX_SILENCE_MS = 30_000;
 
 /** Checks a handshake's origin and credentials, and the limits on connections. */
 @Injectable()
@@ -26,9 +25,9 @@ export class SocketAdmission {
     @Inject(ConnectionLimit) private readonly limit: ConnectionLimit,
     @Inject(OriginPolicy) private readonly origins: OriginPolicy,
     @Inject(HttpRequests) private readonly requests: HttpRequests,
+    @Inject(WaitingAcquires) private readonly waits: WaitingAcquires,
   ) {}
 
-  /** Engine.IO takes its requests before Express, so no HTTP middleware sees them. */
   attach({ engine }: Server): void {
     engine.on('connection', (connection: Socket['conn']) => {
       const { sid } = connection.transport;
@@ -39,10 +38,7 @@ export class SocketAdmission {
       connection.once('close', () => this.sessions.delete(sid));
     });
     engine.use((request: IncomingMessage, response: unknown, next: () => void) => {
-      const isPolling = response instanceof ServerResponse;
-      if (isPolling) response.setTimeout(MAX_SILENCE_MS, () => response.destroy());
-      const sid = new URL(request.url ?? '', 'http://localhost').searchParams.get('sid');
-      this.sessions.get(sid)?.follow(request, !isPolling);
+      this.sessions.get(queryOf(request).get('sid'))?.follow(request, !(response instanceof ServerResponse));
       next();
     });
   }
@@ -59,6 +55,6 @@ export class SocketAdmission {
     const principal = await this.service.access.authenticate({ ...session.credentials, token });
     session.identify(principal);
     const backlog = new SendBacklog(socket.conn, () => this.service.watchHub.writable());
-    return new SocketSession(socket, this.requests.as(principal, backlog), backlog, session.slot);
+    return new SocketSession(socket, this.requests.as(principal, backlog), backlog, session.slot, this.waits);
   }
 }

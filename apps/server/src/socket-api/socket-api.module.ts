@@ -4,6 +4,7 @@ import { ConnectionLimitModule } from '../http/limits/connection-limit.module.js
 import { ConfigGateway } from './config.gateway.js';
 import { ConnectionGateway } from './connection.gateway.js';
 import { ElectionsGateway } from './elections.gateway.js';
+import { EngineGate } from './engine-gate.js';
 import { LeasesGateway } from './leases.gateway.js';
 import { LocksGateway } from './locks.gateway.js';
 import { SocketAdmission } from './socket-admission.js';
@@ -21,6 +22,7 @@ import { SocketWatches } from './watches/socket-watches.js';
     LeasesGateway,
     LocksGateway,
     ElectionsGateway,
+    EngineGate,
     SocketAdmission,
     SocketErrorFilter,
     SocketWatches,

@@ -3,6 +3,7 @@ import type { DefaultEventsMap, Socket } from 'socket.io';
 import { MAX_PENDING_REQUESTS_PER_CONNECTION as MAX_PENDING, type AcquireResult } from '@latchkey/contracts';
 import { wireError, type Acquisition, type ConnectionSlot } from '@latchkey/node-service';
 import type { HttpRequests } from '../http/http-requests.js';
+import type { WaitingAcquires } from '../http/waiting-acquires.js';
 import type { SendBacklog } from './send-backlog.js';
 import type { SocketWatch } from './watches/socket-watch.js';
 
@@ -24,6 +25,7 @@ export class SocketSession {
     readonly requests: HttpRequests,
     readonly backlog: SendBacklog,
     readonly slot: ConnectionSlot,
+    private readonly nodeWaits: WaitingAcquires,
   ) {}
 
   /** Acquires have a limit of their own, so that a client with many waits can still release. @throws WireError */
@@ -46,7 +48,8 @@ export class SocketSession {
     const onWaiting = (acquisition: Acquisition): void => {
       own = acquisition;
       this.waiting.add(acquisition);
-      if (this.hasEnded) acquisition.cancel('UNAVAILABLE');
+      this.nodeWaits.add(acquisition);
+      if (this.hasEnded) acquisition.cancel();
     };
     this.acquireCount += 1;
     try {
@@ -57,7 +60,10 @@ export class SocketSession {
       );
     } finally {
       this.acquireCount -= 1;
-      if (own !== undefined) this.waiting.delete(own);
+      if (own !== undefined) {
+        this.waiting.delete(own);
+        this.nodeWaits.delete(own);
+      }
     }
   }
 
@@ -66,10 +72,10 @@ export class SocketSession {
     if (this.hasEnded) throw wireError('UNAVAILABLE', 'the connection is closing; request not executed');
   }
 
-  /** The client has disconnected, or the node is stopping. */
+  /** The client has disconnected. */
   end(): void {
     this.hasEnded = true;
-    for (const acquisition of this.waiting) acquisition.cancel('UNAVAILABLE');
+    for (const acquisition of this.waiting) acquisition.cancel();
     for (const watch of this.watches.values()) watch.close();
   }
 }

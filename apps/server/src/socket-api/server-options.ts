@@ -1,0 +1,18 @@
+import type { GatewayMetadata } from '@nestjs/websockets';
+import { Encoder } from 'socket.io-parser';
+import { MAX_BODY_BYTES } from '../http/checked-body.js';
+import { CheckingDecoder } from './checking-decoder.js';
+
+/** Of the one server that the JSON gateways share. */
+export const SERVER_OPTIONS: GatewayMetadata = {
+  path: '/socket.io',
+  parser: { Encoder, Decoder: CheckingDecoder },
+  serveClient: false,
+  httpCompression: false,
+  // The server of the SDK's wire already closes upgrades to unknown paths.
+  destroyUpgrade: false,
+  maxHttpBufferSize: MAX_BODY_BYTES,
+  connectTimeout: 10_000,
+  pingInterval: 10_000,
+  pingTimeout: 10_000,
+};
