@@ -138,7 +138,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     watchHub,
     waiters: acquisitions.waiters,
     administration: attachAdministration(core, status),
-    browse: new Browse({ node, events, clock, locks: acquisitions.view }),
+    browse: new Browse({ node, access, events, clock, locks: acquisitions.view }),
     access,
     slots: new ConnectionSlots(access, clock, identityLimits),
     auth: new AuthAdministration(access, reader, random),

@@ -1,8 +1,10 @@
 import { Controller, Get, Inject, Query } from '@nestjs/common';
 import { BrowseQuery, BrowseQueueQuery, BrowseSettingQuery, BrowseSettingsQuery } from '@latchkey/contracts';
+import type { Principal } from '@latchkey/node-service';
 import type { NodeService, PageRequest } from '@latchkey/node-service';
 import { NODE_SERVICE } from '../cluster/tokens.js';
 import { validated } from '../http/validated.js';
+import { Caller } from '../auth/auth.guard.js';
 
 const pageRequest = ({ search = '', offset = '0', limit = '50' }: BrowseQuery): PageRequest => ({
   search,
@@ -16,42 +18,51 @@ export class BrowseController {
   constructor(@Inject(NODE_SERVICE) private readonly service: NodeService) {}
 
   @Get('locks')
-  locks(@Query(validated(BrowseQuery)) query: BrowseQuery): Promise<object> {
-    return this.service.browse.queues('locks', pageRequest(query));
+  locks(@Query(validated(BrowseQuery)) query: BrowseQuery, @Caller() principal: Principal): Promise<object> {
+    return this.service.browse.queues('locks', pageRequest(query), principal);
   }
 
   @Get('elections')
-  elections(@Query(validated(BrowseQuery)) query: BrowseQuery): Promise<object> {
-    return this.service.browse.queues('elections', pageRequest(query));
+  elections(@Query(validated(BrowseQuery)) query: BrowseQuery, @Caller() principal: Principal): Promise<object> {
+    return this.service.browse.queues('elections', pageRequest(query), principal);
   }
 
   @Get('queue')
-  queue(@Query(validated(BrowseQueueQuery)) { space, name }: BrowseQueueQuery): Promise<object> {
-    return this.service.browse.queue(space, name);
+  queue(
+    @Query(validated(BrowseQueueQuery)) { space, name }: BrowseQueueQuery,
+    @Caller() principal: Principal,
+  ): Promise<object> {
+    return this.service.browse.queue(space, name, principal);
   }
 
   @Get('settings')
-  settings(@Query(validated(BrowseSettingsQuery)) query: BrowseSettingsQuery): Promise<object> {
-    return this.service.browse.settingTree(query.folder ?? '', pageRequest(query));
+  settings(
+    @Query(validated(BrowseSettingsQuery)) query: BrowseSettingsQuery,
+    @Caller() principal: Principal,
+  ): Promise<object> {
+    return this.service.browse.settingTree(query.folder ?? '', pageRequest(query), principal);
   }
 
   @Get('setting')
-  async setting(@Query(validated(BrowseSettingQuery)) { path }: BrowseSettingQuery): Promise<object> {
-    return { setting: await this.service.browse.setting(path) };
+  async setting(
+    @Query(validated(BrowseSettingQuery)) { path }: BrowseSettingQuery,
+    @Caller() principal: Principal,
+  ): Promise<object> {
+    return { setting: await this.service.browse.setting(path, principal) };
   }
 
   @Get('changes')
-  changes(@Query(validated(BrowseQuery)) query: BrowseQuery): Promise<object> {
-    return this.service.browse.changes(pageRequest(query));
+  changes(@Query(validated(BrowseQuery)) query: BrowseQuery, @Caller() principal: Principal): Promise<object> {
+    return this.service.browse.changes(pageRequest(query), principal);
   }
 
   @Get('sessions')
-  sessions(@Query(validated(BrowseQuery)) query: BrowseQuery): Promise<object> {
-    return this.service.browse.sessions(pageRequest(query));
+  sessions(@Query(validated(BrowseQuery)) query: BrowseQuery, @Caller() principal: Principal): Promise<object> {
+    return this.service.browse.sessions(pageRequest(query), principal);
   }
 
   @Get('activity')
-  activity(): Promise<object> {
-    return this.service.browse.activity();
+  activity(@Caller() principal: Principal): Promise<object> {
+    return this.service.browse.activity(principal);
   }
 }

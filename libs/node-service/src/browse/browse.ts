@@ -10,7 +10,7 @@ import {
   type WireQueueSpace,
 } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
-import { CURRENT_BEHAVIOUR, key as toKey } from '@latchkey/state-machine';
+import { CURRENT_BEHAVIOUR, key as toKey, queueNeed, singleKey, type Need } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import type { LockView } from '../locks/lock-view.js';
@@ -22,6 +22,9 @@ import type { PageRequest } from './listing.js';
 import { describeQueue, listQueues, type QueueContext } from './queue-listing.js';
 import { listSessions } from './session-listing.js';
 import { describeSetting, listChanges, listSettingTree, SETTINGS_ROOT } from './setting-listing.js';
+import type { AccessControl } from '../auth/access-control.js';
+import type { Principal } from '../auth/principal.js';
+import { viewerOf } from './viewer.js';
 
 /** Each may hold a list of all names. */
 const MAX_RUNNING_LISTINGS = 32;
@@ -31,6 +34,7 @@ type BrowseParts = {
   readonly events: NodeEvents;
   readonly clock: Clock;
   readonly locks: LockView;
+  readonly access: AccessControl;
 };
 
 /**
@@ -56,19 +60,21 @@ export class Browse {
     node.serveAsLeader('activity', async () => Buffer.from(JSON.stringify(this.ownActivity())));
   }
 
-  queues(space: WireQueueSpace, page: PageRequest): Promise<BrowsePage<QueueSummary>> {
-    return this.run((context) => listQueues(context, space, page));
+  queues(space: WireQueueSpace, page: PageRequest, principal: Principal): Promise<BrowsePage<QueueSummary>> {
+    return this.run(principal, [], (context) => listQueues(context, space, page));
   }
 
-  queue(space: WireQueueSpace, name: string): Promise<QueueDetail> {
-    return this.run((context) => describeQueue(context, space, name));
+  queue(space: WireQueueSpace, name: string, principal: Principal): Promise<QueueDetail> {
+    return this.run(principal, [queueNeed('read', space, bytesOfText(name))], (context) =>
+      describeQueue(context, space, name),
+    );
   }
 
-  settingTree(folder: string, page: PageRequest): Promise<BrowsePage<SettingTreeEntry>> {
-    return this.run((context) => listSettingTree(context, folder, page));
+  settingTree(folder: string, page: PageRequest, principal: Principal): Promise<BrowsePage<SettingTreeEntry>> {
+    return this.run(principal, [], (context) => listSettingTree(context, folder, page));
   }
 
-  async setting(path: string): Promise<SettingSummary | null> {
+  async setting(path: string, principal: Principal): Promise<SettingSummary | null> {
     const key = SETTINGS_ROOT + bytesOfText(path);
     if (key.length > MAX_KEY_BYTES)
       throw wireError(
@@ -76,19 +82,22 @@ export class Browse {
         `path: must not be longer than ${MAX_KEY_BYTES - SETTINGS_ROOT.length} bytes`,
         { field: 'path' },
       );
-    return this.run((context) => describeSetting(context, toKey(key)));
+    return this.run(principal, [{ permission: 'read', range: singleKey(toKey(key)) }], (context) =>
+      describeSetting(context, toKey(key)),
+    );
   }
 
-  changes(page: PageRequest): Promise<BrowsePage<SettingSummary>> {
-    return this.run((context) => listChanges(context, page));
+  changes(page: PageRequest, principal: Principal): Promise<BrowsePage<SettingSummary>> {
+    return this.run(principal, [], (context) => listChanges(context, page));
   }
 
-  sessions(page: PageRequest): Promise<BrowsePage<SessionSummary>> {
-    return this.run((context) => listSessions(context, page));
+  sessions(page: PageRequest, principal: Principal): Promise<BrowsePage<SessionSummary>> {
+    return this.run(principal, [], (context) => listSessions(context, page));
   }
 
-  async activity(): Promise<ActivityResult> {
-    const { node } = this.parts;
+  async activity(principal: Principal): Promise<ActivityResult> {
+    const { node, access } = this.parts;
+    await access.authorize(principal, []);
     // A leader of an older release does not know the request.
     if (node.replica.status().leaderId === null || node.clusterVersion.current < CURRENT_BEHAVIOUR)
       return this.ownActivity();
@@ -104,15 +113,20 @@ export class Browse {
     return { nodeId: this.parts.node.replica.status().nodeId, samples: this.activityLog.samples() };
   }
 
-  private async run<Result>(list: (context: QueueContext) => Result | Promise<Result>): Promise<Result> {
-    const { node, clock, locks } = this.parts;
+  private async run<Result>(
+    principal: Principal,
+    needs: readonly Need[],
+    list: (context: QueueContext) => Result | Promise<Result>,
+  ): Promise<Result> {
+    const { node, clock, locks, access } = this.parts;
+    await access.authorize(principal, needs);
     const { reader } = node.state;
     if (reader.lastApplied === 0) throw wireError('UNAVAILABLE', 'this node has not loaded its state yet');
     if (this.runningCount >= MAX_RUNNING_LISTINGS)
       throw wireError('OVERLOADED', `this node runs its limit of ${MAX_RUNNING_LISTINGS} listings; retry later`);
     this.runningCount += 1;
     try {
-      const viewer = { mayKey: () => true, mayQueue: () => true, maySeeLease: () => true, identityOf: () => null };
+      const viewer = viewerOf(access.guard(principal, []), reader);
       return await list({ reader, clock, locks, terms: this.terms, viewer });
     } finally {
       this.runningCount -= 1;
