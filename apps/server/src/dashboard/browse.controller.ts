@@ -1,7 +1,6 @@
 import { Controller, Get, Inject, Query } from '@nestjs/common';
 import { BrowseQuery, BrowseQueueQuery, BrowseSettingQuery, BrowseSettingsQuery } from '@latchkey/contracts';
-import type { Principal } from '@latchkey/node-service';
-import type { NodeService, PageRequest } from '@latchkey/node-service';
+import type { NodeService, PageRequest, Principal } from '@latchkey/node-service';
 import { NODE_SERVICE } from '../cluster/tokens.js';
 import { validated } from '../http/validated.js';
 import { Caller } from '../auth/auth.guard.js';

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Controller, Get, Inject, Param, Req, Res } from '@nestjs/common';
 import { DashboardFiles } from './dashboard-files.js';
+import { Public } from '../auth/auth.guard.js';
 
 const PAGE = 'index.html';
 const SECURITY_HEADERS = {
@@ -22,6 +23,7 @@ const SECURITY_HEADERS = {
 type ExpressRequest = IncomingMessage & { readonly path: string; acceptsEncodings(encoding: string): string | false };
 
 /** Serves the dashboard's static files. They contain no data of the cluster. */
+@Public()
 @Controller('ui')
 export class DashboardController {
   constructor(@Inject(DashboardFiles) private readonly files: DashboardFiles) {}
