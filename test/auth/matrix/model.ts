@@ -1,0 +1,85 @@
+import type { Grant } from '@latchkey/contracts';
+
+/** A permission on a kind of resource. */
+export type Right =
+  `${'read' | 'write'} ${'key' | 'config' | 'lock' | 'election'}` | 'reveal config' | 'lock lock' | 'lock election';
+
+/** A right on the case's target or, with ` *`, on other names too. `nothing` is for public routes, `connection` for ending what a socket began. */
+export type Requirement = Right | `${Right} *` | 'admin' | 'nothing' | 'connection';
+
+export type Caller = {
+  readonly name: string;
+  readonly credential: 'valid' | 'revoked' | 'none';
+  readonly rights: readonly (Right | 'admin')[];
+  /** What the rights are granted on. */
+  readonly scope: 'app' | '*';
+  /** What the requests are about. */
+  readonly target: 'app' | 'app2';
+};
+
+export type Verdict = 'allowed' | 'UNAUTHENTICATED' | 'PERMISSION_DENIED';
+
+const READS: readonly Right[] = ['read key', 'read config', 'read lock', 'read election'];
+const RIGHTS: readonly Right[] = [
+  ...READS,
+  'write key',
+  'write config',
+  'write lock',
+  'write election',
+  'reveal config',
+  'lock lock',
+  'lock election',
+];
+const INCLUDES: Readonly<Partial<Record<string, Right>>> = {
+  'reveal config': 'read config',
+  'lock lock': 'read lock',
+  'write lock': 'read lock',
+  'lock election': 'read election',
+  'write election': 'read election',
+};
+
+const caller = (name: string, rights: Caller['rights'], others: Partial<Caller> = {}): Caller => ({
+  name,
+  rights,
+  credential: 'valid',
+  scope: 'app',
+  target: 'app',
+  ...others,
+});
+
+export const CALLERS: readonly Caller[] = [
+  caller('anonymous', [], { credential: 'none' }),
+  caller('revoked-while-connected', ['admin'], { credential: 'revoked' }),
+  caller('no-grants', []),
+  ...RIGHTS.map((right) => caller(right.replace(' ', '-'), [right])),
+  caller('editor', ['read config', 'write config']),
+  caller('owner', RIGHTS),
+  caller('neighbour', RIGHTS, { target: 'app2' }),
+  caller('all-keys', ['read key', 'write key'], { scope: '*' }),
+  caller('all-reads', READS, { scope: '*' }),
+  caller('all-but-admin', RIGHTS, { scope: '*' }),
+  caller('operator', ['admin']),
+];
+
+/** The rules of docs/permissions.md, by names alone: it shares no code with the node and knows nothing of key ranges. */
+export function verdictOf(
+  { credential, rights, scope, target }: Caller,
+  requirements: readonly Requirement[],
+): Verdict {
+  if (requirements.includes('nothing')) return 'allowed';
+  if (requirements.includes('connection') && credential !== 'none') return 'allowed';
+  if (credential !== 'valid') return 'UNAUTHENTICATED';
+  const held = rights.flatMap((right) => [right, INCLUDES[right]]);
+  const isMet = (required: Requirement): boolean =>
+    held.some(
+      (right) => (required === right && scope === target) || (scope === '*' && required.replace(' *', '') === right),
+    );
+  return rights.includes('admin') || requirements.every(isMet) ? 'allowed' : 'PERMISSION_DENIED';
+}
+
+export const grantsOf = ({ rights, scope }: Pick<Caller, 'rights' | 'scope'>): readonly Grant[] =>
+  rights.map((right) => {
+    const [permission, resource] = right.split(' ');
+    const name = resource === 'key' && scope !== '*' ? `${scope}/` : scope;
+    return (right === 'admin' ? { permission } : { permission, resource, name }) as Grant;
+  });
