@@ -3,6 +3,7 @@ import { addAuthCommands } from './commands/auth/auth.js';
 import { addBackupCommand } from './commands/backup.js';
 import { addCompactCommand } from './commands/compact.js';
 import { addConfigCommands } from './commands/config.js';
+import { addDoctorCommand } from './commands/doctor.js';
 import { addElectCommand } from './commands/elect.js';
 import { addGlobalOptions } from './commands/global-options.js';
 import { addKvCommands } from './commands/kv.js';
@@ -58,6 +59,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addUpCommand(program, output);
   addNodeCommand(program, output);
   addStatusCommand(program, output);
+  addDoctorCommand(program, output);
   addLockCommand(program, output);
   addLocksCommand(program, output);
   addElectCommand(program, output);

@@ -1,0 +1,137 @@
+import type { Evidence } from './evidence.js';
+import { error, unknown, warning, type Finding } from './finding.js';
+import type { ClockReading } from './read-directly.js';
+
+const MAX_CLOCK_SKEW_MS = 1_000;
+/** Half of the log that is retained: further behind, a member will soon need a snapshot. */
+const MAX_LAG_ENTRIES = 5_000;
+
+export function checkEndpoints({ visits, failures }: Evidence): Finding[] {
+  const findings = failures.map(({ endpoint, error: { code, message }, isRunning }) => {
+    const action =
+      isRunning && code === 'UNAVAILABLE'
+        ? 'The node runs, but needs a leader to check the token. Start the other members; its /readyz says what it waits for.'
+        : 'Start the node, or correct --endpoints and the credentials.';
+    return (visits.length === 0 ? error : warning)(
+      [],
+      message.includes(endpoint) ? message : `${endpoint}: ${message}`,
+      action,
+    );
+  });
+  const clusters = new Set(visits.map(({ status }) => status.clusterId));
+  const histories = new Set(visits.flatMap(({ status }) => status.historyId ?? []));
+  if (clusters.size > 1 || histories.size > 1)
+    findings.push(
+      error([], 'the endpoints belong to different clusters', 'List the nodes of one cluster in --endpoints.'),
+    );
+  return findings;
+}
+
+export function checkLeader({ nodes, newest }: Evidence): Finding[] {
+  if (nodes.some(({ status }) => status.leaderId !== null)) return [];
+  const voters = newest?.members.filter(({ role }) => role === 'voter').length ?? 0;
+  const action =
+    voters === 0
+      ? 'Start all initial members, or add a joining node with "latchkey member add".'
+      : `Get ${Math.floor(voters / 2) + 1} of the ${voters} voters running and connected (all of them for a first start). If their stores are lost, use "latchkey restore".`;
+  return [error([], 'there is no leader, so writes and locks are unavailable', action)];
+}
+
+export function checkPeers({ visits, nodes, newest }: Evidence): Finding[] {
+  return (newest?.members ?? []).flatMap(({ id, peerUrl }) => {
+    const observers = new Set(
+      [
+        ...nodes.filter(({ status }) => status.members.some((member) => member.id === id && !member.connected)),
+        ...visits.filter(({ members }) => members.some((member) => member.id === id && !member.reachable)),
+      ].map(({ status }) => status.nodeId),
+    );
+    const hasReported = nodes.some(({ status }) => status.nodeId === id);
+    if (observers.size === 0)
+      return hasReported
+        ? []
+        : unknown(
+            [id],
+            `${id} is connected, but was not examined`,
+            'Add it to --endpoints: Latchkey 0.1 does not relay reports.',
+          );
+    const action = hasReported
+      ? `${id} is running. Check the firewall, the peer secret and the peer certificates.`
+      : `Start ${id} and check its log and network. If it is gone for good, run "latchkey member remove ${id}".`;
+    return error([id], `${[...observers].join(', ')} cannot reach ${id} at ${peerUrl}`, action);
+  });
+}
+
+export function checkReplication(evidence: Evidence): Finding[] {
+  if (checkLeader(evidence).length > 0) return [unknown([], 'not checked without a leader', 'Fix that first.')];
+  return evidence.nodes.flatMap(({ status: { nodeId, appliedIndex }, notReady }) => {
+    if (notReady !== null)
+      return warning(
+        [nodeId],
+        `${nodeId} is not ready: ${notReady}`,
+        'If this lasts, read its log. Keep the other nodes running.',
+      );
+    // One node's probes are simultaneous, whereas the visits can be a second apart.
+    const probed = evidence.visits.flatMap(({ members }) => members).find(({ id }) => id === nodeId);
+    const lag = probed?.lagEntries ?? (evidence.newest?.appliedIndex ?? 0) - appliedIndex;
+    if (lag <= MAX_LAG_ENTRIES) return [];
+    return warning(
+      [nodeId],
+      `${nodeId} is ${lag} log entries behind`,
+      'If the gap does not shrink, check its disk, CPU and network.',
+    );
+  });
+}
+
+export function checkVersions({ visits, nodes }: Evidence): Finding[] {
+  const members = visits.flatMap((visit) => visit.members).filter(({ reachable }) => reachable);
+  const builds = new Map([
+    ...members.map(({ id, version }) => [id, version ?? '0.1.0'] as const),
+    ...nodes.map(({ status }) => [status.nodeId, status.version] as const),
+  ]);
+  if (new Set(builds.values()).size > 1) {
+    const list = [...builds].map(([id, version]) => `${id} runs ${version}`).join(', ');
+    return [
+      warning(
+        [...builds.keys()],
+        `builds differ: ${list}`,
+        'Upgrade the older nodes one at a time, or roll the newer ones back.',
+      ),
+    ];
+  }
+  const leader = nodes.find(({ status }) => status.role === 'leader')?.status;
+  const lagging = leader?.laggingMembers ?? [];
+  if (leader === undefined || lagging.length === 0) return [];
+  return [
+    warning(
+      lagging,
+      `the cluster version is ${leader.clusterVersion}; ${leader.supportedClusterVersion} waits for ${lagging.join(', ')}`,
+      'To enable the new features, run every member upgraded and without LATCHKEY_MAX_CLUSTER_VERSION.',
+    ),
+  ];
+}
+
+export function checkClocks({ visits }: Evidence): Finding[] {
+  const probed = visits.map(({ members }) =>
+    members.flatMap(({ id, clockOffsetMs, roundTripMs }) =>
+      clockOffsetMs === null ? [] : { id, offsetMs: clockOffsetMs, errorMs: (roundTripMs ?? 0) / 2 },
+    ),
+  );
+  // The largest set has the best median. Among equals, probes are more exact than Date headers.
+  const sets = [...probed, visits.flatMap(({ clock }) => clock ?? [])].sort((one, other) => other.length - one.length);
+  return sets.map(skewedClocks).find((findings) => findings.length > 0) ?? [];
+}
+
+/** Compares with the median, so that the odd node is named whichever node was asked. */
+function skewedClocks(readings: readonly ClockReading[]): Finding[] {
+  const median = [...readings].sort((one, other) => one.offsetMs - other.offsetMs)[Math.floor(readings.length / 2)];
+  if (median === undefined) return [];
+  return readings.flatMap(({ id, offsetMs, errorMs }) => {
+    const skewMs = offsetMs - median.offsetMs;
+    if (Math.abs(skewMs) - errorMs - median.errorMs <= MAX_CLOCK_SKEW_MS) return [];
+    return warning(
+      [id],
+      `the clock of ${id} is ${(Math.abs(skewMs) / 1_000).toFixed(1)} s ${skewMs > 0 ? 'ahead of' : 'behind'} ${median.id}`,
+      'Synchronize the clocks with NTP. Locks stay safe, but timestamps and the expiry of tokens and certificates are off.',
+    );
+  });
+}

@@ -1,0 +1,79 @@
+import type { ClusterHealthResult, MemberHealth, StatusResult } from '@latchkey/contracts';
+import { requestJson, type HttpOptions } from '../client/http-client.js';
+import { ServiceError } from '../client/service-error.js';
+import { readDirectly, type ClockReading, type NodeEvidence } from './read-directly.js';
+
+type Visit = {
+  readonly endpoint: string;
+  readonly status: StatusResult;
+  /** Empty for Latchkey 0.1. */
+  readonly members: readonly MemberHealth[];
+  readonly nodes: readonly NodeEvidence[];
+  readonly clock: ClockReading | null;
+};
+
+type FailedVisit = {
+  readonly endpoint: string;
+  readonly error: ServiceError;
+  /** The node responds, but refuses to report. */
+  readonly isRunning: boolean;
+};
+
+/** Everything that the checks work from. */
+export type Evidence = {
+  readonly visits: readonly Visit[];
+  readonly failures: readonly FailedVisit[];
+  /** Each node that reported, itself or through a peer. */
+  readonly nodes: readonly NodeEvidence[];
+  /** The most advanced node's status, which has the newest membership and quota. */
+  readonly newest: StatusResult | undefined;
+  readonly nowMs: number;
+};
+
+/** Visits all endpoints at once. @throws ServiceError if the credentials are refused and no node responds */
+export async function collectEvidence(options: HttpOptions): Promise<Evidence> {
+  const results = await Promise.all(options.endpoints.map((endpoint) => tryVisit(endpoint, options)));
+  const visits = results.filter((result) => 'status' in result);
+  const failures = results.filter((result) => 'error' in result);
+  const refused = failures.find(({ error }) => ['UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(error.code));
+  if (refused !== undefined && visits.length === 0) throw refused.error;
+  const byId = new Map(visits.flatMap(({ nodes }) => nodes).map((node) => [node.status.nodeId, node]));
+  const nodes = [...byId.values()].sort((one, other) => one.status.nodeId.localeCompare(other.status.nodeId));
+  const [newest] = nodes.map(({ status }) => status).sort((one, other) => other.appliedIndex - one.appliedIndex);
+  return { visits, failures, nodes, newest, nowMs: Date.now() };
+}
+
+async function tryVisit(endpoint: string, options: HttpOptions): Promise<Visit | FailedVisit> {
+  const isRunning = requestJson({ ...options, endpoints: [endpoint] }, { method: 'GET', path: '/healthz' }).then(
+    ({ status }) => status === 'ok',
+    () => false,
+  );
+  try {
+    const [{ node, clock }, members] = await Promise.all([
+      readDirectly(endpoint, options),
+      membersOf(endpoint, options),
+    ]);
+    // The node's own report among the members is the more exact, so it comes later and replaces the first.
+    return {
+      endpoint,
+      status: node.status,
+      members,
+      clock,
+      nodes: [node, ...members.flatMap(({ report }) => report ?? [])],
+    };
+  } catch (error) {
+    if (error instanceof ServiceError) return { endpoint, error, isRunning: await isRunning };
+    throw error;
+  }
+}
+
+async function membersOf(endpoint: string, options: HttpOptions): Promise<readonly MemberHealth[]> {
+  try {
+    const body = await requestJson({ ...options, endpoints: [endpoint] }, { method: 'GET', path: '/v1/cluster' });
+    // The wire contract of /v1/cluster.
+    return (body as ClusterHealthResult).members;
+  } catch (error) {
+    if (error instanceof ServiceError && error.code === 'NOT_FOUND') return [];
+    throw error;
+  }
+}

@@ -1,0 +1,45 @@
+import { SLOW_WRITE_MS } from '@latchkey/contracts';
+import { sizeText } from '../backup/backup-file.js';
+import type { Evidence } from './evidence.js';
+import { error, unknown, warning, type Finding } from './finding.js';
+
+const MAX_SLOW_SHARE = 0.01;
+/** On a quiet node, one hiccup is more than that share. */
+const MIN_SLOW_WRITES = 3;
+const MAX_MEAN_MS = 50;
+const MIN_WRITES_FOR_MEAN = 20;
+
+export function checkDisk({ nodes }: Evidence): Finding[] {
+  return nodes.flatMap(({ status: { nodeId, storeTrouble }, disk }) => {
+    if (typeof storeTrouble === 'string')
+      return error(
+        [nodeId],
+        `${nodeId} cannot use its store: ${storeTrouble}`,
+        'Check that its database runs and its disk has space. The node then recovers by itself.',
+      );
+    if (disk === null)
+      return unknown([nodeId], `the metrics of ${nodeId} cannot be read`, 'Allow /metrics in the proxy.');
+    const { writes, slowWrites, meanMs } = disk;
+    const stalls = slowWrites >= MIN_SLOW_WRITES && slowWrites > writes * MAX_SLOW_SHARE;
+    if (!stalls && (writes < MIN_WRITES_FOR_MEAN || meanMs <= MAX_MEAN_MS)) return [];
+    return warning(
+      [nodeId],
+      `${nodeId} has a slow disk: log writes average ${Math.round(meanMs)} ms, and ${slowWrites} of ${writes} took over ${SLOW_WRITE_MS} ms`,
+      'Move its store to a faster or less busy disk close to the node, and check that the node has enough CPU.',
+    );
+  });
+}
+
+export function checkQuota({ nodes, newest }: Evidence): Finding[] {
+  // Latchkey 0.1 has no quota.
+  const quota = newest?.quota ?? nodes.find(({ status }) => status.quota !== undefined)?.status.quota;
+  if (quota === undefined || quota.state === 'ok') return [];
+  const { dataBytes, quotaBytes } = quota;
+  const used = `${Math.floor((100 * dataBytes) / quotaBytes)}% of the quota is used (${sizeText(dataBytes)} of ${sizeText(quotaBytes)})`;
+  const action = 'Delete keys, run "latchkey config purge", or raise LATCHKEY_QUOTA_BYTES on every node.';
+  return [
+    quota.state === 'exceeded'
+      ? error([], `${used}, so new data and locks are refused`, action)
+      : warning([], used, action),
+  ];
+}

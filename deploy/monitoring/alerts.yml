@@ -1,0 +1,128 @@
+# Prometheus alert rules; see docs/monitoring.md. Each cluster is one job, whose name contains "latchkey".
+groups:
+  - name: latchkey
+    rules:
+      - alert: LatchkeyNodeDown
+        expr: up{job=~".*latchkey.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped'
+          description: Start the node, or check the scrape token and certificate.
+
+      - alert: LatchkeyNoLeader
+        expr: max by (job) (latchkey_has_leader) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} has no leader'
+          description: Bring a majority of the voters back with their stores.
+
+      - alert: LatchkeyNodeNotReady
+        expr: latchkey_ready == 0 and on (job) max by (job) (latchkey_has_leader) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is not ready'
+          description: Run latchkey doctor for the reason.
+
+      - alert: LatchkeyPeerUnreachable
+        expr: latchkey_peer_connected == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot reach {{ $labels.peer }}'
+          description: Check that the peer runs, and its peer port, secret and certificate.
+
+      - alert: LatchkeyFrequentElections
+        expr: max by (job) (changes(latchkey_term[15m])) > 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} keeps electing leaders'
+          description: Check disk latency and CPU, or raise LATCHKEY_ELECTION_TIMEOUT_MS.
+
+      - alert: LatchkeyNodeLagging
+        expr: latchkey_applied_index < on (job) group_left max by (job) (latchkey_commit_index offset 2m)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is over two minutes behind'
+          description: Check the node's disk and network.
+
+      - alert: LatchkeySlowDisk
+        expr: histogram_quantile(0.99, rate(latchkey_persist_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} writes its log slowly'
+          description: Move the store to a faster or less busy disk.
+
+      - alert: LatchkeyCheckpointsBehind
+        expr: latchkey_applied_index - latchkey_checkpoint_index > 100000
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is behind with checkpoints'
+          description: Check the store's free space and the node's log.
+
+      - alert: LatchkeyQuotaNearlyFull
+        expr: max by (job) (latchkey_data_bytes / (latchkey_quota_bytes > 0)) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} has used 80% of its quota'
+          description: Delete keys or raise LATCHKEY_QUOTA_BYTES.
+
+      - alert: LatchkeyQuotaExceeded
+        expr: max by (job) (latchkey_data_bytes / (latchkey_quota_bytes > 0)) >= 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} refuses new data and locks'
+          description: Delete keys or raise LATCHKEY_QUOTA_BYTES.
+
+      - alert: LatchkeyVersionSkew
+        expr: count by (job) (count by (job, version) (latchkey_build_info)) > 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} runs different versions'
+          description: Finish the upgrade or roll it back.
+
+      - alert: LatchkeyClockSkew
+        expr: abs(latchkey_time_seconds - timestamp(latchkey_time_seconds)) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} is off'
+          description: Synchronize the clocks with NTP.
+
+      - alert: LatchkeyNodeRejoining
+        expr: latchkey_rejoining == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has lost its data ({{ $labels.reason }})'
+          description: Keep the other nodes running until it has regained its vote.
+
+      - alert: LatchkeyStateDiverged
+        expr: increase(latchkey_state_hash_mismatches_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} disagrees with a peer about the data'
+          description: Take a backup, and check the hardware of the node that rejoins.
+
+      - alert: LatchkeyStoreCorrupt
+        expr: increase(latchkey_store_damage_found_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} found corruption in its store'
+          description: Check the hardware.
+
+      - alert: LatchkeyFrequentRestarts
+        expr: resets(process_uptime_seconds{job=~".*latchkey.*"}[1h]) > 2
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} keeps restarting'
+          description: Read the node's log and exit code.
