@@ -6,7 +6,7 @@ import { measureBudget } from './budget/measure-budget.js';
 import { buildsCommand } from './builds/builds-command.js';
 import { storesCommand } from './builds/stores-command.js';
 import { compareCommand } from './comparison/compare-command.js';
-import { stageCommand } from './comparison/stage-command.js';
+import { systemCommand } from './comparison/system-command.js';
 import { measureConfig } from './config/measure-config.js';
 import { durabilityCommands } from './durability/durability-commands.js';
 import { positiveNumber } from './option-parsers.js';
@@ -17,7 +17,7 @@ const program = new Command('bench')
   .addHelpText(
     'after',
     `
-Without a command it compares, for more than an hour; \`--quick\` takes two minutes, \`help compare\` has all options.
+Without a command it compares, for about 20 minutes; \`--quick\` is a smoke test, \`help compare\` has all options.
 
 rounds, sizes, catch-up and sustained are the measurements of docs/durability.md. They take from several minutes to half
 an hour, print what they find on the way, and end with 1 when a goal is missed; \`help <command>\` names a short form.`,
@@ -46,6 +46,6 @@ program.command('echo', { hidden: true }).action(serveEcho);
 program.command('bare-member', { hidden: true }).action(serveBareMember);
 program.addCommand(buildsCommand());
 program.addCommand(storesCommand());
-program.addCommand(stageCommand(), { hidden: true });
+program.addCommand(systemCommand(), { hidden: true });
 
 await program.parseAsync();

@@ -1,5 +1,4 @@
 export const VALUE_BYTES = 256;
-export const KEY_COUNT = 10_000;
 
 /** A value that tells which write it came from. */
 export function valueOf(write: number): Uint8Array {

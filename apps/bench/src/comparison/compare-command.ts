@@ -1,83 +1,84 @@
 import { Command } from 'commander';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listOf, positiveInteger } from '../option-parsers.js';
+import { listOf, positiveInteger, positiveNumber } from '../option-parsers.js';
 import { ALL_SYSTEMS } from '../peers/all-systems.js';
 import { SYSTEM_NAMES, type System, type SystemName } from '../peers/system.js';
-import { DEFAULT_RUNS, FULL_SETTINGS, LARGE_KEY_COUNT, QUICK_RUNS, QUICK_SETTINGS } from './comparison-settings.js';
+import { FULL_SETTINGS, QUICK_SETTINGS, type ComparisonSettings } from './comparison-settings.js';
 import { describeMachine, isMemoryFolder } from './machine.js';
-import { QUANTITIES, formatValue, type Sample } from './quantity.js';
-import { chartSvg } from './report/chart-svg.js';
-import { resultJson, type ComparisonReport } from './report/result-json.js';
-import { resultSummary } from './report/result-summary.js';
-import { resultTable } from './report/result-table.js';
-import { runComparison, type ComparisonListener } from './run-comparison.js';
+import { Reporter } from './report/reporter.js';
+import { runComparison } from './run-comparison.js';
+import { SystemProcess } from './system-process.js';
 import { OURS } from './verdict.js';
-import { WORKLOAD_CHOICES } from './workloads/all-workloads.js';
+import type { Stage } from './workload.js';
+import { selectContests, WORKLOAD_CHOICES } from './workloads/all-workloads.js';
+import { sdkEntryOf } from './workloads/read-only-client.js';
 
-const DEFAULT_OUT = join('docs', 'benchmarks');
 const PEER_NAMES = SYSTEM_NAMES.filter((name) => name !== OURS);
+const DEFAULT_PEERS = PEER_NAMES.filter((name) => name !== 'redis');
 
-type CompareFlags = {
+type CompareFlags = Partial<ComparisonSettings> & {
   readonly quick?: boolean;
-  readonly large?: boolean;
+  readonly all?: boolean;
   readonly only?: readonly string[];
   readonly peers: readonly (SystemName | 'none')[];
-  readonly runs?: number;
+  readonly minutes?: number;
   readonly out: string;
   readonly dataFolder: string;
-  readonly date?: string;
 };
 
-/** The same work against Latchkey and every peer that is installed, with a table, JSON and a chart. */
+/** The same work against Latchkey and every peer that is installed, with tables, JSON and a chart. */
 export function compareCommand(): Command {
   return new Command('compare')
-    .description(
-      'Runs the same work against Latchkey and each peer that is installed, one at a time, three members each.',
-    )
-    .option('--quick', 'about two minutes: one short run, without the slowest workloads')
-    .option('--large', 'growth up to a million keys as well')
+    .description('Runs the same work against Latchkey and each installed peer, in turns, with three members each.')
+    .option('--quick', 'a smoke test: one short round at small sizes')
+    .option('--all', 'add the optional workloads, and run each workload on every peer that supports it')
     .option('--only <workloads>', WORKLOAD_CHOICES.join(', '), listOf(WORKLOAD_CHOICES))
-    .option('--peers <names>', 'comma separated, or none', listOf([...PEER_NAMES, 'none']), PEER_NAMES)
-    .option('--runs <count>', `default ${DEFAULT_RUNS}, ${QUICK_RUNS} when quick`, positiveInteger)
-    .option('--out <folder>', 'where JSON and SVG go', DEFAULT_OUT)
+    .option('--peers <names>', `${PEER_NAMES.join(', ')} or none`, listOf([...PEER_NAMES, 'none']), DEFAULT_PEERS)
+    .option('--baseline <folder>', 'a built checkout of 0.1.0, to compare the read-only client with')
+    .option('--rounds <count>', `default ${FULL_SETTINGS.rounds}`, positiveInteger)
+    .option('--time-scale <factor>', 'multiplies the length of turns and warm-up windows', positiveNumber)
+    .option('--sessions <count>', `idle sessions; default ${FULL_SETTINGS.sessions}`, positiveInteger)
+    .option('--large-keys <count>', `keys at the restart; default ${FULL_SETTINGS.largeKeys}`, positiveInteger)
+    .option('--minutes <count>', 'stop after this time, and report what is missing', positiveNumber)
+    .option('--out <folder>', 'for results.md, results.json and results.svg', join('dist', 'benchmarks'))
     .option('--data-folder <folder>', 'where the members keep their data while they run', tmpdir())
-    .option('--date <date>', 'for the file names; default today')
     .action(compare);
 }
 
-async function compare(flags: CompareFlags): Promise<void> {
-  const quick = flags.quick === true;
-  const runs = flags.runs ?? (quick ? QUICK_RUNS : DEFAULT_RUNS);
-  const base = quick ? QUICK_SETTINGS : FULL_SETTINGS;
-  const settings = flags.large === true ? { ...base, growthKeys: [...base.growthKeys, LARGE_KEY_COUNT] } : base;
-  const machine = describeMachine();
-  if (await isMemoryFolder(flags.dataFolder)) {
-    throw new Error(`${flags.dataFolder} is in memory, where fsync costs nothing: choose another --data-folder`);
-  }
-  const startedAt = new Date().toISOString();
-  const { systems, skipped } = installed(flags.peers);
+async function compare(flags: CompareFlags, command: Command): Promise<void> {
+  const { quick = false, all = false, only = null, peers, minutes, out, dataFolder, ...sizes } = flags;
+  const settings = { ...(quick ? QUICK_SETTINGS : FULL_SETTINGS), ...sizes };
+  if (await isMemoryFolder(dataFolder))
+    command.error(`${dataFolder} is in memory, where fsync costs nothing: choose another --data-folder`);
+  if (settings.baseline !== null && !existsSync(sdkEntryOf(settings.baseline)))
+    command.error(`--baseline: ${sdkEntryOf(settings.baseline)} does not exist; run npm run build in that checkout`);
+  const { systems, skipped } = installed(peers);
   for (const { name, missing } of skipped) console.log(`${name} is skipped: ${missing} is not installed`);
-  if (!quick && flags.only === undefined)
-    console.log('With all peers this takes more than an hour; --quick two minutes.');
+  const reporter = new Reporter(out, {
+    startedAt: new Date().toISOString(),
+    mode: quick ? 'quick' : 'full',
+    settings,
+    machine: describeMachine(),
+    systems: await Promise.all(
+      systems.map(async (system) => ({ name: system.name, title: system.title, version: await system.version() })),
+    ),
+    skipped,
+  });
+  const contests = selectContests({ systems, only, all });
+  const launch = (system: SystemName, stage: Stage): SystemProcess =>
+    new SystemProcess({ system, stage, settings, dataFolder });
+  await runComparison({ contests, settings, launch, signal: stopSignal(minutes) }, reporter);
+  reporter.finish();
+  if (reporter.hasFailures) process.exitCode = 1;
+}
 
-  const plan = { systems, only: flags.only ?? null, quick, runs, settings, dataFolder: flags.dataFolder };
-  const { results, failures } = await runComparison(plan, progress(runs));
-
-  const rows = results.rows();
-  const versions = await Promise.all(systems.map((system) => system.version()));
-  const described = systems.map(({ name, title }, position) => ({ name, title, version: versions[position] ?? '' }));
-  const mode = quick ? 'quick' : 'full';
-  const report = { startedAt, mode, runs, settings, machine, systems: described, skipped, failures, rows } as const;
-  console.log(
-    `\n${resultTable(
-      rows,
-      systems.map(({ name }) => name),
-    )}`,
-  );
-  console.log(resultSummary(rows, failures));
-  writeFiles(flags, report);
+function stopSignal(minutes: number | undefined): AbortSignal {
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stop.abort('interrupted'));
+  if (minutes !== undefined) setTimeout(() => stop.abort(`stopped after ${minutes} minutes`), minutes * 60_000).unref();
+  return stop.signal;
 }
 
 function installed(peers: CompareFlags['peers']): {
@@ -90,36 +91,4 @@ function installed(peers: CompareFlags['peers']): {
     systems: checked.filter(({ missing }) => missing === null).map(({ system }) => system),
     skipped: checked.flatMap(({ system, missing }) => (missing === null ? [] : [{ name: system.name, missing }])),
   };
-}
-
-function progress(runs: number): ComparisonListener {
-  return {
-    began: ({ title }, stage, run) => console.log(`\n${title}, ${stage}, run ${run + 1} of ${runs}`),
-    measured: (samples) => {
-      for (const line of samples.map(describeSample)) console.log(`  ${line}`);
-    },
-    failed: ({ workload, message }) => console.log(`  ${workload} failed: ${message}`),
-  };
-}
-
-function describeSample({ workload, quantity, value }: Sample): string {
-  const { label, unit } = QUANTITIES[quantity];
-  return `${workload}, ${label}: ${formatValue(quantity, value)} ${unit}`.trimEnd();
-}
-
-function writeFiles(flags: CompareFlags, report: ComparisonReport): void {
-  const date = flags.date ?? report.startedAt.slice(0, 10);
-  const base = join(flags.out, report.mode === 'quick' ? `${date}-quick` : date);
-  const { cpu, cores, kernel, node } = report.machine;
-  const chart = chartSvg(report.rows, {
-    title: 'Latchkey and its peers, side by side',
-    subtitles: [
-      `${date} · ${report.runs === 1 ? 'one run' : `median of ${report.runs} runs, whiskers from least to most`} · 3 members on one machine, data on disk, default durability, 256 B values, 10,000 keys, one Node client`,
-      `×n: Latchkey is n times as good · redis is one unreplicated server, NATS acknowledges before fsync · ${cores} × ${cpu}, Linux ${kernel}, Node ${node}`,
-    ],
-  });
-  mkdirSync(flags.out, { recursive: true });
-  writeFileSync(`${base}.json`, resultJson(report));
-  writeFileSync(`${base}.svg`, chart);
-  console.log(`\nWritten: ${base}.json, ${base}.svg`);
 }

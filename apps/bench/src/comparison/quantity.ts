@@ -13,7 +13,10 @@ export const QUANTITIES = {
   restartMs: { label: 'until the first read', unit: 'ms', better: 'lower', digits: 0 },
   memoryMiB: { label: 'memory of all servers', unit: 'MiB', better: 'lower', digits: 0 },
   peakRssMiB: { label: 'peak RSS, all processes added up', unit: 'MiB', better: 'lower', digits: 0 },
-  cpuPercent: { label: 'CPU of all servers, of one core', unit: '%', better: 'lower', digits: 2 },
+  cpuPercent: { label: 'CPU of all servers, of one core', unit: '%', better: 'lower', digits: 1 },
+  lostSessions: { label: 'lost', unit: '', better: 'lower', digits: 0 },
+  connectMs: { label: 'time to connect', unit: 'ms', better: 'lower', digits: 0 },
+  clientMiB: { label: 'added memory', unit: 'MiB', better: 'lower', digits: 1 },
 } as const satisfies Record<string, QuantityShape>;
 
 type QuantityShape = {
@@ -25,8 +28,13 @@ type QuantityShape = {
 
 export type Quantity = keyof typeof QUANTITIES;
 
-/** One measured value. The same workload and quantity may come several times: once per run, or once per round of a run. */
+/** One measured value. The same workload and quantity come once per round. */
 export type Sample = { readonly workload: string; readonly quantity: Quantity; readonly value: number };
+
+export function samplesOf(workload: string, values: Partial<Record<Quantity, number>>): readonly Sample[] {
+  // Object.entries widens the keys to string.
+  return Object.entries(values).map(([quantity, value]) => ({ workload, quantity: quantity as Quantity, value }));
+}
 
 const groupedFormats = new Map<number, Intl.NumberFormat>();
 

@@ -1,68 +1,122 @@
-import type { System, SystemName } from '../peers/system.js';
-import { ComparisonResults } from './comparison-results.js';
+import type { SystemName } from '../peers/system.js';
 import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
-import { runStageProcess } from './stage-process.js';
+import type { Step, SystemRunner } from './system-process.js';
+import { warmUp, type WarmUp } from './warm-up.js';
 import { STAGES, type Stage, type Workload } from './workload.js';
-import { selectWorkloads } from './workloads/all-workloads.js';
+
+/** How long a step may overrun before its system counts as hung. */
+const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = { load: 90_000, sessions: 120_000, large: 400_000 };
+
+/** A workload and the systems that run it. */
+export type Contest = { readonly workload: Workload; readonly systems: readonly SystemName[] };
+export type Failure = { readonly system: SystemName; readonly workload: string; readonly message: string };
+export type WarmUpRecord = WarmUp & { readonly system: SystemName; readonly workload: string };
 
 export type ComparisonPlan = {
-  readonly systems: readonly System[];
-  /** Names of workloads; null: all that the mode has. */
-  readonly only: readonly string[] | null;
-  readonly quick: boolean;
-  readonly runs: number;
+  readonly contests: readonly Contest[];
   readonly settings: ComparisonSettings;
-  readonly dataFolder: string;
+  readonly launch: (system: SystemName, stage: Stage) => SystemRunner;
+  /** Ends the comparison. What is left is reported as failed, with the signal's reason. */
+  readonly signal: AbortSignal;
 };
 
-export type Failure = { readonly system: SystemName; readonly workload: string; readonly message: string };
-
 export type ComparisonListener = {
-  readonly began: (system: System, stage: Stage, run: number) => void;
-  readonly measured: (samples: readonly Sample[]) => void;
+  readonly began: (workload: string) => void;
+  readonly warmedUp: (record: WarmUpRecord) => void;
+  readonly measured: (system: SystemName, samples: readonly Sample[]) => void;
   readonly failed: (failure: Failure) => void;
 };
 
 /**
- * All systems one after the other, and that as often as there are runs, so that a machine that becomes slower does so for all. What
- * fails on a system is noted, and the rest goes on.
+ * Warms up each system, then lets the systems take short turns, so that a change in the machine's speed affects them all.
+ * A system that fails leaves the workload, and gets a new cluster for the next one.
  */
-export async function runComparison(
-  plan: ComparisonPlan,
-  listener: ComparisonListener,
-): Promise<{ readonly results: ComparisonResults; readonly failures: readonly Failure[] }> {
-  const results = new ComparisonResults();
-  const failures: Failure[] = [];
-  const { only, quick, runs, dataFolder } = plan;
-  const settings = { ...plan.settings, failureRounds: Math.ceil(plan.settings.failureRounds / runs) };
-  const workloads = selectWorkloads(plan);
-  for (let run = 0; run < runs; run += 1) {
-    for (const system of plan.systems) {
-      for (const stage of STAGES.filter((one) => hasWork(workloads, one, system))) {
-        listener.began(system, stage, run);
-        await runStageProcess(
-          { system: system.name, stage, only, quick, settings, dataFolder },
-          {
-            measured: (samples) => {
-              results.add(system.name, samples);
-              listener.measured(samples);
-            },
-            failed: (workload, message) => {
-              const failure = { system: system.name, workload, message };
-              failures.push(failure);
-              listener.failed(failure);
-            },
-          },
-        );
-      }
+export async function runComparison(plan: ComparisonPlan, listener: ComparisonListener): Promise<void> {
+  for (const stage of STAGES) {
+    const contests = plan.contests.filter(({ workload }) => workload.stage === stage).flatMap(separateSessions);
+    const runners = new Map<SystemName, SystemRunner>();
+    for (const [position, contest] of contests.entries()) {
+      await new ContestRun(contest, runners, plan, listener).run();
+      const needed = contests.slice(position + 1).flatMap(({ systems }) => systems);
+      const finished = [...runners].filter(([system]) => !needed.includes(system));
+      await Promise.all(finished.map(([, runner]) => runner.stop()));
+      for (const [system] of finished) runners.delete(system);
     }
   }
-  return { results, failures };
 }
 
-function hasWork(workloads: readonly Workload[], stage: Stage, { abilities }: System): boolean {
-  return workloads.some(
-    (workload) => workload.stage === stage && workload.needs.every((one) => abilities.includes(one)),
-  );
+/** Sessions cannot pause for another system's turn, so each system holds them alone. */
+function separateSessions(contest: Contest): readonly Contest[] {
+  const { workload, systems } = contest;
+  return workload.stage === 'sessions' ? systems.map((system) => ({ workload, systems: [system] })) : [contest];
+}
+
+class ContestRun {
+  readonly #failed = new Set<SystemName>();
+
+  constructor(
+    private readonly contest: Contest,
+    private readonly runners: Map<SystemName, SystemRunner>,
+    private readonly plan: ComparisonPlan,
+    private readonly listener: ComparisonListener,
+  ) {}
+
+  async run(): Promise<void> {
+    const { workload, systems } = this.contest;
+    this.listener.began(workload.title);
+    await Promise.all(systems.map((system) => this.#step(system, { type: 'start', title: workload.title })));
+    for (const system of systems) await this.#warmUp(system);
+    const rounds = workload.isWarmUpOnly === true ? 0 : this.plan.settings.rounds;
+    for (let round = 0; round < rounds; round += 1) {
+      // No system always follows the same other one, whose background work may still be running.
+      for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
+        const samples = await this.#turn(system, workload.turnMs ?? 0);
+        if (samples.length > 0) this.listener.measured(system, samples);
+      }
+    }
+    await Promise.all(systems.map((system) => this.#step(system, { type: 'close' })));
+  }
+
+  async #warmUp(system: SystemName): Promise<void> {
+    const { warmUpWindowMs, title } = this.contest.workload;
+    if (warmUpWindowMs === undefined) return;
+    const rateOfWindow = async (): Promise<number> =>
+      (await this.#turn(system, warmUpWindowMs)).find(({ quantity }) => quantity === 'perSecond')?.value ?? 0;
+    const result = await warmUp(rateOfWindow, this.plan.settings.maxWarmUpWindows);
+    if (!this.#failed.has(system)) this.listener.warmedUp({ system, workload: title, ...result });
+  }
+
+  #turn(system: SystemName, unscaledMs: number): Promise<readonly Sample[]> {
+    return this.#step(system, { type: 'turn', durationMs: unscaledMs * this.plan.settings.timeScale });
+  }
+
+  /** Returns no samples once the system has failed. */
+  async #step(system: SystemName, step: Step): Promise<readonly Sample[]> {
+    if (this.#failed.has(system)) return [];
+    const { stage, title } = this.contest.workload;
+    const limitMs = STEP_LIMIT_MS[stage] + (step.type === 'turn' ? step.durationMs : 0);
+    const hung = new AbortController();
+    const timer = setTimeout(() => hung.abort(`no result of "${step.type}" after ${limitMs} ms`), limitMs);
+    const signal = AbortSignal.any([this.plan.signal, hung.signal]);
+    try {
+      signal.throwIfAborted();
+      const runner = this.runners.get(system) ?? this.plan.launch(system, stage);
+      this.runners.set(system, runner);
+      return await runner.run(step, signal);
+    } catch (error) {
+      const cause: unknown = signal.aborted ? signal.reason : error;
+      this.#failed.add(system);
+      this.listener.failed({
+        system,
+        workload: title,
+        message: cause instanceof Error ? cause.message : String(cause),
+      });
+      await this.runners.get(system)?.stop();
+      this.runners.delete(system);
+      return [];
+    } finally {
+      clearTimeout(timer);
+    }
+  }
 }

@@ -1,19 +1,23 @@
 /** How each workload is called in tables, charts and goals. */
 export const WORKLOAD_NAMES = {
-  load: (operation: LoadOperation, inFlight: number) => `${operation}, ${inFlight} in flight`,
+  load: (operation: LoadOperation, inFlight: number) => `${operation}, one client, ${inFlight} in flight`,
   contended: 'one lock, 32 waiters',
   watch: (watchers: number, connections: WatchConnections) =>
     `${watchers.toLocaleString('en-US')} watchers, ${connections === 'own' ? 'a connection each' : 'one connection'}`,
   watchCeiling: '100 watchers, most events',
   leaderKilled: 'leader killed under 100 puts/s',
   leaderHung: 'leader hung under 100 puts/s',
-  growth: (operation: LoadOperation, keys: number) =>
-    `${operation}, 64 in flight, ${keys.toLocaleString('en-US')} keys`,
-  size: (keys: number) => `with ${keys.toLocaleString('en-US')} keys`,
+  growth: (operation: LoadOperation) => `${operation}, 64 in flight, large key space`,
+  fleet: (operation: LoadOperation, clients: number) => `${operation}, ${clients} clients`,
+  http: (operation: LoadOperation) => `HTTP ${operation}, 64 clients`,
+  sessions: (count: number) => `${count.toLocaleString('en-US')} idle sessions`,
+  reader: 'read-only client',
+  baselineReader: 'read-only client, baseline',
   restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
-  memory: 'after all of put, get, lock and watch',
+  memory: 'after load',
 } as const;
 
-export type LoadOperation = 'put' | 'get' | 'lock and unlock';
+export const LOAD_OPERATIONS = ['put', 'get', 'lock and unlock'] as const;
+export type LoadOperation = (typeof LOAD_OPERATIONS)[number];
 export type WatchConnections = 'own' | 'shared';

@@ -1,28 +1,47 @@
-import type { Ability, Cluster, Client } from '../peers/system.js';
+import type { Ability, Cluster, Client, SystemName } from '../peers/system.js';
 import type { KeySpace } from './bench-data.js';
 import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
 
-/** Workloads of one stage run one after the other on one cluster, each stage on a fresh one. */
-export const STAGES = ['work', 'growth'] as const;
+/** The workloads of a stage share one cluster per system. */
+export const STAGES = ['load', 'sessions', 'large'] as const;
 export type Stage = (typeof STAGES)[number];
+
+/** The systems that replicate and sync a write before they acknowledge it. */
+export const DURABLE_SYSTEMS: readonly SystemName[] = ['latchkey', 'etcd', 'zookeeper'];
 
 export type WorkloadContext = {
   readonly cluster: Cluster;
-  /** Of all workloads of the stage. */
+  /** Shared by the workloads of the stage, and connected to the leader. */
   readonly client: Client;
   readonly keys: KeySpace;
   readonly settings: ComparisonSettings;
 };
 
+/** A workload that is set up on one system. It sends no load between its turns. */
+export type Trial = {
+  /** @throws if the system returns a wrong result */
+  turn(durationMs: number): Promise<readonly Sample[]>;
+  close?(): Promise<unknown>;
+};
+
 /** Written once, against any system. */
 export interface Workload {
-  /** For `--only`. */
+  /** For `--only`; several workloads may share it. */
   readonly name: string;
+  /** Unique. */
+  readonly title: string;
   readonly stage: Stage;
   readonly needs: readonly Ability[];
-  /** Also when everything is to take two minutes. */
-  readonly quick: boolean;
-  /** @throws when what should have happened did not */
-  run(context: WorkloadContext): Promise<readonly Sample[]>;
+  /** The systems that run it without `--all`. Absent: all that can. */
+  readonly systems?: readonly SystemName[];
+  /** Runs only with `--all` or if named by `--only`. */
+  readonly isOptional?: boolean;
+  /** Length of a warm-up window, for a workload that reports `perSecond`. Absent: no warm-up. */
+  readonly warmUpWindowMs?: number;
+  /** Length of a turn. Absent: the turn takes as long as its work. */
+  readonly turnMs?: number;
+  /** Warms the cluster up for later workloads, and has no rounds. */
+  readonly isWarmUpOnly?: boolean;
+  start(context: WorkloadContext): Promise<Trial>;
 }

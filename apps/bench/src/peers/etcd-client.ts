@@ -24,6 +24,13 @@ export class EtcdClient implements Client {
     return this.put(key, value);
   }
 
+  insertAll(entries: readonly { readonly key: string; readonly value: Uint8Array }[]): Promise<unknown> {
+    const success = entries.map(({ key, value }) => ({
+      request_put: { key: Buffer.from(key), value: asBuffer(value) },
+    }));
+    return this.etcd.kv.txn({ success });
+  }
+
   get(key: string): Promise<Uint8Array | null> {
     return this.etcd.get(key).buffer();
   }

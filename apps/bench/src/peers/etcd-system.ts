@@ -2,32 +2,45 @@ import { Etcd3 } from 'etcd3';
 import { join } from 'node:path';
 import { EtcdClient } from './etcd-client.js';
 import { freePorts } from './free-ports.js';
+import { etcdHttpClient } from './http-clients.js';
 import { findProgram, requireProgram, versionOf } from './installed-program.js';
 import { MEMBER_COUNT, MemberGroup, type MemberPlan } from './member-group.js';
 import { pollFor } from './poll.js';
-import type { Client, Cluster, Member, Purpose, System } from './system.js';
+import {
+  BULK_INSERT_KEYS,
+  type Client,
+  type Cluster,
+  type KeyValueClient,
+  type Member,
+  type Purpose,
+  type Session,
+  type System,
+} from './system.js';
 
-const SETTLE_LIMIT_MS = 60_000;
+const SETTLE_LIMIT_MS = 180_000;
 const ANSWER_LIMIT_MS = 1_000;
 const DIAL_TIMEOUT_MS = 5_000;
 /** Otherwise all clients of a process share one connection to each member. */
 const OWN_CONNECTIONS = { 'grpc.use_local_subchannel_pool': 1 };
+/** Keeps the default of a snapshot per 100,000 puts when they come in transactions; a restart would otherwise read the whole log. */
+const BULK_FLAGS = { 'snapshot-count': Math.round(100_000 / BULK_INSERT_KEYS) };
 
 /** etcd as its documentation starts a static cluster; every setting at its default. */
 export const etcdSystem: System = {
   name: 'etcd',
   title: 'etcd (npm etcd3)',
-  abilities: ['kv', 'lock', 'watch', 'leader'],
+  abilities: ['kv', 'lock', 'watch', 'leader', 'http', 'sessions'],
   missing: () => (findProgram('etcd') === null ? 'etcd (Debian: etcd-server)' : null),
   version: () => versionOf(requireProgram('etcd'), '--version'),
-  create: async (directory) => new EtcdCluster(directory, await freePorts(2 * MEMBER_COUNT)),
+  create: async (directory, { isBulkLoaded }) =>
+    new EtcdCluster(directory, await freePorts(2 * MEMBER_COUNT), isBulkLoaded),
 };
 
 class EtcdCluster implements Cluster {
   readonly #group: MemberGroup;
   readonly #urls = new Map<string, string>();
 
-  constructor(directory: string, ports: readonly number[]) {
+  constructor(directory: string, ports: readonly number[], isBulkLoaded: boolean) {
     const ids = Array.from({ length: MEMBER_COUNT }, (_, position) => `m${position}`);
     const urlAt = (position: number) => `http://127.0.0.1:${ports[position] ?? 0}`;
     const peerUrls = ids.map((_, position) => urlAt(MEMBER_COUNT + position));
@@ -44,6 +57,7 @@ class EtcdCluster implements Cluster {
         'initial-advertise-peer-urls': peerUrl,
         'initial-cluster': initialCluster,
         logger: 'zap',
+        ...(isBulkLoaded ? BULK_FLAGS : {}),
       };
       const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
       return { id, command: requireProgram('etcd'), arguments: words };
@@ -60,9 +74,22 @@ class EtcdCluster implements Cluster {
     return this.#group.running();
   }
 
-  async connect(purpose: Purpose): Promise<Client> {
-    const hosts = purpose === 'load' ? this.#urlOf(await this.settledLeader()) : [...this.#urls.values()];
+  async connect(purpose: Purpose, member?: Member): Promise<Client> {
+    const only = purpose === 'load' ? await this.settledLeader() : member;
+    const hosts = only === undefined ? [...this.#urls.values()] : this.#urlOf(only);
     return new EtcdClient(new Etcd3({ hosts, dialTimeout: DIAL_TIMEOUT_MS, grpcOptions: OWN_CONNECTIONS }));
+  }
+
+  connectHttp(member: Member): KeyValueClient {
+    return etcdHttpClient(this.#urlOf(member));
+  }
+
+  async openSession(member: Member, ttlMs: number): Promise<Session> {
+    const lease = new Etcd3({ hosts: this.#urlOf(member), grpcOptions: OWN_CONNECTIONS }).lease(ttlMs / 1000);
+    await lease.grant();
+    let renewedAtMs = performance.now();
+    lease.on('keepaliveSucceeded', () => (renewedAtMs = performance.now()));
+    return { isAlive: () => !lease.revoked() && performance.now() < renewedAtMs + ttlMs };
   }
 
   settledLeader(): Promise<Member> {

@@ -5,15 +5,17 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePortRange } from './free-ports.js';
+import { latchkeyHttpClient } from './http-clients.js';
+import { openLatchkeySession } from './latchkey-session.js';
 import { connectOneOfMany } from './latchkey-crowd.js';
 import { LatchkeyClient } from './latchkey-client.js';
 import { MemberProcess } from './member-process.js';
 import { MEMBER_COUNT } from './member-group.js';
 import { pollFor } from './poll.js';
-import type { Client, Cluster, Member, Purpose, System } from './system.js';
+import type { Client, Cluster, KeyValueClient, Member, Purpose, Session, System } from './system.js';
 
 const CLI_ENTRY = fileURLToPath(new URL('../../../../../cli/apps/cli/src/main.js', import.meta.url));
-const SETTLE_LIMIT_MS = 60_000;
+const SETTLE_LIMIT_MS = 180_000;
 const ANSWER_LIMIT_MS = 1_000;
 
 type RunningNode = Member & { readonly clientUrl: string };
@@ -22,7 +24,7 @@ type RunningNode = Member & { readonly clientUrl: string };
 export const latchkeySystem: System = {
   name: 'latchkey',
   title: 'Latchkey',
-  abilities: ['kv', 'lock', 'watch', 'leader'],
+  abilities: ['kv', 'lock', 'watch', 'leader', 'http', 'sessions', 'sdk'],
   missing: () => null,
   version: workingTree,
   create: async (directory) => {
@@ -56,11 +58,19 @@ class LatchkeyCluster implements Cluster {
     );
   }
 
-  async connect(purpose: Purpose): Promise<Client> {
-    const endpoints = this.members().map(({ clientUrl }) => clientUrl);
+  async connect(purpose: Purpose, member?: RunningNode): Promise<Client> {
+    const endpoints = (member === undefined ? this.members() : [member]).map(({ clientUrl }) => clientUrl);
     if (purpose === 'crowd') return new LatchkeyClient(await connectOneOfMany(endpoints));
     if (purpose === 'failover') return new LatchkeyClient(await connect({ endpoints }));
     return new LatchkeyClient(await connect({ endpoints: [(await this.settledLeader()).clientUrl] }));
+  }
+
+  connectHttp({ clientUrl }: RunningNode): KeyValueClient {
+    return latchkeyHttpClient(clientUrl);
+  }
+
+  openSession({ clientUrl }: RunningNode, ttlMs: number): Promise<Session> {
+    return openLatchkeySession(clientUrl, ttlMs);
   }
 
   settledLeader(): Promise<RunningNode> {

@@ -26,6 +26,8 @@ export class MemberProcess {
     // The end of its stdin is how `latchkey up` notices that this process has died.
     this.#child = spawn(start.command, start.arguments, {
       stdio: ['pipe', log, log],
+      // Linux shares the CPU between sessions first (autogroup), and `latchkey up` gives each of its servers one.
+      detached: true,
       env: { ...process.env, ...start.environment },
     });
     closeSync(log);

@@ -84,8 +84,9 @@ class NatsCluster implements Cluster {
     return this.#group.running();
   }
 
-  async connect(purpose: Purpose): Promise<Client> {
-    const ports = purpose === 'load' ? [this.#portOf(await this.settledLeader())] : [...this.#ports.values()];
+  async connect(purpose: Purpose, member?: Member): Promise<Client> {
+    const only = purpose === 'load' ? await this.settledLeader() : member;
+    const ports = only === undefined ? [...this.#ports.values()] : [this.#portOf(only)];
     const connection = await this.#connection(ports);
     const kvm = new Kvm(connection);
     const open = (bucket: string) => kvm.open(bucket, { allow_direct: false });

@@ -1,4 +1,4 @@
-const POLL_INTERVAL_MS = 20;
+const POLL_INTERVAL_MS = 100;
 
 export type Polled<Found> = {
   /** For the error. */

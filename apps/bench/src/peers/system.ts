@@ -2,8 +2,11 @@
 export const SYSTEM_NAMES = ['latchkey', 'etcd', 'zookeeper', 'nats', 'redlock', 'redis'] as const;
 export type SystemName = (typeof SYSTEM_NAMES)[number];
 
-/** What a workload needs. `leader`: more than one member, one of which can be lost. */
-export type Ability = 'kv' | 'lock' | 'watch' | 'leader';
+/** What a workload needs. `leader`: more than one member, one of which can be lost. `sdk`: serves Latchkey's SDK. */
+export type Ability = 'kv' | 'lock' | 'watch' | 'leader' | 'http' | 'sessions' | 'sdk';
+
+/** The most operations that etcd allows in a transaction. */
+export const BULK_INSERT_KEYS = 128;
 
 /** A system that can be measured: how to find it on this machine, and how to start it. */
 export interface System {
@@ -15,11 +18,16 @@ export interface System {
   /** As the installed programs say it. */
   version(): Promise<string>;
   /** Members with data below `directory`, which exists and is empty; none of them started. */
-  create(directory: string): Promise<Cluster>;
+  create(directory: string, options: { readonly isBulkLoaded: boolean }): Promise<Cluster>;
 }
 
 /** One member: its main process, and whatever else it needs (Latchkey: its Postgres). Trees of processes below count, too. */
-export type Member = { readonly id: string; readonly pid: number; readonly otherPids: readonly number[] };
+export type Member = {
+  readonly id: string;
+  readonly pid: number;
+  readonly otherPids: readonly number[];
+  readonly clientUrl?: string;
+};
 
 /**
  * - `load`: one client that does all the work, connected the shortest way (to the leader where the system has one).
@@ -33,7 +41,12 @@ export interface Cluster {
   start(): Promise<void>;
   /** Those that run now. */
   members(): readonly Member[];
-  connect(purpose: Purpose): Promise<Client>;
+  /** @param member the only one to connect to */
+  connect(purpose: Purpose, member?: Member): Promise<Client>;
+  /** With the ability `http`. */
+  connectHttp?(member: Member): KeyValueClient;
+  /** With the ability `sessions`: a session that is kept alive over its own connection until this process ends. */
+  openSession?(member: Member, ttlMs: number): Promise<Session>;
   /** Waits until all members run, have caught up and agree on a leader. @throws when that takes too long */
   settledLeader(): Promise<Member>;
   /** Starts what is not running, on the data it has, and returns without waiting for it to serve. */
@@ -50,6 +63,8 @@ export interface Client {
   put(key: string, value: Uint8Array): Promise<unknown>;
   /** `put` of a key that does not exist yet. */
   insert(key: string, value: Uint8Array): Promise<unknown>;
+  /** Inserts up to `BULK_INSERT_KEYS`, for a system in which concurrent inserts are much slower. Not measured. */
+  insertAll?(entries: readonly { readonly key: string; readonly value: Uint8Array }[]): Promise<unknown>;
   /** As linearizable as the system can. */
   get(key: string): Promise<Uint8Array | null>;
   /** Waits as long as it takes. */
@@ -62,5 +77,9 @@ export interface Client {
   announce(key: string, value: Uint8Array): Promise<unknown>;
   close(): Promise<void>;
 }
+
+export type KeyValueClient = Pick<Client, 'put' | 'get' | 'close'>;
+
+export type Session = { isAlive(): boolean };
 
 export type HeldLock = { release(): Promise<unknown> };

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import zookeeper, { type Client as ZooKeeper } from 'node-zookeeper-client';
 import { within } from './poll.js';
-import type { Client, HeldLock } from './system.js';
+import type { Client, HeldLock, Session } from './system.js';
 import { sync } from './zookeeper-sync.js';
 
 const CONNECT_LIMIT_MS = 30_000;
@@ -15,11 +15,19 @@ EventEmitter.defaultMaxListeners = Infinity;
 
 /** With the client's default options. */
 export async function connectZooKeeper(connectionString: string): Promise<Client> {
-  const client = zookeeper.createClient(connectionString);
-  const connected = new Promise((resolve) => client.once('connected', resolve));
+  return new ZooKeeperClient(await connected(zookeeper.createClient(connectionString)));
+}
+
+export async function openZooKeeperSession(connectionString: string, ttlMs: number): Promise<Session> {
+  const client = await connected(zookeeper.createClient(connectionString, { sessionTimeout: ttlMs }));
+  return { isAlive: () => client.getState() === zookeeper.State.SYNC_CONNECTED };
+}
+
+async function connected(client: ZooKeeper): Promise<ZooKeeper> {
+  const event = new Promise((resolve) => client.once('connected', resolve));
   client.connect();
-  await within('connecting to ZooKeeper', CONNECT_LIMIT_MS, connected);
-  return new ZooKeeperClient(client);
+  await within('connecting to ZooKeeper', CONNECT_LIMIT_MS, event);
+  return client;
 }
 
 class ZooKeeperClient implements Client {

@@ -6,8 +6,8 @@ import { freePorts } from './free-ports.js';
 import { findProgram, requireProgram } from './installed-program.js';
 import { MEMBER_COUNT, MemberGroup, type MemberPlan } from './member-group.js';
 import { pollFor } from './poll.js';
-import type { Client, Cluster, Member, Purpose, System } from './system.js';
-import { connectZooKeeper } from './zookeeper-client.js';
+import type { Client, Cluster, Member, Purpose, Session, System } from './system.js';
+import { connectZooKeeper, openZooKeeperSession } from './zookeeper-client.js';
 
 const JAR_FOLDER = '/usr/share/java';
 const JAR = `${JAR_FOLDER}/zookeeper.jar`;
@@ -22,7 +22,7 @@ const ANSWER_LIMIT_MS = 1_000;
 export const zookeeperSystem: System = {
   name: 'zookeeper',
   title: 'ZooKeeper (node-zookeeper-client)',
-  abilities: ['kv', 'lock', 'watch', 'leader'],
+  abilities: ['kv', 'lock', 'watch', 'leader', 'sessions'],
   missing: () => {
     if (findProgram('java') === null) return 'java';
     return existsSync(JAR) ? null : `${JAR} (Debian: zookeeper)`;
@@ -81,9 +81,14 @@ class ZooKeeperCluster implements Cluster {
     return this.#group.running();
   }
 
-  async connect(purpose: Purpose): Promise<Client> {
-    const ports = purpose === 'load' ? [this.#portOf(await this.settledLeader())] : [...this.#ports.values()];
+  async connect(purpose: Purpose, member?: Member): Promise<Client> {
+    const only = purpose === 'load' ? await this.settledLeader() : member;
+    const ports = only === undefined ? [...this.#ports.values()] : [this.#portOf(only)];
     return connectZooKeeper(ports.map((port) => `127.0.0.1:${port}`).join(','));
+  }
+
+  openSession(member: Member, ttlMs: number): Promise<Session> {
+    return openZooKeeperSession(`127.0.0.1:${this.#portOf(member)}`, ttlMs);
   }
 
   settledLeader(): Promise<Member> {

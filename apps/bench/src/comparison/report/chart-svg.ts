@@ -1,6 +1,7 @@
 import type { ResultRow } from '../comparison-results.js';
 import type { Quantity } from '../quantity.js';
-import { WORKLOAD_NAMES as NAMES } from '../workload-names.js';
+import { FULL_SETTINGS } from '../comparison-settings.js';
+import { LOAD_OPERATIONS, WORKLOAD_NAMES as NAMES } from '../workload-names.js';
 import { PANEL_WIDTH, chartPanel, panelHeight } from './chart-panel.js';
 import { element, text } from './svg-element.js';
 
@@ -13,24 +14,18 @@ const FONT = "system-ui, -apple-system, 'Segoe UI', 'DejaVu Sans', sans-serif";
 
 /** What the chart shows of all that was measured, in this order. */
 const SHOWN: readonly (readonly [string, Quantity])[] = [
-  [NAMES.load('put', 1), 'p50Ms'],
+  ...[64, 640].flatMap((clients) =>
+    LOAD_OPERATIONS.map((operation) => [NAMES.fleet(operation, clients), 'perSecond'] as const),
+  ),
   [NAMES.load('put', 64), 'perSecond'],
-  [NAMES.load('put', 512), 'perSecond'],
-  [NAMES.load('get', 1), 'p50Ms'],
-  [NAMES.load('get', 64), 'perSecond'],
-  [NAMES.load('get', 512), 'perSecond'],
-  [NAMES.load('lock and unlock', 1), 'perSecond'],
-  [NAMES.load('lock and unlock', 64), 'perSecond'],
+  [NAMES.load('put', 1), 'p50Ms'],
+  [NAMES.http('put'), 'perSecond'],
   [NAMES.contended, 'perSecond'],
   [NAMES.contended, 'longestWaitMs'],
-  [NAMES.watch(100, 'own'), 'p50Ms'],
-  [NAMES.watchCeiling, 'perSecond'],
   [NAMES.leaderKilled, 'gapMs'],
-  [NAMES.leaderHung, 'gapMs'],
-  [NAMES.load('put', 64), 'serverCpuMicros'],
-  [NAMES.restart(100_000), 'restartMs'],
-  [NAMES.size(100_000), 'memoryMiB'],
-  [NAMES.idle, 'cpuPercent'],
+  [NAMES.sessions(FULL_SETTINGS.sessions), 'cpuPercent'],
+  [NAMES.memory, 'memoryMiB'],
+  [NAMES.restart(FULL_SETTINGS.largeKeys), 'restartMs'],
 ];
 
 export type ChartTitle = { readonly title: string; readonly subtitles: readonly string[] };

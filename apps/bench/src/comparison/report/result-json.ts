@@ -1,4 +1,5 @@
-import type { Failure } from '../run-comparison.js';
+import type { SystemName } from '../../peers/system.js';
+import type { Failure, WarmUpRecord } from '../run-comparison.js';
 import type { ResultRow } from '../comparison-results.js';
 import type { ComparisonSettings } from '../comparison-settings.js';
 import type { Machine } from '../machine.js';
@@ -8,13 +9,13 @@ export type ComparisonReport = {
   /** ISO 8601, UTC. */
   readonly startedAt: string;
   readonly mode: 'full' | 'quick';
-  readonly runs: number;
   readonly settings: ComparisonSettings;
   readonly machine: Machine;
-  readonly systems: readonly { readonly name: string; readonly title: string; readonly version: string }[];
+  readonly systems: readonly { readonly name: SystemName; readonly title: string; readonly version: string }[];
   /** Wanted, but not installed. */
   readonly skipped: readonly { readonly name: string; readonly missing: string }[];
   readonly failures: readonly Failure[];
+  readonly warmUps: readonly WarmUpRecord[];
   readonly rows: readonly ResultRow[];
 };
 
@@ -24,5 +25,7 @@ export function resultJson({ rows, ...report }: ComparisonReport): string {
     const { unit, better } = QUANTITIES[quantity];
     return { workload, quantity, unit, better, systems: Object.fromEntries(bySystem) };
   });
-  return `${JSON.stringify({ ...report, results }, null, 2)}\n`;
+  // The file is published, and a local path means nothing to its readers.
+  const settings = { ...report.settings, baseline: undefined };
+  return `${JSON.stringify({ ...report, settings, results }, null, 2)}\n`;
 }

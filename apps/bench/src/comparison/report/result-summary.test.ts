@@ -5,17 +5,17 @@ import { spreadOf } from '../spread.js';
 import { resultSummary } from './result-summary.js';
 
 const rowOf = (...values: readonly (readonly [SystemName, number])[]): ResultRow => ({
-  workload: 'put, 512 in flight',
+  workload: 'put, one client, 512 in flight',
   quantity: 'perSecond',
   bySystem: new Map(values.map(([name, value]) => [name, spreadOf([value])])),
 });
 
 describe('summary of a comparison', () => {
   it('says plainly where Latchkey is behind, and which goals it misses', () => {
-    const summary = resultSummary([rowOf(['latchkey', 9_000], ['nats', 10_000])], []);
-    expect(summary).toContain('put, 512 in flight, per second: 9,000 /s; nats 10,000 (1.11 times better)');
+    const summary = resultSummary([rowOf(['latchkey', 9_000], ['etcd', 10_000], ['zookeeper', 1])], []);
+    expect(summary).toContain('put, one client, 512 in flight, per second: 9,000 /s; etcd 10,000 (1.11 times better)');
     expect(summary).toContain('Goals reached: 0 of 1 measured.');
-    expect(summary).toContain('0.90 times as good as nats, goal 3.50');
+    expect(summary).toContain('0.90×, goal ≥ 4.80× etcd and zookeeper');
   });
 
   it('claims to be ahead only of what was measured', () => {

@@ -1,5 +1,6 @@
 import type { ResultRow } from '../comparison-results.js';
-import { describeGoal, goalOutcomes } from '../goals.js';
+import { describeGoal, goalOutcomes } from '../goal-outcomes.js';
+import { LEADS, TARGETS } from '../goals.js';
 import { OURS, describeLosses, lossesIn } from '../verdict.js';
 import type { Failure } from '../run-comparison.js';
 
@@ -8,7 +9,7 @@ export function resultSummary(rows: readonly ResultRow[], failures: readonly Fai
   const isCompared = rows.some(({ bySystem }) => bySystem.has(OURS) && bySystem.size > 1);
   const losses = describeLosses(lossesIn(rows));
   const verdict = losses.length === 0 ? 'Latchkey is behind nowhere.' : 'Latchkey is behind in:';
-  const outcomes = goalOutcomes(rows);
+  const outcomes = goalOutcomes(rows, [...TARGETS, ...LEADS]);
   const missed = outcomes.filter(({ reached }) => !reached).map(describeGoal);
   return [
     ...section(isCompared ? verdict : 'Latchkey was not compared with anything.', losses),

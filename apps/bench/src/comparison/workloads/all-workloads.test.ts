@@ -1,25 +1,26 @@
 import { describe, expect, it } from 'vitest';
-import { WORKLOAD_CHOICES, selectWorkloads } from './all-workloads.js';
+import { ALL_WORKLOADS, selectContests } from './all-workloads.js';
 
-const namesOf = (options: Parameters<typeof selectWorkloads>[0]) => [
-  ...new Set(selectWorkloads(options).map(({ name }) => name)),
-];
+const systems = [
+  { name: 'etcd', abilities: ['kv', 'lock', 'leader'] },
+  { name: 'redlock', abilities: ['lock'] },
+] as const;
+const chosen = (only: readonly string[] | null, all = false): string[] =>
+  selectContests({ systems, only, all }).map((contest) => `${contest.workload.name}: ${contest.systems.join()}`);
 
 describe('choice of workloads', () => {
-  it('has all of them in the full mode, and leaves the slow ones out of the quick one', () => {
-    expect(namesOf({ only: null, quick: false })).toEqual(WORKLOAD_CHOICES);
-    expect(namesOf({ only: null, quick: true })).toEqual([
-      'put',
-      'get',
-      'lock',
-      'contended',
-      'watch',
-      'memory',
-      'failover',
-    ]);
+  it('includes optional workloads and systems only on request', () => {
+    const optional = ['hang: etcd', 'fleet640: etcd,redlock'];
+    expect(chosen(null).filter((contest) => optional.includes(contest))).toEqual([]);
+    expect(chosen(null, true)).toEqual(expect.arrayContaining(optional));
   });
 
-  it('has what is named, quick or not', () => {
-    expect(namesOf({ only: ['growth', 'idle'], quick: true })).toEqual(['idle', 'growth']);
+  it('warms the cluster up only before a workload that measures a rate', () => {
+    expect(chosen(['contended'])).toEqual(['warm-up: etcd', 'contended: etcd,redlock']);
+    expect(chosen(['hang'])).toEqual(['hang: etcd']);
+  });
+
+  it('can tell the workloads apart by title', () => {
+    expect(new Set(ALL_WORKLOADS.map(({ title }) => title)).size).toBe(ALL_WORKLOADS.length);
   });
 });

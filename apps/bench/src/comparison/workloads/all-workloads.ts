@@ -1,40 +1,52 @@
-import { measureMemory } from '../cpu-meter.js';
-import { WORKLOAD_NAMES } from '../workload-names.js';
+import type { System } from '../../peers/system.js';
+import type { Contest } from '../run-comparison.js';
 import type { Workload } from '../workload.js';
 import { contendedLock } from './contended-lock.js';
-import { growth } from './growth.js';
-import { idleCost } from './idle-cost.js';
+import { clusterWarmUp, FLEET_WORKLOADS, HTTP_WORKLOADS } from './fleet-workloads.js';
+import { idleCost, idleSessions } from './idle-cost.js';
 import { LEADER_LOSS_WORKLOADS } from './leader-loss.js';
-import { LOAD_WORKLOADS } from './load-workloads.js';
+import { GROWTH_WORKLOADS, heaviestLoad, LOAD_WORKLOADS } from './load-workloads.js';
+import { readOnlyClient } from './read-only-client.js';
+import { restart } from './restart.js';
 import { WATCH_WORKLOADS } from './watch-fan-out.js';
 
-const memoryAfterWork: Workload = {
-  name: 'memory',
-  stage: 'work',
-  needs: [],
-  quick: true,
-  run: ({ cluster }) => measureMemory(cluster, WORKLOAD_NAMES.memory),
-};
-
-/** In the order in which they run. */
+/** In the order in which they run. The contended lock follows the heaviest load, whose write-back can stall it. */
 export const ALL_WORKLOADS: readonly Workload[] = [
   idleCost,
+  clusterWarmUp,
   ...LOAD_WORKLOADS,
+  ...FLEET_WORKLOADS,
+  heaviestLoad,
   contendedLock,
+  ...HTTP_WORKLOADS,
   ...WATCH_WORKLOADS,
-  memoryAfterWork,
+  readOnlyClient,
   ...LEADER_LOSS_WORKLOADS,
-  growth,
+  idleSessions,
+  ...GROWTH_WORKLOADS,
+  restart,
 ];
 
 /** The names that `--only` takes. */
-export const WORKLOAD_CHOICES: readonly string[] = [...new Set(ALL_WORKLOADS.map(({ name }) => name))];
+export const WORKLOAD_CHOICES: readonly string[] = [
+  ...new Set(ALL_WORKLOADS.filter((workload) => workload !== clusterWarmUp).map(({ name }) => name)),
+];
 
-/** Those that are named, else all that the mode has. */
-export function selectWorkloads(options: {
+type Selection = {
+  readonly systems: readonly Pick<System, 'name' | 'abilities'>[];
   readonly only: readonly string[] | null;
-  readonly quick: boolean;
-}): readonly Workload[] {
-  const { only, quick } = options;
-  return ALL_WORKLOADS.filter((workload) => only?.includes(workload.name) ?? (!quick || workload.quick));
+  readonly all: boolean;
+};
+
+export function selectContests({ systems, only, all }: Selection): readonly Contest[] {
+  const chosen = ALL_WORKLOADS.filter(({ name, isOptional }) => only?.includes(name) ?? (all || isOptional !== true));
+  if (chosen.some(({ stage, warmUpWindowMs }) => stage === 'load' && warmUpWindowMs !== undefined))
+    chosen.push(clusterWarmUp);
+  return ALL_WORKLOADS.filter((workload) => chosen.includes(workload)).map((workload) => ({
+    workload,
+    systems: systems
+      .filter(({ abilities }) => workload.needs.every((ability) => abilities.includes(ability)))
+      .map(({ name }) => name)
+      .filter((name) => all || (workload.systems?.includes(name) ?? true)),
+  }));
 }

@@ -1,7 +1,9 @@
 import type { Client } from '../../peers/system.js';
-import type { Sample } from '../quantity.js';
+import { samplesOf, type Sample } from '../quantity.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
-import type { Workload, WorkloadContext } from '../workload.js';
+import type { Workload } from '../workload.js';
+import { closeAll } from './crowd.js';
+import { connectFleet } from './fleet-workloads.js';
 import { LockQueueObserver } from './lock-queue-observer.js';
 
 const WAITERS = 32;
@@ -10,43 +12,37 @@ const LOCK_NAME = 'contended/one';
 /** 32 clients, each with a session and connections of its own, want the same lock again and again. */
 export const contendedLock: Workload = {
   name: 'contended',
-  stage: 'work',
+  title: WORKLOAD_NAMES.contended,
+  stage: 'load',
   needs: ['lock'],
-  quick: true,
-  run: async ({ cluster, settings }: WorkloadContext) => {
-    const clients: Client[] = [];
-    try {
-      for (let count = 0; count < WAITERS; count += 1) clients.push(await cluster.connect('crowd'));
-      await clients[0]?.prepareLocks([LOCK_NAME]);
-      const observer = new LockQueueObserver();
-      const startMs = performance.now();
-      const endMs = startMs + settings.serialWarmUpMs + settings.contendedMs;
-      setTimeout(() => observer.startCounting(), settings.serialWarmUpMs);
-      await Promise.all(clients.map((client) => takeTurns(client, observer, endMs)));
-      const { handoffs, toOldest, longestWaitMs, countedMs } = observer.counted();
-      const sample = (quantity: Sample['quantity'], value: number): Sample => ({
-        workload: WORKLOAD_NAMES.contended,
-        quantity,
-        value,
-      });
-      return [
-        sample('perSecond', handoffs / (countedMs / 1000)),
-        sample('oldestPercent', (toOldest / handoffs) * 100),
-        sample('longestWaitMs', longestWaitMs),
-      ];
-    } finally {
-      await Promise.all(clients.map((client) => client.close()));
-    }
+  warmUpWindowMs: 1_500,
+  turnMs: 1_200,
+  start: async ({ cluster, client }) => {
+    await client.prepareLocks([LOCK_NAME]);
+    const clients = await connectFleet(cluster, WAITERS);
+    return { turn: (durationMs) => contend(clients, durationMs), close: () => closeAll(clients) };
   },
 };
+
+async function contend(clients: readonly Client[], durationMs: number): Promise<readonly Sample[]> {
+  const observer = new LockQueueObserver();
+  observer.startCounting();
+  const endMs = performance.now() + durationMs;
+  await Promise.all(clients.map((client) => takeTurns(client, observer, endMs)));
+  const { handoffs, toOldest, longestWaitMs, countedMs } = observer.counted();
+  return samplesOf(WORKLOAD_NAMES.contended, {
+    perSecond: handoffs / (countedMs / 1000),
+    oldestPercent: (toOldest / handoffs) * 100,
+    longestWaitMs,
+  });
+}
 
 async function takeTurns(client: Client, observer: LockQueueObserver, endMs: number): Promise<void> {
   while (performance.now() < endMs) {
     const waiting = observer.asks(performance.now());
     const lock = await client.acquire(LOCK_NAME);
-    // Who was still waiting when the time was over only lets the others go.
-    if (performance.now() < endMs) observer.receives(waiting, performance.now());
-    else observer.leaves(waiting);
+    // Also after the end of the turn: the longest wait may be the one that crosses it.
+    observer.receives(waiting, performance.now());
     observer.gives(waiting);
     await lock.release();
   }

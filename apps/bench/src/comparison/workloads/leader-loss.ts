@@ -4,9 +4,9 @@ import type { Client, Cluster, Member } from '../../peers/system.js';
 import { KeySpace, writeOf } from '../bench-data.js';
 import type { Sample } from '../quantity.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
-import type { Workload } from '../workload.js';
+import { DURABLE_SYSTEMS, type Workload } from '../workload.js';
 import { longestGapMs } from './longest-gap.js';
-import { fill } from './load-workloads.js';
+import { fill } from './load-trial.js';
 import { sendSteadily } from './steady-sender.js';
 
 const WRITES_PER_SECOND = 100;
@@ -32,35 +32,29 @@ type Loss = {
 
 const signal = (name: NodeJS.Signals) => (leader: Member) => void process.kill(leader.pid, name);
 
-const leaderLoss = (quick: boolean, loss: Loss, name: string): Workload => ({
+const leaderLoss = (isOptional: boolean, loss: Loss, name: string): Workload => ({
   name,
-  stage: 'work',
+  title: loss.workload,
+  stage: 'load',
   needs: ['kv', 'leader'],
-  quick,
-  run: async ({ cluster, settings }) => {
+  systems: DURABLE_SYSTEMS,
+  isOptional,
+  start: async ({ cluster }) => {
     const client = await cluster.connect('failover');
-    try {
-      // Not those of the other workloads: which of the writes that fail have happened nobody knows.
-      const keys = new KeySpace(`lost-${name}`, ROUND_KEYS);
-      await fill({ client, keys });
-      const samples: Sample[] = [];
-      for (let round = 0; round < settings.failureRounds; round += 1) {
-        samples.push(...(await measureRound(cluster, new Round(client, keys), loss)));
-      }
-      return samples;
-    } finally {
-      await client.close();
-    }
+    // Separate keys, because the outcome of a failed write is unknown.
+    const keys = new KeySpace(`lost-${name}`, ROUND_KEYS);
+    await fill({ client, keys });
+    return { turn: () => measureRound(cluster, new Round(client, keys), loss), close: () => client.close() };
   },
 });
 
 export const LEADER_LOSS_WORKLOADS: readonly Workload[] = [
   leaderLoss(
-    true,
+    false,
     { workload: WORKLOAD_NAMES.leaderKilled, lose: signal('SIGKILL'), mend: () => undefined },
     'failover',
   ),
-  leaderLoss(false, { workload: WORKLOAD_NAMES.leaderHung, lose: signal('SIGSTOP'), mend: signal('SIGCONT') }, 'hang'),
+  leaderLoss(true, { workload: WORKLOAD_NAMES.leaderHung, lose: signal('SIGSTOP'), mend: signal('SIGCONT') }, 'hang'),
 ];
 
 async function measureRound(cluster: Cluster, round: Round, loss: Loss): Promise<readonly Sample[]> {

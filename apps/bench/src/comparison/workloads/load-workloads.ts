@@ -1,92 +1,66 @@
-import { loop } from '../../workloads.js';
-import type { KeySpace } from '../bench-data.js';
-import { CpuMeter } from '../cpu-meter.js';
-import type { Sample } from '../quantity.js';
+import { measureMemory } from '../cpu-meter.js';
 import { WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
-import type { Workload, WorkloadContext } from '../workload.js';
+import { DURABLE_SYSTEMS, type Workload } from '../workload.js';
+import { callerOf, loadTrial, prepare } from './load-trial.js';
 
-const FILL_IN_FLIGHT = 64;
-const CHECKED_KEYS = 200;
+/** One client with so many calls in flight. */
+function oneClient(
+  operation: LoadOperation,
+  inFlight: number,
+  title = WORKLOAD_NAMES.load(operation, inFlight),
+): Workload {
+  const isLock = operation === 'lock and unlock';
+  return {
+    name: isLock ? 'lock' : operation,
+    title,
+    stage: 'load',
+    needs: [isLock ? 'lock' : 'kv'],
+    systems: DURABLE_SYSTEMS,
+    warmUpWindowMs: 1_000,
+    turnMs: 1_000,
+    start: async (context) => {
+      await prepare(context, operation);
+      const caller = callerOf(context.client, context.keys, operation);
+      return loadTrial(
+        context,
+        title,
+        Array.from({ length: inFlight }, () => caller),
+      );
+    },
+  };
+}
 
-type Operation = (position: number) => Promise<unknown>;
-
-const loadWorkload = (operation: LoadOperation, inFlight: number): Workload => ({
-  name: operation === 'lock and unlock' ? 'lock' : operation,
-  stage: 'work',
-  needs: [operation === 'lock and unlock' ? 'lock' : 'kv'],
-  quick: true,
-  run: (context) => measureLoad(context, { operation, inFlight, name: WORKLOAD_NAMES.load(operation, inFlight) }),
-});
-
-/** Little load first: what a heavy one leaves behind (checkpoints, garbage) would be charged to the next. */
 export const LOAD_WORKLOADS: readonly Workload[] = [
-  ...[1, 64, 512].flatMap((inFlight) => [loadWorkload('put', inFlight), loadWorkload('get', inFlight)]),
-  ...[1, 64].map((inFlight) => loadWorkload('lock and unlock', inFlight)),
+  oneClient('put', 1),
+  { ...oneClient('get', 1), isOptional: true },
+  { ...oneClient('lock and unlock', 1), isOptional: true },
+  oneClient('put', 64),
+  oneClient('get', 64),
+  oneClient('lock and unlock', 64),
+  { ...oneClient('get', 512), isOptional: true },
 ];
 
-/** Keeps so many operations in flight for the time of the settings, and checks what they did. */
-export async function measureLoad(
-  context: WorkloadContext,
-  load: { readonly operation: LoadOperation; readonly inFlight: number; readonly name: string },
-): Promise<readonly Sample[]> {
-  const { client, keys, settings } = context;
-  const operation = await prepare(context, load.operation);
-  const warmUpMs = load.inFlight === 1 ? settings.serialWarmUpMs : settings.warmUpMs;
-  await loop({ inFlight: load.inFlight, durationMs: warmUpMs }, operation);
-  const meter = await CpuMeter.start(context.cluster);
-  const { perSecond, latencyMs } = await loop({ inFlight: load.inFlight, durationMs: settings.loadMs }, operation);
-  const { serverSeconds, clientSeconds } = await meter.stop();
-  if (load.operation === 'put') await checkSome(keys, (key) => client.get(key));
-  const microsPerOperation = (seconds: number) => (seconds * 1e6) / latencyMs.count;
-  const sample = (quantity: Sample['quantity'], value: number): Sample => ({ workload: load.name, quantity, value });
-  return [
-    sample('perSecond', perSecond),
-    sample('p50Ms', latencyMs.p50),
-    sample('p99Ms', latencyMs.p99),
-    sample('serverCpuMicros', microsPerOperation(serverSeconds)),
-    sample('clientCpuMicros', microsPerOperation(clientSeconds)),
-  ];
-}
+const heaviestPuts = oneClient('put', 512);
 
-/** Writes every key of the space that has never been written. */
-export async function fill({ client, keys }: Pick<WorkloadContext, 'client' | 'keys'>): Promise<void> {
-  const worker = async () => {
-    while (keys.filled < keys.count) {
-      const { key, value } = keys.next();
-      await client.insert(key, value);
-    }
-  };
-  await Promise.all(Array.from({ length: FILL_IN_FLIGHT }, worker));
-}
+/** Also reads the memory at the end of each turn, before an idle runtime can return any. */
+export const heaviestLoad: Workload = {
+  ...heaviestPuts,
+  start: async (context) => {
+    const trial = await heaviestPuts.start(context);
+    return {
+      ...trial,
+      turn: async (durationMs) => [
+        ...(await trial.turn(durationMs)),
+        ...(await measureMemory(context.cluster, WORKLOAD_NAMES.memory)),
+      ],
+    };
+  },
+};
 
-async function prepare({ client, keys }: WorkloadContext, operation: LoadOperation): Promise<Operation> {
-  if (operation === 'lock and unlock') {
-    // Every pair in flight has a lock of its own.
-    const lockAt = (position: number) => `locks-${keys.keyAt(position)}`;
-    await client.prepareLocks(Array.from({ length: keys.count }, (_, position) => lockAt(position)));
-    return lockPair(client.acquire.bind(client), lockAt);
-  }
-  await fill({ client, keys });
-  if (operation === 'get') {
-    return async (position) => keys.check(position, await client.get(keys.keyAt(position)));
-  }
-  return () => {
-    const { key, value } = keys.next();
-    return client.put(key, value);
-  };
-}
-
-function lockPair(acquire: (name: string) => Promise<{ release(): Promise<unknown> }>, lockAt: (p: number) => string) {
-  return async (position: number) => {
-    const lock = await acquire(lockAt(position));
-    await lock.release();
-  };
-}
-
-/** @throws when a key does not have what was last written to it */
-export async function checkSome(keys: KeySpace, get: (key: string) => Promise<Uint8Array | null>): Promise<void> {
-  const step = Math.max(1, Math.floor(keys.filled / CHECKED_KEYS));
-  for (let position = 0; position < keys.filled; position += step) {
-    keys.check(position, await get(keys.keyAt(position)));
-  }
-}
+export const GROWTH_WORKLOADS: readonly Workload[] = (['put', 'get'] as const).map((operation) => ({
+  ...oneClient(operation, 64, WORKLOAD_NAMES.growth(operation)),
+  name: 'growth',
+  stage: 'large',
+  systems: ['latchkey', 'etcd'],
+  isOptional: true,
+}));

@@ -15,7 +15,7 @@ export class LockQueueObserver {
   #toOldest = 0;
   #longestWaitMs = 0;
 
-  /** What happened before is not counted: the first waiters come in a crowd, on cold connections. */
+  /** What happened before is not counted. */
   startCounting(): void {
     this.#startedMs = performance.now();
   }
@@ -36,12 +36,6 @@ export class LockQueueObserver {
     if (oldest !== undefined && waiting.askedMs - oldest.askedMs <= SAME_TIME_MS) this.#toOldest += 1;
     this.#longestWaitMs = Math.max(this.#longestWaitMs, nowMs - waiting.askedMs);
     this.#lastGrantMs = nowMs;
-  }
-
-  /** Received, but too late to count. */
-  leaves(waiting: Waiting): void {
-    this.#takes(waiting);
-    this.#waiting.delete(waiting);
   }
 
   /** Called before the release is sent: afterwards the next holder may hear of it first. */

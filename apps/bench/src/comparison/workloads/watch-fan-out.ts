@@ -1,9 +1,10 @@
-import type { Client } from '../../peers/system.js';
+import { randomUUID } from 'node:crypto';
 import { summarize } from '../../statistics.js';
 import { valueOf, writeOf } from '../bench-data.js';
-import type { Sample } from '../quantity.js';
+import { samplesOf } from '../quantity.js';
 import { WORKLOAD_NAMES, type WatchConnections } from '../workload-names.js';
-import type { Workload, WorkloadContext } from '../workload.js';
+import type { Trial, Workload, WorkloadContext } from '../workload.js';
+import { closeAll, openMany } from './crowd.js';
 import { DeliveryLog } from './delivery-log.js';
 import { sendSteadily } from './steady-sender.js';
 
@@ -12,7 +13,8 @@ const EVENTS_PER_SECOND = 20_000;
 const CEILING_WATCHERS = 100;
 /** How far the writer may be ahead of the slowest watcher: far enough never to wait for a round trip. */
 const CEILING_AHEAD = 32;
-const CONNECTS_IN_FLIGHT = 20;
+/** At a fixed rate, the warm-up has a fixed length. */
+const WARM_UP_MS = 10_000;
 /** Without a further event for so long, no more will come. */
 const QUIET_MS = 2_000;
 const MILLISECONDS = 1_000;
@@ -21,56 +23,48 @@ type Watched = {
   readonly key: string;
   /** What arrives from now on goes there. */
   readonly record: () => DeliveryLog;
+  readonly close: () => Promise<unknown>;
 };
 
+const WATCH = { name: 'watch', stage: 'load', needs: ['watch'], isOptional: true, turnMs: 2_000 } as const;
+
 /** Delay from the sending of a write to its arrival at each watcher. */
-const fanOut = (watchers: number, connections: WatchConnections, quick: boolean): Workload => ({
-  name: 'watch',
-  stage: 'work',
-  needs: ['watch'],
-  quick,
-  run: async (context: WorkloadContext) => {
+const fanOut = (watchers: number, connections: WatchConnections): Workload => ({
+  ...WATCH,
+  title: WORKLOAD_NAMES.watch(watchers, connections),
+  start: async (context) => {
     const perSecond = EVENTS_PER_SECOND / watchers;
-    const writesIn = (durationMs: number): number => Math.round((durationMs / MILLISECONDS) * perSecond);
-    const { serialWarmUpMs, watchMs } = context.settings;
-    const writes = writesIn(watchMs);
-    return withWatchers(context, { watchers, connections, writes }, async ({ record, key }) => {
-      const load = async (count: number): Promise<DeliveryLog> => {
-        const log = record();
-        await sendSteadily({ perSecond, count }, (write) => {
-          log.sent(write, performance.now());
-          return context.client.announce(key, valueOf(write));
-        });
-        await log.untilQuiet(QUIET_MS);
-        return log;
-      };
-      await load(writesIn(serialWarmUpMs));
-      const log = await load(writes);
+    const { key, record, close } = await openWatchers(context, watchers, connections);
+    const turn: Trial['turn'] = async (durationMs) => {
+      const count = Math.ceil((durationMs / MILLISECONDS) * perSecond);
+      const log = record();
+      await sendSteadily({ perSecond, count }, (write) => {
+        log.sent(write, performance.now());
+        return context.client.announce(key, valueOf(write));
+      });
+      await log.untilQuiet(QUIET_MS);
       const { p50, p99 } = summarize(log.delaysMs);
-      const workload = WORKLOAD_NAMES.watch(watchers, connections);
-      return [
-        { workload, quantity: 'p50Ms', value: p50 },
-        { workload, quantity: 'p99Ms', value: p99 },
-        { workload, quantity: 'deliveredPercent', value: (log.deliveries / (writes * watchers)) * 100 },
-      ];
-    });
+      const deliveredPercent = (log.deliveries / (count * watchers)) * 100;
+      return samplesOf(WORKLOAD_NAMES.watch(watchers, connections), { p50Ms: p50, p99Ms: p99, deliveredPercent });
+    };
+    await turn(WARM_UP_MS * context.settings.timeScale);
+    return { turn, close };
   },
 });
 
 /** As many events as get through: the writer goes on as soon as the slowest watcher is near enough. */
 const ceiling: Workload = {
-  name: 'watch',
-  stage: 'work',
-  needs: ['watch'],
-  quick: true,
-  run: async (context) =>
-    withWatchers(context, { watchers: CEILING_WATCHERS, connections: 'own', writes: 0 }, async ({ record, key }) => {
+  ...WATCH,
+  title: WORKLOAD_NAMES.watchCeiling,
+  warmUpWindowMs: 2_000,
+  start: async (context) => {
+    const { key, record, close } = await openWatchers(context, CEILING_WATCHERS, 'own');
+    const turn: Trial['turn'] = async (durationMs) => {
       const log = record();
       const startMs = performance.now();
-      const endMs = startMs + context.settings.ceilingMs;
       let write = 0;
-      const sender = async () => {
-        while (performance.now() < endMs) {
+      const sender = async (): Promise<void> => {
+        while (performance.now() < startMs + durationMs) {
           const own = write++;
           await log.untilAllReach(own - CEILING_AHEAD);
           log.sent(own, performance.now());
@@ -79,54 +73,39 @@ const ceiling: Workload = {
       };
       await Promise.race([
         Promise.all(Array.from({ length: CEILING_AHEAD }, sender)),
-        new Promise((resolve) => setTimeout(resolve, context.settings.ceilingMs + QUIET_MS)),
+        new Promise((resolve) => setTimeout(resolve, durationMs + QUIET_MS)),
       ]);
       await log.untilQuiet(QUIET_MS);
       const seconds = (log.lastDeliveryMs - startMs) / MILLISECONDS;
-      const events: Sample = {
-        workload: WORKLOAD_NAMES.watchCeiling,
-        quantity: 'perSecond',
-        value: log.deliveries / seconds,
-      };
-      return [events];
-    }),
+      return samplesOf(WORKLOAD_NAMES.watchCeiling, { perSecond: log.deliveries / seconds });
+    };
+    return { turn, close };
+  },
 };
 
 export const WATCH_WORKLOADS: readonly Workload[] = [
-  fanOut(100, 'shared', true),
-  fanOut(100, 'own', true),
+  fanOut(100, 'shared'),
+  fanOut(100, 'own'),
   ceiling,
-  fanOut(1_000, 'shared', false),
-  fanOut(1_000, 'own', false),
+  fanOut(1_000, 'shared'),
+  fanOut(1_000, 'own'),
 ];
 
-async function withWatchers(
+async function openWatchers(
   { cluster, client }: WorkloadContext,
-  plan: { readonly watchers: number; readonly connections: WatchConnections; readonly writes: number },
-  measure: (watched: Watched) => Promise<readonly Sample[]>,
-): Promise<readonly Sample[]> {
-  const key = `watched/${plan.watchers}-${plan.connections}-${plan.writes}`;
+  watchers: number,
+  connections: WatchConnections,
+): Promise<Watched> {
+  const key = `watched/${randomUUID()}`;
   await client.insert(key, valueOf(0));
   await client.announce(key, valueOf(0));
   // Events before the first record belong to the setting up.
   let log: DeliveryLog | null = null;
-  const record = (): DeliveryLog => (log = new DeliveryLog(plan.watchers));
-  const clients: Client[] = [];
-  try {
-    let next = 0;
-    const shared = plan.connections === 'shared' ? await cluster.connect('crowd') : null;
-    if (shared !== null) clients.push(shared);
-    const worker = async () => {
-      while (next < plan.watchers) {
-        const watcher = next++;
-        const own = shared ?? (await cluster.connect('crowd'));
-        if (shared === null) clients.push(own);
-        await own.watch(key, (value) => log?.delivered(watcher, writeOf(value), performance.now()));
-      }
-    };
-    await Promise.all(Array.from({ length: CONNECTS_IN_FLIGHT }, worker));
-    return await measure({ key, record });
-  } finally {
-    await Promise.all(clients.map((one) => one.close().catch(() => undefined)));
-  }
+  const shared = connections === 'shared' ? await cluster.connect('crowd') : null;
+  const clients = await openMany(watchers, async (watcher) => {
+    const own = shared ?? (await cluster.connect('crowd'));
+    await own.watch(key, (value) => log?.delivered(watcher, writeOf(value), performance.now()));
+    return own;
+  });
+  return { key, record: () => (log = new DeliveryLog(watchers)), close: () => closeAll([...new Set(clients)]) };
 }

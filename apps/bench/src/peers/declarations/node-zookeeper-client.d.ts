@@ -11,6 +11,7 @@ declare module 'node-zookeeper-client' {
     /** Not documented, but the only way to an operation that the client has no method for. */
     readonly connectionManager: { queue(request: JuteRequest, callback: (error: Error | null) => void): void };
     connect(): void;
+    getState(): object;
     close(): void;
     create(path: string, data: Buffer | null, mode: number, callback: Callback<string>): void;
     remove(path: string, version: number, callback: (error: ZooKeeperError | null) => void): void;
@@ -24,6 +25,7 @@ declare module 'node-zookeeper-client' {
 
   const zookeeper: {
     createClient(connectionString: string, options?: ClientOptions): Client;
+    readonly State: { readonly SYNC_CONNECTED: object };
     readonly CreateMode: { readonly PERSISTENT: number; readonly EPHEMERAL_SEQUENTIAL: number };
     readonly Exception: { readonly NO_NODE: number; readonly NODE_EXISTS: number };
   };

@@ -1,0 +1,19 @@
+import type { Client } from '../../peers/system.js';
+
+/** Below the accept backlog of every system; ZooKeeper's is 50. */
+const OPENS_IN_FLIGHT = 32;
+
+/** Opens many connections, a few at a time. */
+export async function openMany<Opened>(count: number, open: (position: number) => Promise<Opened>): Promise<Opened[]> {
+  const opened: Opened[] = [];
+  let started = 0;
+  const worker = async (): Promise<void> => {
+    while (started < count) opened.push(await open(started++));
+  };
+  await Promise.all(Array.from({ length: OPENS_IN_FLIGHT }, worker));
+  return opened;
+}
+
+export function closeAll(clients: readonly Pick<Client, 'close'>[]): Promise<unknown> {
+  return Promise.allSettled(clients.map((client) => client.close()));
+}
