@@ -392,8 +392,8 @@ export const MUTANTS = [
     id: 'no-deduplication',
     breaks: 'a repeated command takes effect twice (FAILURE-MODES 38)',
     file: 'libs/state-machine/src/apply/exactly-once.ts',
-    find: '  if (remembered !== null) return remembered;\n  // Not remembered itself',
-    replace: '  // Not remembered itself',
+    find: '  if (remembered !== null) return recalledFor(context, remembered);\n',
+    replace: '',
   },
   {
     id: 'ended-lease-granted-again',
