@@ -112,6 +112,7 @@ export default {
       lib('transport-socketio'),
       [
         'libs/transport-socketio/',
+        'libs/tls/',
         'libs/replica/',
         'libs/raft/',
         ...npm('socket\\.io', 'socket\\.io-client', 'engine\\.io', '@socket\\.io'),
@@ -134,6 +135,7 @@ export default {
       ['libs/config-schemas/', ...npm('ajv', 're2js')],
       'Validation knows nothing of the cluster.',
     ),
+    mayImportOnly('tls', lib('tls'), ['libs/tls/'], 'Certificate files and listeners know nothing of the cluster.'),
     mayImportOnly('backup', lib('backup'), ['libs/backup/'], 'A file format: the server writes it, the CLI checks it.'),
     mayImportOnly(
       'contracts',
@@ -229,7 +231,7 @@ export default {
         'cli, bench and demo reach a node by its wire or as a process. The file of a backup is a wire, too; what they have recorded they may have checked.',
       severity: 'error',
       from: { path: '^apps/(cli|bench|demo)/' },
-      to: { path: '^(apps/server|libs/(?!(contracts|config-files|backup|linearizability)/))' },
+      to: { path: '^(apps/server|libs/(?!(contracts|config-files|backup|linearizability|tls)/))' },
     },
     {
       name: 'adapters-chosen-in-one-place',
@@ -258,13 +260,15 @@ export default {
     {
       name: 'no-dev-dependency-in-production',
       severity: 'error',
-      // The server, its adapters and the dashboard ship as a bundle that contains their libraries (docs/packages.md).
+      // The server, its adapters, the dashboard and the CLI's certificate authority ship in bundles that contain their
+      // libraries (docs/packages.md).
       // The benchmark runs only in a checkout.
       from: {
         path: '^(apps|libs)/',
         pathNot: [
           TEST_FILE,
           '^apps/server/',
+          '^apps/cli/src/certificates/',
           '^apps/sdk/src/nest/',
           '^libs/(conformance|storage-postgres|transport-socketio)/',
           '^apps/bench/',

@@ -92,7 +92,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
       if (refusal === null) return next();
       next(Object.assign(new Error(refusal.message), { data: refusal }));
     });
-    server.use((socket, next) => void this.admission.handshake(socket).then(next));
+    server.use((socket, proceed) => void this.admission.handshake(socket).then(proceed));
     server.engine.on('connection_error', (error: { message: string }) =>
       this.logger.debug('a connection was refused', { reason: error.message }),
     );
