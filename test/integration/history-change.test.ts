@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { EventStreamReader } from '../../apps/server/src/test-support/event-stream-reader.js';
@@ -79,5 +81,34 @@ describe('a cluster that is recreated under its clients', () => {
       expect((await callNode(url, 'GET', `/v1/watch${query}`, undefined, headers)).body).toMatchObject(HISTORY_CHANGED);
     }
     expect(await firstEvent(`?historyId=${newId}`, { 'last-event-id': '1' })).toMatchObject({ type: 'set' });
+  });
+
+  it('resets a standard EventSource, whose events still carry plain revisions', async () => {
+    const { url, client, recreate } = await startCluster();
+    const program = `
+      const source = new EventSource('${url}/v1/config/app/watch');
+      source.onopen = () => console.log('open');
+      process.stdin.resume(); // Its reconnection timer does not keep the process alive.
+      source.onmessage = ({ data, lastEventId }) => console.log(JSON.parse(data).type, lastEventId);`;
+    const child = spawn(process.execPath, ['--experimental-eventsource', '--no-warnings', '--eval', program]);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const lines: string[] = [];
+    createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
+    await expect.poll(() => lines, PATIENCE).toEqual(['open']);
+    const { revision } = await client.kv.put('config/app/a', '1');
+    await expect.poll(() => lines, PATIENCE).toHaveLength(2);
+    const success = ['b', 'c'].map((key) => ({ op: 'put', key: `config/app/${key}`, value: '1' }));
+    await callNode(url, 'POST', '/v1/txn', { success });
+    await expect
+      .poll(() => lines, PATIENCE)
+      .toEqual(['open', `set ${revision}`, `set ${revision}`, `set ${revision + 1}`]);
+
+    // It must not reconnect before the new history has passed its revision.
+    child.kill('SIGSTOP');
+    await recreate();
+    for (let value = 0; value <= revision; value += 1) await callNode(url, 'PUT', '/v1/config/app/new', { value });
+    child.kill('SIGCONT');
+
+    await expect.poll(() => lines.slice(4), PATIENCE).toEqual(['open', expect.stringMatching(/^reset \d+$/)]);
   });
 });

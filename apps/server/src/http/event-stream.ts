@@ -23,6 +23,8 @@ export type EventStreamOptions = {
   /** The watch is over; true when the stream goes on by other means. */
   readonly onEnded: (message: Extract<WatchMessage, { readonly type: 'ended' }>) => boolean;
   readonly onWritable: () => void;
+  /** Rewrites each text for this client alone. */
+  readonly stamp?: ((text: string) => string) | undefined;
 };
 
 /** One stream of server-sent events as the sink of a watch. */
@@ -55,9 +57,9 @@ export class EventStream implements WatchSink {
   }
 
   write(text: string): void {
-    const { response } = this.options;
+    const { response, stamp } = this.options;
     // `writable` stays true after the end.
-    if (text !== '' && !response.writableEnded && !response.destroyed) response.write(text);
+    if (text !== '' && !response.writableEnded && !response.destroyed) response.write(stamp?.(text) ?? text);
   }
 
   endWith(error: ErrorBody): void {

@@ -16,8 +16,8 @@ import { Caller } from '../auth/auth.guard.js';
 import { CLOCK } from '../cluster/tokens.js';
 import { configEntry, configPrefix } from './config-key.js';
 import { EventStream, eventText, idText } from './event-stream.js';
-import { optionalNumber } from './optional-number.js';
 import { OpenStreams } from './open-streams.js';
+import { historyStamper, resumePointOf } from './resume-point.js';
 import { validated } from './validated.js';
 import { configWatchText, kvWatchText } from './watch-texts.js';
 import { HttpRequests } from './http-requests.js';
@@ -31,7 +31,7 @@ const HISTORY_CHANGED =
 /** Keys and values that are sent as one event: it is one text in memory. */
 const MAX_RESET_BYTES = 64 * 1024 * 1024;
 
-/** Server-sent events. `Last-Event-ID`, which a browser's EventSource sends by itself, wins over `fromRevision`. */
+/** Watches as server-sent events. */
 @Controller('v1')
 export class WatchController {
   constructor(
@@ -50,8 +50,8 @@ export class WatchController {
     @Headers('last-event-id') lastEventId: string | undefined,
     @Res() response: ServerResponse,
   ): Promise<void> {
-    const fromRevision = firstRevision(query, lastEventId);
-    const isSameHistory = await this.continues(query, lastEventId);
+    const { fromRevision, seen } = resumePointOf(query, lastEventId);
+    const isSameHistory = await this.watches.continues(seen);
     const { compactRevision } = this.node.state.reader;
     if (!isSameHistory) throw wireError('COMPACTED', HISTORY_CHANGED, { compactRevision, reason: 'historyChanged' });
     if (fromRevision !== undefined && fromRevision <= compactRevision)
@@ -68,6 +68,7 @@ export class WatchController {
       encode: kvWatchText,
       onEnded: () => false,
       onWritable: () => this.hub.writable(),
+      stamp: this.stamper(response, fromRevision),
     });
     if (fromRevision === undefined) stream.write(idText(prepared.revision));
     this.streams.add(stream, response);
@@ -85,8 +86,8 @@ export class WatchController {
   ): Promise<void> {
     const prefix = configPrefix(namespace);
     const range = { prefix: prefix + (query.prefix ?? '') };
-    const fromRevision = firstRevision(query, lastEventId);
-    const isSameHistory = await this.continues(query, lastEventId);
+    const { fromRevision, seen } = resumePointOf(query, lastEventId);
+    const isSameHistory = await this.watches.continues(seen);
     const prepared = await this.watches.prepare({ ...withRevision(range, fromRevision), previous: true }, principal);
     if ('error' in prepared) throw new WireError(prepared.error);
     // The client may have gone while a leader was asked: nothing would end its watch any more.
@@ -103,6 +104,7 @@ export class WatchController {
         return true;
       },
       onWritable: () => this.hub.writable(),
+      stamp: this.stamper(response, isSameHistory ? fromRevision : undefined),
     });
     this.streams.add(stream, response);
     const revealing =
@@ -115,9 +117,8 @@ export class WatchController {
     response.once('close', () => this.watches.close(watch));
   }
 
-  /** `Last-Event-ID` is a revision that the client has seen, whereas `fromRevision` may lie in the future. */
-  private continues({ historyId }: WatchQuery, lastEventId: string | undefined): Promise<boolean> {
-    return this.watches.continues({ revision: Number(lastEventId ?? 0), historyId });
+  private stamper({ req }: ServerResponse, fromRevision: number | undefined): ReturnType<typeof historyStamper> {
+    return historyStamper(req, fromRevision, this.node.state.reader.historyId);
   }
 
   /** The history is gone, so the whole of what is there now is sent, and the watch goes on from there without a gap. */
@@ -154,18 +155,6 @@ export class WatchController {
     const watch = prepared.open(NO_ID, revealing ?? stream);
     response.once('close', () => this.watches.close(watch));
   }
-}
-
-function firstRevision(query: WatchQuery, lastEventId: string | undefined): number | undefined {
-  if (lastEventId === undefined || lastEventId === '') {
-    const fromRevision = optionalNumber(query.fromRevision);
-    if (fromRevision === 0)
-      throw wireError('INVALID_ARGUMENT', 'fromRevision: must be 1 or more', { field: 'fromRevision' });
-    return fromRevision;
-  }
-  if (!/^\d{1,15}$/.test(lastEventId))
-    throw wireError('INVALID_ARGUMENT', 'Last-Event-ID: must be a revision', { field: 'Last-Event-ID' });
-  return Number(lastEventId) + 1;
 }
 
 const withRevision = <Range>(
