@@ -3,12 +3,10 @@ import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it, type TestContext } from 'vitest';
-import { createLoggers } from '../../apps/server/src/logging/part-logger.js';
-import { startNode } from '../../apps/server/src/node-process.js';
-import { readSettings } from '../../apps/server/src/settings/read-settings.js';
+import { afterAll, describe, expect, it } from 'vitest';
 import { EXPIRED, TestAuthority, tlsVariables, type TestCertificate } from '../support/certificates.js';
 import { httpsCall } from './https-call.js';
+import { start } from './in-process-node.js';
 
 const authority = await TestAuthority.create();
 const stranger = await TestAuthority.create();
@@ -20,26 +18,6 @@ afterAll(() => {
   authority.remove();
   stranger.remove();
 });
-
-async function start(
-  { onTestFinished }: TestContext,
-  variables: Record<string, string>,
-): Promise<{ url: string; log: string[] }> {
-  const settings = readSettings({ LATCHKEY_STORAGE: 'memory', LATCHKEY_CLIENT_PORT: '0', ...variables });
-  const log: string[] = [];
-  const loggers = createLoggers({
-    nodeId: 'n1',
-    levels: settings.logLevels,
-    destination: { write: (line) => log.push(line) },
-  });
-  const node = await startNode(settings, loggers, {
-    onFailed: (error) => expect.fail(String(error)),
-    onRemoved: () => undefined,
-  });
-  onTestFinished(() => node.stop());
-  await node.clusterNode.replica.readBarrier();
-  return { url: node.url, log };
-}
 
 describe.concurrent('TLS on the client port', () => {
   it('closes connections that stall before or during the handshake', async (test) => {

@@ -5,13 +5,14 @@ import { setTimeout } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import type { NestExpressApplication } from '@nestjs/platform-express';
 import { IoAdapter } from '@nestjs/platform-socket.io';
-import { ClusterNode, NodeEvents, type Loggers, type SystemClock } from '@latchkey/node-service';
+import { ClusterNode, NodeEvents, NodeStatus, type Loggers, type SystemClock } from '@latchkey/node-service';
 import { AppModule } from './app.module.js';
 import { CLOCK } from './cluster/tokens.js';
 import { ApiDocs } from './docs/api-docs.js';
 import { ClientGateway } from './gateway/client.gateway.js';
 import { configureHttp } from './http/configure-http.js';
 import { WaitingAcquires } from './http/waiting-acquires.js';
+import { logWarnings } from './logging/log-warnings.js';
 import { NestLogger } from './logging/nest-logger.js';
 import { Metrics } from './metrics/metrics.js';
 import type { NodeSettings } from './settings/settings.js';
@@ -67,6 +68,7 @@ export async function startNode(
     clock.close();
     throw error;
   }
+  app.getHttpServer().once('close', logWarnings(app.get(NodeStatus), loggers.part('node')));
   let stopped: Promise<void> | null = null;
   return {
     url: (await app.getUrl()).replace(/^http/, settings.clientTls === null ? 'http' : 'https'),

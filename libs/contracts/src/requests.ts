@@ -125,6 +125,8 @@ export type StatusResult = {
     readonly dataBytes: number;
     readonly keyCount: number;
   };
+  /** Unsafe settings of this node, which it also logs. Empty if there are none. */
+  readonly warnings?: readonly { readonly code: string; readonly message: string }[];
 };
 
 export type Member = {

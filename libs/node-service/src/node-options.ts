@@ -32,6 +32,10 @@ export type NodeOptions = {
   readonly maxValueBytes: number;
   /** Default: `DEFAULT_IDENTITY_LIMITS`. */
   readonly identityLimits?: IdentityLimitOptions;
+  /** Other machines can reach the client port. Default: false. */
+  readonly listensBeyondLoopback?: boolean;
+  /** Of the ports that use TLS. `expiring` describes each certificate that expires soon. Default: none. */
+  readonly certificates?: readonly { expiring(): readonly string[] }[];
   /** Turns authentication on with this admin token, unless it is on already. Empty: none. */
   readonly bootstrapToken?: string;
   /** Installed once as a further admin token. Empty: none. */

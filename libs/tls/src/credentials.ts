@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { readKeyMaterial, type KeyMaterial, type TlsFiles } from './key-material.js';
 
 const POLL_INTERVAL_MS = 1_000;
-
-export type CertificateSummary = { readonly subject: string; readonly expiresAt: string };
+const EXPIRY_WARNING_MS = 30 * 86_400_000;
+const EXPIRY_WARNING_SHARE = 0.2;
 
 export type ReloadLog = { info(message: string): void; warn(message: string): void };
 
@@ -27,13 +27,14 @@ export class TlsCredentials {
     return this.#material.pem;
   }
 
-  get certificate(): CertificateSummary {
-    return summaryOf(this.#material.certificate);
-  }
-
-  /** The trusted CA that expires first. */
-  get authority(): CertificateSummary | null {
-    return this.#material.authorities.map(summaryOf).sort((a, b) => a.expiresAt.localeCompare(b.expiresAt))[0] ?? null;
+  /** Describes the certificate, and each CA, that is near the end of its lifetime. */
+  expiring(): string[] {
+    const { certificate, authorities } = this.#material;
+    return [certificate, ...authorities].filter(expiresSoon).map((each) => {
+      const what =
+        each === certificate ? `the certificate in ${this.#files.certFile}` : `a CA in ${this.#files.caFile}`;
+      return `${what} is valid only until ${expiryOf(each)}; replace it`;
+    });
   }
 
   /**
@@ -64,7 +65,7 @@ export class TlsCredentials {
       this.#reportedProblem = '';
       if (isDeepStrictEqual(material.pem, this.pem)) return;
       this.#material = material;
-      log.info(`TLS files reloaded: ${this.#files.certFile} is valid until ${this.certificate.expiresAt}`);
+      log.info(`TLS files reloaded: ${this.#files.certFile} is valid until ${expiryOf(material.certificate)}`);
     } catch (error) {
       const problem = error instanceof Error ? error.message : String(error);
       if (problem !== this.#reportedProblem) log.warn(`TLS files not reloaded, keeping the previous ones: ${problem}`);
@@ -78,8 +79,10 @@ async function fileVersion(path: string | null): Promise<string> {
   return stats === null ? 'absent' : `${stats.ino}:${stats.size}:${stats.ctimeMs}`;
 }
 
-function summaryOf({ subject, subjectAltName, validTo }: X509Certificate): CertificateSummary {
-  // cert-manager leaves the subject empty by default.
-  const name = subject || subjectAltName || '';
-  return { subject: name.replaceAll('\n', ','), expiresAt: new Date(validTo).toISOString() };
+const expiryOf = ({ validTo }: X509Certificate): string => new Date(validTo).toISOString();
+
+/** The share keeps short-lived certificates quiet: cert-manager renews them with a third of their lifetime left. */
+function expiresSoon({ validFrom, validTo }: X509Certificate): boolean {
+  const lifetimeMs = Date.parse(validTo) - Date.parse(validFrom);
+  return Date.parse(validTo) - Date.now() < Math.min(EXPIRY_WARNING_MS, lifetimeMs * EXPIRY_WARNING_SHARE);
 }

@@ -1,13 +1,15 @@
 import type { StatusResult } from '@latchkey/contracts';
 
-/** What needs an operator's attention: mixed clusters, version skew and the quota. Empty for a healthy cluster. */
+/** What needs an operator's attention: the nodes' warnings, mixed clusters, version skew and the quota. Empty for a healthy cluster. */
 export function statusNotes(statuses: readonly StatusResult[]): string[] {
   // Nodes of Latchkey 0.1 report neither.
   const informed = statuses.filter(({ clusterVersion }) => clusterVersion !== undefined);
   const status = informed.find(({ role }) => role === 'leader') ?? informed[0];
   if (status === undefined) return [];
   const { clusterVersion, supportedClusterVersion, laggingMembers = [], quota } = status;
-  const notes: string[] = [];
+  const notes = statuses.flatMap(({ nodeId, warnings = [] }) =>
+    warnings.map(({ message }) => `Warning from ${nodeId}: ${message}`),
+  );
   const histories = new Set(statuses.flatMap(({ historyId }) => historyId ?? []));
   if (histories.size > 1) {
     notes.push(

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { validateSync } from 'class-validator';
 import { MAX_VOTERS, nodeId } from '@latchkey/raft';
 import type { PluginFactories } from '../plugins/plugin.js';
-import { listenHost, urlHost } from './addresses.js';
+import { isLoopback, listenHost, urlHost } from './addresses.js';
 import { parseAllowedOrigins } from './allowed-origins.js';
 import { Environment, FOREIGN_VARIABLES, SECRET_VARIABLES, type VariableName } from './environment.js';
 import { parseLogLevels, parsePeers } from './list-settings.js';
@@ -35,8 +35,13 @@ export function readSettings(variables: Variables, factories: PluginFactories = 
   const [problem] = validateSync(environment, { stopAtFirstError: true });
   if (problem !== undefined)
     throw new SettingsError(problem.property, Object.values(problem.constraints ?? {})[0] ?? 'is not valid');
+  // A secret that failed to mount must not leave the cluster open.
+  if (environment.LATCHKEY_BOOTSTRAP_TOKEN === '' && variables['LATCHKEY_BOOTSTRAP_TOKEN_FILE'])
+    throw new SettingsError('LATCHKEY_BOOTSTRAP_TOKEN_FILE', `${variables['LATCHKEY_BOOTSTRAP_TOKEN_FILE']} is empty`);
+  const settings = checkTogether(environment, factories);
   return {
-    ...checkTogether(environment, factories),
+    ...settings,
+    listensBeyondLoopback: !isLoopback(settings.clientHost),
     ...readEncryptionKeys(environment.LATCHKEY_ENCRYPTION_KEYS, variables['LATCHKEY_ENCRYPTION_KEYS_FILE']),
   };
 }
@@ -134,8 +139,9 @@ function valueOf(variables: Variables, name: VariableName): string | undefined {
   if (file === undefined || file === '') return undefined;
   try {
     return readFileSync(file, 'utf8').trim();
-  } catch {
-    throw new SettingsError(`${name}_FILE`, `cannot read ${JSON.stringify(file)}`);
+  } catch (error) {
+    const code = error instanceof Error && 'code' in error ? ` (${String(error.code)})` : '';
+    throw new SettingsError(`${name}_FILE`, `cannot read ${JSON.stringify(file)}${code}`);
   }
 }
 

@@ -5,7 +5,10 @@ import { SettingsError } from './settings-error.js';
 
 export type ListenerTls = { readonly credentials: TlsCredentials; readonly mode: TlsMode };
 
-type TransportSecurity = Pick<NodeSettings, 'peerSecret' | 'previousPeerSecret' | 'clientTls' | 'peerTls'>;
+type TransportSecurity = Pick<
+  NodeSettings,
+  'peerSecret' | 'previousPeerSecret' | 'clientTls' | 'peerTls' | 'certificates'
+>;
 
 /** Reads the peer secrets and the certificate files of both ports. @throws SettingsError */
 export function readTransportSecurity(environment: Environment, hasStockTransport: boolean): TransportSecurity {
@@ -15,11 +18,14 @@ export function readTransportSecurity(environment: Environment, hasStockTranspor
     if (environment.LATCHKEY_PEER_SECRET === '')
       throw new SettingsError('LATCHKEY_PEER_SECRET', `is needed with ${name}`);
   }
+  const clientTls = readListenerTls(environment, 'CLIENT');
+  const peerTls = readListenerTls(environment, 'PEER');
   return {
     peerSecret: environment.LATCHKEY_PEER_SECRET,
     previousPeerSecret: environment.LATCHKEY_PREVIOUS_PEER_SECRET,
-    clientTls: readListenerTls(environment, 'CLIENT'),
-    peerTls: readListenerTls(environment, 'PEER'),
+    clientTls,
+    peerTls,
+    certificates: [clientTls, peerTls].flatMap((tls) => tls?.credentials ?? []),
   };
 }
 

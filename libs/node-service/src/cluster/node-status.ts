@@ -20,6 +20,10 @@ const REJOIN_REASONS: Readonly<Record<RejoinReason, string>> = {
   diverged: 'its state diverged from the majority',
 };
 
+const NO_AUTHENTICATION =
+  'authentication is off and the client port listens beyond loopback, so anyone who can reach it has full access; ' +
+  'see "latchkey auth enable --help"';
+
 /** What this node says about itself and its cluster. */
 export class NodeStatus {
   constructor(
@@ -51,10 +55,23 @@ export class NodeStatus {
       supportedClusterVersion: CURRENT_BEHAVIOUR,
       laggingMembers: this.node.clusterVersion.laggingMembers(),
       quota: { state: quotaStateOf(state.reader), quotaBytes, dataBytes, keyCount },
+      warnings: this.warnings(),
       phase: raft.phase,
       rejoining: raft.rejoining,
       storeTrouble: storeTroubleOf(raft),
     };
+  }
+
+  warnings(): NonNullable<StatusResult['warnings']> {
+    const { listensBeyondLoopback = false, bootstrapToken = '', certificates = [] } = this.settings;
+    // Both ports often use the same files.
+    const expiring = new Set(certificates.flatMap((each) => each.expiring()));
+    // Until it has caught up, a node cannot know whether authentication is on. It serves no data either.
+    const isOpen = bootstrapToken === '' && this.node.hasCaughtUp && !this.node.state.reader.auth.isEnabled;
+    return [
+      ...(listensBeyondLoopback && isOpen ? [{ code: 'NO_AUTHENTICATION', message: NO_AUTHENTICATION }] : []),
+      ...[...expiring].map((message) => ({ code: 'CERTIFICATE_EXPIRING', message })),
+    ];
   }
 
   /** For one that is not. */

@@ -46,6 +46,12 @@ const Status = named(
       dataBytes: z.int(),
       keyCount: z.int(),
     }),
+    warnings: z
+      .array(z.object({ code: z.string(), message: z.string() }))
+      .describe(
+        'Unsafe settings of this node. `NO_AUTHENTICATION`: it listens beyond loopback with authentication off. ' +
+          '`CERTIFICATE_EXPIRING`: a certificate or CA that it uses expires soon. More codes may be added.',
+      ),
   }),
 );
 
