@@ -1,11 +1,13 @@
 import { Command, CommanderError } from 'commander';
 import { addAuthCommands } from './commands/auth/auth.js';
 import { addBackupCommand } from './commands/backup.js';
+import { addCertCommands } from './commands/cert.js';
 import { addCompactCommand } from './commands/compact.js';
 import { addConfigCommands } from './commands/config.js';
 import { addDoctorCommand } from './commands/doctor.js';
 import { addElectCommand } from './commands/elect.js';
 import { addGlobalOptions } from './commands/global-options.js';
+import { addInitCommand } from './commands/init.js';
 import { addKvCommands } from './commands/kv.js';
 import { addLeaseCommands } from './commands/lease.js';
 import { addLockCommand } from './commands/lock.js';
@@ -57,6 +59,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
     .addHelpText('after', EXIT_CODE_HELP);
   addGlobalOptions(program, argv);
   addUpCommand(program, output);
+  addInitCommand(program, output);
   addNodeCommand(program, output);
   addStatusCommand(program, output);
   addDoctorCommand(program, output);
@@ -68,6 +71,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addKvCommands(program, output);
   addLeaseCommands(program, output);
   addAuthCommands(program, output);
+  addCertCommands(program, output);
   addMemberCommands(program, output);
   addTransferLeaderCommand(program, output);
   addCompactCommand(program, output);

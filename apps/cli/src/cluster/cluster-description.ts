@@ -1,3 +1,5 @@
+import type { TlsMode } from '@latchkey/tls';
+
 /** Extra settings of a node, by their name in the cluster file: `heartbeatMs` becomes `LATCHKEY_HEARTBEAT_MS`. */
 export type NodeSettings = Readonly<Record<string, string>>;
 
@@ -15,6 +17,23 @@ export type PeerSecret =
   /** Comes from the environment. */
   | { readonly kind: 'absent' };
 
+export type CertificateFiles = { readonly certFile: string; readonly keyFile: string };
+
+/** Paths are absolute. */
+export type ClusterSecurity = {
+  /** Accepted beside the peer secret while that is rotated. */
+  readonly previousSecretFile?: string;
+  readonly encryptionKeysFile?: string;
+  readonly bootstrapTokenFile?: string;
+  readonly tls?: {
+    readonly caFile: string;
+    readonly clientMode: TlsMode;
+    readonly peerMode: Exclude<TlsMode, 'mutual'>;
+  };
+};
+
+export const NODE_ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
+
 export type NodeDescription = {
   readonly id: string;
   /** Where the other nodes reach this one. */
@@ -25,13 +44,15 @@ export type NodeDescription = {
   readonly databaseUrl: string | null;
   /** The absolute path of the node's embedded store. */
   readonly dataDir?: string;
+  /** Present exactly if the cluster has `tls`. */
+  readonly tls?: CertificateFiles;
   /** Not one of the first members: it waits to be added to the cluster (`member add`). */
   readonly join: boolean;
   readonly settings: NodeSettings;
 };
 
 /** Everything that a cluster file says: enough to start any of its nodes on any host. */
-export type ClusterDescription = {
+export type ClusterDescription = ClusterSecurity & {
   readonly clusterId: string;
   readonly secret: PeerSecret;
   readonly storage: StorageKind;
@@ -47,8 +68,10 @@ export type ClusterDescription = {
 /** Raft's own limit is softer, but beyond this a write waits for too many disks. */
 export const MAX_NODES = 7;
 
-export function clientUrl(node: Pick<NodeDescription, 'client'>): string {
+export function clientUrl(node: Pick<NodeDescription, 'client' | 'tls'>): string {
   const { host, port } = node.client;
   const reachable = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
-  return `http://${reachable.includes(':') ? `[${reachable}]` : reachable}:${port}`;
+  return `${node.tls === undefined ? 'http' : 'https'}://${urlHost(reachable)}:${port}`;
 }
+
+export const urlHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);

@@ -4,6 +4,7 @@ import { stringify } from 'yaml';
 import { messageOf, systemErrorCode, usageError } from '../cli-error.js';
 import {
   MAX_NODES,
+  NODE_ID,
   type ClusterDescription,
   type NodeDescription,
   type NodeSettings,
@@ -13,9 +14,9 @@ import { decodeYaml, parseYaml } from './cluster-yaml.js';
 import { FieldReader } from './field-reader.js';
 import { listenerOf, readListener, readPeerUrl } from './node-addresses.js';
 import { readAdapters, readPluginOptions } from './plugin-fields.js';
+import { readNodeTls, readSecurity, renderNodeTls, renderSecurity } from './security-fields.js';
 import { assertSettingNames } from './setting-names.js';
 
-const NODE_ID = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
 const DEFAULT_CLIENT = { host: '127.0.0.1', port: 7301 };
 /** In a database URL: another server on each machine. Without a host it is a Unix socket. */
 const LOCAL_HOSTS: ReadonlySet<string> = new Set(['', 'localhost', '127.0.0.1', '[::1]', '::1']);
@@ -44,6 +45,7 @@ export function parseClusterFile(
   const description: ClusterDescription = {
     clusterId: file.text('clusterId'),
     secret: readSecret(file, path),
+    ...readSecurity(file, path),
     ...readAdapters(file, path),
     settings: { ...readSettings(file), ...readPluginOptions(file) },
     nodes: file.list('nodes').map((node) => readNode(node, file, path)),
@@ -86,6 +88,7 @@ function readNode(fields: FieldReader, file: FieldReader, path: string): NodeDes
     client: readListener(fields, 'client', DEFAULT_CLIENT),
     databaseUrl,
     ...(dataDir === null ? {} : { dataDir: resolve(dirname(path), dataDir) }),
+    ...readNodeTls(fields, file, path),
     join: fields.flag('join'),
     settings: { ...readSettings(fields), ...readPluginOptions(fields, file) },
   };
@@ -137,6 +140,7 @@ export function renderClusterFile(description: ClusterDescription, path: string)
     clusterId: description.clusterId,
     ...(secret.kind === 'file' ? { secretFile: relative(dirname(path), secret.path) } : {}),
     ...(secret.kind === 'inline' ? { secret: secret.value } : {}),
+    ...renderSecurity(description, path),
     storage: description.storageModule ?? description.storage,
     transport: description.transport,
     ...(Object.keys(settings).length === 0 ? {} : { settings }),
@@ -147,6 +151,7 @@ export function renderClusterFile(description: ClusterDescription, path: string)
       client: node.client,
       ...(node.databaseUrl === null ? {} : { databaseUrl: node.databaseUrl }),
       ...(node.dataDir === undefined ? {} : { dataDir: relative(dirname(path), node.dataDir) }),
+      tls: renderNodeTls(node, path),
       ...(node.join ? { join: true } : {}),
       ...(Object.keys(node.settings).length === 0 ? {} : { settings: node.settings }),
     })),

@@ -1,5 +1,6 @@
 import { usageError } from '../cli-error.js';
 import type { ClusterDescription, NodeDescription } from './cluster-description.js';
+import { securitySettings } from './security-fields.js';
 import { environmentName } from './setting-names.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -9,6 +10,10 @@ const SETTING = /^LATCHKEY_/;
 /** From Kubernetes, where a service is named `latchkey-client`: no port that somebody wants to be used instead of the file's. */
 const isServiceAddress = (name: string, value: string): boolean =>
   /^LATCHKEY_\w+_PORT$/.test(name) && value.includes('://');
+
+/** As in a compose file with an unset variable. It must not turn off the authentication that the file asks for. */
+const isEmptyToken = (name: string, value: string): boolean =>
+  value === '' && name.startsWith('LATCHKEY_BOOTSTRAP_TOKEN');
 
 /** Settings of the command line client, and what it hands to the commands it runs; a node has no use for them. */
 const CLIENT_SETTINGS: ReadonlySet<string> = new Set([
@@ -25,7 +30,9 @@ const CLIENT_SETTINGS: ReadonlySet<string> = new Set([
 /** A secret may come in two forms; the caller's replaces the file's, in whichever form it comes. */
 const SECRETS: readonly string[] = [
   'LATCHKEY_ENCRYPTION_KEYS',
+  'LATCHKEY_BOOTSTRAP_TOKEN',
   'LATCHKEY_PEER_SECRET',
+  'LATCHKEY_PREVIOUS_PEER_SECRET',
   'LATCHKEY_DATABASE_URL',
   'LATCHKEY_STORAGE_OPTIONS',
   'LATCHKEY_TRANSPORT_OPTIONS',
@@ -68,7 +75,7 @@ export function findNode(description: ClusterDescription, id: string): NodeDescr
 
 /** The settings of one node, as the server process reads them. */
 export function nodeSettings(description: ClusterDescription, node: NodeDescription): Record<string, string> {
-  const settings: Record<string, string> = {};
+  const settings = securitySettings(description, node);
   for (const [name, value] of Object.entries({ ...description.settings, ...node.settings })) {
     settings[environmentName(name)] = value;
   }
@@ -108,12 +115,13 @@ export function environmentOfOneNode(
   caller: Environment,
 ): Record<string, string> {
   const settings = nodeSettings(description, node);
+  const overrides = inherited(caller, CLIENT_SETTINGS);
   for (const name of SECRETS) {
-    if (caller[name] === undefined && caller[`${name}_FILE`] === undefined) continue;
+    if (overrides[name] === undefined && overrides[`${name}_FILE`] === undefined) continue;
     delete settings[name];
     delete settings[`${name}_FILE`];
   }
-  const environment = { ...settings, ...inherited(caller, CLIENT_SETTINGS) };
+  const environment = { ...settings, ...overrides };
   if (environment['LATCHKEY_STORAGE'] === 'embedded' && environment['LATCHKEY_DATA_DIR'] === undefined) {
     throw usageError(
       `node ${node.id} has no data directory: give it a dataDir in the cluster file, or set LATCHKEY_DATA_DIR`,
@@ -141,7 +149,8 @@ export function environmentOfSupervisedNode(
 function inherited(caller: Environment, except: ReadonlySet<string>): Record<string, string> {
   const environment: Record<string, string> = {};
   for (const [name, value] of Object.entries(caller)) {
-    if (value === undefined || isServiceAddress(name, value) || (SETTING.test(name) && except.has(name))) continue;
+    if (value === undefined || isServiceAddress(name, value) || isEmptyToken(name, value)) continue;
+    if (SETTING.test(name) && except.has(name)) continue;
     environment[name] = value;
   }
   return environment;

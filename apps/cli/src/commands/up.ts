@@ -20,6 +20,7 @@ type UpFlags = {
   readonly storage: StorageKind;
   readonly clientPort: number;
   readonly peerPort: number;
+  readonly secure?: boolean;
   readonly fresh?: boolean;
   readonly serverEntry?: string;
   readonly stopWithStdin?: boolean;
@@ -51,6 +52,7 @@ export function addUpCommand(program: Command, output: Output): void {
     .addOption(
       portOption('--peer-port <port>', 'port of the first node; the others use consecutive ports', DEFAULT_PEER_PORT),
     )
+    .option('--secure', 'turn on TLS and authentication; later starts on this data keep them')
     .option('--fresh', 'delete the existing cluster data first')
     .addOption(new Option('--server-entry <file>').hideHelp())
     .addOption(new Option('--stop-with-stdin', 'for programs that start it: stop when stdin closes').hideHelp())
@@ -65,6 +67,7 @@ export function addUpCommand(program: Command, output: Output): void {
           storage: command.getOptionValueSource('storage') === 'default' ? null : flags.storage,
           clientPort: flags.clientPort,
           peerPort: flags.peerPort,
+          secure: flags.secure ?? false,
           fresh: flags.fresh ?? false,
           onDefaultPorts: flags.clientPort === DEFAULT_CLIENT_PORT && flags.nodes === DEFAULT_NODES,
         },
@@ -84,7 +87,7 @@ function warnOfStoragePlugin(output: Output): void {
   output.note('latchkey: warning: "up" ignores LATCHKEY_STORAGE; run a storage plug-in with "latchkey node"');
 }
 
-function portOption(flags: string, description: string, port: number): Option {
+export function portOption(flags: string, description: string, port: number): Option {
   return new Option(flags, description).default(port).argParser(integerBetween(1, PORT_MAX - MAX_NODES));
 }
 

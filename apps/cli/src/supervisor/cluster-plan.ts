@@ -9,14 +9,11 @@ import {
   type StorageKind,
 } from '../cluster/cluster-description.js';
 import { readClusterFile, renderClusterFile } from '../cluster/cluster-file.js';
-import {
-  ensurePeerSecret,
-  nodeDirectory,
-  storeDirectory,
-  writeFileWhole,
-  type DataDirectory,
-} from './data-directory.js';
+import { writeFileWhole } from '../files/whole-file.js';
+import { secured } from '../init/secure-cluster.js';
+import { ensurePeerSecret, nodeDirectory, storeDirectory, type DataDirectory } from './data-directory.js';
 import type { NeededPort } from './free-ports.js';
+import { credentialDirectory } from './local-security.js';
 
 /** `up` listens for clients and peers on this machine only. */
 const HOST = '127.0.0.1';
@@ -27,6 +24,8 @@ export type PlanOptions = {
   readonly storage: StorageKind;
   readonly clientPort: number;
   readonly peerPort: number;
+  /** A cluster that was secure stays so without it. */
+  readonly secure?: boolean;
 };
 
 /**
@@ -37,14 +36,18 @@ export type PlanOptions = {
 export function planCluster(data: DataDirectory, options: PlanOptions): ClusterDescription {
   const existing = existsSync(data.clusterFile) ? readClusterFile(data.clusterFile) : null;
   if (options.storage !== 'memory') refuseOtherSize(data, existing, options.nodeCount);
+  const credentials = credentialDirectory(data);
+  if (existing?.tls !== undefined && existing.tls.caFile !== credentials.authority.certFile)
+    throw failure(`${data.clusterFile} was not written by "up": run it with "latchkey node", or use another --data`);
   ensurePeerSecret(data);
-  return {
+  const plain: ClusterDescription = {
     clusterId: existing?.clusterId ?? `local-${randomBytes(CLUSTER_ID_BYTES).toString('hex')}`,
     secret: { kind: 'file', path: data.secretFile },
     storage: options.storage,
     settings: existing?.settings ?? {},
     nodes: Array.from({ length: options.nodeCount }, (_, at) => planNode(data, at, options, existing)),
   };
+  return options.secure === true || existing?.tls !== undefined ? secured(plain, credentials) : plain;
 }
 
 function planNode(

@@ -1,5 +1,6 @@
 import type { StorageKind } from '../cluster/cluster-description.js';
-import { readFileOrNull, removeFile, writeFileWhole, type DataDirectory } from './data-directory.js';
+import { writeFileWhole } from '../files/whole-file.js';
+import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
 import { identityFrom } from './instance-lock.js';
 import type { ProcessIdentity } from './process-identity.js';
 

@@ -125,7 +125,7 @@ describe('a supervised cluster', () => {
     const { supervisor: started } = await supervise('memory');
     await startAndWait(started);
     const endpoints = started.states.map((node) => ({ id: node.id, url: node.clientUrl }));
-    const view = await viewCluster('another-cluster', endpoints);
+    const view = await viewCluster({ clusterId: 'another-cluster' }, endpoints);
     expect(view).toEqual({
       leaderId: null,
       nodes: new Map([

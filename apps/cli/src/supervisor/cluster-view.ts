@@ -1,20 +1,28 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Credentials } from '@latchkey/sdk-core';
+import { fetchWithCredentials } from '../client/fetch-with-credentials.js';
 
 /** What one node says of itself and of the leader; null when it does not answer. */
 export type NodeView = { readonly role: string; readonly term: number; readonly leaderId: string | null } | null;
 
 export type ClusterView = { readonly leaderId: string | null; readonly nodes: ReadonlyMap<string, NodeView> };
 
+/** The view of a node that wants a token which `up` does not have. Only its readiness is public. */
+const REFUSED: NodeView = { role: 'unknown', term: 0, leaderId: null };
+
+export const needsToken = ({ nodes }: ClusterView): boolean => [...nodes.values()].includes(REFUSED);
+
 const REQUEST_TIMEOUT_MS = 1_000;
 const POLL_MS = 60;
 const TELL_AGAIN_MS = 15_000;
 
 type Endpoint = { readonly id: string; readonly url: string };
+type Target = Pick<AwaitedCluster, 'clusterId' | 'credentials'>;
 
 /** Asks every node once. The leader is the one that says so itself in the newest term. */
-export async function viewCluster(clusterId: string, endpoints: readonly Endpoint[]): Promise<ClusterView> {
+export async function viewCluster(cluster: Target, endpoints: readonly Endpoint[]): Promise<ClusterView> {
   const views = await Promise.all(
-    endpoints.map(async (endpoint) => [endpoint.id, await viewNode(clusterId, endpoint)] as const),
+    endpoints.map(async (endpoint) => [endpoint.id, await viewNode(cluster, endpoint)] as const),
   );
   let leaderId: string | null = null;
   let newestTerm = -1;
@@ -28,6 +36,7 @@ export async function viewCluster(clusterId: string, endpoints: readonly Endpoin
 
 export type AwaitedCluster = {
   readonly clusterId: string;
+  readonly credentials?: Credentials;
   /** Those that are to run; asked each time, because the cluster may have removed one. */
   readonly endpoints: () => readonly Endpoint[];
   /** For the last nodes, once a majority serves. */
@@ -45,13 +54,14 @@ export async function waitForCluster(cluster: AwaitedCluster, signal: AbortSigna
   let toldAtMs = performance.now();
   while (!signal.aborted) {
     const endpoints = cluster.endpoints();
-    const view = await viewCluster(cluster.clusterId, endpoints);
-    const ready = await Promise.all(
-      endpoints.map(async ({ id, url }) => view.nodes.get(id) !== null && (await isReady(url))),
-    );
-    const missing = endpoints.filter((_, at) => ready[at] !== true).map(({ id }) => id);
+    // Readiness first: only a node that has caught up knows whether the token is still valid.
+    const ready = await Promise.all(endpoints.map(({ url }) => isReady(cluster, url)));
+    const view = await viewCluster(cluster, endpoints);
+    const missing = endpoints
+      .filter(({ id }, at) => ready[at] !== true || view.nodes.get(id) === null)
+      .map(({ id }) => id);
     const nowMs = performance.now();
-    const serves = view.leaderId !== null && missing.length * 2 < endpoints.length;
+    const serves = (view.leaderId !== null || needsToken(view)) && missing.length * 2 < endpoints.length;
     servesSinceMs = serves ? (servesSinceMs ?? nowMs) : null;
     if (servesSinceMs !== null && (missing.length === 0 || nowMs - servesSinceMs >= cluster.patienceMs)) {
       return { ...view, nodes: new Map([...view.nodes].map(([id, node]) => [id, missing.includes(id) ? null : node])) };
@@ -65,9 +75,13 @@ export async function waitForCluster(cluster: AwaitedCluster, signal: AbortSigna
   return null;
 }
 
-async function isReady(url: string): Promise<boolean> {
+function get({ credentials = {} }: Target, url: string): Promise<Response> {
+  return fetchWithCredentials(url, credentials, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+}
+
+async function isReady(cluster: Target, url: string): Promise<boolean> {
   try {
-    const response = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    const response = await get(cluster, `${url}/readyz`);
     await response.arrayBuffer();
     return response.ok;
   } catch {
@@ -76,12 +90,13 @@ async function isReady(url: string): Promise<boolean> {
 }
 
 /** Null also for a stranger's node that has taken the port: it must not be mistaken for ours. */
-async function viewNode(clusterId: string, { id, url }: Endpoint): Promise<NodeView> {
+async function viewNode(cluster: Target, { id, url }: Endpoint): Promise<NodeView> {
   try {
-    const response = await fetch(`${url}/v1/status`, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    const response = await get(cluster, `${url}/v1/status`);
     const status: unknown = await response.json();
+    if (response.status === 401) return REFUSED;
     if (!response.ok || typeof status !== 'object' || status === null) return null;
-    if (!('clusterId' in status) || status.clusterId !== clusterId) return null;
+    if (!('clusterId' in status) || status.clusterId !== cluster.clusterId) return null;
     if (!('nodeId' in status) || status.nodeId !== id) return null;
     const role = 'role' in status && typeof status.role === 'string' ? status.role : 'unknown';
     const term = 'term' in status && typeof status.term === 'number' ? status.term : 0;

@@ -1,24 +1,10 @@
-import { randomBytes } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  unlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { platform } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
-import { failure, messageOf, systemErrorCode } from '../cli-error.js';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { failure, messageOf } from '../cli-error.js';
 import type { DurableStorageKind } from '../cluster/cluster-description.js';
+import { createFileWhole } from '../files/whole-file.js';
+import { newSecret } from '../init/secure-cluster.js';
 
-const SECRET_BYTES = 32;
-const OWNER_ONLY = 0o600;
 /** Not private: under root, Postgres runs as another user and has to pass through to its own folder. */
 const DIRECTORY_MODE = 0o755;
 
@@ -72,47 +58,7 @@ export function makeDirectory(path: string): void {
 /** Makes the peers' shared secret once; later starts find it. Readable by its owner only. */
 export function ensurePeerSecret(data: DataDirectory): void {
   if (existsSync(data.secretFile)) return;
-  createFileWhole(data.secretFile, `${randomBytes(SECRET_BYTES).toString('hex')}\n`);
-}
-
-/** The old file or the new one, also after a power loss. Owner only, since database URLs carry passwords. */
-export function writeFileWhole(path: string, text: string): void {
-  const temporary = writeBeside(path, text);
-  renameSync(temporary, path);
-  syncDirectory(dirname(path));
-}
-
-/** Creates a file with its content in one step. False when there is one already. */
-export function createFileWhole(path: string, text: string): boolean {
-  const temporary = writeBeside(path, text);
-  try {
-    linkSync(temporary, path);
-    syncDirectory(dirname(path));
-    return true;
-  } catch (error) {
-    if (systemErrorCode(error) === 'EEXIST') return false;
-    throw error;
-  } finally {
-    unlinkSync(temporary);
-  }
-}
-
-/** @returns the path of the synced file */
-function writeBeside(path: string, text: string): string {
-  const temporary = `${path}.${process.pid}.tmp`;
-  writeFileSync(temporary, text, { mode: OWNER_ONLY, flush: true });
-  return temporary;
-}
-
-/** Windows cannot, and need not. */
-function syncDirectory(path: string): void {
-  if (platform() === 'win32') return;
-  const directory = openSync(path, 'r');
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
+  createFileWhole(data.secretFile, newSecret());
 }
 
 export function readFileOrNull(path: string): string | null {

@@ -1,6 +1,7 @@
 import { renameSync } from 'node:fs';
 import { failure } from '../cli-error.js';
-import { createFileWhole, readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
+import { createFileWhole } from '../files/whole-file.js';
+import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
 import { identityOf, isRunning, type ProcessIdentity } from './process-identity.js';
 
 /** Taking over a file that a killed `up` left behind may lose a race against another new one; then look again. */

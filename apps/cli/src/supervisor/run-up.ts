@@ -11,6 +11,7 @@ import type { DatabaseStarter } from './embedded-database.js';
 import { assertPortsFree } from './free-ports.js';
 import { acquireInstanceLock } from './instance-lock.js';
 import { stopLeftovers } from './leftover-processes.js';
+import { adminCredentials, ensureCredentials } from './local-security.js';
 import { aborted, listenForStop, type StopSignals } from './stop-signals.js';
 import { chooseStorage } from './storage-choice.js';
 import type { UpReport } from './up-report.js';
@@ -69,6 +70,7 @@ async function prepare(data: DataDirectory, options: UpOptions, report: UpReport
   const storage = await chooseStorage(data, options.storage, (line) => report.progress(line));
   const description = planCluster(data, { ...options, storage });
   await assertPortsFree(neededPorts(description));
+  if (description.tls !== undefined) await ensureCredentials(data, description);
   writeClusterFile(data, description);
   return description;
 }
@@ -114,6 +116,7 @@ async function runUntilStopped({ supervisor, description, data, options, signals
   const present = (): readonly NodeState[] => supervisor.states.filter((node) => !node.removed);
   const awaited: AwaitedCluster = {
     clusterId,
+    credentials: adminCredentials(description),
     // Nobody waits for one whose database does not start.
     endpoints: () =>
       present()
@@ -131,8 +134,9 @@ async function runUntilStopped({ supervisor, description, data, options, signals
     if (node === null) report.notice(id, { level: 'warn', message: 'not ready yet; continuing without it' });
   }
   const { onDefaultPorts } = options;
+  const credentials = { caFile: description.tls?.caFile, tokenFile: description.bootstrapTokenFile };
   const tookMs = performance.now() - startedAt;
-  report.ready({ nodes: present(), view, tookMs, dataRoot: data.root, storage, onDefaultPorts });
+  report.ready({ nodes: present(), view, tookMs, dataRoot: data.root, storage, onDefaultPorts, credentials });
   await stop;
   report.progress('stopping');
 }

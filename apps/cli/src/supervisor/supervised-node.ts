@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { clientUrl, type NodeDescription, type StorageKind } from '../cluster/cluster-description.js';
 import { messageOf } from '../cli-error.js';
 import { BoundedLog } from './bounded-log.js';
+import { writeFileWhole } from '../files/whole-file.js';
 import {
   makeDirectory,
   nodeDirectory,
   postgresDirectory,
   removedMarker,
-  writeFileWhole,
   type DataDirectory,
 } from './data-directory.js';
 import type { DatabaseStarter } from './embedded-database.js';

@@ -1,8 +1,9 @@
 import type { StorageKind } from '../cluster/cluster-description.js';
 import { formatDuration } from '../duration.js';
+import { shellWord } from '../output/shell-word.js';
 import { formatTable } from '../output/table.js';
 import { describeExit } from './cluster-supervisor.js';
-import type { ClusterView } from './cluster-view.js';
+import { needsToken, type ClusterView } from './cluster-view.js';
 import type { NodeState } from './cluster-state.js';
 import type { LogNotice } from './log-notices.js';
 import type { NodeDeath } from './supervised-node.js';
@@ -15,6 +16,8 @@ export type ReadyCluster = {
   readonly storage: string;
   /** Clients find the cluster without being told where. */
   readonly onDefaultPorts: boolean;
+  /** Both are set for a secure cluster. */
+  readonly credentials: { readonly caFile: string | undefined; readonly tokenFile: string | undefined };
 };
 
 /** What `up` tells: as lines for a person, or one JSON object per line for a program. */
@@ -70,15 +73,31 @@ function readyText(cluster: ReadyCluster): string {
     '',
     `Leader is ${view.leaderId ?? 'not known'}; ready after ${formatDuration(cluster.tookMs)}. Data and logs: ${dataRoot}`,
     `Dashboard: ${dashboardUrl(nodes)}`,
+    ...accessNotes(cluster),
     ...memory,
     '',
     'Try, in another terminal:',
+    ...credentialExports(cluster),
     `  npx latchkey ${where}status`,
     `  npx latchkey ${where}lock demo -- sh -c 'echo "fencing token $LATCHKEY_FENCING_TOKEN"; sleep 3'`,
     `  npx latchkey ${where}config set payments/limits/max 100`,
     '',
     'Ctrl-C stops everything.',
   ].join('\n');
+}
+
+function accessNotes({ view, credentials: { caFile, tokenFile } }: ReadyCluster): string[] {
+  const trust = caFile === undefined ? [] : [`  Your browser warns of its certificate unless it trusts ${caFile}`];
+  if (needsToken(view))
+    return [...trust, '', 'Authentication is on, and "up" has no valid token. Set LATCHKEY_TOKEN to your own.'];
+  return tokenFile === undefined ? trust : [`  Sign in with the admin token in ${tokenFile}`, ...trust];
+}
+
+function credentialExports({ view, credentials: { caFile, tokenFile } }: ReadyCluster): string[] {
+  const variables = { LATCHKEY_CA: caFile, LATCHKEY_TOKEN_FILE: needsToken(view) ? undefined : tokenFile };
+  return Object.entries(variables).flatMap(([name, path]) =>
+    path === undefined ? [] : `  export ${name}=${shellWord(path)}`,
+  );
 }
 
 function dashboardUrl(nodes: readonly NodeState[]): string {
@@ -99,7 +118,7 @@ export function jsonReport(write: Write): UpReport {
     write(JSON.stringify({ event: name, ...fields }));
   return {
     progress: (message) => event('progress', { message }),
-    ready: ({ nodes, view, tookMs, dataRoot, storage }) =>
+    ready: ({ nodes, view, tookMs, dataRoot, storage, credentials }) =>
       event('ready', {
         leaderId: view.leaderId,
         tookMs: Math.round(tookMs),
@@ -107,6 +126,7 @@ export function jsonReport(write: Write): UpReport {
         storage,
         nodes,
         dashboard: dashboardUrl(nodes),
+        ...credentials,
       }),
     notice: (id, notice) => event('notice', { node: id, ...notice }),
     died: ({ id, exit, reason, restartInMs, removed }) =>
