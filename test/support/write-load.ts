@@ -1,4 +1,4 @@
-import { connect, type Latchkey } from '@latchkey/sdk';
+import { connect, type Latchkey, type TlsOptions } from '@latchkey/sdk';
 import { pause } from './wait-for.js';
 
 const REQUEST_TIMEOUT_MS = 20_000;
@@ -7,6 +7,7 @@ export type WriteLoadOptions = {
   readonly clientCount?: number;
   /** After each write of a client; 0 = as fast as it goes. */
   readonly pauseMs?: number;
+  readonly tls?: TlsOptions;
 };
 
 /** Clients that write, each one put after the other, each put under a key of its own: `load/<client>/<count>`. */
@@ -27,10 +28,10 @@ export class WriteLoad {
 
   static async start(
     endpoints: readonly string[],
-    { clientCount = 4, pauseMs = 0 }: WriteLoadOptions = {},
+    { clientCount = 4, pauseMs = 0, tls }: WriteLoadOptions = {},
   ): Promise<WriteLoad> {
     const clients = await Promise.all(
-      Array.from({ length: clientCount }, () => connect({ endpoints, requestTimeoutMs: REQUEST_TIMEOUT_MS })),
+      Array.from({ length: clientCount }, () => connect({ endpoints, tls, requestTimeoutMs: REQUEST_TIMEOUT_MS })),
     );
     return new WriteLoad(clients, pauseMs);
   }
