@@ -1,0 +1,164 @@
+{{- include "latchkey.validate" . -}}
+{{- $name := include "latchkey.fullname" . -}}
+{{- $pods := splitList " " (include "latchkey.pods" .) -}}
+{{- $initial := include "latchkey.initialMembers" . -}}
+{{- $isPostgres := eq .Values.storage.type "postgres" -}}
+{{- $memory := dict "memory" (printf "%sMi" (include "latchkey.memoryMiB" .)) -}}
+{{- $selector := dict "matchLabels" (include "latchkey.selectorLabels" . | fromYaml) -}}
+{{- $scheme := include "latchkey.scheme" . | upper -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "latchkey.labels" . | nindent 4 }}
+  annotations:
+    latchkey/initial-members: {{ quote $initial }}
+    {{- include "latchkey.fixed" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-headless
+  replicas: {{ .Values.replicas }}
+  # No pod is ready without the others, so they must start together. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  # Time for the other pods' DNS caches to learn a new address before the next pod is replaced.
+  minReadySeconds: 30
+  selector: {{- toYaml $selector | nindent 4 }}
+  template:
+    metadata:
+      labels: {{- merge (dict) $selector.matchLabels .Values.podLabels | toYaml | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      # Their variables would start with LATCHKEY_, like settings.
+      enableServiceLinks: false
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+      {{- with get $.Values $field }}
+      {{ $field }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {{- toYaml $selector | nindent 16 }}
+          {{- end }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector: {{- toYaml $selector | nindent 18 }}
+            {{- end }}
+      containers:
+        - name: latchkey
+          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command:
+            - sh
+            - -c
+            - |
+              if [ "${LATCHKEY_NODE_ID##*-}" -ge {{ $initial }} ]; then
+                export LATCHKEY_JOIN=true LATCHKEY_PEERS="$LATCHKEY_PEERS,$LATCHKEY_JOINING_PEERS"
+              fi
+              exec node --enable-source-maps dist/server/bundle/main.js
+          env:
+            {{- include "latchkey.environment" . | nindent 12 }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - name: client
+              containerPort: {{ .Values.ports.client }}
+            - name: peer
+              containerPort: {{ .Values.ports.peer }}
+          startupProbe:
+            httpGet: { path: /healthz, port: client, scheme: {{ $scheme }} }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: {{ div .Values.startupTimeoutSeconds 2 }}
+          # Not /readyz: a restart does not bring back a leader or a database.
+          livenessProbe:
+            httpGet: { path: /healthz, port: client, scheme: {{ $scheme }} }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: client, scheme: {{ $scheme }} }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: {{- mergeOverwrite (dict "requests" (deepCopy $memory) "limits" (deepCopy $memory)) .Values.resources | toYaml | nindent 12 }}
+          securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
+          volumeMounts:
+            - { name: tmp, mountPath: /tmp }
+            - { name: secrets, mountPath: /etc/latchkey/secrets, readOnly: true }
+            {{- if .Values.tls.enabled }}
+            # Without subPath, which would hide renewed certificates from the node.
+            - { name: tls, mountPath: /etc/latchkey/tls, readOnly: true }
+            {{- end }}
+            {{- if $isPostgres }}
+            - { name: databases, mountPath: /etc/latchkey/databases, readOnly: true }
+            {{- else }}
+            - { name: data, mountPath: /var/lib/latchkey }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        - name: secrets
+          secret:
+            secretName: {{ include "latchkey.secretName" . | quote }}
+            defaultMode: 288 # 0440
+        {{- if .Values.tls.enabled }}
+        - name: tls
+          projected:
+            defaultMode: 288
+            sources:
+              {{- range $ordinal, $pod := $pods }}
+              - secret:
+                  name: {{ include "latchkey.tlsSecretName" (list $ $ordinal) | quote }}
+                  items:
+                    {{- range list "tls.crt" "tls.key" "ca.crt" }}
+                    - { key: {{ . }}, path: {{ $pod }}/{{ . }} }
+                    {{- end }}
+              {{- end }}
+        {{- end }}
+        {{- if $isPostgres }}
+        - name: databases
+          projected:
+            defaultMode: 288
+            sources:
+              {{- range $ordinal, $secret := .Values.storage.postgres.existingSecrets }}
+              {{- if lt $ordinal (len $pods) }}
+              - secret:
+                  name: {{ quote $secret }}
+                  items:
+                    - { key: {{ quote $.Values.storage.postgres.key }}, path: {{ index $pods $ordinal }} }
+              {{- end }}
+              {{- end }}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  {{- if not $isPostgres }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.embedded.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.embedded.size }}
+  {{- end }}
