@@ -115,8 +115,10 @@ describe('an upgrade', () => {
 
   it('keeps the secrets and the CA, and restarts no pod', async () => {
     const upgraded = await renderUpgrade(defaults);
-    for (const name of ['latchkey-secrets', 'latchkey-ca'])
-      expect(find(upgraded, 'Secret', name)).toEqual(find(defaults, 'Secret', name));
+    // Helm creates a hook that is rendered, and otherwise leaves it alone.
+    expect(find(defaults, 'Secret', 'latchkey-secrets').metadata.annotations).toHaveProperty(['helm.sh/hook']);
+    expect(upgraded.map(({ metadata }) => metadata.name)).not.toContain('latchkey-secrets');
+    expect(find(upgraded, 'Secret', 'latchkey-ca')).toEqual(find(defaults, 'Secret', 'latchkey-ca'));
     expect(podOf(upgraded)).toEqual(podOf(defaults));
     expect(find(await render(PLAIN), 'Secret', 'latchkey-secrets')).not.toEqual(
       find(defaults, 'Secret', 'latchkey-secrets'),
@@ -125,7 +127,10 @@ describe('an upgrade', () => {
 
   it('makes a pod join that was removed and is added again', async () => {
     const shrunk = await renderUpgrade(defaults, { ...PLAIN, replicas: 2 });
-    const grown = await renderUpgrade(shrunk, { ...PLAIN, replicas: 3 });
+    const grown = await renderUpgrade([...shrunk, find(defaults, 'Secret', 'latchkey-secrets')], {
+      ...PLAIN,
+      replicas: 3,
+    });
     expect(environmentOf(grown)['LATCHKEY_JOINING_PEERS']).toMatch(/^latchkey-2=[^,]+$/);
   });
 

@@ -9,7 +9,7 @@ import { TestAuthority } from '../support/certificates.js';
 import { CLI_ENTRY } from '../support/cli.js';
 import { createDatabase } from '../support/postgres.js';
 import { renderUpgrade } from './api-server.js';
-import { environmentOf, type Manifest, NAMESPACE, render, secret, secretValue } from './chart.js';
+import { environmentOf, find, type Manifest, NAMESPACE, render, secret, secretValue } from './chart.js';
 import { LoopbackPods } from './loopback-pods.js';
 
 async function freePorts() {
@@ -33,7 +33,8 @@ describe('the default release, on Postgres', { tags: ['postgres'] }, () => {
   const cli = (...args: string[]) => pods.exec(0, CLI_ENTRY, ...args);
 
   async function upgrade(values: object) {
-    release = await renderUpgrade(release, { ports, ...values });
+    const hook = find(release, 'Secret', 'latchkey-secrets');
+    release = [hook, ...(await renderUpgrade(release, { ports, ...values }))];
     pods.manifests = [...release, ...databases];
   }
 
