@@ -19,6 +19,8 @@ COPY --from=build /app/dist/server ./dist/server
 COPY --from=build /app/dist/cli ./dist/cli
 COPY --from=build /app/tools/idle-if-removed.sh /app/tools/probe.mjs ./tools/
 RUN printf '#!/bin/sh\nexec node /app/dist/cli/apps/cli/src/main.js "$@"\n' > /usr/local/bin/latchkey && chmod 755 /usr/local/bin/latchkey
+# A new volume takes the owner of its mount point, so the embedded store can write to it.
+RUN install -d -o node -g node /var/lib/latchkey
 USER node
 EXPOSE 7301 7401
 STOPSIGNAL SIGTERM

@@ -1,5 +1,5 @@
 # Three nodes, three Postgres servers. `docker compose up` builds and starts them; the data survives `down` and `up` in named volumes
-# (`down -v` deletes it). Works with `docker compose` (v2) and `docker-compose` 1.29.
+# (`down -v` deletes it). See docs/compose.md.
 #
 #   Dashboard: http://127.0.0.1:7301/ui
 #   `docker compose --profile example up` adds two replicas of examples/nest-orders, on ports 3001 and 3002.
@@ -35,6 +35,7 @@ x-node-settings: &node-settings
   LATCHKEY_PEER_PORT: '7401'
   LATCHKEY_STORAGE: postgres
   LATCHKEY_PEER_SECRET: ${LATCHKEY_PEER_SECRET:-INSECURE-development-secret-change-me}
+  LATCHKEY_ENCRYPTION_KEYS: ${LATCHKEY_ENCRYPTION_KEYS:-}
   LATCHKEY_LOG_LEVEL: ${LATCHKEY_LOG_LEVEL:-info}
   # For `docker compose exec n1 latchkey …`.
   LATCHKEY_ENDPOINTS: http://n1:7301,http://n2:7301,http://n3:7301

@@ -5,6 +5,7 @@
 //   node test/cluster/compose.mjs [--keep]        --keep: leave the stack running
 import { execFileSync, spawnSync } from 'node:child_process';
 import { strict as assert } from 'node:assert';
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -30,6 +31,7 @@ const environment = {
   LATCHKEY_N1_PORT: String(PORTS.n1),
   LATCHKEY_N2_PORT: String(PORTS.n2),
   LATCHKEY_N3_PORT: String(PORTS.n3),
+  LATCHKEY_ENCRYPTION_KEYS: `test:${randomBytes(32).toString('base64')}`,
   ORDERS1_PORT: String(ORDERS_PORTS[0]),
   ORDERS2_PORT: String(ORDERS_PORTS[1]),
 };
@@ -111,6 +113,7 @@ async function surviveKilledLeader(composeRun) {
   try {
     const lock = await latchkey.lock(LOCK).acquire({ owner: { test: 'compose' } });
     await latchkey.kv.put(KEY, 'before');
+    await latchkey.config('compose').set('password', 'hidden', { secret: true });
     say(`lock ${LOCK} taken from outside, fencing token ${lock.fencingToken}`);
     const leader = await leaderId();
     run(['docker', 'kill', '--signal', 'KILL', composeRun('ps', '-q', leader).trim()]);
@@ -134,6 +137,7 @@ async function checkDataIsKept(token) {
   const latchkey = await connectFromOutside();
   try {
     assert.equal((await latchkey.kv.get(KEY))?.text(), 'after');
+    assert.equal((await latchkey.config('compose').get('password', { reveal: true }))?.value, 'hidden');
     const lock = await latchkey.lock(LOCK).acquire({ waitMs: SESSION_TTL_MS });
     assert(lock.fencingToken > token, 'a fencing token was given out twice');
     await lock.release();
