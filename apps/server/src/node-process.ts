@@ -5,9 +5,16 @@ import { setTimeout } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import type { NestExpressApplication } from '@nestjs/platform-express';
 import { IoAdapter } from '@nestjs/platform-socket.io';
-import { ClusterNode, NodeEvents, NodeStatus, type Loggers, type SystemClock } from '@latchkey/node-service';
+import {
+  ClusterNode,
+  NodeEvents,
+  NodeStatus,
+  type Loggers,
+  type NodeService,
+  type SystemClock,
+} from '@latchkey/node-service';
 import { AppModule } from './app.module.js';
-import { CLOCK } from './cluster/tokens.js';
+import { CLOCK, NODE_SERVICE } from './cluster/tokens.js';
 import { ApiDocs } from './docs/api-docs.js';
 import { ClientGateway } from './gateway/client.gateway.js';
 import { configureHttp } from './http/configure-http.js';
@@ -59,7 +66,7 @@ export async function startNode(
   const clock = app.get<SystemClock>(CLOCK);
   try {
     await app.listen(settings.clientPort, settings.clientHost);
-    await clusterNode.start();
+    await app.get<NodeService>(NODE_SERVICE).start();
   } catch (error) {
     app.get(Metrics).stop();
     await closeApp(app, sockets);
@@ -97,6 +104,7 @@ async function stopNode(
   clusterNode: ClusterNode,
   sockets: ReadonlySet<Socket>,
 ): Promise<void> {
+  const service = app.get<NodeService>(NODE_SERVICE);
   clusterNode.beginStop();
   const server: Server = app.getHttpServer();
   // Whoever keeps a connection is told to leave it with the next answer: a request that meets the cut is lost, and nobody knows whether
@@ -113,7 +121,7 @@ async function stopNode(
     // Requests over HTTP are not repeated by anybody: those that are under way are answered before the node gives up.
     await closeApp(app, sockets);
   } finally {
-    await clusterNode.stop();
+    await service.stop();
   }
 }
 
