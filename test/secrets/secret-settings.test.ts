@@ -234,6 +234,12 @@ it('gives neither a secret nor the answer to a guess without the reveal permissi
     () => config.watch('', { ...REVEAL, fromRevision: revision }).next(),
   ])
     await expect(call()).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+  for (const write of [
+    () => config.set('a', 'plain'),
+    () => config.set('a', SECRET_MASK, SECRET),
+    () => editor.kv.put('config/guarded/a', '"plain"'),
+  ])
+    await expect(write()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   expect((await config.import('a=hidden', { format: 'env', dryRun: true })).changes).toHaveLength(1);
   const headers = tokens.map((token) => ({ authorization: `Bearer ${token}` }));
   for (const path of [

@@ -21,8 +21,16 @@ import { changeCommandOf } from './config-command.js';
 /** Of a write whose schemas keep changing between validation and apply. */
 const MAX_ATTEMPTS = 8;
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
-/** Proposed as invalid in place of a write that must stay out of the log. The session may know the outcome of an earlier attempt. */
-const WITHHELD = changeCommandOf({ namespace: '', changes: [] });
+const NO_CHANGE = changeCommandOf({ namespace: '', changes: [] });
+
+/**
+ * Proposed as invalid in place of a write that must stay out of the log. The session may know the outcome of an earlier attempt.
+ * It names a key of that write, so that it needs no other permission.
+ */
+function withheld(command: Command | undefined): ValueCommand {
+  const [first] = command === undefined ? [] : settingValuesOf(command);
+  return { ...NO_CHANGE, prefix: first?.key ?? NO_CHANGE.prefix };
+}
 
 const writesSettings = (command: Command): command is ValueCommand =>
   command.type === 'configChange' || settingValuesOf(command).length > 0;
@@ -70,7 +78,7 @@ export class ValidatingProposer {
     const checks = checking instanceof Promise ? await checking : checking;
     const checked = prepared.map((command, index): Command => {
       if (command instanceof WireError)
-        return { type: 'schemaChecked', schemaRevision, verdict: 'invalid', command: WITHHELD };
+        return { type: 'schemaChecked', schemaRevision, verdict: 'invalid', command: withheld(commands[index]) };
       const verdict = checks[index]?.verdict;
       return verdict !== undefined && writesSettings(command)
         ? { type: 'schemaChecked', schemaRevision, verdict, command }
