@@ -75,6 +75,7 @@ export class ClientCore {
       connector,
       clock,
       random,
+      awaitsAnswers: () => this.requests.awaitsAnswers,
       listener: {
         connected: (endpoint) => this.#connected(endpoint),
         disconnected: (endpoint, reason) => this.#disconnected(endpoint, reason),

@@ -33,6 +33,8 @@ export type FailoverParts = {
   /** In [0, 1). */
   readonly random: () => number;
   readonly listener: FailoverListener;
+  /** While it is true, a move to the leader is put off for a moment. */
+  readonly awaitsAnswers?: () => boolean;
 };
 
 /**
@@ -144,6 +146,7 @@ export class FailoverConnection {
       responses: (frame) => {
         this.#failedAttempts = 0;
         listener.responses(frame);
+        this.#leader.answered();
       },
       watch: (frame) => {
         this.#failedAttempts = 0;

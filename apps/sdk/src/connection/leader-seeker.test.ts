@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { A_MOMENT_MS, ClientWorld, NODE_1, NODE_2, NODE_3, track } from '../test-support/client-world.js';
-import { ANNOUNCEMENT_TIMEOUT_MS, LEADER_CHANGE_SPREAD_MS } from './leader-seeker.js';
+import { refusal } from '../test-support/fake-store.js';
+import { ANNOUNCEMENT_TIMEOUT_MS, LEADER_CHANGE_SPREAD_MS, MAX_MOVE_DELAY_MS } from './leader-seeker.js';
 import { CHECK_INTERVAL_MS, PROBE_AFTER_SILENCE_MS, PROBE_TIMEOUT_MS } from './liveness-probe.js';
 
 const VALUE = new TextEncoder().encode('blue');
@@ -24,6 +25,21 @@ describe('a client that asks for what only the leader can give', () => {
     await world.clock.advance(A_MOMENT_MS);
     expect(core.endpoint).toBe(NODE_3);
     expect([connectionsTo(NODE_1), connectionsTo(NODE_2), connectionsTo(NODE_3)]).toEqual([renewals, 0, 1]);
+  });
+
+  it('waits for a slow refusal before it goes, which a repeat would turn into an unknown outcome', async () => {
+    const { world, core, client } = await clientBeside(NODE_2);
+    const denial = refusal('PERMISSION_DENIED');
+    world.cluster.node(NODE_2).refuse = () => denial;
+    // The follower confirms a denial with the leader first.
+    world.cluster.node(NODE_1).refuse = ({ op }) => (op === 'put' ? denial : null);
+    for (const each of world.cluster.node(NODE_1).connections) {
+      const send = each.send.bind(each);
+      each.send = (frame) => void world.clock.setTimer(MAX_MOVE_DELAY_MS / 2, () => send(frame));
+    }
+    const put = world.finish(client.kv.put('colour', VALUE), MAX_MOVE_DELAY_MS);
+    await expect(put).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+    expect(core.endpoint).toBe(NODE_2);
   });
 
   it('stays when it is with the leader', async () => {

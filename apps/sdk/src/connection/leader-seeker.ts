@@ -8,6 +8,8 @@ import { setPatientTimer } from './patient-timer.js';
 export const ANNOUNCEMENT_TIMEOUT_MS = 2_000;
 /** When the leader changes, the clients of the other nodes go to the new one within this time, not all at once. */
 export const LEADER_CHANGE_SPREAD_MS = 500;
+/** How long the move to the leader waits for the answers that the connected node owes. */
+export const MAX_MOVE_DELAY_MS = 250;
 
 export type LeaderSeekerParts = {
   readonly endpoints: readonly string[];
@@ -15,6 +17,7 @@ export type LeaderSeekerParts = {
   readonly clock: Clock;
   /** In [0, 1). */
   readonly random: () => number;
+  readonly awaitsAnswers?: (() => boolean) | undefined;
   /**
    * An open connection with a node that says that it leads, or knows a leader in place of a suspected one; and why to go there.
    * Called only between `heard` and `lost`.
@@ -22,7 +25,7 @@ export type LeaderSeekerParts = {
   readonly found: (connection: NodeConnection, reason: string) => void;
 };
 
-type Candidate = { readonly connection: NodeConnection; readonly timer: Timer };
+type Candidate = { readonly connection: NodeConnection; readonly timer: Timer; readonly move?: () => void };
 
 /**
  * Looks for the leader beside the connection that there is, once it is wanted. Nodes say who they are and whom they follow, not
@@ -65,6 +68,11 @@ export class LeaderSeeker {
     if (!this.#isSuspected) return;
     this.#isSuspected = false;
     this.#stopLooking();
+  }
+
+  /** The connected node has answered something. */
+  answered(): void {
+    if (this.#candidate?.move !== undefined && this.parts.awaitsAnswers?.() !== true) this.#candidate.move();
   }
 
   /** The connected node says who it is and whom it follows. */
@@ -140,6 +148,15 @@ export class LeaderSeeker {
       // It is kept until it knows of another leader, which it says as soon as it does.
       if (leaderId === null || leaderId === this.#leaderId) return;
     } else if (nodeId !== leaderId) return this.#giveUp(endpoint);
+    const move = (): void => this.#move(connection, nodeId, leaderId);
+    if (this.#isSuspected || this.parts.awaitsAnswers?.() !== true) return move();
+    // A write that is sent again and refused has an unknown outcome, whereas the answer to its first attempt is definite.
+    this.#candidate?.timer.cancel();
+    this.#candidate = { connection, move, timer: this.parts.clock.setTimer(MAX_MOVE_DELAY_MS, move) };
+  }
+
+  #move(connection: NodeConnection, nodeId: string, leaderId: string): void {
+    const { endpoint } = connection;
     const reason =
       nodeId === leaderId ? `the leader is at ${endpoint}` : `the node is unresponsive and ${leaderId} is the leader`;
     this.#candidate?.timer.cancel();
