@@ -2,7 +2,7 @@ import type { AuditEntry, AuditResult } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import { advise, requestAndPrint, timeText } from './auth-request.js';
+import { advise, adviseIfOff, requestAndPrint, timeText } from './auth-request.js';
 
 export function addAuditCommand(program: Command, output: Output): void {
   program
@@ -17,6 +17,7 @@ export function addAuditCommand(program: Command, output: Output): void {
       const path = `/v1/audit?${new URLSearchParams(flags).toString()}`;
       const { entries, more } = await requestAndPrint(command, output, { method: 'GET', path }, auditTable);
       if (more) advise(command, output, `For older entries, add --before ${entries.at(-1)?.id}`);
+      await adviseIfOff(command, output, 'only changes of tokens, roles and certificate subjects are recorded');
     });
 }
 

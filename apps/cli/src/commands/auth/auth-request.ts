@@ -1,3 +1,4 @@
+import type { AuthInfo } from '@latchkey/contracts';
 import { Option, type Command } from 'commander';
 import { requestJson, type HttpRequest } from '../../client/http-client.js';
 import { ServiceError } from '../../client/service-error.js';
@@ -39,6 +40,16 @@ export async function requestAndPrint<Result>(
 /** For people only: with `--json`, stderr carries nothing but errors. */
 export function advise(command: Command, output: Output, advice: string): void {
   if (!globalOptions(command).json) output.note(advice);
+}
+
+/** Tokens and the audit log can be used while authentication is off, which may suggest that it is on. */
+export async function adviseIfOff(command: Command, output: Output, consequence: string): Promise<void> {
+  const options = globalOptions(command);
+  if (options.json) return;
+  // The command has succeeded, whatever becomes of this request.
+  const info: Partial<AuthInfo> = await requestJson(options, { method: 'GET', path: '/v1/auth' }).catch(() => ({}));
+  if (info.enabled === false)
+    output.note(`Authentication is off, so ${consequence}. Turn it on with "latchkey auth enable".`);
 }
 
 function explainOldNode(error: unknown): never {

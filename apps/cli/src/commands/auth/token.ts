@@ -4,7 +4,15 @@ import { usageError } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import { advise, forceOption, requestAndPrint, rolesOption, timeText, type ForceFlag } from './auth-request.js';
+import {
+  advise,
+  adviseIfOff,
+  forceOption,
+  requestAndPrint,
+  rolesOption,
+  timeText,
+  type ForceFlag,
+} from './auth-request.js';
 
 const PATH = '/v1/auth/tokens';
 const MAX_TTL_MS = 3_650 * 86_400_000;
@@ -28,6 +36,7 @@ export function addTokenCommands(program: Command, output: Output): void {
       output,
       `Created token ${id} for ${identity} (expires: ${timeText(expiresAtMs)}). It is shown only once.`,
     );
+    await adviseIfOff(command, output, 'requests need no token yet');
   };
   tokens
     .command('create')
@@ -76,6 +85,9 @@ function tokenPath(id: string): string {
   return `${PATH}/${id}`;
 }
 
+const expiryText = ({ expiresAtMs }: TokenInfo): string =>
+  timeText(expiresAtMs) + (expiresAtMs !== null && expiresAtMs <= Date.now() ? ' (expired)' : '');
+
 function tokenTable({ tokens }: { readonly tokens: readonly TokenInfo[] }): string {
   return formatTable<TokenInfo>(
     [
@@ -83,7 +95,7 @@ function tokenTable({ tokens }: { readonly tokens: readonly TokenInfo[] }): stri
       { heading: 'IDENTITY', cell: ({ identity }) => identity },
       { heading: 'ROLES', cell: ({ roles }) => roles.join(',') || '-' },
       { heading: 'CREATED', cell: ({ createdAtMs }) => timeText(createdAtMs) },
-      { heading: 'EXPIRES', cell: ({ expiresAtMs }) => timeText(expiresAtMs) },
+      { heading: 'EXPIRES', cell: expiryText },
     ],
     tokens,
   );
