@@ -31,6 +31,7 @@ describe('the default release, on Postgres', { tags: ['postgres'] }, () => {
   let pods: LoopbackPods;
   let credentials: { token: string; tls: { ca: string } };
   const cli = (...args: string[]) => pods.exec(0, CLI_ENTRY, ...args);
+  const roles = async () => JSON.parse(await cli('member', 'list', '--json')).members.map(({ role }: Manifest) => role);
 
   async function upgrade(values: object) {
     const hook = find(release, 'Secret', 'latchkey-secrets');
@@ -94,10 +95,22 @@ describe('the default release, on Postgres', { tags: ['postgres'] }, () => {
       pods.start(ordinal);
       await pods.waitFor('readinessProbe', ordinal);
     }
-    const { members } = JSON.parse(await cli('member', 'list', '--json'));
-    expect(members.map(({ role }: Manifest) => role)).toEqual(['voter', 'voter', 'voter', 'voter']);
+    expect(await roles()).toEqual(['voter', 'voter', 'voter', 'voter']);
     const endpoints = [`https://latchkey.${NAMESPACE}.svc:${ports.client}`];
     expect((await takeLock(pods, { ...credentials, endpoints })).before).toBe(`set under ${fencingToken}`);
+  });
+
+  it('shrinks again, and resyncs a pod that is given an empty database', async () => {
+    const { fencingToken } = await takeLock(pods, credentials);
+    await cli('member', 'remove', 'latchkey-3');
+    await pods.stop(3);
+    databases[0] = secret('db-0', { url: await createDatabase() });
+    await upgrade({ replicas: 3 });
+    await pods.stop(0);
+    pods.start(0);
+    await pods.waitFor('readinessProbe', 0);
+    await expect.poll(roles, { timeout: 60_000 }).toEqual(['voter', 'voter', 'voter']);
+    expect((await takeLock(pods, credentials)).before).toBe(`set under ${fencingToken}`);
   });
 });
 
