@@ -1,19 +1,11 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { chromium } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { requireProgram } from '../../apps/bench/src/peers/installed-program.js';
+import { launchChromium } from '../../apps/bench/src/dashboard/launch-chromium.js';
 import { callNode } from '../../apps/server/src/test-support/http-call.js';
 import { freePorts, TestCluster } from '../support/test-cluster.js';
 import { LONG_MS, PATIENT, StockClient } from './stock-client.js';
-
-const LOOPBACK_ONLY = [
-  '--disable-quic',
-  '--disable-background-networking',
-  '--no-proxy-server',
-  '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
-];
 
 const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
@@ -48,7 +40,7 @@ describe('in Chromium', { tags: ['chromium'] }, () => {
   it('the samples work from a listed origin, across a reconnect, and from no other', async () => {
     const url = cluster.url(await cluster.follower());
     await serveSamples(url);
-    await using browser = await chromium.launch({ executablePath: requireProgram('chromium'), args: LOOPBACK_ONLY });
+    await using browser = await launchChromium();
     const page = await browser.newPage();
     const put = `fetch('${url}/v1/config/payments/limit', { method: 'PUT', body: '{"value": 7}' }).then(({ status }) => status)`;
     await page.goto(`http://listed.test:${pagePort}`);
