@@ -48,5 +48,8 @@ export async function tourElections(api: CheckedApi): Promise<void> {
   await api.events('watchElection', { name });
   await api.ok('listElections');
   await api.ok('resign', { name, body: { lease } });
-  await waiting;
+  const { fencingToken } = await waiting;
+  await api.fails('REVISION_MISMATCH', 'deposeLeader', { name, 'if-match': 1 });
+  expect(await api.ok('deposeLeader', { name, 'if-match': fencingToken })).toMatchObject({ released: true });
+  await api.ok('campaign', { name, body: { lease } });
 }

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { Body, Controller, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
+import { Body, Controller, Delete, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
 import { CampaignBody, ListLocksQuery, ProclaimBody, ResignBody } from '@latchkey/contracts';
 import type { Principal } from '@latchkey/node-service';
 import { Caller, Unthrottled } from '../auth/auth.guard.js';
@@ -7,6 +7,9 @@ import { configBytes } from './config-key.js';
 import { jsonElection, proclaim, rethrowWithLeader } from './elections.js';
 import { HttpRequests } from './http-requests.js';
 import { LeaderStreams } from './leader-streams.js';
+import { forceRelease } from './preconditions/conditional-release.js';
+import type { WriteHeaders } from './preconditions/entity-tags.js';
+import { ConditionalWrite } from './preconditions/preconditions.interceptor.js';
 import { validated } from './validated.js';
 import { WaitingAcquires } from './waiting-acquires.js';
 
@@ -79,5 +82,15 @@ export class ElectionsController {
     @Headers('idempotency-key') idempotencyKey: string | undefined,
   ): Promise<object> {
     return this.requests.as(principal).ask('release', { space: SPACE, name, lease }, { idempotencyKey });
+  }
+
+  @Delete(':name')
+  @ConditionalWrite()
+  async depose(
+    @Caller() principal: Principal,
+    @Param('name') name: string,
+    @Headers() headers: WriteHeaders,
+  ): Promise<object> {
+    return forceRelease(this.requests.as(principal), { space: SPACE, name }, headers);
   }
 }

@@ -91,6 +91,6 @@ export class LocksController {
     @Param('name') name: string,
     @Headers() headers: WriteHeaders,
   ): Promise<object> {
-    return forceRelease(this.requests.as(principal), name, headers);
+    return forceRelease(this.requests.as(principal), { space: SPACE, name }, headers);
   }
 }

@@ -91,6 +91,8 @@ export const LEASES: OperationGroup = {
   },
 };
 
+const Released = z.object({ revision, released: z.boolean() });
+
 export const LOCKS: OperationGroup = {
   tag: 'Locks',
   description: 'Exclusive locks, read-write locks and semaphores, with fencing tokens.',
@@ -130,7 +132,7 @@ export const LOCKS: OperationGroup = {
       id: 'forceReleaseLock',
       summary: 'Take a lock from its holders',
       description: 'With `If-Match`, only from the holder with that fencing token.',
-      response: z.object({ revision, released: z.boolean() }),
+      response: Released,
     },
   },
 };
@@ -168,6 +170,12 @@ export const ELECTIONS: OperationGroup = {
       summary: 'Resign, or stop campaigning',
       response: Written,
       errors: RELEASE_ERRORS,
+    },
+    'DELETE /v1/elections/{name}': {
+      id: 'deposeLeader',
+      summary: 'Remove the leader, so that the next candidate leads',
+      description: 'With `If-Match`, only the leader with that fencing token.',
+      response: Released,
     },
   },
 };

@@ -1,30 +1,28 @@
-import type { ResultOf, TxnRequest, TxnResult, WireHolder } from '@latchkey/contracts';
+import type { ResultOf, TxnRequest, TxnResult, WireHolder, WireQueueSpace } from '@latchkey/contracts';
 import { WireError, wireError } from '@latchkey/node-service';
 import type { HttpRequests } from '../http-requests.js';
 import { ABSENT, allows, onlyRevision, preconditionOf, type WriteHeaders } from './entity-tags.js';
 
 type Holder = Pick<WireHolder, 'lease' | 'fencingToken' | 'caller'>;
-
-const SPACE = 'locks';
+type Queue = { readonly space: WireQueueSpace; readonly name: string };
 
 /**
- * Force-releases a lock if its holder's fencing token satisfies the request's preconditions. A holder holds for as long as its queue
+ * Force-releases a lock or election if its holder's fencing token satisfies the request's preconditions. A holder holds for as long as its queue
  * key exists, and the token is that key's `createRevision`. A transaction on the key therefore never evicts a successor.
  * @throws WireError
  */
 export async function forceRelease(
   requests: HttpRequests,
-  name: string,
+  lock: Queue,
   headers: WriteHeaders,
 ): Promise<ResultOf<'forceRelease'>> {
   const options = { idempotencyKey: headers['idempotency-key'] };
-  const lock = { space: SPACE, name };
   const precondition = preconditionOf(headers);
   if (precondition === null) return requests.ask('forceRelease', lock, options);
   if (precondition.type === 'noneOf' && precondition.revisions.every((token) => token === ABSENT)) {
     const result = await requests.ask('forceRelease', lock, options);
     if (result.released || allows(precondition, ABSENT)) return result;
-    throw mismatch([]);
+    throw mismatch(lock, []);
   }
 
   const { holders } = await requests.ask('lockInspect', lock);
@@ -32,25 +30,25 @@ export async function forceRelease(
     return { revision: (await requests.ask('status', {})).revision, released: false };
   let holder: Holder | undefined = holders.find(({ fencingToken }) => allows(precondition, fencingToken));
   // A retry gets the remembered response only if it proposes the same command as the first attempt.
-  if (options.idempotencyKey !== undefined) holder ??= await formerHolder(requests, name, onlyRevision(precondition));
-  if (holder === undefined) throw mismatch(holders);
-  const result = await requests.ask('txn', eviction(name, holder), options);
+  if (options.idempotencyKey !== undefined) holder ??= await formerHolder(requests, lock, onlyRevision(precondition));
+  if (holder === undefined) throw mismatch(lock, holders);
+  const result = await requests.ask('txn', eviction(lock, holder), options);
   if (hasEvicted(result)) return { revision: result.revision, released: true };
-  throw mismatch((await requests.ask('lockInspect', lock)).holders);
+  throw mismatch(lock, (await requests.ask('lockInspect', lock)).holders);
 }
 
 /** A queue key spells its lease id with or without leading zeros; a lease leaves the queue with both. */
-function eviction(name: string, { lease, fencingToken, caller }: Holder): TxnRequest {
+function eviction({ space, name }: Queue, { lease, fencingToken, caller }: Holder): TxnRequest {
   if (caller !== undefined) {
-    const range = { key: `${SPACE}/${name}/${lease}.${caller}` };
+    const range = { key: `${space}/${name}/${lease}.${caller}` };
     return {
       compare: [{ range, target: 'createRevision', result: 'equal', operand: fencingToken }],
       success: [{ op: 'delete', range }],
       failure: [],
     };
   }
-  const padded = `${SPACE}/${name}/${lease}`;
-  const unpadded = `${SPACE}/${name}/${lease.replace(/^0+/, '')}`;
+  const padded = `${space}/${name}/${lease}`;
+  const unpadded = `${space}/${name}/${lease.replace(/^0+/, '')}`;
   const ifHeldBy = (key: string): TxnRequest => ({
     compare: [
       { range: { key }, target: 'createRevision', result: 'equal', operand: fencingToken },
@@ -66,10 +64,14 @@ const hasEvicted = ({ succeeded, responses: [nested] }: TxnResult): boolean =>
   succeeded || (nested?.op === 'txn' && nested.succeeded);
 
 /** Finds the queue entry that had this token, provided that it is gone and still in the history. */
-async function formerHolder(requests: HttpRequests, name: string, fencingToken = ABSENT): Promise<Holder | undefined> {
+async function formerHolder(
+  requests: HttpRequests,
+  { space, name }: Queue,
+  fencingToken = ABSENT,
+): Promise<Holder | undefined> {
   if (fencingToken === ABSENT) return undefined;
   try {
-    const range = { prefix: `${SPACE}/${name}/` };
+    const range = { prefix: `${space}/${name}/` };
     const { records } = await requests.ask('range', { range, revision: fencingToken, keysOnly: true });
     const entry = records.find(
       ({ key, createRevision }) => createRevision === fencingToken && !key.includes('/', range.prefix.length),
@@ -85,9 +87,13 @@ async function formerHolder(requests: HttpRequests, name: string, fencingToken =
   }
 }
 
-function mismatch([holder]: readonly Holder[]): Error {
+function mismatch({ space }: Queue, [holder]: readonly Holder[]): Error {
   const state = holder === undefined ? 'is not held' : `is held with fencing token ${holder.fencingToken}`;
-  return wireError('REVISION_MISMATCH', `precondition failed: the lock ${state}`, {
-    fencingToken: holder?.fencingToken ?? ABSENT,
-  });
+  return wireError(
+    'REVISION_MISMATCH',
+    `precondition failed: the ${space === 'locks' ? 'lock' : 'leadership'} ${state}`,
+    {
+      fencingToken: holder?.fencingToken ?? ABSENT,
+    },
+  );
 }
