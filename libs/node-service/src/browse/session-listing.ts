@@ -1,6 +1,6 @@
 import type { BrowsePage, SessionSummary } from '@latchkey/contracts';
 import type { LeaseInfo } from '@latchkey/state-machine';
-import { textOfBytes } from '../wire/key-text.js';
+import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { matcherOf, pageOf, scan, type ListingContext, type PageRequest } from './listing.js';
 
 const MAX_LISTED_KEYS = 5;
@@ -14,7 +14,8 @@ export async function listSessions(
   const leases: LeaseInfo[] = [];
   await scan(clock, [...reader.leases()], (lease) => {
     const { leaseId } = lease;
-    if (viewer.maySeeLease(leaseId) && matches(`${leaseId} ${viewer.identityOf(leaseId) ?? ''}`)) leases.push(lease);
+    if (!viewer.maySeeLease(leaseId)) return;
+    if (matches(`${leaseId} ${bytesOfText(viewer.identityOf(leaseId) ?? '')}`)) leases.push(lease);
   });
   leases.sort((a, b) => (a.leaseId < b.leaseId ? -1 : 1));
   return pageOf(leases, page, ({ leaseId: id, ttlMs, keys }) => ({
