@@ -14,8 +14,9 @@ export function formatDuration(ms: number): string {
   const hours = Math.floor(minutes / 60);
   if (seconds < 1) return `${formatCount(Math.max(0, ms))} ms`;
   if (minutes < 1) return `${seconds} s`;
-  if (hours < 1) return `${minutes} min ${seconds % 60} s`;
-  return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+  const rest = (count: number, unit: string): string => (count === 0 ? '' : ` ${count} ${unit}`);
+  if (hours < 1) return `${minutes} min${rest(seconds % 60, 's')}`;
+  return hours < 24 ? `${hours} h${rest(minutes % 60, 'min')}` : `${Math.floor(hours / 24)} d${rest(hours % 24, 'h')}`;
 }
 
 const twoDigits = (numbers: readonly number[]): string[] => numbers.map((number) => String(number).padStart(2, '0'));

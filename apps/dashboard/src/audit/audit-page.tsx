@@ -63,10 +63,10 @@ function Entries(filter: { readonly identity: string; readonly action: string })
               keyOf={({ id }) => id}
               columns={{
                 Time: ({ atMs }) => formatTime(atMs),
-                Identity: ({ identity }) => identity,
+                Identity: ({ identity }) => <span className="wrap">{identity}</span>,
                 Action: ({ action }) => <Tag tone="plain">{action}</Tag>,
-                Target: ({ target }) => <span className="mono wrap">{target}</span>,
-                Detail: ({ detail }) => <span className="wrap">{detail}</span>,
+                Target: ({ target }) => target && <span className="mono wrap">{target}</span>,
+                Detail: ({ detail }) => detail && <span className="wrap">{detail}</span>,
                 Revision: ({ revision }) => revision,
               }}
             />

@@ -44,6 +44,7 @@ export function Chart({ samples, series, unit }: Props): ReactNode {
 function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Omit<UPlot.Options, 'width'> {
   const axis = {
     stroke: isDark ? '#9fa8bc' : '#5a6275',
+    font: `11px ${getComputedStyle(document.body).fontFamily}`,
     grid: { stroke: '#8890a426', width: 1 },
     ticks: { show: false },
   };
@@ -64,7 +65,7 @@ function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Om
     },
     axes: [
       { ...axis, size: 28, space: 90, values: (_plot, ticks) => ticks.map(formatTime) },
-      { ...axis, size: 66, values: (_plot, ticks) => ticks.map(withUnit) },
+      { ...axis, size: 58, values: (_plot, ticks) => ticks.map(withUnit) },
     ],
     series: [
       { label: 'Time', value: legend(formatTime) },
@@ -73,8 +74,8 @@ function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Om
         label,
         stroke: color,
         fill: `${color}14`,
-        width: 2,
-        points: { show: true, size: 3, fill: color },
+        width: 1.5,
+        points: { show: true, size: 2, fill: color },
         value: legend(withUnit),
       })),
     ],

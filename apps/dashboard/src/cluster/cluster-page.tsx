@@ -147,7 +147,7 @@ function Health({ reachable, report, lagEntries }: MemberHealth): ReactNode {
   if (typeof report?.notReady === 'string')
     return (
       <>
-        <Tag tone="warn">not ready</Tag> {report.notReady}
+        <Tag tone="warn">not ready</Tag> <span className="wrap">{report.notReady}</span>
       </>
     );
   return (lagEntries ?? 0) > MAX_HEALTHY_LAG_ENTRIES ? <Tag tone="warn">lagging</Tag> : <Tag tone="good">healthy</Tag>;

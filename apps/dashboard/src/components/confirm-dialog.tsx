@@ -1,6 +1,6 @@
 import { Button, Group, Modal, Stack } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
-import { useEffect, useState, type ReactNode } from 'react';
+import { useEffect, useRef, type ReactNode } from 'react';
 import { hasCode } from '../api/request.js';
 import { Notice } from './tones.js';
 
@@ -13,22 +13,33 @@ type Props = {
   readonly children: ReactNode;
 };
 
-/** Mantine returns the focus when a dialog closes, but not when it unmounts. */
-export function useFocusRestore(): void {
-  const [opener] = useState(document.activeElement);
+/**
+ * Mantine returns the focus when a dialog closes, but not when it unmounts.
+ * @returns a function that sends the focus to the opener's panel instead
+ */
+export function useFocusRestore(): () => void {
+  const target = useRef(document.activeElement);
   useEffect(
     () => () => {
-      if (opener instanceof HTMLElement) opener.focus();
+      if (target.current instanceof HTMLElement) target.current.focus({ preventScroll: true });
     },
-    [opener],
+    [],
   );
+  return () => (target.current = target.current?.closest('section') ?? null);
 }
 
 /** Cancel has the focus, so that a repeated Enter changes nothing. */
 export function ConfirmDialog({ title, confirmLabel, action, onClose, children }: Props): ReactNode {
-  const { mutate, error, isPending } = useMutation({ mutationFn: async () => action?.(), onSuccess: onClose });
+  const returnToPanel = useFocusRestore();
+  const { mutate, error, isPending } = useMutation({
+    mutationFn: async () => action?.(),
+    onSuccess: () => {
+      // The action may remove the button that opened the dialog.
+      returnToPanel();
+      onClose();
+    },
+  });
   const isOutdated = hasCode(error, 'REVISION_MISMATCH');
-  useFocusRestore();
   return (
     <Modal opened title={title} size="lg" zIndex={300} onClose={onClose}>
       <Stack>

@@ -9,10 +9,11 @@ type Props<Row> = {
   readonly columns: Readonly<Record<string, (row: Row, index: number) => ReactNode>>;
 };
 
+/** In a narrow window, each row becomes a block of labelled cells. */
 export function DataTable<Row>({ label, rows, keyOf, columns }: Props<Row>): ReactNode {
   return (
     <div className="scroll" tabIndex={0} role="group" aria-label={label}>
-      <Table aria-label={label} miw={560} verticalSpacing={8}>
+      <Table aria-label={label} verticalSpacing={8}>
         <Table.Thead>
           <Table.Tr>
             {Object.keys(columns).map((heading) => (
@@ -24,7 +25,9 @@ export function DataTable<Row>({ label, rows, keyOf, columns }: Props<Row>): Rea
           {rows.map((row, index) => (
             <Table.Tr key={keyOf(row)}>
               {Object.entries(columns).map(([heading, cell]) => (
-                <Table.Td key={heading}>{cell(row, index) ?? '–'}</Table.Td>
+                <Table.Td key={heading} data-heading={heading}>
+                  {cell(row, index)}
+                </Table.Td>
               ))}
             </Table.Tr>
           ))}

@@ -4,7 +4,7 @@ import { hrefOf } from '../shell/route.js';
 
 export function NameLink({ page, name }: { readonly page: string; readonly name: string }): ReactNode {
   return (
-    <Anchor href={hrefOf(page, name)} className={page === 'sessions' ? 'mono' : 'mono wrap'}>
+    <Anchor href={hrefOf(page, name)} className={page === 'sessions' ? 'mono' : 'name mono wrap'} title={name}>
       {name}
     </Anchor>
   );

@@ -5,7 +5,7 @@ type PanelProps = { readonly title: string; readonly actions?: ReactNode; readon
 
 export function Panel({ title, actions, children }: PanelProps): ReactNode {
   return (
-    <Paper component="section" aria-label={title} withBorder p="md">
+    <Paper component="section" aria-label={title} tabIndex={-1} withBorder p="md">
       <Stack gap="sm">
         <Group gap="xs">
           <Title order={2} size="h5" fw={600} mr="auto" className="wrap">

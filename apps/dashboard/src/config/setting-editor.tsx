@@ -1,11 +1,10 @@
-import type { SchemaViolation } from '@latchkey/contracts';
 import { Button, Checkbox, Group, Stack, Text, Textarea, TextInput } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
-import { useState, type ReactNode, type SyntheticEvent } from 'react';
-import { hasCode } from '../api/request.js';
+import { useEffect, useMemo, useRef, useState, type ReactNode, type SyntheticEvent } from 'react';
 import { Notice } from '../components/tones.js';
 import { Diff } from './diff.js';
 import { saveSetting, textOf, useNote, type Version } from './settings-api.js';
+import { problemOf } from './value-problem.js';
 
 /** `base` is the version from which the edit started. */
 export type Draft = { readonly text: string; readonly base: Version | undefined };
@@ -93,8 +92,18 @@ type FieldProps = {
 };
 
 function ValueField({ text, isMasked, readOnly, error, onChange }: FieldProps): ReactNode {
+  const input = useRef<HTMLTextAreaElement>(null);
+  const problem = useMemo(() => error && problemOf(error, text), [error, text]);
+  useEffect(() => {
+    if (problem?.span === undefined) return;
+    const { offset, length } = problem.span;
+    // Selecting first makes the browser scroll there when it gives the focus.
+    input.current?.setSelectionRange(offset, offset + length);
+    input.current?.focus();
+  }, [problem]);
   return (
     <Textarea
+      ref={input}
       label="Value (JSON)"
       classNames={{ input: 'mono', error: 'wrap' }}
       value={text}
@@ -105,7 +114,7 @@ function ValueField({ text, isMasked, readOnly, error, onChange }: FieldProps): 
       resize="vertical"
       spellCheck={false}
       autoComplete="off"
-      error={error && problemText(error)}
+      error={problem?.message}
       errorProps={{ role: 'alert', fz: 'sm', style: { whiteSpace: 'pre-line' } }}
       onChange={(event) => onChange(event.target.value)}
     />
@@ -136,13 +145,4 @@ function Conflict({
 function checkedJson(text: string): string {
   JSON.parse(text);
   return text;
-}
-
-function problemText(error: Error): string {
-  if (error.name === 'SyntaxError') return `Not valid JSON (text needs double quotes): ${error.message}`;
-  const violations = hasCode(error, 'SCHEMA_VIOLATION') ? error.body.details['violations'] : null;
-  if (!Array.isArray(violations)) return error.message;
-  return violations
-    .map(({ path, message, rule }: SchemaViolation) => `${path || 'The value'} ${message} (schema rule: ${rule})`)
-    .join('\n');
 }

@@ -27,9 +27,16 @@ type Note = { readonly author?: string; readonly comment?: string };
 type Change = { readonly path: string; readonly current: Version | undefined; readonly note: Note };
 
 export const namespaceOf = (path: string): string => path.slice(0, path.indexOf('/'));
-export const routeOf = (path: string): string => `config/${encodeURIComponent(namespaceOf(path))}`;
 const keyOf = (path: string): string => path.slice(path.indexOf('/') + 1);
 const tagOf = (version: Version | undefined): number => (version?.type === 'set' ? version.revision : 0);
+
+/** @throws Error for `.` and `..`, which a browser would resolve to another route */
+export function routeOf(path: string): string {
+  const namespace = namespaceOf(path);
+  if (/^\.{1,2}$/.test(namespace))
+    throw new Error(`A browser cannot address the namespace "${namespace}". Use latchkey config instead.`);
+  return `config/${encodeURIComponent(namespace)}`;
+}
 
 export function textOf({ value, raw }: Pick<Version, 'value' | 'raw'> = {}): string {
   if (value === undefined) return '';

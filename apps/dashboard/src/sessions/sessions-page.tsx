@@ -1,6 +1,7 @@
 import type { SessionSummary } from '@latchkey/contracts';
-import { Group, Stack, Text } from '@mantine/core';
+import { Group, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
+import { useAuth } from '../api/queries.js';
 import { DataTable } from '../components/data-table.js';
 import { Listing } from '../components/listing.js';
 import { NameLink } from '../components/name-link.js';
@@ -17,8 +18,11 @@ export function SessionsPage(): ReactNode {
 
 function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactNode {
   const [search, setSearch] = useState(initialSearch);
+  const { enabled, admin } = useAuth().data ?? {};
   const empty = (
-    <Empty title="No sessions">A client's session keeps its locks for as long as the client renews it.</Empty>
+    <Empty title={admin === false ? 'No sessions of this identity' : 'No sessions'}>
+      A client's session keeps its locks for as long as the client renews it.
+    </Empty>
   );
   return (
     <Panel
@@ -33,11 +37,13 @@ function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactN
             keyOf={({ id }) => id}
             columns={{
               Id: ({ id }) => <span className="mono">{id}</span>,
-              Identity: ({ identity }) => identity,
+              ...(enabled === true
+                ? { Identity: ({ identity }: SessionSummary) => identity && <span className="wrap">{identity}</span> }
+                : {}),
               'Time to live': ({ ttlMs }) => formatDuration(ttlMs),
               'Holds or waits for': ({ keys, keyCount }) =>
                 keyCount === 0 ? null : (
-                  <Stack gap={4}>
+                  <Group gap="4px 1rem">
                     {keys.map((key) => (
                       <LeasedKey key={key} fullKey={key} />
                     ))}
@@ -46,7 +52,7 @@ function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactN
                         {formatCount(keyCount - keys.length)} more
                       </Text>
                     )}
-                  </Stack>
+                  </Group>
                 ),
             }}
           />

@@ -57,7 +57,7 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
             />
           ))}
         </nav>
-        <Stack gap="xs" px="xs">
+        <Stack gap="xs" px="xs" className="account">
           <Text size="xs" c="dimmed" className="wrap">
             {auth && (auth.enabled ? `Signed in as ${auth.identity}` : 'Authentication is off')}
           </Text>
@@ -68,7 +68,7 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
           )}
         </Stack>
       </aside>
-      <Stack component="main" p="lg" w="100%" maw={1500} mx="auto">
+      <Stack component="main" w="100%" maw={1500} mx="auto">
         <Group gap="sm">
           <Title order={1} size="h3" mr="auto" ref={heading} tabIndex={-1}>
             {page.title}
