@@ -122,7 +122,7 @@ export class LoopbackPods implements AsyncDisposable {
   private hosts(): Record<string, string> {
     const { serviceName, replicas } = find(this.manifests, 'StatefulSet').spec;
     const { clusterIP, publishNotReadyAddresses } = find(this.manifests, 'Service', serviceName).spec;
-    const hosts = { [`latchkey.${NAMESPACE}.svc`]: addressOf(0) };
+    const hosts: Record<string, string> = { [`latchkey.${NAMESPACE}.svc`]: addressOf(0) };
     if (clusterIP !== 'None' || publishNotReadyAddresses !== true) return hosts;
     for (let ordinal = 0; ordinal < replicas; ordinal += 1)
       hosts[`latchkey-${ordinal}.${serviceName}.${NAMESPACE}.svc.cluster.local`] = addressOf(ordinal);
