@@ -126,3 +126,11 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps restarting'
           description: Read the node's log and exit code.
+
+      - alert: LatchkeyCertificateExpiring
+        expr: latchkey_warning{code="CERTIFICATE_EXPIRING"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} uses a certificate that expires soon'
+          description: Run "latchkey doctor" to see which file, and replace it.

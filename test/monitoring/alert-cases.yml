@@ -289,3 +289,19 @@ tests:
             exp_annotations:
               summary: n1 keeps restarting
               description: Read the node's log and exit code.
+
+  - interval: 1m
+    input_series:
+      - series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="CERTIFICATE_EXPIRING"}'
+        values: 0x5 1x80
+      - series: 'latchkey_warning{job="latchkey-ok",instance="n1",code="NO_AUTHENTICATION"}'
+        values: 1x90
+    alert_rule_test:
+      - { alertname: LatchkeyCertificateExpiring, eval_time: 8m, exp_alerts: [] }
+      - alertname: LatchkeyCertificateExpiring
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: latchkey-bad, instance: n1, code: CERTIFICATE_EXPIRING }
+            exp_annotations:
+              summary: n1 uses a certificate that expires soon
+              description: Run "latchkey doctor" to see which file, and replace it.

@@ -8,6 +8,8 @@ import { TestCluster } from '../support/test-cluster.js';
 
 const PATIENCE = { timeout: 45_000, interval: 250 };
 const MIB = 1024 * 1024;
+const DAY_MS = 86_400_000;
+const EXPIRING = { notBefore: new Date(Date.now() - 85 * DAY_MS), notAfter: new Date(Date.now() + 5 * DAY_MS) };
 const FAULTY_NODE = fileURLToPath(new URL('faulty-node.mjs', import.meta.url));
 
 let cluster: TestCluster;
@@ -17,7 +19,7 @@ beforeAll(async () => {
   authority = await TestAuthority.create();
   cluster = await TestCluster.prepare({ storage: 'memory', settings: { LATCHKEY_QUOTA_BYTES: String(MIB) } });
   for (const id of cluster.ids) {
-    const certificate = await authority.node(id, { validity: validForDays(id === 'n2' ? 5 : 90) });
+    const certificate = await authority.node(id, { validity: id === 'n2' ? EXPIRING : validForDays(90) });
     const faults = id === 'n3' ? { LATCHKEY_STORAGE: FAULTY_NODE } : {};
     cluster.startNode(id, { settings: { ...tlsVariables('PEER', certificate), ...faults } });
   }
@@ -43,7 +45,9 @@ describe('latchkey doctor', () => {
       // On a busy machine, any node may be slow to write.
       return (await runDoctor([cluster.url('n1')])).found.filter((finding) => !/disk n[12]/.test(finding));
     };
-    await expect.poll(problems, PATIENCE).toEqual(['warning clocks n3', 'warning disk n3', 'warning quota']);
+    await expect
+      .poll(problems, PATIENCE)
+      .toEqual(['warning clocks n3', 'warning disk n3', 'warning quota', 'warning certificates n2']);
   });
 
   it('blames the odd clock when that node is asked, and says what to do', async () => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { readSettings } from '../../apps/server/src/settings/read-settings.js';
 import { TestAuthority, tlsVariables } from '../support/certificates.js';
 import { runCli } from '../support/cli.js';
+import { runDoctor } from '../support/doctor.js';
 import { httpsCall } from './https-call.js';
 import { start } from './in-process-node.js';
 
@@ -29,6 +30,8 @@ describe('the warnings of a node', () => {
     const { code, stdout, stderr } = await runCli([url], ['status']);
     expect([code, stdout.trim().split('\n').length]).toEqual([0, 2]);
     expect(stderr).toContain('Warning from n1: authentication is off');
+    expect((await runDoctor([url])).found).toContain('warning access n1');
+    expect(await (await fetch(`${url}/metrics`)).text()).toContain('latchkey_warning{code="NO_AUTHENTICATION"} 1');
 
     const token = (await runCli([url], ['auth', 'enable'])).stdout.trim();
     expect(await statusOf(url, token)).toMatchObject({ warnings: [] });

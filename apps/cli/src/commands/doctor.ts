@@ -11,7 +11,7 @@ export function addDoctorCommand(program: Command, output: Output): void {
     .command('doctor')
     .summary('find problems in a cluster and say what to do')
     .description(
-      'Checks the leader, peers, versions, clocks, disks and quota. Changes nothing. Exits with 1 if it finds a problem, and with 3 if no node is reachable or there is no leader.',
+      'Checks the leader, peers, versions, clocks, disks, quota, certificates and access control. Changes nothing. Exits with 1 if it finds a problem, and with 3 if no node is reachable or there is no leader.',
     )
     .action(async (_flags: unknown, command: Command) => {
       const options = globalOptions(command);

@@ -8,6 +8,7 @@ import {
 } from './cluster-checks.js';
 import type { Evidence } from './evidence.js';
 import { CHECKS, type Check, type Finding } from './finding.js';
+import { checkAccess, checkCertificates } from './security-checks.js';
 import { checkDisk, checkQuota } from './storage-checks.js';
 
 /** The output of `doctor --json`. */
@@ -29,6 +30,8 @@ const RUN: Readonly<Record<Check, (evidence: Evidence) => Finding[]>> = {
   clocks: checkClocks,
   disk: checkDisk,
   quota: checkQuota,
+  certificates: checkCertificates,
+  access: checkAccess,
 };
 
 export function diagnose(evidence: Evidence): Diagnosis {

@@ -1,5 +1,16 @@
 /** The `check` values of `--json`, which scripts depend on, in the order of the report. */
-export const CHECKS = ['endpoints', 'leader', 'peers', 'replication', 'versions', 'clocks', 'disk', 'quota'] as const;
+export const CHECKS = [
+  'endpoints',
+  'leader',
+  'peers',
+  'replication',
+  'versions',
+  'clocks',
+  'disk',
+  'quota',
+  'certificates',
+  'access',
+] as const;
 
 export type Check = (typeof CHECKS)[number];
 

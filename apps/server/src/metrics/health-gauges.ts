@@ -1,7 +1,9 @@
 import type { StatusResult } from '@latchkey/contracts';
 import type { Registry } from 'prom-client';
 
-export type ObservedHealth = Pick<StatusResult, 'nodeId' | 'leaderId' | 'version' | 'members'> & {
+const WARNING_CODES = ['NO_AUTHENTICATION', 'CERTIFICATE_EXPIRING'];
+
+export type ObservedHealth = Pick<StatusResult, 'nodeId' | 'leaderId' | 'version' | 'members' | 'warnings'> & {
   readonly isReady: boolean;
 };
 
@@ -17,6 +19,9 @@ export function addHealthGauges(
   gauge('latchkey_has_leader', '1 while this node knows a leader').set(Number(seen.leaderId !== null));
   gauge('latchkey_time_seconds', 'Wall clock of this node, in seconds since 1970').setToCurrentTime();
   gauge('latchkey_build_info', 'Always 1', 'node_id', 'version').labels(seen.nodeId, seen.version).set(1);
+  const warnings = gauge('latchkey_warning', '1 while /v1/status has a warning with this code', 'code');
+  for (const code of WARNING_CODES)
+    warnings.labels(code).set(Number(seen.warnings?.some((warning) => warning.code === code) === true));
   const peers = gauge('latchkey_peer_connected', '1 while this node is connected to the peer', 'peer');
   for (const { id, connected } of seen.members) if (id !== seen.nodeId) peers.labels(id).set(Number(connected));
 }
