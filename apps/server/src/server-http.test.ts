@@ -313,6 +313,10 @@ describe('the members of a cluster of one', () => {
       status: 400,
       body: { code: 'INVALID_ARGUMENT', message: expect.stringContaining('LATCHKEY_PEER_SECRET') },
     });
+    expect(await call('POST', '/v1/members', { id: 'n2', peerUrl: 'https://127.0.0.1:7402' })).toMatchObject({
+      status: 400,
+      body: { code: 'INVALID_ARGUMENT', message: expect.stringContaining('LATCHKEY_PEER_SECRET') },
+    });
   });
 
   it.each([

@@ -7,7 +7,7 @@ const LEASE_ID = /^[0-7][0-9a-f]{15}$/;
 const NATURAL_NUMBER = /^\d{1,15}$/;
 const NODE_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 /** No path: the transport has its own. */
-const PEER_URL = /^http:\/\/[A-Za-z0-9._[\]:-]{1,255}:\d{1,5}$/;
+const PEER_URL = /^https?:\/\/[A-Za-z0-9._[\]:-]{1,255}:\d{1,5}$/;
 
 /** Several decorators as one. */
 function all(...decorators: readonly PropertyDecorator[]): PropertyDecorator {
