@@ -51,6 +51,11 @@ describe('kv txn', () => {
     expect(await latchkey('kv', 'txn', file)).toMatchObject({ code: 2, stderr: expect.stringContaining(reason) });
     expect(await statusOf('no')).toBe(404);
   });
+
+  it('names stdin in a syntax error', async () => {
+    writeFileSync(file, '{\n"success" []}');
+    expect(await shell(`kv txn < "${file}" 2>&1; true`, false)).toContain('stdin:2:');
+  });
 });
 
 it('compact discards older revisions only, and can be repeated', async () => {

@@ -26,7 +26,7 @@ export async function readJsonInput(path: string): Promise<unknown> {
   // Loaded here, because other commands should not wait for the parsers.
   const { ConfigFileError, readJsonFile } = await import('@latchkey/config-files');
   try {
-    return readJsonFile(path, await readInput(path));
+    return readJsonFile(path === '-' ? 'stdin' : path, await readInput(path));
   } catch (error) {
     throw error instanceof ConfigFileError ? usageError(error.message) : error;
   }
