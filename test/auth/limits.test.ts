@@ -36,8 +36,8 @@ const tokenOf = async (identity: string): Promise<string> => (await cluster.issu
 function httpClient(token: string) {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   onTestFinished(() => agent.destroy());
-  return async (method: string, path: string, body?: object) => {
-    const call = request(cluster.url + path, { method, agent, headers: bearer(token) });
+  return async (method: string, path: string, body?: object, as = token) => {
+    const call = request(cluster.url + path, { method, agent, headers: bearer(as) });
     const [response] = (await once(call.end(JSON.stringify(body)), 'response')) as [IncomingMessage];
     const answer = (await json(response)) as Record<string, unknown>;
     return { status: response.statusCode, retryAfter: response.headers['retry-after'], body: answer };
@@ -127,13 +127,16 @@ describe('an identity over its request rate', () => {
     flood().catch(() => undefined);
     await expect.poll(() => http('GET', '/v1/status'), PATIENT).toMatchObject(httpRefusal('requestRate'));
     for (const [method, path, body] of [
+      ['GET', '/v1/auth'],
+      ['GET', '/healthz'],
       ['PUT', `/v1/leases/${lease}/keepalive`],
       ['POST', '/v1/locks/http-rate/release', { lease }],
       ['POST', '/v1/elections/http-rate/resign', { lease }],
       ['DELETE', `/v1/leases/${lease}`],
     ] as const)
       expect(await http(method, path, body), path).toMatchObject({ status: 200 });
-    await cluster.admin('GET', '/v1/status');
+    // As through a proxy, which sends the requests of several identities over one connection.
+    expect(await http('GET', '/v1/status', undefined, cluster.adminToken)).toMatchObject({ status: 200 });
   });
 
   it('is refused over Socket.IO, except for renewals and releases', async () => {

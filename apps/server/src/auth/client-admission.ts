@@ -2,6 +2,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Inject, Injectable } from '@nestjs/common';
 import type { ExtendedError, Socket as ClientSocket } from 'socket.io';
+import type { ErrorBody } from '@latchkey/contracts';
 import {
   ANONYMOUS,
   principalOf,
@@ -12,6 +13,9 @@ import {
 } from '@latchkey/node-service';
 import { NODE_SERVICE } from '../cluster/tokens.js';
 import { credentialsOf } from './request-credentials.js';
+
+/** Matches at least every route that is `@Public()` or `@Unthrottled()`. */
+const MAY_BE_EXEMPT = /^(?!\/v1\/)|^\/v1\/(auth|leases\/)|\/(release|resign)/i;
 
 type AdmittedClient = { readonly principal: Principal; readonly slot: ConnectionSlot };
 
@@ -33,6 +37,12 @@ export class ClientAdmission {
     if (slot.isProvisional) slot.identify(principalOf(credentialsOf(request)));
     // Otherwise the node might close it during a later request.
     if (slot.isProvisional) response.setHeader('connection', 'close');
+  }
+
+  /** Anticipates the guard's refusal of a caller over its request rate, before the body is parsed. Null leaves the decision to the guard. */
+  throttled(request: IncomingMessage): ErrorBody | null {
+    const refusal = this.slotOf(request.socket).throttled(() => principalOf(credentialsOf(request)));
+    return refusal === null || MAY_BE_EXEMPT.test(request.url ?? '') ? null : refusal;
   }
 
   /**

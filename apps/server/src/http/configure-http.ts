@@ -5,7 +5,7 @@ import { AuthGuard } from '../auth/auth.guard.js';
 import { ClientAdmission } from '../auth/client-admission.js';
 import { OriginPolicy } from '../origins/origin-policy.js';
 import { BODY_TOO_LARGE, checkBody, MAX_BODY_BYTES } from './checked-body.js';
-import { ErrorFilter } from './error-filter.js';
+import { ErrorFilter, sendError } from './error-filter.js';
 import { ConnectionLimit } from './limits/connection-limit.js';
 import { IncompleteRequests } from './limits/incomplete-requests.js';
 import { canonicalUrl } from './name-routing.js';
@@ -40,6 +40,8 @@ export function configureHttp(app: NestExpressApplication, logger: PartLogger, o
     admission.follow(request, response);
     // The body parser would read the whole body before refusing it.
     if (Number(request.headers['content-length']) > MAX_BODY_BYTES) throw new WireError(BODY_TOO_LARGE);
+    const throttled = admission.throttled(request);
+    if (throttled !== null) return sendError(response, throttled);
     request.url = canonicalUrl(request.url ?? '/');
     next();
   });

@@ -25,23 +25,23 @@ export class ErrorFilter implements ExceptionFilter {
     const response: ServerResponse = host.switchToHttp().getResponse();
     const body = errorBodyOfReplica(error) ?? bodyOfHttpError(error);
     if (body === null) this.logger.error('a request failed unexpectedly', { error });
-    this.answer(response, body ?? errorBody('INTERNAL', 'internal error; see the node log'));
+    sendError(response, body ?? errorBody('INTERNAL', 'internal error; see the node log'));
     if (isInvariantViolation(error)) this.onBug(error);
   }
+}
 
-  private answer(response: ServerResponse, body: ErrorBody): void {
-    if (response.headersSent) {
-      response.end();
-      return;
-    }
-    if (body.retry === 'safe' && isEventSource(response.req)) return sendReconnect(response, body);
-    if (body.code === 'UNAUTHENTICATED') response.setHeader('www-authenticate', 'Bearer');
-    if (body.code === 'TOO_MANY')
-      response.setHeader('retry-after', Math.ceil(Number(body.details['retryAfterMs'] ?? 1) / 1_000));
-    response
-      .writeHead(ERROR_TRAITS[body.code].httpStatus, { 'content-type': 'application/json; charset=utf-8' })
-      .end(JSON.stringify(body));
+export function sendError(response: ServerResponse, body: ErrorBody): void {
+  if (response.headersSent) {
+    response.end();
+    return;
   }
+  if (body.retry === 'safe' && isEventSource(response.req)) return sendReconnect(response, body);
+  if (body.code === 'UNAUTHENTICATED') response.setHeader('www-authenticate', 'Bearer');
+  if (body.code === 'TOO_MANY')
+    response.setHeader('retry-after', Math.ceil(Number(body.details['retryAfterMs'] ?? 1) / 1_000));
+  response
+    .writeHead(ERROR_TRAITS[body.code].httpStatus, { 'content-type': 'application/json; charset=utf-8' })
+    .end(JSON.stringify(body));
 }
 
 const isInvariantViolation = (error: unknown): boolean => error instanceof Error && error.name === 'InvariantViolation';

@@ -17,6 +17,8 @@ export interface ConnectionSlot {
   identify(principal: Principal): void;
   /** Call it for each request. Returns the refusal if the identity is over its connection limit or request rate. */
   admit(isEssential: boolean): ErrorBody | null;
+  /** The refusal that is due if the caller is the one last identified and is over its request rate. Counts nothing. */
+  throttled(caller: () => Principal): ErrorBody | null;
   /** The connection has closed. */
   release(): void;
 }
@@ -65,6 +67,10 @@ export class ConnectionSlots {
         this.place(entry);
       },
       admit: (isEssential) => this.admit(entry, isEssential),
+      throttled: (caller) => {
+        const refusal = entry.account === null ? null : this.rates.peek(entry.account.identity);
+        return refusal !== null && caller().credential === entry.principal.credential ? refusal : null;
+      },
       release: () => this.release(entry),
     };
   }

@@ -33,6 +33,15 @@ export class RequestRates {
 
   /** Counts one request, or returns its refusal. */
   take(identity: string): ErrorBody | null {
+    return this.check(identity, 1);
+  }
+
+  /** As `take`, but counts nothing. */
+  peek(identity: string): ErrorBody | null {
+    return this.check(identity, 0);
+  }
+
+  private check(identity: string, cost: number): ErrorBody | null {
     const { perSecond } = this;
     if (perSecond === 0) return null;
     const nowMs = this.clock.nowMs();
@@ -40,7 +49,7 @@ export class RequestRates {
     bucket.tokens = Math.min(perSecond, bucket.tokens + ((nowMs - bucket.filledAtMs) * perSecond) / SECOND_MS);
     bucket.filledAtMs = nowMs;
     if (bucket.tokens < 1) return bucket.refusal;
-    bucket.tokens -= 1;
+    bucket.tokens -= cost;
     return null;
   }
 
