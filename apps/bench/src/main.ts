@@ -11,6 +11,7 @@ import { measureConfig } from './config/measure-config.js';
 import { durabilityCommands } from './durability/durability-commands.js';
 import { positiveNumber } from './option-parsers.js';
 import { measureLocks } from './locks/measure-locks.js';
+import { securityCommand } from './security/security-command.js';
 
 const program = new Command('bench')
   .description('Measures clusters of three nodes on this machine, fsync on.')
@@ -46,6 +47,7 @@ program.command('echo', { hidden: true }).action(serveEcho);
 program.command('bare-member', { hidden: true }).action(serveBareMember);
 program.addCommand(buildsCommand());
 program.addCommand(storesCommand());
+program.addCommand(securityCommand());
 program.addCommand(systemCommand(), { hidden: true });
 
 await program.parseAsync();

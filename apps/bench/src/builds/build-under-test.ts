@@ -4,7 +4,12 @@ import { pathToFileURL } from 'node:url';
 import { BenchCluster } from '../bench-cluster.js';
 
 /** `folder` is a checkout in which `npm run build` has run. */
-export type Build = { readonly name: string; readonly folder: string; readonly storage: string };
+export type Build = {
+  readonly name: string;
+  readonly folder: string;
+  readonly storage: string;
+  readonly secure?: boolean;
+};
 
 /** A cluster of the nodes in a checkout's `dist`, and a client with the SDK that was built there. */
 export class BuildUnderTest implements AsyncDisposable {
@@ -14,16 +19,17 @@ export class BuildUnderTest implements AsyncDisposable {
     private readonly cluster: BenchCluster,
   ) {}
 
-  static async start({ name, folder, storage }: Build): Promise<BuildUnderTest> {
+  static async start({ name, folder, storage, secure }: Build): Promise<BuildUnderTest> {
     const built = (path: string) => resolve(folder, 'dist', path);
-    const cluster = await BenchCluster.start({ cliEntry: built('cli/apps/cli/src/main.js'), storage });
+    const cluster = await BenchCluster.start({ cliEntry: built('cli/apps/cli/src/main.js'), storage, secure });
     try {
       const { clientUrl } = await cluster.settledLeader();
       // Another build of the module that the type describes; what has changed in between shows when it is called.
       const sdk = (await import(
         pathToFileURL(built('sdk/apps/sdk/src/index.js')).href
       )) as typeof import('@latchkey/sdk');
-      return new BuildUnderTest(name, await sdk.connect({ endpoints: [clientUrl] }), cluster);
+      const credentials = secure === true ? await cluster.issue('bench') : {};
+      return new BuildUnderTest(name, await sdk.connect({ endpoints: [clientUrl], ...credentials }), cluster);
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
       throw error;

@@ -15,6 +15,7 @@ export type BuildsOptions = {
   readonly inFlight: readonly number[];
   readonly seconds: number;
   readonly rounds: number;
+  readonly warmUpMs?: number;
 };
 
 /**
@@ -43,21 +44,25 @@ export async function measureBuilds(wanted: readonly Build[], options: BuildsOpt
 /** For each build, the operations per second of each of its turns. */
 async function ratesInTurns(
   builds: readonly BuildUnderTest[],
-  load: { readonly name: LoadName; readonly inFlight: number; readonly seconds: number; readonly rounds: number },
+  load: Omit<BuildsOptions, 'inFlight'> & { readonly name: LoadName; readonly inFlight: number },
 ): Promise<readonly (readonly number[])[]> {
   const turn = (build: BuildUnderTest, durationMs: number) =>
     loop({ inFlight: load.inFlight, durationMs }, LOADS[load.name](build.client));
-  for (const build of builds) await turn(build, WARM_UP_MS);
-  const rates = builds.map((): number[] => []);
-  for (let round = 0; round < load.rounds; round += 1) {
-    // There and back, so that no build always comes after the same one.
-    const turns = [...builds.entries()];
-    for (const [at, build] of round % 2 === 0 ? turns : turns.toReversed()) {
-      const { perSecond } = await turn(build, load.seconds * 1_000);
-      rates[at]?.push(perSecond);
-    }
-  }
-  return rates;
+  for (const build of builds) await turn(build, load.warmUpMs ?? WARM_UP_MS);
+  return inTurns(builds, load.rounds, async (build) => (await turn(build, load.seconds * 1_000)).perSecond);
+}
+
+/** For each subject, the results of its turns. They run there and back, so that no subject always follows the same one. */
+export async function inTurns<Subject, Result>(
+  subjects: readonly Subject[],
+  rounds: number,
+  turn: (subject: Subject) => Promise<Result>,
+): Promise<readonly (readonly Result[])[]> {
+  const results = subjects.map((): Result[] => []);
+  const turns = [...subjects.entries()];
+  for (let round = 0; round < rounds; round += 1)
+    for (const [at, subject] of round % 2 === 0 ? turns : turns.toReversed()) results[at]?.push(await turn(subject));
+  return results;
 }
 
 function described(rates: readonly (readonly number[])[], at: number): string {
