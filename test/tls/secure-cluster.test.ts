@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { connect as connectTls } from 'node:tls';
+import { createServer, type AddressInfo } from 'node:net';
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type * as Sdk from '@latchkey/sdk';
 import { EXPIRED, TestAuthority } from '../support/certificates.js';
@@ -89,6 +90,24 @@ describe('a cluster from latchkey init', () => {
     await client.kv.put('after', 'renewal');
     lock.assertHeld();
     expect(cluster.log('n1').match(/"started"/g)).toHaveLength(1);
+  });
+
+  it('adds a member under an https:// address, as init writes them', async () => {
+    const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    await succeed(`member add n4 https://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    await once(server, 'connection');
+    await succeed('member remove n4');
+  });
+
+  it('says in status why one node is not trusted', async () => {
+    const { cert, key } = await stranger.node('n2');
+    const server = createTlsServer({ cert, key }).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const { stderr } = await run(['status', `--endpoints=${n1},${(server.address() as AddressInfo).port}`], admin);
+    expect(stderr).toContain('signed by an unknown authority');
   });
 
   it.each([

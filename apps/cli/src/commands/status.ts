@@ -27,8 +27,7 @@ export function addStatusCommand(program: Command, output: Output): void {
       const leaderId = newestLeader(statuses);
       if (options.json) output.json({ leaderId, endpoints: statuses });
       else output.line(statusText(statuses));
-      if (!options.json)
-        for (const note of statusNotes(statuses.flatMap(({ status }) => status ?? []))) output.note(note);
+      if (!options.json) for (const note of notesOf(statuses)) output.note(note);
       if (leaderId === null) throw new CliError(EXIT_CODE.unavailable, noLeaderMessage(statuses));
     });
 }
@@ -43,6 +42,14 @@ async function statusOf(endpoint: string, options: GlobalOptions): Promise<Endpo
     if (error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED') throw error;
     return { endpoint, status: null, error: messageOf(error) };
   }
+}
+
+/** The table calls an untrusted node unreachable, which would send the reader after the network. */
+function notesOf(statuses: readonly EndpointStatus[]): string[] {
+  const reports = statuses.flatMap(({ status }) => status ?? []);
+  // Without any report, the command's error says why.
+  const errors = reports.length === 0 ? [] : statuses.flatMap(({ error }) => error ?? []);
+  return [...errors.filter((error) => /certificate|TLS/.test(error)), ...statusNotes(reports)];
 }
 
 /** Nodes may disagree for a moment; the newest term is right. */
