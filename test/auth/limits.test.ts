@@ -10,6 +10,7 @@ import { bearer, SecuredCluster } from './secured-cluster.js';
 const MAX = { connections: 6, leases: 5, watches: 2, requestRate: 50, unauthenticated: 8 };
 const BURST = 20 * MAX.requestRate;
 const GRANT = { ttlMs: LONG_MS };
+const WITHIN_RATE = { ...PATIENT, interval: 100 };
 
 let cluster: SecuredCluster;
 beforeAll(async () => {
@@ -90,7 +91,7 @@ describe('an identity at its limit', () => {
     const held = await (await sdkClient(cluster.adminToken)).lock('waiter').acquire();
     const sdk = await sdkClient(token);
     const waiting = sdk.lock('waiter').acquire();
-    await expect.poll(() => cluster.admin('GET', '/v1/locks/waiter'), PATIENT).toMatchObject({ queue: [{}] });
+    await expect.poll(() => cluster.admin('GET', '/v1/locks/waiter'), WITHIN_RATE).toMatchObject({ queue: [{}] });
     await held.release();
     await (await waiting).release();
   });
