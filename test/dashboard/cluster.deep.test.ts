@@ -72,6 +72,7 @@ it('says when a member is down, when there is no leader and when its data is sta
   await ui.goTo('Configuration');
   await ui.link('night/limit').click();
   await ui.page.getByRole('region', { name: 'night/limit' }).getByText('4711').waitFor();
+  await ui.shows('This needs a leader');
 
   ui.allowFailedRequests(/ERR_(CONNECTION|EMPTY)_|503/);
   await cluster.kill(own);

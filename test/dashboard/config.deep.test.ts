@@ -150,7 +150,6 @@ it('rolls back, deletes and undoes a setting, and rolls back a namespace', async
 
 it('does not receive a secret until it is revealed, and keeps an edited one secret', async () => {
   const config = latchkey.config('vault');
-  await config.set('password', 'hunter2', { secret: true });
   const ui = await Dashboard.open(url);
   const bodies: string[] = [];
   await ui.page.route(/\/v1\//, async (route) => {
@@ -158,7 +157,7 @@ it('does not receive a secret until it is revealed, and keeps an edited one secr
     bodies.push(await response.text());
     await route.fulfill({ response });
   });
-  await ui.page.reload();
+  await config.set('password', 'hunter2', { secret: true });
   await ui.link('vault/password').click();
   await ui.shows('The secret is hidden');
   expect(bodies.join()).toContain('********');

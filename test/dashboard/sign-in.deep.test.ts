@@ -10,7 +10,7 @@ let adminToken = '';
 useChromium();
 beforeAll(async () => {
   const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 'test key').toString('base64')}` };
-  cluster = await TestCluster.start({ size: 1, storage: 'memory', settings });
+  cluster = await TestCluster.start({ storage: 'memory', settings });
   adminToken = String((await callNode(cluster.url('n1'), 'POST', '/v1/auth/enable')).body['token']);
   const { id: lease } = await admin('POST', '/v1/leases', { ttlMs: 600_000 });
   for (const name of ['jobs/open', 'private']) await admin('POST', `/v1/locks/${name}/acquire`, { lease });
@@ -72,7 +72,7 @@ it('offers a reader only what its role allows, and signs it out when its token i
   const { id, token } = await admin('POST', '/v1/auth/tokens', { identity: 'viewer', roles: ['reader'] });
   const ui = await Dashboard.open(`http://node.test:${cluster.clientPort('n1')}/ui/`);
   await ui.signIn(String(token));
-  await ui.expectRows('Members', [/^n1 \| leader/]);
+  await ui.expectRows('Members', [/^n1 /, /^n2 /, /^n3 /]);
   await ui.goTo('Audit log');
   await ui.shows('needs the admin permission');
   await ui.goTo('Sessions');
@@ -100,4 +100,12 @@ it('offers a reader only what its role allows, and signs it out when its token i
   await ui.page.getByLabel('Token').waitFor();
   await ui.shows('revoked');
   expect(await ui.page.content()).not.toContain('app/password');
+});
+
+it('signs an operator in and shows who holds a lock while there is no leader', async () => {
+  for (const id of ['n2', 'n3']) await cluster.kill(id);
+  const ui = await Dashboard.open(`${cluster.url('n1')}/ui/#/locks`);
+  await ui.signIn(adminToken);
+  await ui.shows('No leader');
+  await ui.expectRows('Held locks', [/^jobs\/open .* admin /]);
 });

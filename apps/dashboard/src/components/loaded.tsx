@@ -1,7 +1,8 @@
 import { Center, Loader, Text } from '@mantine/core';
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
-import { hasCode } from '../api/request.js';
+import { useCluster } from '../api/queries.js';
+import { ApiError, hasCode } from '../api/request.js';
 import { formatTime } from '../format.js';
 import { Empty } from './panel.js';
 import { Notice } from './tones.js';
@@ -21,12 +22,7 @@ export function Loaded<Data>({ query, children }: Props<Data>): ReactNode {
       </Center>
     );
   if (hasCode(error, 'PERMISSION_DENIED')) return <Empty title="Your roles do not allow this">{error.message}</Empty>;
-  if (data === undefined)
-    return (
-      <Notice tone="bad" title="Could not load">
-        {error?.message}
-      </Notice>
-    );
+  if (data === undefined) return <Failure error={error} />;
   return (
     <>
       {error !== null && (
@@ -36,5 +32,19 @@ export function Loaded<Data>({ query, children }: Props<Data>): ReactNode {
       )}
       {children(data)}
     </>
+  );
+}
+
+function Failure({ error }: { readonly error: Error | null }): ReactNode {
+  const cluster = useCluster();
+  // A read that waits for a leader times out, although the node is up.
+  const needsLeader =
+    cluster.isSuccess &&
+    cluster.data.leaderId === null &&
+    (!(error instanceof ApiError) || error.body.code === 'UNAVAILABLE');
+  return (
+    <Notice tone="bad" title="Could not load">
+      {needsLeader ? 'This needs a leader. It loads as soon as the cluster has one.' : error?.message}
+    </Notice>
   );
 }

@@ -31,7 +31,7 @@ export function RecentChanges({ search }: { readonly search: string }): ReactNod
                 preview === null ? (
                   <Tag tone="bad">deleted</Tag>
                 ) : (
-                  <Text className="mono wrap" miw="8rem" maw={240} lineClamp={1}>
+                  <Text className="mono wrap" miw="8rem" maw={180} lineClamp={1}>
                     {preview}
                   </Text>
                 ),
