@@ -60,6 +60,12 @@ describe('latchkey installed from its tarball, alone and without install scripts
     expect((await response.text()).length).toBeGreaterThan(1_000);
   });
 
+  it('serves the dashboard', async () => {
+    const page = await fetch(`${cluster.LATCHKEY_ENDPOINTS.split(',')[0]}/ui`);
+    const [script = 'absent'] = /[\w-]+\.js/.exec(await page.text()) ?? [];
+    expect(await (await fetch(new URL(script, page.url))).text()).toContain('Force release');
+  });
+
   it('runs a node on Postgres', { tags: ['postgres'] }, async () => {
     const onPostgres = await up(project, ['--storage', 'postgres', '--data', 'postgres'], 1);
     await project.run('latchkey', ['kv', 'put', 'key', 'stored'], onPostgres);
@@ -127,7 +133,9 @@ async function expectWorking(project: PackageProject, cluster: Cluster): Promise
 async function up(project: PackageProject, flags: readonly string[], nodes = NODES): Promise<Cluster> {
   const port = await freePortRange(2 * nodes);
   const layout = [`--nodes=${nodes}`, `--client-port=${port}`, `--peer-port=${port + nodes}`];
-  await project.start('npx', [...LATCHKEY, 'up', '--stop-with-stdin', ...layout, ...flags]).printed(/Leader is n\d/);
+  await project
+    .start('npx', [...LATCHKEY, 'up', '--stop-with-stdin', ...layout, ...flags])
+    .printed(new RegExp(`Dashboard: http://127.0.0.1:${port}/ui/`));
   return {
     LATCHKEY_ENDPOINTS: Array.from({ length: nodes }, (_, node) => `http://127.0.0.1:${port + node}`).join(','),
   };
