@@ -42,7 +42,9 @@ describe('a running cluster', () => {
     }
 
     const plainLoad = await WriteLoad.start(cluster.endpoints, { pauseMs: 5 });
-    await restartEach('optional', OLD_SECRET, plainLoad).finally(() => plainLoad.stop());
+    onTestFinished(() => plainLoad.stop());
+    await restartEach('optional', OLD_SECRET, plainLoad);
+    await plainLoad.stop();
     expect(plainLoad.failures).toEqual([]);
 
     const endpoints = cluster.endpoints.map(secure);
@@ -57,7 +59,9 @@ describe('a running cluster', () => {
       await client.kv.delete({ prefix: 'load/' });
       const lock = await client.lock('held').acquire();
       const tlsLoad = await WriteLoad.start(endpoints, { pauseMs: 5, tls });
-      await restartEach('required', '', tlsLoad).finally(() => tlsLoad.stop());
+      onTestFinished(() => tlsLoad.stop());
+      await restartEach('required', '', tlsLoad);
+      await tlsLoad.stop();
       expect(tlsLoad.failures).toEqual([]);
       await expectStored(tlsLoad);
       lock.assertHeld();

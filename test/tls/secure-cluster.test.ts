@@ -97,7 +97,7 @@ describe('a cluster from latchkey init', () => {
     onTestFinished(() => void server.close());
     await once(server, 'listening');
     await succeed(`member add n4 https://127.0.0.1:${(server.address() as AddressInfo).port}`);
-    await once(server, 'connection');
+    expect(await succeed('member list')).toMatch(/n4 +learner +https:/);
     await succeed('member remove n4');
   });
 

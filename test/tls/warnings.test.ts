@@ -54,6 +54,8 @@ describe('the warnings of a node', () => {
     const validity = { notBefore: new Date(Date.now() - age * DAY_MS), notAfter: new Date(Date.now() + left * DAY_MS) };
     const { url } = await start(test, tlsVariables('CLIENT', await authority.node('n1', { validity })));
     const { body } = await httpsCall(`${url}/v1/status`, { ca: authority.ca });
-    expect(JSON.parse(body).warnings).toMatchObject(Array(count).fill({ code: 'CERTIFICATE_EXPIRING' }));
+    expect(JSON.parse(body).warnings).toMatchObject(
+      Array.from({ length: count }, () => ({ code: 'CERTIFICATE_EXPIRING' })),
+    );
   });
 });
