@@ -6,8 +6,9 @@ import { writeLicenses } from './packaging/licenses.mjs';
 const FOLDER = 'apps/cli/src';
 /** `program` keeps shared code out of `main`: a lazily loaded chunk that imported `main` would wait forever for its top-level await. */
 const ENTRIES = [`${FOLDER}/main`, `${FOLDER}/program`, 'apps/sdk/src/node/heartbeat.worker'];
-/** What every command loads. Other packages are imported from node_modules. */
-const BUNDLED = /^(\.|\0?@(latchkey|oxc-project)[/+]|(commander|yaml|msgpackr|socket\.io-client)$)/;
+/** What every command loads, and the X.509 library with its many small dependencies. Other packages are imported from node_modules. */
+const BUNDLED =
+  /^(\.|\0?@(latchkey|oxc-project)[/+]|(@peculiar\/x509|reflect-metadata|commander|yaml|msgpackr|socket\.io-client)$)/;
 const OPTIONAL = /^(bufferutil|utf-8-validate|msgpackr-extract|supports-color)$/;
 
 /**

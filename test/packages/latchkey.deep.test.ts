@@ -54,6 +54,10 @@ describe('latchkey installed from its tarball, alone and without install scripts
 
   it('locks, watches a setting, and reports one version', () => expectWorking(project, cluster));
 
+  it('issues certificates', async () => {
+    expect((await project.run('latchkey', ['init', '--hosts', 'localhost'])).stdout).toContain('node-n1.crt');
+  });
+
   it.each(['openapi.json', 'swagger-ui-bundle.js', 'swagger-ui.css'])('serves /docs/%s', async (file) => {
     const response = await fetch(`${cluster.LATCHKEY_ENDPOINTS.split(',')[0]}/docs/${file}`);
     expect(response.status).toBe(200);
