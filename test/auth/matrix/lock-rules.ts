@@ -39,6 +39,7 @@ export function lockRules({ name, lease, fencingToken }: Scene): readonly Rule[]
       http(`DELETE /v1/locks/{${name}}`),
       http(`DELETE /v1/locks/{${name}}`, undefined, { headers: { 'if-match': `"${fencingToken}"` } }),
     ),
+    rule(['write election'], http(`DELETE /v1/elections/{${name}}`)),
     rule(['read election'], http(`GET /v1/elections/{${name}}/watch`), event('election:watch', { name })),
     rule(
       ['lock election'],
