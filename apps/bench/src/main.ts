@@ -8,6 +8,7 @@ import { storesCommand } from './builds/stores-command.js';
 import { compareCommand } from './comparison/compare-command.js';
 import { systemCommand } from './comparison/system-command.js';
 import { measureConfig } from './config/measure-config.js';
+import { measureDashboard } from './dashboard/measure-dashboard.js';
 import { durabilityCommands } from './durability/durability-commands.js';
 import { positiveNumber } from './option-parsers.js';
 import { measureLocks } from './locks/measure-locks.js';
@@ -43,6 +44,11 @@ program
   .command('locks')
   .description('lock kinds, long queues and 100,000 held locks; about a minute')
   .action(measureLocks);
+program
+  .command('dashboard')
+  .description('size, time to interactive and cost of the dashboard; needs chromium; under 2 minutes')
+  .option('--rounds <count>', 'of 8 s each', positiveNumber, 10)
+  .action((options: { readonly rounds: number }) => measureDashboard(options));
 program.command('echo', { hidden: true }).action(serveEcho);
 program.command('bare-member', { hidden: true }).action(serveBareMember);
 program.addCommand(buildsCommand());
