@@ -154,4 +154,6 @@ export type ReplicaStatus = RaftStatus & {
   readonly rejoining: RejoinReason | null;
   /** Why the store cannot be used at the moment, in words for anybody; null when it can. */
   readonly storeTrouble: string | null;
+  /** The state machine is being loaded from a checkpoint or snapshot. */
+  readonly isRestoring: boolean;
 };

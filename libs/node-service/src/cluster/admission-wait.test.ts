@@ -4,8 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { ADMISSION_PATIENCE_MS, AdmissionWait } from './admission-wait.js';
 
 function waiting(connectedPeers: readonly NodeId[], voters: readonly NodeId[] = [nodeId('n1'), nodeId('n2')]) {
-  const status: { phase: ReplicaStatus['phase'] } & Pick<ReplicaStatus, 'connectedPeers' | 'membership'> = {
+  const status: { phase: ReplicaStatus['phase']; isRestoring: boolean } & Pick<
+    ReplicaStatus,
+    'connectedPeers' | 'membership'
+  > = {
     phase: 'admitting',
+    isRestoring: false,
     connectedPeers,
     membership: { voters, votersOutgoing: [], learners: [] },
   };
@@ -43,6 +47,13 @@ describe('a node that waits to be let in', () => {
     const { warnings, lookAt } = waiting([], []);
     lookAt(ADMISSION_PATIENCE_MS);
     expect(warnings).toEqual([expect.stringContaining('"latchkey member add"')]);
+  });
+
+  it('does not blame its peers while it loads its state', () => {
+    const { status, warnings, lookAt } = waiting([nodeId('n2')]);
+    status.isRestoring = true;
+    lookAt(ADMISSION_PATIENCE_MS);
+    expect(warnings).toEqual([]);
   });
 
   it('says nothing once it takes part', () => {

@@ -21,7 +21,7 @@ const WAITS_TO_BE_ADDED =
 
 export type AdmissionWaitOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
-  readonly replica: { status(): Pick<ReplicaStatus, 'phase' | 'connectedPeers' | 'membership'> };
+  readonly replica: { status(): Pick<ReplicaStatus, 'phase' | 'connectedPeers' | 'membership' | 'isRestoring'> };
   readonly logger: Pick<PartLogger, 'warn'>;
 };
 
@@ -37,8 +37,9 @@ export class AdmissionWait {
   look(): void {
     const { clock, replica, logger } = this.options;
     if (this.hasWarned || clock.nowMs() < this.warnAtMs) return;
-    const { phase, connectedPeers, membership } = replica.status();
-    if (phase !== 'admitting') return;
+    const { phase, connectedPeers, membership, isRestoring } = replica.status();
+    // The phase lasts until the state is loaded, which takes long for a large one.
+    if (phase !== 'admitting' || isRestoring) return;
     this.hasWarned = true;
     const isMember = membership.voters.length > 0;
     logger.warn(isMember ? whyNotAdmitted(connectedPeers) : WAITS_TO_BE_ADDED, { connected: connectedPeers });

@@ -84,6 +84,7 @@ export class NodeStatus {
     if (phase === 'rejoining' && rejoining !== null) {
       return `${REJOIN_REASONS[rejoining]}: waiting for the leader to let it rejoin with an empty store`;
     }
+    if (status.isRestoring) return 'this node is loading its state';
     if (this.settings.join && membership.voters.length === 0) return 'this node waits to be added to the cluster';
     if (phase === 'admitting') return whyNotAdmitted(connectedPeers);
     return leaderId === null ? 'no leader is known' : 'this node has not caught up, or is stopping';

@@ -142,6 +142,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       phase: this.driver.phase,
       rejoining: this.driver.identity?.reason ?? null,
       storeTrouble: this.driver.durable.trouble,
+      isRestoring: this.driver.checkpoints?.isRestoring ?? false,
     };
   }
 

@@ -54,6 +54,18 @@ describe('installing a snapshot of the leader', () => {
     expect(node.replica.status()).toMatchObject({ appliedIndex: 11, checkpointIndex: AT });
   });
 
+  it('shows in the status while the machine is restored', async () => {
+    const node = await savingReplica();
+    const seen = [node.replica.status().isRestoring];
+    const beginRestore = node.machine.beginRestore.bind(node.machine);
+    node.machine.beginRestore = () => {
+      seen.push(node.replica.status().isRestoring);
+      return beginRestore();
+    };
+    await offered(node, metaAt(AT), [installEffect(1)]);
+    expect([...seen, node.replica.status().isRestoring]).toEqual([false, true, false]);
+  });
+
   it('keeps the tail of the log if the core says so', async () => {
     const node = await savingReplica();
     const log = Array.from({ length: AT + 2 }, (_, position) => entry(position + 1));

@@ -75,6 +75,10 @@ export class StateCheckpoints<Outcome> {
     return this.checkpointer.savedIndex;
   }
 
+  get isRestoring(): boolean {
+    return this.restorer.isRestoring;
+  }
+
   /** Brings the state machine to what is durable, unless it is there or beyond. @throws LogStoreError */
   async catchUpWith({ checkpoint }: DurableState): Promise<void> {
     if (checkpoint === null || checkpoint.index <= this.options.applier.appliedIndex) return;

@@ -116,6 +116,7 @@ export function statusOf(node: NodeId, changes: Partial<ReplicaStatus>): Replica
     phase: 'running',
     rejoining: null,
     storeTrouble: null,
+    isRestoring: false,
     isDiskStalled: false,
     ...changes,
   };
