@@ -57,7 +57,9 @@ describe('the commands for authentication', () => {
     expect(stdout).toMatch(TOKEN_LINE);
     adminToken = stdout.trim();
     expect(await as(adminToken, 'auth enable')).toMatchObject(failure(EXIT_CODE.failure, 'already enabled'));
-    expect(await as('', 'auth enable')).toMatchObject(failure(EXIT_CODE.unauthenticated, 'requires a token'));
+    expect(await as('', 'auth enable')).toMatchObject(
+      failure(EXIT_CODE.unauthenticated, 'requires a token or a client certificate; set LATCHKEY_TOKEN'),
+    );
   });
 
   it('give a token what its role grants, and no more', async () => {

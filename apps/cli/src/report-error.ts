@@ -55,7 +55,9 @@ export function reportOf(error: unknown): FailureReport {
     };
   if (error instanceof LatchkeyError || error instanceof ServiceError) {
     const exitCode = EXIT_BY_CODE[error.code] ?? EXIT_CODE.failure;
-    return { exitCode, message: messageOf(error), code: error.code, details: error.details };
+    const lacksToken = error.code === 'UNAUTHENTICATED' && error.details['reason'] === 'missing';
+    const message = messageOf(error) + (lacksToken ? '; set LATCHKEY_TOKEN or pass --token-file' : '');
+    return { exitCode, message, code: error.code, details: error.details };
   }
   return { exitCode: EXIT_CODE.failure, message: messageOf(error), code: 'FAILED', details: {} };
 }
