@@ -142,3 +142,18 @@ export type {
 export { SECRET_MASK, storedSecretBytes } from './secrets.js';
 export { onlyRevision, type Precondition } from './precondition.js';
 export { isPlainWrite } from './validation/check-config.js';
+export type { InstanceInfo, Labels } from './instance.js';
+export type {
+  ParticipantState,
+  ReaderStatus,
+  RolloutAbort,
+  RolloutAbortCause,
+  RolloutAssignment,
+  RolloutPhase,
+  RolloutPlan,
+  RolloutStage,
+  RolloutStatus,
+  RolloutSummary,
+} from './rollout.js';
+export type { ROLLOUT_OPERATIONS } from './operations/rollouts.js';
+export { DEFAULT_BAKE_MS, DEFAULT_ROLLOUT_TIMEOUT_MS, MAX_REASON_BYTES } from './limits.js';

@@ -46,3 +46,17 @@ export const MAX_LAYERS = 16;
 export const MAX_GRANTS_PER_ROLE = 128;
 export const MAX_TOKEN_TTL_MS = 3_650 * 24 * 60 * 60 * 1000;
 export const MAX_CLIENT_NAME_CHARACTERS = 128;
+
+export const MAX_LABELS = 16;
+export const MAX_LABEL_NAME_BYTES = 64;
+export const MAX_LABEL_VALUE_BYTES = 128;
+
+/** Why an instance rejected a value. */
+export const MAX_REASON_BYTES = 512;
+export const MAX_ROLLOUT_STAGES = 16;
+export const DEFAULT_BAKE_MS = 60_000;
+export const MAX_BAKE_MS = 24 * 60 * 60 * 1000;
+export const DEFAULT_ROLLOUT_TIMEOUT_MS = 10_000;
+/** A canary reports its health about once a second. */
+export const MIN_ROLLOUT_TIMEOUT_MS = 2_000;
+export const MAX_ROLLOUT_TIMEOUT_MS = 60 * 60 * 1000;

@@ -119,7 +119,7 @@ const ofKeyRollback = (check: FieldCheck): FieldCheck =>
     if (request['key'] === undefined || request['dryRun'] === true) refuse(field, 'needs a key, and no dry run');
     check(value, field, request, limits);
   });
-const CHANGE_CONTEXT = {
+export const CHANGE_CONTEXT = {
   author: optional((value, field) => checkText(value, field, MAX_AUTHOR_BYTES)),
   comment: optional((value, field) => checkText(value, field, MAX_COMMENT_BYTES)),
   ifLockHeld: optional(checkHeldLock),

@@ -1,0 +1,124 @@
+import { MAX_COMMENT_BYTES, MAX_KEY_BYTES, MAX_REASON_BYTES } from '../limits.js';
+import type { ReaderStatus, RolloutAssignment, RolloutPlan, RolloutStatus, RolloutSummary } from '../rollout.js';
+import { checkChanges, checkNamespace } from '../validation/check-config.js';
+import { checkLayers, checkPlan } from '../validation/check-rollout.js';
+import {
+  checkBoolean,
+  checkCount,
+  checkLeaseId,
+  checkOneOf,
+  checkPositive,
+  checkText,
+} from '../validation/field-checks.js';
+import { refuse } from '../validation/invalid-request.js';
+import { CHANGE_CONTEXT, type ChangeContext, type WireSettingWrite } from './config.js';
+import {
+  idempotentWrite,
+  leaseWrite,
+  onConnection,
+  optional,
+  read,
+  sessionWrite,
+  type FieldCheck,
+  type NoFields,
+} from './operation.js';
+
+const ROLLOUT_VERDICTS = ['accepted', 'applied', 'rejected', 'applyFailed', 'unhealthy'] as const;
+
+type OfLease = { readonly lease: string };
+type OfReader = OfLease & { readonly reader: number };
+type OfRollout = { readonly namespace: string; readonly id: number };
+type AtRevision = { readonly revision: number };
+
+type ReportRequest = OfReader & {
+  readonly namespaces: readonly string[];
+  readonly path: string;
+  /** Settings above `path` count too. */
+  readonly layered?: boolean;
+  /** At which the reader last accepted the stored settings. */
+  readonly revision: number;
+  /** A later revision that it rejected, with `reason`. */
+  readonly rejectedRevision?: number;
+  readonly reason?: string;
+};
+
+const checkReason: FieldCheck = (value, field) => checkText(value, field, MAX_REASON_BYTES);
+
+/** A reader is one `live` of a session, under a number that its client chooses. These need cluster version 6. */
+export const ROLLOUT_OPERATIONS = {
+  /** Registers the reader, or replaces its report. */
+  configReport: leaseWrite<ReportRequest, AtRevision>({
+    lease: checkLeaseId,
+    reader: checkCount,
+    namespaces: checkLayers,
+    path: (value, field) => checkText(value, field, MAX_KEY_BYTES),
+    layered: optional(checkBoolean),
+    revision: checkCount,
+    rejectedRevision: optional(checkPositive),
+    reason: optional(checkReason),
+  }),
+  configReportEnd: leaseWrite<OfReader, AtRevision>({ lease: checkLeaseId, reader: checkCount }),
+  /** With `revision`: only the readers whose settings were written at or after it, and whether they have accepted that write. */
+  configStatus: read<
+    { readonly namespace: string; readonly revision?: number },
+    AtRevision & { readonly instances: readonly ReaderStatus[] }
+  >({ namespace: checkNamespace, revision: optional(checkPositive) }),
+
+  rolloutStart: sessionWrite<
+    ChangeContext & {
+      readonly namespace: string;
+      readonly changes: readonly WireSettingWrite[];
+      readonly rollout: RolloutPlan;
+    },
+    AtRevision & { readonly id: number }
+  >({
+    namespace: checkNamespace,
+    changes: (value, field, request, limits) => {
+      checkChanges(value, field, request, limits);
+      if (Array.isArray(value) && value.length === 0) refuse(field, 'must not be empty');
+    },
+    rollout: checkPlan,
+    ...CHANGE_CONTEXT,
+  }),
+  /** Skips the remaining stages, but not the check. */
+  rolloutPromote: sessionWrite<OfRollout, AtRevision>({ namespace: checkNamespace, id: checkPositive }),
+  rolloutAbort: sessionWrite<OfRollout & { readonly comment?: string }, AtRevision>({
+    namespace: checkNamespace,
+    id: checkPositive,
+    comment: optional((value, field) => checkText(value, field, MAX_COMMENT_BYTES)),
+  }),
+  /** Without `id`: the newest of the namespace. Null if there is no such roll-out, or it is no longer kept. */
+  rolloutStatus: read<
+    { readonly namespace: string; readonly id?: number },
+    AtRevision & { readonly rollout: RolloutStatus | null }
+  >({ namespace: checkNamespace, id: optional(checkPositive) }),
+  /** Running and recent roll-outs of the namespaces that the caller may read, newest first. */
+  rolloutList: read<{ readonly namespace?: string }, AtRevision & { readonly rollouts: readonly RolloutSummary[] }>({
+    namespace: optional(checkNamespace),
+  }),
+
+  /**
+   * Sends a `progress` message, under this request's id, whenever the lease's assignments may have changed. It replaces the connection's
+   * previous such watch, and ends with LEASE_NOT_FOUND when the lease does.
+   */
+  watchRollouts: onConnection<OfLease, AtRevision>({ lease: checkLeaseId }),
+  /** An instance that has passed the check and is no canary has no assignment. */
+  rolloutAssignments: read<OfLease, AtRevision & { readonly assignments: readonly RolloutAssignment[] }>({
+    lease: checkLeaseId,
+  }),
+  /** One verdict for all readers of the assignment. It has no effect if the roll-out no longer asks for it. */
+  rolloutReport: leaseWrite<
+    OfLease & { readonly id: number; readonly verdict: (typeof ROLLOUT_VERDICTS)[number]; readonly reason?: string },
+    AtRevision
+  >({
+    lease: checkLeaseId,
+    id: checkPositive,
+    verdict: (value, field) => checkOneOf(value, field, ROLLOUT_VERDICTS),
+    reason: optional(checkReason),
+  }),
+  /** Tells the leader that a canary is healthy. This makes no log entry. */
+  rolloutHealth: idempotentWrite<OfLease & { readonly id: number }, NoFields>({
+    lease: checkLeaseId,
+    id: checkPositive,
+  }),
+};
