@@ -28,12 +28,14 @@ export const BEHAVIOURS = {
   leavesWithBothKeys: 4,
   /** Latchkey 0.2: the replicated cluster version, the quota, and every command with a tag from 24 on. */
   clusterVersion: 5,
+  /** Latchkey 0.3: instances, their reports on settings, and roll-outs. */
+  fleet: 6,
 } as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];
 
 /** The newest behaviour, and cluster version, that this build supports. */
-export const CURRENT_BEHAVIOUR = BEHAVIOURS.clusterVersion;
+export const CURRENT_BEHAVIOUR = BEHAVIOURS.fleet;
 
 /** The version of a cluster that has never raised it: that of Latchkey 0.1. */
 export const BASE_CLUSTER_VERSION = BEHAVIOURS.leavesWithBothKeys;

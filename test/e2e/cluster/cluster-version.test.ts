@@ -1,5 +1,5 @@
 import { nodeId } from '@latchkey/raft';
-import { StateMachine } from '@latchkey/state-machine';
+import { encodeCommandBatch, StateMachine, versionOfBatch } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { ServiceCluster } from '../../support/service-cluster.js';
 
@@ -21,7 +21,7 @@ describe('the cluster version', () => {
     nodes.network.loses = () => false;
     await useFeature(nodes);
     await nodes.clock.advance(200);
-    expect(versions(nodes)).toEqual([5, 5, 5]);
+    expect(versions(nodes)).toEqual([6, 6, 6]);
   });
 
   it('waits for a member that holds it back, and the refusal names that member', async () => {
@@ -33,7 +33,7 @@ describe('the cluster version', () => {
     });
     await nodes.restart('n3');
     await nodes.clock.advance(3_000);
-    expect(versions(nodes)).toEqual([5, 5, 5]);
+    expect(versions(nodes)).toEqual([6, 6, 6]);
   });
 
   it('waits for a member that is away, which may return as an older build, until it is removed', async () => {
@@ -46,15 +46,33 @@ describe('the cluster version', () => {
     await useFeature(nodes);
   });
 
+  it('rises as far as every member allows, and the quota is still set there', async () => {
+    const nodes = await new ServiceCluster({ quotaBytes: 7_000 }, 'manual').start((id) =>
+      id === 'n3' ? { maxClusterVersion: 5 } : {},
+    );
+    await useFeature(nodes);
+    await nodes.clock.advance(3_000);
+    expect(versions(nodes)).toEqual([5, 5, 5]);
+    expect(nodes.at('n1').node.state.reader.quotaBytes).toBe(7_000);
+    await expect(nodes.settle(nodes.at('n1').node.clusterVersion.require('a roll-out', 6))).rejects.toThrow(
+      'at 5: n3 is held back',
+    );
+  });
+
+  it('is required of a store by the entry that raises it', () => {
+    const commands = [{ type: 'clusterUpdate', version: 6, quotaBytes: 0 } as const];
+    expect(versionOfBatch(encodeCommandBatch({ origin: { type: 'none' }, commands }, 5))).toBe(6);
+  });
+
   it('never goes down', async () => {
     const nodes = await new ServiceCluster({}, 'manual').start();
     await useFeature(nodes);
     await nodes.start(() => ({ maxClusterVersion: 4 }));
-    expect(versions(nodes)).toEqual([5, 5, 5]);
+    expect(versions(nodes)).toEqual([6, 6, 6]);
   });
 
   it('stops a build that does not support it', () => {
-    const commands = [{ type: 'clusterUpdate', version: 6, quotaBytes: 0 } as const];
+    const commands = [{ type: 'clusterUpdate', version: 7, quotaBytes: 0 } as const];
     const entry = { index: 1, term: 1, proposedAtMs: 0 };
     expect(() => new StateMachine().applyBatch({ origin: { type: 'none' }, commands }, entry)).toThrow(
       'upgrade Latchkey',

@@ -12,6 +12,7 @@ const LAST_FORMAT_WITHOUT: Readonly<Record<Behaviour, number>> = {
   [BEHAVIOURS.limitedAnswers]: 9,
   [BEHAVIOURS.leavesWithBothKeys]: 9,
   [BEHAVIOURS.clusterVersion]: 10,
+  [BEHAVIOURS.fleet]: 11,
 };
 
 describe('node that is started with an older build', () => {
@@ -20,7 +21,11 @@ describe('node that is started with an older build', () => {
     const store = createPostgresLogStore({ nodeId: nodeId('n1'), clusterId: 'orders', url });
     await store.load();
     expect(await queryOnce(url, 'SELECT format FROM latchkey.store')).toEqual([{ format: 10 }]);
+    await store.requireClusterVersion(BEHAVIOURS.clusterVersion);
+    expect(await queryOnce(url, 'SELECT format FROM latchkey.store')).toEqual([{ format: 11 }]);
     await store.requireClusterVersion(CURRENT_BEHAVIOUR);
+    // As after a restart, when the next entry comes from a node that had not applied the raise.
+    await store.requireClusterVersion(BEHAVIOURS.clusterVersion);
     await store.persist({ hardState: null, truncateFrom: null, entries: [] });
     await store.load();
     await store.close();

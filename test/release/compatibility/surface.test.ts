@@ -58,6 +58,8 @@ describe('the current build', () => {
 
     it('keeps the released settings and their defaults', () => {
       const released = release.json<Record<string, string | number>>('settings.json');
+      // Its default is the newest cluster version of each build.
+      delete released['LATCHKEY_MAX_CLUSTER_VERSION'];
       expect(new Environment()).toMatchObject(released);
       const variables = Object.fromEntries(Object.entries(released).map(([name, value]) => [name, String(value)]));
       const database = { LATCHKEY_DATABASE_URL: 'postgres://db.example/latchkey' };

@@ -58,21 +58,32 @@ async function expectEqualHashes(): Promise<void> {
 }
 
 describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
-  it.each(['postgres', 'embedded'] as const)('replaces 0.2.0 on %s, with a rollback at the end', async (storage) => {
-    await start(storage, [PREVIOUS, PREVIOUS, PREVIOUS]);
-    await using load = new UpgradeLoad();
-    await load.addClient((await importReleasedSdk(RELEASE_0_2)).connect, cluster.endpoints);
-    await load.addClient(connect, cluster.endpoints);
-    await replace(load, 'n1');
-    await lead('n1');
-    await replace(load, 'n2');
-    await replace(load, 'n3');
-    await replace(load, 'n1', PREVIOUS);
-    await lead('n1');
-    await load.progress();
-    await load.stopAndCheck();
-    await expectEqualHashes();
-  });
+  it.each(['postgres', 'embedded'] as const)(
+    'replaces 0.2.0 on %s, which can return until version 6',
+    async (storage) => {
+      await start(storage, [PREVIOUS, PREVIOUS, PREVIOUS]);
+      await using load = new UpgradeLoad();
+      await load.addClient((await importReleasedSdk(RELEASE_0_2)).connect, cluster.endpoints);
+      await load.addClient(connect, cluster.endpoints);
+      await replace(load, 'n1');
+      await lead('n1');
+      await replace(load, 'n2');
+      await replace(load, 'n3', { settings: { LATCHKEY_MAX_CLUSTER_VERSION: '5' } });
+      await replace(load, 'n1', PREVIOUS);
+      await lead('n1');
+      await replace(load, 'n3');
+      await replace(load, 'n1');
+      for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 6 });
+      await load.progress();
+      await load.stopAndCheck();
+      await expectEqualHashes();
+
+      await cluster.stop('n2');
+      cluster.startNode('n2', PREVIOUS);
+      expect(await cluster.ended('n2')).toBe(4);
+      expect(cluster.output('n2')).toMatch(/written by a newer Latchkey|has format 2/);
+    },
+  );
 
   it('works beside 0.1.0, and beside 0.2.0 that is held at cluster version 4', async () => {
     await start('postgres', [OLD, OLD, OLD]);
@@ -88,9 +99,9 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
       .poll(async () => (await get('n2', '/readyz')).json())
       .toEqual({
         status: 'ready',
-        versionSkew: { clusterVersion: 4, supportedClusterVersion: 5, laggingMembers: ['n3'] },
+        versionSkew: { clusterVersion: 4, supportedClusterVersion: 6, laggingMembers: ['n3'] },
       });
-    expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('the cluster version is 4; 5 waits for n3');
+    expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('the cluster version is 4; 6 waits for n3');
     await lead('n3');
     await expect
       .poll(async () => (await setSchema('n2')).json())
@@ -108,7 +119,7 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
 
     await replace(load, 'n1');
     for (const id of cluster.ids) {
-      await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 5, laggingMembers: [] });
+      await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 6, laggingMembers: [] });
     }
     await load.progress();
     await expect.poll(async () => (await setSchema('n2')).status).toBe(200);

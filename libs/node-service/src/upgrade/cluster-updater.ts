@@ -15,7 +15,7 @@ const RETRY_MS = 250;
 export type ClusterUpdaterParts = {
   readonly replica: Pick<Replica<unknown>, 'propose'>;
   readonly reader: Pick<StateReader, 'clusterVersion' | 'quotaBytes' | 'historyId'>;
-  readonly clusterVersion: Pick<ClusterVersion, 'laggingMembers'>;
+  readonly clusterVersion: Pick<ClusterVersion, 'reachable'>;
   readonly quotaBytes: number;
   /** Disconnects builds that do not support the version. */
   readonly fencePeers: (version: number) => void;
@@ -23,7 +23,7 @@ export type ClusterUpdaterParts = {
   readonly logger: PartLogger;
 };
 
-/** The leader's task: raises the cluster version once every member supports it, and replicates this node's quota setting. */
+/** The leader's task: raises the cluster version to the newest that every member supports, and replicates this node's quota setting. */
 export class ClusterUpdater {
   private leads = false;
   private isProposing = false;
@@ -44,22 +44,24 @@ export class ClusterUpdater {
   check(): void {
     const { reader, quotaBytes, clock, clusterVersion } = this.parts;
     this.timer?.cancel();
-    const isCurrent = reader.clusterVersion === CURRENT_BEHAVIOUR && reader.quotaBytes === quotaBytes;
-    if (!this.leads || (isCurrent && reader.historyId !== null)) return;
+    const isSet = reader.quotaBytes === quotaBytes && reader.historyId !== null;
+    if (!this.leads || (isSet && reader.clusterVersion === CURRENT_BEHAVIOUR)) return;
     this.timer = clock.setTimer(RETRY_MS, () => this.check());
-    if (!this.isProposing && clusterVersion.laggingMembers().length === 0) void this.propose();
+    const version = clusterVersion.reachable();
+    if (this.isProposing || version < BEHAVIOURS.clusterVersion) return;
+    if (!isSet || version > reader.clusterVersion) void this.propose(version);
   }
 
-  private async propose(): Promise<void> {
+  private async propose(version: number): Promise<void> {
     const { replica, quotaBytes, fencePeers, logger } = this.parts;
-    const commands: Command[] = [{ type: 'clusterUpdate', version: CURRENT_BEHAVIOUR, quotaBytes }];
+    const commands: Command[] = [{ type: 'clusterUpdate', version, quotaBytes }];
     // A leader sends an entry before it stores it, and a member may be rolled back at this very moment.
-    fencePeers(CURRENT_BEHAVIOUR);
+    fencePeers(version);
     this.isProposing = true;
     try {
       // Always under the behaviour that introduced the command: a build that is too old must read it, in order to stop.
       await replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands }, BEHAVIOURS.clusterVersion));
-      logger.info('cluster version and quota set', { clusterVersion: CURRENT_BEHAVIOUR, quotaBytes });
+      logger.info('cluster version and quota set', { clusterVersion: version, quotaBytes });
     } catch (error) {
       if (!(error instanceof ReplicaError)) throw error;
     } finally {

@@ -1,6 +1,12 @@
 import type { NodeId } from '@latchkey/raft';
 import type { Clock, Replica } from '@latchkey/replica';
-import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR, type Behaviour, type StateReader } from '@latchkey/state-machine';
+import {
+  BASE_CLUSTER_VERSION,
+  BEHAVIOURS,
+  CURRENT_BEHAVIOUR,
+  type Behaviour,
+  type StateReader,
+} from '@latchkey/state-machine';
 import { errorBodyOfReplica, WireError, wireError } from '../wire/wire-error.js';
 import type { BuildVersion, PeerVersions } from './peer-versions.js';
 
@@ -39,6 +45,13 @@ export class ClusterVersion {
     return members.filter((member) => (this.buildOf(member)?.maxClusterVersion ?? BASE_CLUSTER_VERSION) < version);
   }
 
+  /** The newest version that no member holds back; at least the current one. */
+  reachable(): number {
+    let version: number = CURRENT_BEHAVIOUR;
+    while (this.laggingMembers(version).length > 0) version -= 1;
+    return version;
+  }
+
   /**
    * Resolves when the cluster has reached `version`. Waits for a raise that is about to happen, as in a new cluster.
    * @param feature names what was requested in the error message
@@ -65,7 +78,7 @@ export class ClusterVersion {
   }
 
   private refusal(feature: string, requiredVersion: number, laggingMembers: readonly NodeId[]): WireError {
-    const reasons = laggingMembers.map((member) => `${member} ${this.whyLagging(member)}`).join(', ');
+    const reasons = laggingMembers.map((member) => `${member} ${this.whyLagging(member, requiredVersion)}`).join(', ');
     return wireError(
       'UPGRADE_REQUIRED',
       `${feature} needs cluster version ${requiredVersion}, but the cluster is at ${this.current}: ${reasons}`,
@@ -73,8 +86,11 @@ export class ClusterVersion {
     );
   }
 
-  private whyLagging(member: NodeId): string {
-    if (this.buildOf(member) !== null) return 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
+  private whyLagging(member: NodeId, requiredVersion: number): string {
+    const build = this.buildOf(member);
+    // An announcement gives the lower of the setting and of what the build supports.
+    const isTooOld = requiredVersion > BEHAVIOURS.clusterVersion && build?.version.startsWith('0.2.') === true;
+    if (build !== null && !isTooOld) return 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
     return this.parts.replica.status().connectedPeers.includes(member) ? 'must be upgraded' : 'is not connected';
   }
 }

@@ -1,8 +1,15 @@
-import { BASE_CLUSTER_VERSION } from '../behaviour-flags.js';
+import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../behaviour-flags.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
+import { CLUSTER_COMMANDS } from './commands.js';
+
+/** How the leader's raise begins: behaviour, no origin, one command, its tag. The new version follows. */
+const RAISE = [BEHAVIOURS.clusterVersion, 0, 1, CLUSTER_COMMANDS.clusterUpdate.tag];
 
 /** The cluster version that a build must support to apply an encoded batch. */
-export const versionOfBatch = (batch: Uint8Array): number => Math.max(batch[0] ?? 0, BASE_CLUSTER_VERSION);
+export function versionOfBatch(batch: Uint8Array): number {
+  const raisesTo = RAISE.every((byte, at) => batch[at] === byte) ? batch[RAISE.length] : 0;
+  return Math.max(batch[0] ?? 0, raisesTo ?? 0, BASE_CLUSTER_VERSION);
+}
 
 /** The cluster version that a build must support to restore a checkpoint with these rows. */
 export const versionOfRows = (rows: readonly StateRow[]): number =>

@@ -1,5 +1,5 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import { logIndex } from '@latchkey/raft';
+import { invariant, logIndex } from '@latchkey/raft';
 import { LogStoreError, rememberedClaims, type RememberedClaim, type StoreIdentity } from '@latchkey/replica';
 import type { RecordFile } from '../file/record-file.js';
 import { jsonRecord, type StoredRecord } from '../file/records.js';
@@ -8,12 +8,15 @@ import { emptyHead, hasHead, headRecord } from '../log/log-head.js';
 import type { LmdbStoreOptions, StoreFiles } from '../store-directory.js';
 
 /** Raise it with any change to the records that an older version would misread. */
-const STORE_FORMAT = 1;
+const STORE_FORMAT = 2;
+/** A store keeps this format until it holds entries of cluster version 6, so that Latchkey 0.2 can open it. */
+const FIRST_FORMAT = 1;
+const FORMAT_OF_CLUSTER_VERSION: Readonly<Record<number, number>> = { 5: FIRST_FORMAT, 6: STORE_FORMAT };
 const LABEL_KEY = Buffer.from('@label');
 const IDENTITY_KEY = Buffer.from('@identity');
 const MARK_COUNT = 2 ** 48 - 1;
 
-/** Written once, when the store is created. */
+/** Written when the store is created. Only its format changes. */
 type Label = { readonly format: number; readonly nodeId: string; readonly clusterId: string };
 
 export type StoredIdentity = Omit<StoreIdentity, 'isNew' | 'claims'> & { readonly claims: readonly RememberedClaim[] };
@@ -47,15 +50,26 @@ export async function claimStore({ log, state }: StoreFiles, options: LmdbStoreO
   });
 }
 
-/** Null in a new store. @throws LogStoreError `foreign` for another format */
+/** Null in a new store. @throws LogStoreError `foreign` for a newer format */
 export function readLabel(log: RecordFile): Label | null {
   // The checksum shows that firstRecords wrote it.
   const label = log.getJson(LABEL_KEY) as Label | null;
-  if (label !== null && label.format !== STORE_FORMAT) {
-    const formats = `format ${label.format}, and this version reads format ${STORE_FORMAT}`;
+  if (label !== null && label.format > STORE_FORMAT) {
+    const formats = `format ${label.format}, and this version reads up to format ${STORE_FORMAT}`;
     throw new LogStoreError('foreign', `${log.path} has ${formats}; upgrade Latchkey`);
   }
   return label;
+}
+
+/** Makes builds that predate the cluster version refuse the store. The format never goes down. */
+export function raiseStoreFormat(log: RecordFile, clusterVersion: number): Promise<void> {
+  const format = FORMAT_OF_CLUSTER_VERSION[clusterVersion];
+  invariant(format !== undefined, `cluster version ${clusterVersion} needs a newer Latchkey`);
+  return log.exclusive(async () => {
+    const label = readLabel(log);
+    if (label === null) throw unusableFile(log.path, 'its identity is missing');
+    if (label.format < format) await log.commit([jsonRecord(LABEL_KEY, { ...label, format })]);
+  });
 }
 
 function refuseForeign(log: RecordFile, { nodeId, clusterId }: LmdbStoreOptions): void {
@@ -69,7 +83,7 @@ function refuseForeign(log: RecordFile, { nodeId, clusterId }: LmdbStoreOptions)
 }
 
 function firstRecords({ nodeId, clusterId }: LmdbStoreOptions): StoredRecord[] {
-  const label: Label = { format: STORE_FORMAT, nodeId, clusterId };
+  const label: Label = { format: FIRST_FORMAT, nodeId, clusterId };
   const identity: StoredIdentity = {
     storeId: randomUUID(),
     epoch: 0,

@@ -1,7 +1,7 @@
 import { invariant } from '@latchkey/raft';
 import type { DurableState, LogStore, PersistBatch } from '@latchkey/replica';
 import { readCheckpoint } from '../checkpoint/checkpoint-record.js';
-import { claimStore } from '../identity/identity-record.js';
+import { claimStore, raiseStoreFormat } from '../identity/identity-record.js';
 import type { StoreDirectory } from '../store-directory.js';
 import { entryRecord, readEntries } from './log-entries.js';
 import { headRecord, readHead } from './log-head.js';
@@ -30,6 +30,10 @@ export class LmdbLogStore implements LogStore {
       const next = { ...head, hardState: hardState ?? head.hardState, lastIndex: keptIndex + entries.length };
       return log.commit([...records, headRecord(next)]);
     });
+  }
+
+  async requireClusterVersion(version: number): Promise<void> {
+    await raiseStoreFormat(this.directory.owned().log, version);
   }
 
   close(): Promise<void> {

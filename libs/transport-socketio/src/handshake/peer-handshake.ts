@@ -14,13 +14,17 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PeerChannel } from '../links/peer-channel.js';
 
 /** The newest version. A connection uses the newest that both sides speak. */
-export const peerProtocolVersion = 7;
+export const peerProtocolVersion = 8;
+/** That of Latchkey 0.2, which cannot apply entries of cluster version 6. */
+const protocolOfClusterVersion5 = 7;
 /** That of Latchkey 0.1. Its frames are the same, but it cannot apply entries of cluster version 5. */
 export const oldestPeerProtocolVersion = 6;
 
 /** The oldest protocol version whose nodes support this cluster version. */
-export const protocolVersionFor = (clusterVersion: number): number =>
-  clusterVersion >= 5 ? peerProtocolVersion : oldestPeerProtocolVersion;
+export function protocolVersionFor(clusterVersion: number): number {
+  if (clusterVersion >= 6) return peerProtocolVersion;
+  return clusterVersion === 5 ? protocolOfClusterVersion5 : oldestPeerProtocolVersion;
+}
 
 /** Where peers meet on the peer listener. */
 export const peerPath = '/latchkey-peer';
