@@ -34,6 +34,9 @@ const TAGS = {
     authRole: 66,
     auditNote: 67,
   },
+  6: {
+    instanceRegister: 53,
+  },
 };
 
 it('has exactly the recorded commands, with their tags and cluster versions', () => {

@@ -7,6 +7,7 @@ import { MalformedCommandBatch, type ByteSource } from './codec/byte-source.js';
 import type { CommandDefinition, CommandTable } from './command-definition.js';
 import type { Command } from './commands.js';
 import { CONFIG_COMMANDS } from './config/commands.js';
+import { INSTANCE_COMMANDS } from './instances/commands.js';
 import { invariant } from './invariant.js';
 import { KV_COMMANDS } from './kv/commands.js';
 import { OPERATION_TAGS } from './kv/operation-codec.js';
@@ -16,6 +17,7 @@ import { LOCK_COMMANDS } from './locks/commands.js';
 export const COMMANDS: CommandTable<Command['type']> = {
   ...KV_COMMANDS,
   ...LEASE_COMMANDS,
+  ...INSTANCE_COMMANDS,
   ...LOCK_COMMANDS,
   ...CONFIG_COMMANDS,
   ...AUTH_COMMANDS,

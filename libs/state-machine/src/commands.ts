@@ -2,6 +2,7 @@ import type { Key, LeaseId, Revision } from './ids.js';
 import type { KeyRange } from './mvcc/key-range.js';
 import type { ConfigChangeCommand, ConfigCommand, SchemaVerdict } from './config/command-types.js';
 import type { LockCommand } from './locks/command-types.js';
+import type { InstanceRegisterCommand } from './instances/instance.js';
 import type { AuthCommand } from './auth/command-types.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
@@ -76,6 +77,7 @@ export type Command =
   | SchemaCheckedCommand
   | LockCommand
   | AuthCommand
+  | InstanceRegisterCommand
   /** Refused as LEASE_EXISTS when the id is or was taken: whoever repeats its own grant sees that it worked, if it lives still. */
   | { readonly type: 'leaseGrant'; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly type: 'leaseRevoke'; readonly leaseId: LeaseId }

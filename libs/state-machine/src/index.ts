@@ -21,6 +21,7 @@ export type {
 export type { KeyEvent, LeaseChange, PastKeyEvent, PastRevisionEvents, QueueGrant, RevisionEvents } from './events.js';
 export type { Key, LeaseId, Revision } from './ids.js';
 export { isLeaseId, key, leaseId, revision } from './ids.js';
+export type { StoredInstance } from './instances/instance.js';
 export { StateInvariantViolation } from './invariant.js';
 export type { KeyRange } from './mvcc/key-range.js';
 export { contains, isSingleKey, prefixRange, rangeAfter, singleKey } from './mvcc/key-range.js';

@@ -9,6 +9,7 @@ import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
 import type { LockTerms } from './locks/command-types.js';
 import type { LockHistoryReader } from './locks/lock-history.js';
+import type { InstancesReader } from './instances/instances.js';
 import type { AuthReader } from './auth/auth-state.js';
 
 /** Everything one log entry did. */
@@ -96,6 +97,7 @@ export interface StateReader {
   readonly stateHash: string;
   readonly configHistory: ConfigHistoryReader;
   readonly configSchemas: ConfigSchemasReader;
+  readonly instances: InstancesReader;
   readonly auth: AuthReader;
   readonly lockHistory: LockHistoryReader;
   get(key: Key): KeyRecord | null;

@@ -1,7 +1,6 @@
 import { emptyState, type ApplyContext, type ReplicatedState } from './apply/apply-context.js';
 import { CURRENT_BEHAVIOUR, type Behaviour } from './behaviour-flags.js';
-import { MalformedCommandBatch } from './codec/byte-source.js';
-import { behaviourOf, decodeCommandBatch } from './codec/command-batch-codec.js';
+import { behaviourOf, decodeOrNull } from './codec/command-batch-codec.js';
 import type { CommandBatch, QueueSpace } from './commands.js';
 import type { PastRevisionEvents } from './events.js';
 import { executeBatch } from './apply/exactly-once.js';
@@ -33,6 +32,7 @@ import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
 import type { LockHistoryReader } from './locks/lock-history.js';
 import type { AuthReader } from './auth/auth-state.js';
+import { entryContext } from './apply/entry-context.js';
 import { needsSteps } from './apply/entry-work.js';
 import { finish, Pace, stepsOf, UNPACED, type Steps } from './apply/steps.js';
 import { UnfinishedEntry } from './apply/unfinished-entry.js';
@@ -155,7 +155,7 @@ export class StateMachine implements StateReader {
   applyBatch(batch: CommandBatch | null, entry: EntryMeta, behaviour: Behaviour = CURRENT_BEHAVIOUR): ApplyResult {
     this.tidy();
     this.advance(entry.index, entry.term);
-    const context = this.#contextOf(batch, entry, behaviour, UNPACED);
+    const context = entryContext(this.#state, batch, entry, { behaviour, pace: UNPACED });
     return this.#resultOf(context, batch === null ? [refusal('MALFORMED')] : finish(executeBatch(context, batch)));
   }
 
@@ -168,36 +168,13 @@ export class StateMachine implements StateReader {
   *#stepsOf(entry: Entry, batch: CommandBatch): Steps<ApplyResult> {
     this.#state.hash.mixNumber(entry.index);
     this.#state.hash.mixNumber(entry.term);
-    const context = this.#contextOf(batch, entry, behaviourOf(entry.command), new Pace(this.#workPerStep));
+    const pace = new Pace(this.#workPerStep);
+    const context = entryContext(this.#state, batch, entry, { behaviour: behaviourOf(entry.command), pace });
     const outcomes = yield* stepsOf(executeBatch(context, batch));
     this.#lastApplied = entry.index;
     this.#lastTerm = entry.term;
     this.#state.keySpace.entryApplied(entry.command);
     return this.#resultOf(context, outcomes);
-  }
-
-  #contextOf(
-    batch: CommandBatch | null,
-    { term, proposedAtMs }: EntryMeta,
-    behaviour: Behaviour,
-    pace: Pace,
-  ): ApplyContext {
-    const { auth } = this.#state;
-    const credential = batch?.origin.credential ?? '';
-    return {
-      state: this.#state,
-      behaviour: this.#state.cluster.behaviourFor(behaviour),
-      term,
-      proposedAtMs,
-      revisions: [],
-      grants: [],
-      evictions: [],
-      session: batch?.origin.type === 'session' ? batch.origin.leaseId : null,
-      leaseChanges: [],
-      credential,
-      actor: auth.isEnabled ? auth.actor(credential, proposedAtMs) : null,
-      pace,
-    };
   }
 
   #resultOf({ revisions, grants, leaseChanges, evictions }: ApplyContext, outcomes: readonly Outcome[]): ApplyResult {
@@ -300,6 +277,10 @@ export class StateMachine implements StateReader {
     return this.#unfinished?.configSchemas ?? this.#state.configSchemas;
   }
 
+  get instances(): StateReader['instances'] {
+    return this.#state.instances.reader;
+  }
+
   get auth(): AuthReader {
     return this.#state.auth.reader;
   }
@@ -384,14 +365,5 @@ export class StateMachine implements StateReader {
 
   queueNames(space: QueueSpace, prefix: string, page?: NamePage): readonly string[] {
     return this.#queues.names(space, prefix, page);
-  }
-}
-
-function decodeOrNull(command: Uint8Array): CommandBatch | null {
-  try {
-    return decodeCommandBatch(command);
-  } catch (error) {
-    if (error instanceof MalformedCommandBatch) return null;
-    throw error;
   }
 }

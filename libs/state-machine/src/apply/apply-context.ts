@@ -10,6 +10,7 @@ import { ClusterSettings } from '../cluster/cluster-settings.js';
 import type { ChangeNote } from '../config/command-types.js';
 import { ConfigHistory, NO_NOTE } from '../config/config-history.js';
 import { ConfigSchemas } from '../config/config-schemas.js';
+import { Instances } from '../instances/instances.js';
 import type { LeaseId } from '../ids.js';
 import { holdOf, type EndReason } from '../locks/hold.js';
 import { LockHistory } from '../locks/lock-history.js';
@@ -26,6 +27,7 @@ export type ReplicatedState = {
   readonly queues: Queues;
   readonly lockHistory: LockHistory;
   readonly sessions: Sessions;
+  readonly instances: Instances;
   readonly idempotencyKeys: IdempotencyKeys;
   readonly cluster: ClusterSettings;
   readonly configHistory: ConfigHistory;
@@ -41,6 +43,7 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
   queues: new Queues(),
   lockHistory: new LockHistory(),
   sessions: new Sessions(),
+  instances: new Instances(),
   idempotencyKeys: new IdempotencyKeys(),
   cluster: new ClusterSettings(),
   configHistory: new ConfigHistory(),

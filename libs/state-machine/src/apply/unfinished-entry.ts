@@ -6,6 +6,14 @@ import type { ApplyResult } from '../state-machine-api.js';
 import type { ReplicatedState } from './apply-context.js';
 import type { Steps } from './steps.js';
 
+const selfHiding = (state: ReplicatedState): readonly { freeze(): void; thaw(): void }[] => [
+  state.leases,
+  state.instances,
+  state.lockHistory,
+  state.configHistory,
+  state.auth,
+];
+
 /**
  * An entry that is applied in steps. Until its last step readers get the state before it, as if it were still waiting to be applied.
  * The sections that are not listed here hide the entry behind their own `reader`.
@@ -27,15 +35,14 @@ export class UnfinishedEntry {
     this.configSchemas = state.configSchemas.copy();
     this.dataBytes = dataBytes(state);
     this.stateHash = state.hash.digest();
-    for (const section of [state.leases, state.lockHistory, state.configHistory, state.auth]) section.freeze();
+    for (const section of selfHiding(state)) section.freeze();
   }
 
   /** Null while steps are left. */
   step(): ApplyResult | null {
     const step = this.steps.next();
     if (step.done !== true) return null;
-    const { keySpace, queues, leases, lockHistory, configHistory, auth } = this.state;
-    for (const section of [keySpace, queues, leases, lockHistory, configHistory, auth]) section.thaw();
+    for (const section of [this.state.keySpace, this.state.queues, ...selfHiding(this.state)]) section.thaw();
     return step.value;
   }
 }

@@ -101,6 +101,7 @@ export class NewClusterRows {
       case SECTIONS.configSchemas:
         taken.push(withoutHistoryId(row));
         return;
+      case SECTIONS.instances:
       case SECTIONS.leaseOwners:
       case SECTIONS.lockEntries:
       case SECTIONS.sessions:

@@ -77,6 +77,8 @@ export class StateBuilder {
         return this.#state.configHistory.restore(row);
       case SECTIONS.configSchemas:
         return this.#state.configSchemas.restore(row);
+      case SECTIONS.instances:
+        return this.#state.instances.restore(row, this.#state.leases);
       case SECTIONS.authMarks:
       case SECTIONS.credentials:
       case SECTIONS.roles:

@@ -38,6 +38,7 @@ type CapturedChanges = {
   readonly lockHistory: Iterable<StateRowChange>;
   readonly configHistory: Iterable<StateRowChange>;
   readonly configSchemas: readonly StateRowChange[];
+  readonly instances: Iterable<StateRowChange>;
   readonly auth: Iterable<StateRowChange>;
   readonly cluster: readonly StateRowChange[];
 };
@@ -59,6 +60,7 @@ export function takeStateChanges(state: ReplicatedState, position: AppliedPositi
     lockHistory: state.lockHistory.takeChanges(),
     configHistory: state.configHistory.takeChanges(),
     configSchemas: state.configSchemas.takeChanges(),
+    instances: state.instances.takeChanges(),
     auth: state.auth.takeChanges(),
     cluster: state.cluster.takeChanges(),
   };
@@ -93,6 +95,7 @@ function* rowsOf(changes: CapturedChanges, versions: TakenVersions): IterableIte
   yield* changes.lockHistory;
   yield* changes.configHistory;
   yield* changes.configSchemas;
+  yield* changes.instances;
   yield* changes.auth;
 }
 

@@ -7,7 +7,9 @@ import { CONFIG_PREFIX } from '../config/command-types.js';
 
 /** The size that the quota limits. It depends on replicated state alone, so every node decides the same. */
 export function dataBytes(state: ReplicatedState): number {
-  return state.keySpace.liveBytes + state.configHistory.byteCount + state.configSchemas.byteCount;
+  return (
+    state.keySpace.liveBytes + state.configHistory.byteCount + state.configSchemas.byteCount + state.instances.byteCount
+  );
 }
 
 /** While this holds, commands that grow the data are refused. The command that crosses the quota is still accepted. */

@@ -52,6 +52,16 @@ export function decodeCommandBatch(bytes: Uint8Array): CommandBatch {
   return credential === null ? batch : { origin: { ...batch.origin, credential }, commands: batch.commands };
 }
 
+/** Null for bytes that are no batch. */
+export function decodeOrNull(command: Uint8Array): CommandBatch | null {
+  try {
+    return decodeCommandBatch(command);
+  } catch (error) {
+    if (error instanceof MalformedCommandBatch) return null;
+    throw error;
+  }
+}
+
 function encodeBatch(sink: ByteSink, { origin, commands }: CommandBatch, behaviour: Behaviour): void {
   sink.byte(behaviour);
   if (origin.credential !== undefined) {

@@ -60,6 +60,7 @@ function* endLease(
   const attached = leases.end(leaseId);
   if (attached === null) return null;
   sessions.end(leaseId);
+  context.state.instances.end(leaseId);
   changeLease(context, { type: 'ended', leaseId, reason });
   const keys = yield* inKeyOrder(attached, context.pace);
   const deleted = reason === 'expired' ? yield* startLockDelays(context, keys) : keys;

@@ -20,6 +20,7 @@
  * | 16 setting version | modRevision (8), bytes of the key | see `config/setting-version.ts`; for the program only |
  * | 17 retention       | `config/<namespace>/`, or `*` | see `config/config-history.ts`; for the program only |
  * | 18 schema          | `0` (active) or `1` (candidate), then the prefix; nothing for the counter | see `config/config-schemas.ts`; for the program only |
+ * | 19 instance        | lease id (8) | see `instances/instance.ts`; for the program only |
  * | 24 to 29 access control | the name of a mark, credential, role, lease or audit entry | see `auth/auth-state.ts`; for the program only |
  *
  * Bytes that may be many (6, 7) begin with their length and are cut into parts of at most `MAX_PART_BYTES`.
@@ -58,6 +59,7 @@ export const SECTIONS = {
   settingVersions: 16,
   configRetentions: 17,
   configSchemas: 18,
+  instances: 19,
   authMarks: 24,
   credentials: 25,
   roles: 26,

@@ -1,0 +1,94 @@
+import type { LeaseId } from '../ids.js';
+import { ChangedRows } from '../rows/changed-rows.js';
+import { rowValue } from '../config/config-rows.js';
+import { checkRows } from '../rows/corrupt-state-rows.js';
+import { decodeLeaseKey, decodeWhole, leaseKey } from '../rows/section-rows.js';
+import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
+import type { Leases } from '../sessions/leases.js';
+import { INSTANCE, instanceBytes, type StoredInstance } from './instance.js';
+
+export type InstancesReader = {
+  /** Null if the lease has ended or its client has not registered. */
+  get(leaseId: LeaseId): StoredInstance | null;
+  /** The leases that have an instance, as a copy, in an order that may differ between nodes. */
+  leaseIds(): LeaseId[];
+};
+
+/** The instance of each session that has registered one. It ends with the lease. */
+export class Instances {
+  readonly #instances = new Map<LeaseId, StoredInstance>();
+  readonly #changed = new ChangedRows<LeaseId>();
+  #byteCount = 0;
+  /** What an unfinished entry has changed, as it was. */
+  #frozen: Map<LeaseId, StoredInstance | null> | null = null;
+
+  readonly reader: InstancesReader = {
+    get: (leaseId) => {
+      const before = this.#frozen?.get(leaseId);
+      return before === undefined ? this.get(leaseId) : before;
+    },
+    leaseIds: () => {
+      if (this.#frozen === null) return [...this.#instances.keys()];
+      const ids = new Set([...this.#instances.keys(), ...this.#frozen.keys()]);
+      return [...ids].filter((leaseId) => this.reader.get(leaseId) !== null);
+    },
+  };
+
+  /** `reader` shows no change until `thaw`. */
+  freeze(): void {
+    this.#frozen = new Map();
+  }
+
+  thaw(): void {
+    this.#frozen = null;
+  }
+
+  /** What counts against the quota. */
+  get byteCount(): number {
+    return this.#byteCount;
+  }
+
+  get(leaseId: LeaseId): StoredInstance | null {
+    return this.#instances.get(leaseId) ?? null;
+  }
+
+  set(leaseId: LeaseId, instance: StoredInstance): void {
+    if (this.#instances.has(leaseId)) this.#changed.changed(leaseId);
+    else this.#changed.created(leaseId);
+    this.#replace(leaseId, instance);
+  }
+
+  end(leaseId: LeaseId): void {
+    if (!this.#instances.has(leaseId)) return;
+    this.#changed.deleted(leaseId);
+    this.#replace(leaseId, null);
+  }
+
+  /** Captures the changed instances now, and encodes them when they are iterated. */
+  takeChanges(): Iterable<StateRowChange> {
+    const changes = this.#changed.take().map((leaseId) => ({ leaseId, instance: this.get(leaseId) }));
+    return {
+      *[Symbol.iterator]() {
+        for (const { leaseId, instance } of changes) {
+          const value = instance === null ? null : rowValue((sink) => INSTANCE.encode(sink, instance));
+          yield { key: leaseKey(SECTIONS.instances, leaseId), value };
+        }
+      },
+    };
+  }
+
+  /** @throws CorruptStateRows or MalformedCommandBatch */
+  restore({ key, value }: StateRow, leases: Leases): void {
+    const leaseId = decodeLeaseKey(key);
+    checkRows(leases.has(leaseId), `instance ${leaseId} has no lease`);
+    this.#replace(leaseId, decodeWhole(value, INSTANCE.decode));
+  }
+
+  #replace(leaseId: LeaseId, instance: StoredInstance | null): void {
+    const before = this.get(leaseId);
+    if (this.#frozen?.has(leaseId) === false) this.#frozen.set(leaseId, before);
+    this.#byteCount += instanceBytes(instance) - instanceBytes(before);
+    if (instance === null) this.#instances.delete(leaseId);
+    else this.#instances.set(leaseId, instance);
+  }
+}
