@@ -36,6 +36,11 @@ const TAGS = {
   },
   6: {
     instanceRegister: 53,
+    readerReport: 55,
+    rolloutStart: 56,
+    rolloutReport: 57,
+    rolloutAdvance: 58,
+    rolloutEnd: 59,
   },
 };
 

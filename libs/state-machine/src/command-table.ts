@@ -13,11 +13,13 @@ import { KV_COMMANDS } from './kv/commands.js';
 import { OPERATION_TAGS } from './kv/operation-codec.js';
 import { LEASE_COMMANDS } from './leases/commands.js';
 import { LOCK_COMMANDS } from './locks/commands.js';
+import { ROLLOUT_COMMANDS } from './rollouts/commands.js';
 
 export const COMMANDS: CommandTable<Command['type']> = {
   ...KV_COMMANDS,
   ...LEASE_COMMANDS,
   ...INSTANCE_COMMANDS,
+  ...ROLLOUT_COMMANDS,
   ...LOCK_COMMANDS,
   ...CONFIG_COMMANDS,
   ...AUTH_COMMANDS,
@@ -36,7 +38,9 @@ export const definitionOf = <Type extends Command['type']>(type: Type): CommandD
 export const needsOfCommand = (command: Command): readonly Need[] => definitionOf(command.type).needs(command);
 
 /** The cluster version from which a command may be proposed. */
-export const versionOfCommand = (command: Command): Behaviour => COMMANDS[command.type].since;
+export const versionOfCommand = (command: Command): Behaviour =>
+  COMMANDS[command.type === 'schemaChecked' && command.command.type === 'rolloutStart' ? 'rolloutStart' : command.type]
+    .since;
 
 export function encodeCommand(sink: ByteSink, command: Command): void {
   const { tag, encode } = definitionOf(command.type);

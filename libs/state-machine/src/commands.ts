@@ -4,6 +4,7 @@ import type { ConfigChangeCommand, ConfigCommand, SchemaVerdict } from './config
 import type { LockCommand } from './locks/command-types.js';
 import type { InstanceRegisterCommand } from './instances/instance.js';
 import type { AuthCommand } from './auth/command-types.js';
+import type { RolloutCommand, RolloutStartCommand } from './rollouts/command-types.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
 export type QueueSpace = 'locks' | 'elections';
@@ -58,7 +59,13 @@ export type TransactionOperation = {
 /** What may stand inside a transaction. */
 export type Operation = PutOperation | DeleteOperation | RangeOperation | TransactionOperation;
 
-export type ValueCommand = PutOperation | TransactionOperation | ConfigChangeCommand;
+/** Commands that list settings to write, now or at the end of a roll-out. */
+export type ChangeCommand = ConfigChangeCommand | RolloutStartCommand;
+
+export const isChangeCommand = (command: Command | Operation | undefined): command is ChangeCommand =>
+  command?.type === 'configChange' || command?.type === 'rolloutStart';
+
+export type ValueCommand = PutOperation | TransactionOperation | ChangeCommand;
 
 /** A write with the result of validating it. Refused as SCHEMA_CHANGED if the schemas are no longer those it was checked against. */
 type SchemaCheckedCommand = {
@@ -78,6 +85,7 @@ export type Command =
   | LockCommand
   | AuthCommand
   | InstanceRegisterCommand
+  | RolloutCommand
   /** Refused as LEASE_EXISTS when the id is or was taken: whoever repeats its own grant sees that it worked, if it lives still. */
   | { readonly type: 'leaseGrant'; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly type: 'leaseRevoke'; readonly leaseId: LeaseId }

@@ -40,6 +40,17 @@ export type RefusalCode =
   | 'SCHEMA_CHANGED'
   /** The node computed the command from a state that has changed since. */
   | 'BASIS_CHANGED'
+  | 'READERS_FULL'
+  /** These four refuse the start of a roll-out. `revisionDetail` is the id of the one that runs. */
+  | 'ROLLOUT_RUNNING'
+  | 'ROLLOUTS_FULL'
+  | 'NO_INSTANCES'
+  | 'NO_LABELLED_INSTANCES'
+  /** These four refuse an operator's promotion or abort. */
+  | 'ROLLOUT_NOT_FOUND'
+  | 'ROLLOUT_UNCHECKED'
+  | 'ROLLOUT_PROMOTED'
+  | 'ROLLOUT_ABORTED'
   | 'UNAUTHENTICATED'
   | 'PERMISSION_DENIED'
   /** These four refuse a change of roles or credentials. */
@@ -122,4 +133,6 @@ export type Outcome =
   | { readonly type: 'clusterUpdated'; readonly revision: Revision }
   /** `count`: of the settings, versions or schemas that a configuration command changed. */
   | { readonly type: 'configChanged'; readonly revision: Revision; readonly count: number }
+  /** `id` is 0 if the command concerned no roll-out. */
+  | { readonly type: 'rolloutChanged'; readonly revision: Revision; readonly id: number }
   | Refusal;

@@ -11,6 +11,8 @@ import type { LockTerms } from './locks/command-types.js';
 import type { LockHistoryReader } from './locks/lock-history.js';
 import type { InstancesReader } from './instances/instances.js';
 import type { AuthReader } from './auth/auth-state.js';
+import type { ReadersReader } from './rollouts/readers.js';
+import type { RolloutsReader } from './rollouts/rollouts.js';
 
 /** Everything one log entry did. */
 export type ApplyResult = {
@@ -98,6 +100,8 @@ export interface StateReader {
   readonly configHistory: ConfigHistoryReader;
   readonly configSchemas: ConfigSchemasReader;
   readonly instances: InstancesReader;
+  readonly readers: ReadersReader;
+  readonly rollouts: RolloutsReader;
   readonly auth: AuthReader;
   readonly lockHistory: LockHistoryReader;
   get(key: Key): KeyRecord | null;

@@ -277,6 +277,14 @@ export class StateMachine implements StateReader {
     return this.#unfinished?.configSchemas ?? this.#state.configSchemas;
   }
 
+  get readers(): StateReader['readers'] {
+    return this.#state.readers;
+  }
+
+  get rollouts(): StateReader['rollouts'] {
+    return this.#state.rollouts.reader;
+  }
+
   get instances(): StateReader['instances'] {
     return this.#state.instances.reader;
   }

@@ -19,6 +19,8 @@ import type { KeyRecord } from '../mvcc/key-record.js';
 import { CLUSTER_IDENTITY } from '../auth/command-types.js';
 import { AuthState, type Actor } from '../auth/auth-state.js';
 import { stepsOf, Unfinished, UNPACED, type Pace, type Steps, type Work } from './steps.js';
+import { Readers } from '../rollouts/readers.js';
+import { Rollouts } from '../rollouts/rollouts.js';
 
 /** Everything that is replicated, by section. */
 export type ReplicatedState = {
@@ -28,6 +30,8 @@ export type ReplicatedState = {
   readonly lockHistory: LockHistory;
   readonly sessions: Sessions;
   readonly instances: Instances;
+  readonly readers: Readers;
+  readonly rollouts: Rollouts;
   readonly idempotencyKeys: IdempotencyKeys;
   readonly cluster: ClusterSettings;
   readonly configHistory: ConfigHistory;
@@ -44,6 +48,8 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
   lockHistory: new LockHistory(),
   sessions: new Sessions(),
   instances: new Instances(),
+  readers: new Readers(),
+  rollouts: new Rollouts(),
   idempotencyKeys: new IdempotencyKeys(),
   cluster: new ClusterSettings(),
   configHistory: new ConfigHistory(),

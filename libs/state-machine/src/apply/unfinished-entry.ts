@@ -9,6 +9,7 @@ import type { Steps } from './steps.js';
 const selfHiding = (state: ReplicatedState): readonly { freeze(): void; thaw(): void }[] => [
   state.leases,
   state.instances,
+  state.rollouts,
   state.lockHistory,
   state.configHistory,
   state.auth,

@@ -102,6 +102,10 @@ export class NewClusterRows {
         taken.push(withoutHistoryId(row));
         return;
       case SECTIONS.instances:
+      case SECTIONS.readers:
+      case SECTIONS.rollouts:
+      case SECTIONS.rolloutWrites:
+      case SECTIONS.rolloutParticipants:
       case SECTIONS.leaseOwners:
       case SECTIONS.lockEntries:
       case SECTIONS.sessions:

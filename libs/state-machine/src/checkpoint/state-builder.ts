@@ -77,6 +77,12 @@ export class StateBuilder {
         return this.#state.configHistory.restore(row);
       case SECTIONS.configSchemas:
         return this.#state.configSchemas.restore(row);
+      case SECTIONS.readers:
+        return this.#state.readers.restore(row);
+      case SECTIONS.rollouts:
+      case SECTIONS.rolloutWrites:
+      case SECTIONS.rolloutParticipants:
+        return this.#state.rollouts.restore(row);
       case SECTIONS.instances:
         return this.#state.instances.restore(row, this.#state.leases);
       case SECTIONS.authMarks:

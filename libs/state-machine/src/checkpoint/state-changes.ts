@@ -39,6 +39,7 @@ type CapturedChanges = {
   readonly configHistory: Iterable<StateRowChange>;
   readonly configSchemas: readonly StateRowChange[];
   readonly instances: Iterable<StateRowChange>;
+  readonly rollouts: readonly (() => StateRowChange)[];
   readonly auth: Iterable<StateRowChange>;
   readonly cluster: readonly StateRowChange[];
 };
@@ -61,6 +62,7 @@ export function takeStateChanges(state: ReplicatedState, position: AppliedPositi
     configHistory: state.configHistory.takeChanges(),
     configSchemas: state.configSchemas.takeChanges(),
     instances: state.instances.takeChanges(),
+    rollouts: state.readers.takeChanges().concat(state.rollouts.takeChanges()),
     auth: state.auth.takeChanges(),
     cluster: state.cluster.takeChanges(),
   };
@@ -96,6 +98,7 @@ function* rowsOf(changes: CapturedChanges, versions: TakenVersions): IterableIte
   yield* changes.configHistory;
   yield* changes.configSchemas;
   yield* changes.instances;
+  for (const encode of changes.rollouts) yield encode();
   yield* changes.auth;
 }
 

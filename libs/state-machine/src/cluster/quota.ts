@@ -8,7 +8,12 @@ import { CONFIG_PREFIX } from '../config/command-types.js';
 /** The size that the quota limits. It depends on replicated state alone, so every node decides the same. */
 export function dataBytes(state: ReplicatedState): number {
   return (
-    state.keySpace.liveBytes + state.configHistory.byteCount + state.configSchemas.byteCount + state.instances.byteCount
+    state.keySpace.liveBytes +
+    state.configHistory.byteCount +
+    state.configSchemas.byteCount +
+    state.instances.byteCount +
+    state.readers.byteCount +
+    state.rollouts.byteCount
   );
 }
 

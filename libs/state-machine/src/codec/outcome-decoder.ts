@@ -72,6 +72,8 @@ function decodeOther(source: ByteSource, type: OtherType, at: Revision): Outcome
       return { type, revision: at };
     case 'configChanged':
       return { type, revision: at, count: source.varint() };
+    case 'rolloutChanged':
+      return { type, revision: at, id: source.varint() };
     case 'compacted':
       return { type, revision: at, compactRevision: revision(source.varint()) };
     default:

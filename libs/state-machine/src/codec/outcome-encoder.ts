@@ -60,6 +60,8 @@ export function encodeOutcome(sink: ByteSink, outcome: Outcome | OperationOutcom
       return;
     case 'configChanged':
       return sink.varint(outcome.count);
+    case 'rolloutChanged':
+      return sink.varint(outcome.id);
     case 'compacted':
       return sink.varint(outcome.compactRevision);
     default:

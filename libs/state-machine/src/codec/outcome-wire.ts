@@ -19,6 +19,7 @@ export const OUTCOME_TYPES = {
   clusterUpdated: 24,
   deadlock: 32,
   configChanged: 48,
+  rolloutChanged: 49,
 } as const satisfies Record<(Outcome | OperationOutcome)['type'], number>;
 
 export const REFUSAL_CODES = {
@@ -45,6 +46,15 @@ export const REFUSAL_CODES = {
   SCHEMA_VIOLATION: 48,
   SCHEMA_CHANGED: 49,
   BASIS_CHANGED: 50,
+  READERS_FULL: 51,
+  ROLLOUT_RUNNING: 52,
+  ROLLOUTS_FULL: 53,
+  NO_INSTANCES: 54,
+  NO_LABELLED_INSTANCES: 55,
+  ROLLOUT_NOT_FOUND: 56,
+  ROLLOUT_UNCHECKED: 57,
+  ROLLOUT_PROMOTED: 58,
+  ROLLOUT_ABORTED: 59,
   UNAUTHENTICATED: 64,
   PERMISSION_DENIED: 65,
   AUTH_NOT_FOUND: 66,

@@ -29,6 +29,8 @@ export type ConfigChangeCommand = ChangeNote & {
   readonly requestHash: string;
 };
 
+export type SettingsChange = Omit<ConfigChangeCommand, 'type'>;
+
 /** `breaksCandidate`: valid under the active schemas, but not under one that is about to become active. */
 export const SCHEMA_VERDICTS = ['valid', 'breaksCandidate', 'invalid'] as const;
 export type SchemaVerdict = (typeof SCHEMA_VERDICTS)[number];

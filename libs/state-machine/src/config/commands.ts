@@ -1,29 +1,19 @@
 import { Unfinished } from '../apply/steps.js';
 import { SETTING_KEY } from '../auth/audit-trail.js';
 import type { AuditNote } from '../auth/command-types.js';
-import { queueNeed, readNeed, writeNeed, type Need } from '../auth/needs.js';
+import { readNeed, writeNeed } from '../auth/needs.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
-import type { ByteSink } from '../codec/byte-sink.js';
 import { MalformedCommandBatch, type ByteSource } from '../codec/byte-source.js';
-import { decodeChoice, decodeFlag, decodeList, encodePresence, NAME_LENGTH, TEXT_LENGTH } from '../codec/fields.js';
+import { decodeChoice, NAME_LENGTH, TEXT_LENGTH } from '../codec/fields.js';
 import type { CommandDefinition, CommandTable } from '../command-definition.js';
 import type { ValueCommand } from '../commands.js';
-import { revision } from '../ids.js';
 import { KV_COMMANDS } from '../kv/commands.js';
 import { prefixRange } from '../mvcc/key-range.js';
-import {
-  SCHEMA_STEPS,
-  SCHEMA_VERDICTS,
-  type ConfigChangeCommand,
-  type ConfigCommand,
-  type ConfigSchemaCommand,
-  type SettingWrite,
-} from './command-types.js';
-import { executeConfigChange, executeHistoryCut } from './config-change.js';
+import { SCHEMA_STEPS, SCHEMA_VERDICTS, type ConfigCommand, type ConfigSchemaCommand } from './command-types.js';
+import { ROLLOUT_COMMANDS } from '../rollouts/commands.js';
+import { decodeChange, encodeChange } from './change-codec.js';
+import { executeConfigChange, executeHistoryCut, needsOfChange } from './config-change.js';
 import { executeConfigSchema } from './schema-guard.js';
-
-/** The positions stand in logs: never reordered. */
-const WRITE_KINDS = ['delete', 'set', 'replaceSecret'] as const;
 
 export const CONFIG_COMMANDS: CommandTable<ConfigCommand['type'] | 'schemaChecked'> = {
   configChange: {
@@ -115,6 +105,7 @@ const VALUE_COMMANDS: CommandTable<ValueCommand['type']> = {
   put: KV_COMMANDS.put,
   transaction: KV_COMMANDS.transaction,
   configChange: CONFIG_COMMANDS.configChange,
+  rolloutStart: ROLLOUT_COMMANDS.rolloutStart,
 };
 
 const wrapped = <Type extends ValueCommand['type']>(type: Type): CommandDefinition<Type> => VALUE_COMMANDS[type];
@@ -132,57 +123,4 @@ function schemaNote({ step, prefix }: ConfigSchemaCommand): AuditNote | null {
   if (step === 'announce' || step === 'withdraw') return null;
   const [, target = '', within = ''] = SETTING_KEY.exec(prefix) ?? [];
   return { action: 'config.schema', target, detail: `${step === 'remove' ? 'remove' : 'set'} ${within}*` };
-}
-
-function needsOfChange({ prefix, writes, lock, requestHash }: ConfigChangeCommand): readonly Need[] {
-  const range = prefixRange(prefix);
-  const needs = [writeNeed(range)];
-  if (requestHash !== '' || writes.some(({ expectedModRevision }) => expectedModRevision !== null))
-    needs.push(readNeed(range));
-  if (lock !== null) needs.push(queueNeed('read', 'locks', lock.name));
-  return needs;
-}
-
-function encodeChange(sink: ByteSink, command: ConfigChangeCommand): void {
-  const { prefix, author, comment, requestHash, lock, basis, writes } = command;
-  sink.varint(writes.length);
-  for (const { name, value, expectedModRevision, replacesSecret } of writes) {
-    sink.text(name);
-    sink.byte(WRITE_KINDS.indexOf(value === null ? 'delete' : replacesSecret === true ? 'replaceSecret' : 'set'));
-    if (value !== null) sink.bytes(value);
-    if (encodePresence(sink, expectedModRevision)) sink.varint(expectedModRevision);
-  }
-  for (const text of [prefix, author, comment, requestHash]) sink.text(text);
-  if (encodePresence(sink, lock)) {
-    sink.text(lock.name);
-    sink.varint(lock.fencingToken);
-  }
-  if (encodePresence(sink, basis)) {
-    sink.varint(basis.revision);
-    sink.varint(basis.count);
-  }
-}
-
-function decodeWrite(source: ByteSource): SettingWrite {
-  const name = source.text(NAME_LENGTH);
-  const kind = decodeChoice(source, WRITE_KINDS);
-  return {
-    name,
-    value: kind === 'delete' ? null : source.bytes(),
-    ...(kind === 'replaceSecret' ? { replacesSecret: true } : {}),
-    expectedModRevision: decodeFlag(source) ? revision(source.varint()) : null,
-  };
-}
-
-function decodeChange(source: ByteSource): ConfigChangeCommand {
-  return {
-    type: 'configChange',
-    writes: decodeList(source, decodeWrite),
-    prefix: source.text(NAME_LENGTH),
-    author: source.text(TEXT_LENGTH),
-    comment: source.text(TEXT_LENGTH),
-    requestHash: source.text(NAME_LENGTH),
-    lock: decodeFlag(source) ? { name: source.text(NAME_LENGTH), fencingToken: source.varint() } : null,
-    basis: decodeFlag(source) ? { revision: source.varint(), count: source.varint() } : null,
-  };
 }

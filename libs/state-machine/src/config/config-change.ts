@@ -1,12 +1,20 @@
 import { commitRevision, type ApplyContext, type ReplicatedState } from '../apply/apply-context.js';
 import { stepsOf, type Steps } from '../apply/steps.js';
+import { queueNeed, readNeed, writeNeed, type Need } from '../auth/needs.js';
 import { isOverQuota } from '../cluster/quota.js';
 import { key, revision } from '../ids.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import type { Outcome, Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
-import { CONFIG_PREFIX, type ConfigChangeCommand, type ConfigCommand } from './command-types.js';
+import {
+  CONFIG_PREFIX,
+  type ChangeNote,
+  type ConfigChangeCommand,
+  type ConfigCommand,
+  type SettingsChange,
+  type SettingWrite,
+} from './command-types.js';
 import { isDelayed } from '../locks/queue.js';
 
 export const configChanged = ({ keySpace }: ReplicatedState, count: number): Outcome => ({
@@ -15,10 +23,27 @@ export const configChanged = ({ keySpace }: ReplicatedState, count: number): Out
   count,
 });
 
+export function needsOfChange({ prefix, writes, lock, requestHash }: SettingsChange): readonly Need[] {
+  const range = prefixRange(prefix);
+  const needs = [writeNeed(range)];
+  if (requestHash !== '' || writes.some(({ expectedModRevision }) => expectedModRevision !== null))
+    needs.push(readNeed(range));
+  if (lock !== null) needs.push(queueNeed('read', 'locks', lock.name));
+  return needs;
+}
+
 export function* executeConfigChange(context: ApplyContext, command: ConfigChangeCommand): Steps<Outcome> {
+  return refuseChange(context.state, command) ?? (yield* writeSettings(context, command));
+}
+
+type Writes = ChangeNote & {
+  readonly prefix: string;
+  readonly writes: readonly Pick<SettingWrite, 'name' | 'value'>[];
+};
+
+/** Commits the writes under one revision, without any check. */
+export function* writeSettings(context: ApplyContext, command: Writes): Steps<Outcome> {
   const { state, proposedAtMs, pace } = context;
-  const refused = refuseChange(state, command);
-  if (refused !== null) return refused;
   if (pace.isDue(command.writes.length)) yield;
   let count = command.writes.length;
   for (const { name, value } of command.writes) {
@@ -56,7 +81,7 @@ export function* executeHistoryCut(
   return configChanged(state, count);
 }
 
-function refuseChange(state: ReplicatedState, { prefix, writes, lock, basis }: ConfigChangeCommand): Refusal | null {
+export function refuseChange(state: ReplicatedState, { prefix, writes, lock, basis }: SettingsChange): Refusal | null {
   if (!prefix.startsWith(CONFIG_PREFIX)) return refusal('MALFORMED');
   const written = new Set(writes.map(({ name }) => prefix + name));
   if (written.size < writes.length) return refusal('DUPLICATE_KEY');
@@ -76,7 +101,7 @@ function refuseChange(state: ReplicatedState, { prefix, writes, lock, basis }: C
   return isOverQuota(state) && writes.some(({ value }) => value !== null) ? refusal('QUOTA_EXCEEDED') : null;
 }
 
-function isHeld(
+export function isHeld(
   { queues }: ReplicatedState,
   { name, fencingToken }: NonNullable<ConfigChangeCommand['lock']>,
 ): boolean {

@@ -1,4 +1,4 @@
-import type { Command } from '../commands.js';
+import { isChangeCommand, type Command } from '../commands.js';
 import type { Outcome } from '../outcomes.js';
 
 /** The node prepares such a command again and proposes it under the same identity, so the refusal must not be remembered. */
@@ -9,6 +9,6 @@ export const isProvisional = (outcome: Outcome): boolean =>
 export function asRequested(command: Command): Command {
   if (command.type === 'schemaChecked') return asRequested(command.command);
   if (command.type === 'configSchema') return { ...command, candidateRevision: 0 };
-  if (command.type === 'configChange' && command.requestHash !== '') return { ...command, writes: [], basis: null };
+  if (isChangeCommand(command) && command.requestHash !== '') return { ...command, writes: [], basis: null };
   return command;
 }

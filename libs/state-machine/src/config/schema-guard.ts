@@ -19,6 +19,7 @@ export function settingValuesOf(command: Command | Operation): readonly SettingV
     case 'transaction':
       return [...command.success, ...command.failure].flatMap(settingValuesOf);
     case 'configChange':
+    case 'rolloutStart':
       return command.writes.flatMap(({ name, value }) => (value === null ? [] : { key: command.prefix + name, value }));
     default:
       return NO_VALUES;
@@ -26,20 +27,28 @@ export function settingValuesOf(command: Command | Operation): readonly SettingV
 }
 
 /** Refuses a write that was not found valid under the present schemas, and withdraws the candidates that it may break. */
-export function enforceSchemas({ configSchemas: schemas, hash }: ReplicatedState, command: Command): Refusal | null {
+export function enforceSchemas(state: ReplicatedState, command: Command): Refusal | null {
+  const { configSchemas: schemas } = state;
   if (command.type !== 'schemaChecked') {
     const isCovered = schemas.size > 0 && settingValuesOf(command).some(({ key }) => schemas.covering(key).length > 0);
     return isCovered ? refusal('SCHEMA_CHANGED') : null;
   }
   if (command.schemaRevision !== schemas.revision) return refusal('SCHEMA_CHANGED');
   if (command.verdict === 'invalid') return refusal('SCHEMA_VIOLATION');
-  if (command.verdict === 'breaksCandidate') {
-    for (const { key } of settingValuesOf(command.command)) {
-      for (const schema of schemas.covering(key)) if (schema.isCandidate) schemas.delete(schema);
-    }
-    hash.mixNumber(schemas.revision);
-  }
+  if (command.verdict === 'breaksCandidate')
+    withdrawCandidateSchemas(
+      state,
+      settingValuesOf(command.command).map(({ key }) => key),
+    );
   return null;
+}
+
+export function withdrawCandidateSchemas(
+  { configSchemas: schemas, hash }: ReplicatedState,
+  keys: readonly string[],
+): void {
+  for (const key of keys) for (const schema of schemas.covering(key)) if (schema.isCandidate) schemas.delete(schema);
+  hash.mixNumber(schemas.revision);
 }
 
 export function executeConfigSchema({ state }: ApplyContext, command: ConfigSchemaCommand): Outcome {

@@ -1,4 +1,4 @@
-import type { Command, Operation } from '../commands.js';
+import { isChangeCommand, type Command, type Operation } from '../commands.js';
 import { key, type Key } from '../ids.js';
 import { MAX_KEY_BYTES } from '../limits.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
@@ -26,10 +26,9 @@ export function overwrittenSecret(
   command: Command | Operation,
 ): KeyRecord | null {
   if (command.type === 'schemaChecked') return overwrittenSecret(records, command.command);
-  const unintended =
-    command.type === 'configChange'
-      ? { ...command, writes: command.writes.filter((write) => write.replacesSecret !== true) }
-      : command;
+  const unintended = isChangeCommand(command)
+    ? { ...command, writes: command.writes.filter((write) => write.replacesSecret !== true) }
+    : command;
   for (const write of settingValuesOf(unintended)) {
     const held = write.key.length > MAX_KEY_BYTES ? null : records.get(key(write.key));
     if (held !== null && isSecretValue(held.value) && !isSecretValue(write.value)) return held;

@@ -14,8 +14,13 @@ import {
 
 const workOfEnd = (
   { leaseId }: CommandOf<'leaseRevoke' | 'leaseExpire'>,
-  { leases, sessions }: ReplicatedState,
-): number => 1 + leases.keyCount(leaseId) + sessions.outcomeCount(leaseId);
+  { leases, sessions, readers, rollouts }: ReplicatedState,
+): number => {
+  const readerCount = readers.countOf(leaseId);
+  // A canary that leaves is replaced from among all participants.
+  const fleetWork = readerCount === 0 ? 0 : readerCount + rollouts.partCount;
+  return 1 + leases.keyCount(leaseId) + sessions.outcomeCount(leaseId) + fleetWork;
+};
 
 export const LEASE_COMMANDS: CommandTable<
   'leaseGrant' | 'leaseRevoke' | 'leaseExpire' | 'leaseCheckpoint' | 'leaseRenew'

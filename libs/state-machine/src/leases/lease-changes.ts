@@ -7,6 +7,7 @@ import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { startLockDelays } from '../locks/lock-delay.js';
 import { stepsOf, type Pace, type Steps } from '../apply/steps.js';
+import { endReaders } from '../rollouts/interruptions.js';
 
 export function executeLeaseGrant(context: ApplyContext, { leaseId, ttlMs }: CommandOf<'leaseGrant'>): Outcome {
   const { leases, keySpace } = context.state;
@@ -60,6 +61,7 @@ function* endLease(
   const attached = leases.end(leaseId);
   if (attached === null) return null;
   sessions.end(leaseId);
+  endReaders(context, leaseId, reason);
   context.state.instances.end(leaseId);
   changeLease(context, { type: 'ended', leaseId, reason });
   const keys = yield* inKeyOrder(attached, context.pace);

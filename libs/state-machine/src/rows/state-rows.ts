@@ -21,6 +21,8 @@
  * | 17 retention       | `config/<namespace>/`, or `*` | see `config/config-history.ts`; for the program only |
  * | 18 schema          | `0` (active) or `1` (candidate), then the prefix; nothing for the counter | see `config/config-schemas.ts`; for the program only |
  * | 19 instance        | lease id (8) | see `instances/instance.ts`; for the program only |
+ * | 20 reader          | lease id and number, as text | see `rollouts/readers.ts`; for the program only |
+ * | 21 to 23 roll-out  | its id, then the number of a write or the lease id of a participant, as text | see `rollouts/rollout-rows.ts`; for the program only |
  * | 24 to 29 access control | the name of a mark, credential, role, lease or audit entry | see `auth/auth-state.ts`; for the program only |
  *
  * Bytes that may be many (6, 7) begin with their length and are cut into parts of at most `MAX_PART_BYTES`.
@@ -60,6 +62,10 @@ export const SECTIONS = {
   configRetentions: 17,
   configSchemas: 18,
   instances: 19,
+  readers: 20,
+  rollouts: 21,
+  rolloutWrites: 22,
+  rolloutParticipants: 23,
   authMarks: 24,
   credentials: 25,
   roles: 26,
