@@ -11,7 +11,7 @@ export type ErrorCode =
   | 'UNAUTHENTICATED'
   /** The credentials are valid, but their roles do not allow the request. */
   | 'PERMISSION_DENIED'
-  /** A change of roles or tokens contradicts the present ones. */
+  /** A change of roles or tokens contradicts the present ones, or a roll-out is not in a phase that allows the request. */
   | 'CONFLICT'
   | 'PROTOCOL_VERSION'
   | 'NOT_FOUND'
@@ -42,6 +42,8 @@ export type ErrorCode =
   | 'QUOTA_EXCEEDED'
   /** The feature needs a newer cluster version; `details.laggingMembers` names the members that hold it back. */
   | 'UPGRADE_REQUIRED'
+  /** No running instance reads the settings that a check or roll-out would change. */
+  | 'NO_INSTANCES'
   | 'CANCELLED'
   /** Nothing was done: no leader, stopping. */
   | 'UNAVAILABLE'
@@ -79,6 +81,7 @@ export const ERROR_TRAITS: Readonly<Record<ErrorCode, ErrorTraits>> = {
   TOO_MANY: { httpStatus: 429, retry: 'safe' },
   QUOTA_EXCEEDED: { httpStatus: 507, retry: 'never' },
   UPGRADE_REQUIRED: { httpStatus: 409, retry: 'never' },
+  NO_INSTANCES: { httpStatus: 409, retry: 'never' },
   CANCELLED: { httpStatus: 499, retry: 'safe' },
   UNAVAILABLE: { httpStatus: 503, retry: 'safe' },
   OVERLOADED: { httpStatus: 503, retry: 'safe' },

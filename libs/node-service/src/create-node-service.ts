@@ -39,6 +39,7 @@ import type { AccessControl } from './auth/access-control.js';
 import { attachAccess } from './auth/attach-access.js';
 import { AuthAdministration } from './auth/auth-administration.js';
 import { ANONYMOUS, type Principal } from './auth/principal.js';
+import { attachRollouts } from './rollouts/attach-rollouts.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -111,6 +112,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const acquisitions = attachLocks(core, leases);
   attachCompactor(core);
   attachLessor(core);
+  const rollouts = attachRollouts(core);
   const watchHub = attachWatchHub(core, past);
 
   const { identityLimits = DEFAULT_IDENTITY_LIMITS } = options;
@@ -123,12 +125,13 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     past,
     ...configParts(core, past, parts),
     locks: acquisitions.view,
-    requireUpgrade: (feature) => node.clusterVersion.require(feature, BEHAVIOURS.clusterVersion),
+    requireUpgrade: (feature, version = BEHAVIOURS.clusterVersion) => node.clusterVersion.require(feature, version),
     leases,
     acquisitions,
     clock,
     random,
     status: () => status.status(),
+    askLeader: (desk, question) => node.askLeader(desk, question),
   });
   return {
     node,
@@ -148,7 +151,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     stop,
     connect: (link, principal, slot) =>
       new ClientConnection(
-        { access, executor, watches, evictions, limits: options, pacer: pacerOf(clock) },
+        { access, executor, watches, evictions, rollouts, limits: options, pacer: pacerOf(clock) },
         link,
         principal,
         slot,

@@ -29,6 +29,8 @@ import {
 } from '../validation/field-checks.js';
 import { refuse } from '../validation/invalid-request.js';
 import { optional, read, sessionWrite, type FieldCheck, type NoFields } from './operation.js';
+import type { RolloutPlan } from '../rollout.js';
+import { checkPlan } from '../validation/check-rollout.js';
 
 export type ConfigFormat = 'json' | 'yaml' | 'env' | 'properties' | 'toml';
 export const CONFIG_FORMATS: readonly ConfigFormat[] = ['json', 'yaml', 'env', 'properties', 'toml'];
@@ -55,7 +57,12 @@ export type WireDifference = {
   readonly before: Uint8Array | null;
   readonly after: Uint8Array | null;
 };
-export type ConfigDiffResult = { readonly revision: number; readonly changes: readonly WireDifference[] };
+export type ConfigDiffResult = {
+  readonly revision: number;
+  readonly changes: readonly WireDifference[];
+  /** Of the roll-out that was started for the changes. Absent if there is nothing to change. */
+  readonly rolloutId?: number;
+};
 
 /** An entry of `details.violations` of a SCHEMA_VIOLATION. */
 export type SchemaViolation = {
@@ -97,6 +104,8 @@ type RollbackRequest = InNamespace &
     /** Refuses with KEY_NOT_FOUND instead of deleting `key`. Latchkey 0.2 lacks this field and `precondition`. */
     readonly mustExist?: boolean;
     readonly precondition?: Precondition;
+    /** Starts a roll-out instead of writing. Needs cluster version 6. */
+    readonly rollout?: RolloutPlan;
   };
 
 type ImportRequest = InNamespace &
@@ -110,6 +119,8 @@ type ImportRequest = InNamespace &
     /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
     readonly secret?: boolean;
     readonly dryRun?: boolean;
+    /** Starts a roll-out instead of writing. Needs cluster version 6. */
+    readonly rollout?: RolloutPlan;
   };
 
 const flag = optional(checkBoolean);
@@ -161,6 +172,7 @@ export const CONFIG_OPERATIONS = {
     dryRun: flag,
     mustExist: ofKeyRollback(checkBoolean),
     precondition: ofKeyRollback(checkPrecondition),
+    rollout: optional(checkPlan),
   }),
   configImport: sessionWrite<ImportRequest, ConfigDiffResult & { readonly warnings: readonly string[] }>({
     namespace: checkNamespace,
@@ -172,6 +184,7 @@ export const CONFIG_OPERATIONS = {
     prune: flag,
     secret: flag,
     dryRun: flag,
+    rollout: optional(checkPlan),
   }),
   configExport: read<
     InNamespace & { readonly format: ConfigFormat; readonly reveal?: boolean },

@@ -3,17 +3,20 @@ import { CONFIG_OPERATIONS } from './config.js';
 import { KV_OPERATIONS } from './kv.js';
 import { LEASE_OPERATIONS } from './leases.js';
 import { LOCK_OPERATIONS } from './locks.js';
+import { ROLLOUT_OPERATIONS } from './rollouts.js';
 
 /** Every operation of the client wire. CONTRIBUTING.md has the steps for adding one. */
 export const OPERATIONS: typeof KV_OPERATIONS &
   typeof LEASE_OPERATIONS &
   typeof LOCK_OPERATIONS &
   typeof CONFIG_OPERATIONS &
+  typeof ROLLOUT_OPERATIONS &
   typeof CLUSTER_OPERATIONS = {
   ...KV_OPERATIONS,
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,
   ...CONFIG_OPERATIONS,
+  ...ROLLOUT_OPERATIONS,
   ...CLUSTER_OPERATIONS,
 };
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '@latchkey/raft';
 
 /** What only the leader can answer, by subject. The number goes before every question between the nodes. */
-const DESKS = { leases: 1, administration: 2, activity: 5 } as const;
+const DESKS = { leases: 1, administration: 2, activity: 5, rollouts: 6 } as const;
 
 export type DeskName = keyof typeof DESKS;
 

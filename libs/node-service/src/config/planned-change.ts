@@ -5,6 +5,7 @@ import { WireError } from '../wire/wire-error.js';
 import { changeCommandOf } from './config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from './config-parts.js';
 import { differences, snapshotAt, type Scope, type Snapshot } from './snapshots.js';
+import { rolloutCommandOf, startRollout } from '../rollouts/start-rollout.js';
 
 const SHOWN_KEY_CHARACTERS = 80;
 
@@ -34,11 +35,12 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
       return { revision, changes };
     }
     const count = current.size - changes.filter(({ before }) => before !== null).length;
-    const outcome = await commit(
-      parts,
-      { ...command, basis: isExact ? { revision, count } : null, requestHash: hashOf(parts, plan) },
-      origin,
-    );
+    const planned = { ...command, basis: isExact ? { revision, count } : null, requestHash: hashOf(parts, plan) };
+    if (request.rollout !== undefined) {
+      const started = await startRollout(parts, rolloutCommandOf(planned, request.rollout), origin);
+      return started === null ? null : { ...started, changes };
+    }
+    const outcome = await commit(parts, planned, origin);
     if (outcome === null) return null;
     if (outcome.count === 0) return { revision: outcome.revision, changes: [] };
     if (outcome.revision > revision) return { revision: outcome.revision, changes };

@@ -23,6 +23,7 @@ import type { ConfigParts } from './config-parts.js';
 import { isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
+import { rolloutCommandOf, startRollout } from '../rollouts/start-rollout.js';
 
 /**
  * Writes what one setting was at a revision as a new version, or deletes it if it did not exist then. Unlike the rollback of a
@@ -35,7 +36,7 @@ export async function rollBackKey(
   origin: CommandOrigin,
 ): Promise<ConfigDiffResult> {
   const { reader, past, checker } = parts;
-  const { toRevision: targetRevision, mustExist = false, dryRun, ...fields } = request;
+  const { toRevision: targetRevision, mustExist = false, dryRun, rollout, ...fields } = request;
   const key = toKey(settingKey(request.namespace, request.key));
   const valueAt = async (revision: number): Promise<Snapshot> => {
     const record = recordAt(reader, key, revision, mustExist);
@@ -48,13 +49,26 @@ export async function rollBackKey(
   const value = target.get(request.key) ?? null;
   if (value === null && mustExist)
     throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${targetRevision}`);
-  const write = { ...fields, value, ...(needsChange(reader, key, origin) ? { secret: false } : {}) };
+  const write = {
+    ...fields,
+    value,
+    ...(rollout !== undefined || needsChange(reader, key, origin) ? { secret: false } : {}),
+  };
   const checked = parseRequest({ ...write, op: 'configSet' }, parts.limits);
   if (checked instanceof InvalidRequest) throw new WireError(checked.body);
   if (dryRun === true) {
     const [check] = await checker.check([settingValuesOf(settingCommandOf(write))]);
     if (check?.verdict === 'invalid') throw new WireError(check.error());
     return { revision, changes: differences(current, target) };
+  }
+  if (rollout !== undefined) {
+    const command = settingCommandOf(write);
+    // `secret` makes it a change.
+    if (command.type !== 'configChange') throw wireError('INTERNAL', 'the rollback is not a change of settings');
+    const changes = differences(current, target);
+    const writes = changes.length === 0 ? [] : command.writes;
+    const started = await startRollout(parts, rolloutCommandOf({ ...command, writes }, rollout), origin);
+    return { revision, ...started, changes };
   }
   const written = await commitWrite(parts, write, origin);
   if (written.deleted === 0) return { revision: written.revision, changes: [] };

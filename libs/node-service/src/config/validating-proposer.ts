@@ -1,6 +1,7 @@
 import type { ErrorBody } from '@latchkey/contracts';
 import type { ProposeOptions } from '@latchkey/replica';
 import {
+  isChangeCommand,
   key,
   settingValuesOf,
   type ApplyResult,
@@ -50,7 +51,7 @@ function withheld(command: Command | undefined): ValueCommand {
 }
 
 const writesSettings = (command: Command): command is ValueCommand =>
-  command.type === 'configChange' || settingValuesOf(command).length > 0;
+  isChangeCommand(command) || settingValuesOf(command).length > 0;
 
 /**
  * Validates every write under `config/`, whichever operation it came by, and proposes it with the verdict. An invalid write is proposed
@@ -145,7 +146,7 @@ export class ValidatingProposer {
   ): ErrorBody | undefined {
     if (command instanceof WireError) return refusal.code === 'SCHEMA_VIOLATION' ? command.body : undefined;
     if (refusal.code === 'SCHEMA_VIOLATION' && check?.verdict === 'invalid') return check.error();
-    if (command?.type !== 'configChange') return undefined;
+    if (!isChangeCommand(command)) return undefined;
     const { prefix, writes, lock } = command;
     const body = errorBodyOfRefusal(refusal);
     if (refusal.code === 'LOCK_NOT_HELD' && lock !== null)

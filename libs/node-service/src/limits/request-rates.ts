@@ -14,6 +14,8 @@ const ESSENTIAL_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
   'cancel',
   'unwatch',
   'watchEvictions',
+  'watchRollouts',
+  'rolloutHealth',
 ]);
 
 /** Whether the operation keeps or frees what the caller already holds. No limit per identity refuses it. */

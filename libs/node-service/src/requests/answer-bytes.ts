@@ -22,6 +22,13 @@ export function answerBytes(result: ClientResult): number {
   if ('schemas' in result) return sum(result.schemas, ({ schema }) => schema.length);
   if ('secrets' in result)
     return sum(result.secrets, (secret) => ('value' in secret ? secret.value.length : RECORD_OVERHEAD_BYTES));
+  if ('assignments' in result)
+    return sum(result.assignments, ({ changes }) =>
+      sum(changes, ({ key, value }) => key.length + (value?.length ?? 0)),
+    );
+  if ('rollouts' in result) return sum(result.rollouts, ownerBytes);
+  if ('rollout' in result) return ownerBytes(result.rollout);
+  if ('instances' in result) return ownerBytes(result.instances);
   if ('text' in result) return result.text.length;
   return 0;
 }

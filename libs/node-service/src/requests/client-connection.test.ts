@@ -13,6 +13,7 @@ import type { RequestExecutor } from './request-executor.js';
 import type { Acquisition } from '../locks/acquisition.js';
 import type { WatchOpener } from '../watch/watch-opener.js';
 import { answerBytes } from './answer-bytes.js';
+import type { RolloutWatches } from '../rollouts/rollout-watches.js';
 import { ClientConnection } from './client-connection.js';
 import type { EvictionWatches } from '../locks/eviction-watches.js';
 import { eventLoopPacer } from '../pacing/pacer.js';
@@ -50,6 +51,7 @@ class TestConnection {
       executor: { execute } as RequestExecutor,
       watches: {} as WatchOpener,
       evictions: {} as EvictionWatches,
+      rollouts: {} as RolloutWatches,
     };
     this.#connection = new ClientConnection(
       { ...parts, limits: { maxValueBytes: VALUE_BYTES } },

@@ -4,6 +4,7 @@ import {
   MAX_WATCHES_PER_CONNECTION,
   parseRequest,
   InvalidRequest,
+  type ClientRequest,
   type ClientResult,
   type ErrorBody,
   type ParsedFrame,
@@ -25,6 +26,7 @@ import type { AccessControl } from '../auth/access-control.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import type { ConnectionSlot } from '../limits/connection-slots.js';
 import { isEssential } from '../limits/request-rates.js';
+import type { RolloutWatch, RolloutWatches } from '../rollouts/rollout-watches.js';
 
 type Response = ResponseFrame[number];
 
@@ -51,6 +53,7 @@ export type ConnectionParts = {
   readonly executor: RequestExecutor;
   readonly watches: WatchOpener;
   readonly evictions: EvictionWatches;
+  readonly rollouts: RolloutWatches;
   readonly limits: RequestLimits;
   readonly pacer: Pacer;
 };
@@ -74,6 +77,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
   private readonly waiting = new Map<number, Acquisition | null>();
   private readonly watches = new Map<number, Watch | 'opening'>();
   private evictionWatch: EvictionWatch | null = null;
+  private rolloutWatch: RolloutWatch | null = null;
   private responses: Response[] = [];
   private watchEntries: (readonly [number, SharedMessage])[] = [];
   private gatheredWatchBytes = 0;
@@ -136,6 +140,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
       else if (request.op === 'cancel') this.cancel(id, request.request);
       else if (request.op === 'watch') void this.watch(id, request);
       else if (request.op === 'watchEvictions') void this.watchEvictions(id, request.lease);
+      else if (request.op === 'watchRollouts') void this.watchRollouts(id, request);
       else if (request.op === 'unwatch') this.unwatch(id, request.watchId);
       else {
         if (request.op === 'acquire') this.waiting.set(id, null);
@@ -187,6 +192,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
     for (const acquisition of this.waiting.values()) acquisition?.abandon();
     for (const watch of this.watches.values()) if (watch !== 'opening') this.parts.watches.close(watch);
     if (this.evictionWatch !== null) this.parts.evictions.close(this.evictionWatch);
+    if (this.rolloutWatch !== null) this.parts.rollouts.close(this.rolloutWatch);
     this.waiting.clear();
     this.watches.clear();
     this.responses = [];
@@ -238,6 +244,16 @@ export class ClientConnection implements AnswerSink, WatchSink {
       denial: () => access.requestDenial(this.principal, request),
     };
     this.succeed(id, this.parts.evictions.open(this.evictionWatch));
+  }
+
+  private async watchRollouts(id: number, request: ClientRequest<'watchRollouts'>): Promise<void> {
+    const { access, rollouts } = this.parts;
+    const decision = access.admit(this.principal, request);
+    const denial = decision === null ? null : await decision;
+    if (denial !== null || this.isClosed) return this.fail(id, denial ?? errorBody('CANCELLED', 'connection closed'));
+    if (this.rolloutWatch !== null) rollouts.close(this.rolloutWatch);
+    this.rolloutWatch = { leaseId: leaseId(request.lease), deliver: (message) => this.deliver({ id }, message) };
+    this.succeed(id, rollouts.open(this.rolloutWatch));
   }
 
   private unwatch(id: number, watchId: number): void {

@@ -26,9 +26,15 @@ function batchWeight(command: Command): number {
     case 'put':
       return OVERHEAD_BYTES + command.key.length + command.value.byteLength;
     case 'configChange':
+    case 'rolloutStart':
       return command.writes.reduce(
         (sum, { name, value }) => sum + OVERHEAD_BYTES + name.length + (value?.byteLength ?? 0),
         OVERHEAD_BYTES + command.prefix.length + command.comment.length,
+      );
+    case 'readerReport':
+      return [...(command.report?.prefixes ?? []), command.report?.path ?? '', command.report?.reason ?? ''].reduce(
+        (sum, text) => sum + text.length,
+        OVERHEAD_BYTES,
       );
     case 'lockEnter':
       return command.names.reduce(

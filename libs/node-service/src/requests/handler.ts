@@ -9,6 +9,7 @@ import type { LockView } from '../locks/lock-view.js';
 import type { Steps } from '../pacing/pacer.js';
 import type { WireError } from '../wire/wire-error.js';
 import type { ReadSink } from './read-sink.js';
+import type { DeskName } from '../cluster/leader-desks.js';
 
 export type HandlerParts = {
   readonly reader: StateReader;
@@ -18,9 +19,11 @@ export type HandlerParts = {
   readonly config: ConfigParts;
   readonly clock: Clock;
   readonly readBarrier: () => Promise<unknown>;
-  /** Resolves once the cluster has version 5. @throws WireError */
-  readonly requireUpgrade: (feature: string) => Promise<void>;
+  /** Resolves once the cluster has this version, by default 5. @throws WireError */
+  readonly requireUpgrade: (feature: string, version?: number) => Promise<void>;
   readonly status: () => StatusResult;
+  /** @throws ReplicaError */
+  readonly askLeader: (desk: DeskName, question: Uint8Array) => Promise<Uint8Array>;
 };
 
 export type Call = { readonly guard: Guard; readonly sink: ReadSink };

@@ -8,12 +8,14 @@ import { LOCK_HANDLERS } from '../locks/handlers.js';
 import { errorOfRefused, hasIfRevision, usedBefore } from '../wire/recalled-outcome.js';
 import { WireError } from '../wire/wire-error.js';
 import type { CommandHandler, DirectHandler, Handlers, ReadHandler, RunHandler } from './handler.js';
+import { ROLLOUT_HANDLERS } from '../rollouts/handlers.js';
 
 const HANDLERS = {
   ...KV_HANDLERS,
   ...LEASE_HANDLERS,
   ...LOCK_HANDLERS,
   ...CONFIG_HANDLERS,
+  ...ROLLOUT_HANDLERS,
   ...CLUSTER_HANDLERS,
 } satisfies Handlers<typeof OPERATIONS>;
 

@@ -35,6 +35,9 @@ export async function keysInUse(parts: ConfigParts): Promise<ResultOf<'secretKey
     for (const { value, modRevision } of reader.configHistory.versions(key))
       if (modRevision !== current?.modRevision) count(value, 'history');
   }
+  // A roll-out may make these current at any time.
+  for (const { candidate } of reader.rollouts.running.values())
+    for (const value of candidate.values()) count(value, 'current');
   return { nodeId: sealer.nodeId, activeKeyId: sealer.keyIds[0] ?? null, encryptionKeys: [...uses.values()] };
 }
 

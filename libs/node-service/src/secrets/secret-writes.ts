@@ -1,13 +1,14 @@
 import { storedSecretBytes } from '@latchkey/contracts';
 import {
   BEHAVIOURS,
+  isChangeCommand,
   isSecretValue,
   overwrittenSecret,
   prefixRange,
   settingValuesOf,
   type Command,
   type CommandOrigin,
-  type ConfigChangeCommand,
+  type ChangeCommand,
   type KeyRecord,
   type StateReader,
 } from '@latchkey/state-machine';
@@ -16,7 +17,7 @@ import { andThen } from '../pacing/steps.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingPath, type SecretSealer } from './secret-sealer.js';
 
-type PendingWrite = ConfigChangeCommand['writes'][number] & { readonly plainSecret?: Uint8Array };
+type PendingWrite = ChangeCommand['writes'][number] & { readonly plainSecret?: Uint8Array };
 
 /** A secret until it is encrypted. The plain text is in a field that the log's codec does not know; `value` only reserves its size. */
 export const pendingSecret = (plainSecret: Uint8Array): Pick<PendingWrite, 'value' | 'plainSecret'> => ({
@@ -55,7 +56,7 @@ export class SecretWrites {
     try {
       const isUpgraded = this.reader.clusterVersion >= BEHAVIOURS.clusterVersion;
       if (isUpgraded) yield* this.checkCiphertexts(command);
-      const sealed = command.type === 'configChange' ? yield* this.sealed(command, origin) : command;
+      const sealed = isChangeCommand(command) ? yield* this.sealed(command, origin) : command;
       const secret = isUpgraded ? overwrittenSecret(this.reader, sealed) : null;
       return secret === null ? sealed : overwriteError(sealed, secret);
     } catch (error) {
@@ -73,7 +74,7 @@ export class SecretWrites {
     }
   }
 
-  private *sealed(command: ConfigChangeCommand, origin: CommandOrigin): Steps<ConfigChangeCommand> {
+  private *sealed(command: ChangeCommand, origin: CommandOrigin): Steps<ChangeCommand> {
     const pending: readonly PendingWrite[] = command.writes;
     if (pending.every(({ plainSecret }) => plainSecret === undefined)) return command;
     const requestId = this.writeOnlyRequestId(command, origin);
@@ -95,7 +96,7 @@ export class SecretWrites {
   }
 
   /** A command with a `requestHash` needs `read`. For a caller without it, every attempt is encrypted alike instead. */
-  private writeOnlyRequestId({ prefix }: ConfigChangeCommand, origin: CommandOrigin): string | undefined {
+  private writeOnlyRequestId({ prefix }: ChangeCommand, origin: CommandOrigin): string | undefined {
     if (origin.type !== 'idempotencyKey' || !this.reader.auth.isEnabled) return undefined;
     // Expiry is checked when the command is applied.
     const actor = this.reader.auth.actor(origin.credential ?? '', 0);
@@ -105,8 +106,7 @@ export class SecretWrites {
 }
 
 function overwriteError(command: Command, { key, modRevision }: KeyRecord): WireError {
-  const write =
-    command.type === 'configChange' ? command.writes.find(({ name }) => command.prefix + name === key) : undefined;
+  const write = isChangeCommand(command) ? command.writes.find(({ name }) => command.prefix + name === key) : undefined;
   const expected = (command.type === 'put' ? command : write)?.expectedModRevision ?? modRevision;
   const path = settingPath(key);
   // A program that writes its defaults unless they exist expects this code.

@@ -5,6 +5,10 @@ import {
   MAX_GRANTS_PER_ROLE,
   MAX_ROLES,
   MAX_LEASES,
+  MAX_READERS,
+  MAX_READERS_PER_SESSION,
+  MAX_ROLLOUT_PARTS,
+  MAX_RUNNING_ROLLOUTS,
   MAX_READ_BYTES,
   MAX_READ_RECORDS,
   MAX_SESSION_OUTCOME_BYTES,
@@ -75,6 +79,16 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   SCHEMA_VIOLATION: 'refused by the schema',
   SCHEMA_CHANGED: 'the schemas kept changing while the write was validated; nothing was written, retry later',
   BASIS_CHANGED: 'the settings changed meanwhile; nothing was written, retry later',
+  READERS_FULL: `the limit is ${MAX_READERS_PER_SESSION} reporting live settings per client and ${MAX_READERS} in the cluster; close some`,
+  ROLLOUT_RUNNING: 'another check or roll-out is running in this namespace; wait for it, or abort it',
+  ROLLOUTS_FULL: `the limit is ${MAX_RUNNING_ROLLOUTS} running roll-outs, with ${MAX_ROLLOUT_PARTS} keys and instances together; wait for others to end`,
+  NO_INSTANCES:
+    'no running instance reads these settings with live(), so none can check the change; nothing was written',
+  NO_LABELLED_INSTANCES: 'none of the instances that read these settings has all of the labels; nothing was written',
+  ROLLOUT_NOT_FOUND: 'this namespace has no such roll-out',
+  ROLLOUT_UNCHECKED: 'the instances are still checking the change; promote it after the check',
+  ROLLOUT_PROMOTED: 'the roll-out has been promoted already; roll the settings back instead',
+  ROLLOUT_ABORTED: 'the roll-out has been aborted; its status says why',
   UNAUTHENTICATED: 'the credentials were missing, revoked or expired when the write was ordered',
   PERMISSION_DENIED: 'the identity lacked a permission, or did not own the lease, when the write was ordered',
   AUTH_NOT_FOUND: 'no such role, grant, token or certificate subject',
@@ -100,6 +114,14 @@ const WIRE_CODES: Readonly<Partial<Record<RefusalCode, ErrorCode>>> = {
   ANSWER_FORGOTTEN: 'OUTCOME_UNKNOWN',
   SCHEMA_CHANGED: 'OVERLOADED',
   BASIS_CHANGED: 'OVERLOADED',
+  READERS_FULL: 'TOO_LARGE',
+  ROLLOUT_RUNNING: 'CONFLICT',
+  ROLLOUTS_FULL: 'CONFLICT',
+  NO_LABELLED_INSTANCES: 'NO_INSTANCES',
+  ROLLOUT_NOT_FOUND: 'NOT_FOUND',
+  ROLLOUT_UNCHECKED: 'CONFLICT',
+  ROLLOUT_PROMOTED: 'CONFLICT',
+  ROLLOUT_ABORTED: 'CONFLICT',
   AUTH_NOT_FOUND: 'NOT_FOUND',
   AUTH_EXISTS: 'CONFLICT',
   AUTH_FULL: 'CONFLICT',
@@ -125,5 +147,6 @@ function detailsOf({ code, revisionDetail }: Refusal): Readonly<Record<string, u
   if (code === 'TOO_MANY') return { limit: 'sessionWrites', max: MAX_SESSION_OUTCOMES };
   if (code === 'INVALID_TTL') return { field: 'ttlMs' };
   if (revisionDetail === null) return {};
+  if (code === 'ROLLOUT_RUNNING') return { rolloutId: revisionDetail };
   return code === 'COMPACTED' ? { compactRevision: revisionDetail } : { currentRevision: revisionDetail };
 }

@@ -104,7 +104,7 @@ export class ScenarioRun {
     if (code !== 'LEASE_NOT_FOUND') return TRANSIENT.includes(code);
     const lease = 'lease' in request ? request.lease : 'id' in request ? request.id : undefined;
     // A repeated grant names no lease, and may find that the one it created has expired.
-    return lease === undefined ? request.op === 'leaseGrant' : !this.state.leases.has(lease);
+    return lease === undefined ? request.op === 'leaseGrant' : !this.state.leases.has(String(lease));
   }
 }
 

@@ -1,0 +1,37 @@
+import type { Clock } from '@latchkey/replica';
+import { leaseId, type LeaseId } from '@latchkey/state-machine';
+import type { ClusterNode } from '../cluster/cluster-node.js';
+import type { NodeEvents } from '../cluster/node-events.js';
+import type { Proposer } from '../cluster/proposer.js';
+import { RolloutDriver } from './rollout-driver.js';
+import { RolloutWatches } from './rollout-watches.js';
+
+type Parts = {
+  readonly node: ClusterNode;
+  readonly events: NodeEvents;
+  readonly clock: Clock;
+  readonly proposer: Proposer;
+};
+
+/** A canary's health report, as a node passes it to the leader. */
+export const healthReport = (id: number, canary: LeaseId): Uint8Array => Buffer.from(`${id} ${canary}`);
+
+export function attachRollouts({ node, events, clock, proposer }: Parts): RolloutWatches {
+  const { reader } = node.state;
+  const driver = new RolloutDriver({ clock, reader, propose: (commands) => proposer.propose(commands) });
+  const watches = new RolloutWatches(reader);
+  node.state.onApply((result) => {
+    driver.applied();
+    watches.applied(result);
+  });
+  node.state.onReplaced(() => watches.replaced());
+  node.awaitCommitsWhile(() => !watches.isEmpty);
+  events.onLeadershipReady((term) => driver.start(term));
+  events.onRoleChanged(() => driver.stop());
+  node.serveAsLeader('rollouts', async (_from, report) => {
+    const [id, canary = ''] = Buffer.from(report).toString().split(' ');
+    driver.healthy(Number(id), leaseId(canary));
+    return new Uint8Array();
+  });
+  return watches;
+}

@@ -1,0 +1,145 @@
+import type { OperationName, RequestOf, ResultOf, ROLLOUT_OPERATIONS } from '@latchkey/contracts';
+import { BEHAVIOURS, leaseId, leaseNeed, prefixRange, type Need, type Outcome } from '@latchkey/state-machine';
+import type { Guard } from '../auth/principal.js';
+import { changeCommandOf, settingKey } from '../config/config-command.js';
+import { isConditionalChange } from '../config/set-setting.js';
+import { pacerOf, type Steps } from '../pacing/pacer.js';
+import { mapInSteps, oneStep } from '../pacing/steps.js';
+import type { HandlerParts, Handlers, ReadHandler } from '../requests/handler.js';
+import { bytesOfText } from '../wire/key-text.js';
+import { assignmentsOf } from './assignments.js';
+import { healthReport } from './attach-rollouts.js';
+import { configStatus } from './reader-status.js';
+import { rolloutCommandOf } from './start-rollout.js';
+import { rolloutStatus, rolloutSummary } from './wire-rollout.js';
+
+const FEATURE = 'reporting by instances';
+
+const ownsLease = ({ lease }: { readonly lease: string }): readonly Need[] => [leaseNeed(leaseId(lease))];
+const readsPrefix = (prefix: string): Need => ({ permission: 'read', range: prefixRange(prefix) });
+const readsNamespace = ({ namespace }: { readonly namespace?: string }): readonly Need[] =>
+  namespace === undefined ? [] : [readsPrefix(settingKey(namespace))];
+
+const atRevision = (outcome: Outcome): { readonly revision: number } | null =>
+  outcome.type === 'rolloutChanged' ? { revision: outcome.revision } : null;
+
+export const ROLLOUT_HANDLERS = {
+  configReport: {
+    toCommand: ({ lease, reader, namespaces, path, layered = false, revision, rejectedRevision = 0, reason = '' }) => ({
+      type: 'readerReport',
+      leaseId: leaseId(lease),
+      readerId: reader,
+      report: {
+        prefixes: namespaces.map((namespace) => settingKey(namespace)),
+        path: bytesOfText(path),
+        isLayered: layered,
+        revision,
+        rejectedRevision,
+        reason: bytesOfText(reason),
+      },
+    }),
+    toResult: atRevision,
+  },
+  configReportEnd: {
+    toCommand: ({ lease, reader }) => ({
+      type: 'readerReport',
+      leaseId: leaseId(lease),
+      readerId: reader,
+      report: null,
+    }),
+    toResult: atRevision,
+  },
+  configStatus: {
+    needs: readsNamespace,
+    read: upgraded<'configStatus'>(({ reader }, request, may) => configStatus(reader, request, may)),
+  },
+  rolloutStart: {
+    toCommand: (request) => rolloutCommandOf(changeCommandOf(request), request.rollout),
+    toResult: (outcome) =>
+      outcome.type === 'rolloutChanged' && outcome.id > 0 ? { revision: outcome.revision, id: outcome.id } : null,
+    isConditional: isConditionalChange,
+  },
+  rolloutPromote: {
+    toCommand: ({ namespace, id }) => ({
+      type: 'rolloutEnd',
+      prefix: settingKey(namespace),
+      id,
+      promotes: true,
+      comment: '',
+    }),
+    toResult: atRevision,
+  },
+  rolloutAbort: {
+    toCommand: ({ namespace, id, comment = '' }) => ({
+      type: 'rolloutEnd',
+      prefix: settingKey(namespace),
+      id,
+      promotes: false,
+      comment: bytesOfText(comment),
+    }),
+    toResult: atRevision,
+  },
+  rolloutStatus: {
+    needs: readsNamespace,
+    read: upgraded<'rolloutStatus'>((parts, request) => oneStep(() => statusOf(parts, request))),
+  },
+  rolloutList: { needs: readsNamespace, read: upgraded<'rolloutList'>(list) },
+  watchRollouts: { needs: ownsLease },
+  rolloutAssignments: {
+    needs: ownsLease,
+    read: upgraded<'rolloutAssignments'>(({ reader }, { lease }, may) => assignmentsOf(reader, leaseId(lease), may)),
+  },
+  rolloutReport: {
+    toCommand: ({ lease, id, verdict, reason = '' }) => ({
+      type: 'rolloutReport',
+      leaseId: leaseId(lease),
+      id,
+      verdict,
+      reason: bytesOfText(reason),
+    }),
+    toResult: atRevision,
+  },
+  rolloutHealth: {
+    needs: ownsLease,
+    respond: async ({ askLeader, requireUpgrade }, { id, lease }) => {
+      await requireUpgrade(FEATURE, BEHAVIOURS.fleet);
+      await askLeader('rollouts', healthReport(id, leaseId(lease)));
+      return {};
+    },
+  },
+} satisfies Handlers<typeof ROLLOUT_OPERATIONS>;
+
+/** Before cluster version 6 no instance can report, and an empty list would pass for "all is well". */
+function upgraded<Name extends OperationName>(
+  read: (parts: HandlerParts, request: RequestOf<Name>, may: Guard['may']) => Steps<ResultOf<Name>>,
+): ReadHandler<Name>['read'] {
+  return (parts, request, may) => {
+    const steps = read(parts, request, may);
+    if (parts.reader.clusterVersion >= BEHAVIOURS.fleet) return steps;
+    return parts.requireUpgrade(FEATURE, BEHAVIOURS.fleet).then(() => pacerOf(parts.clock).run(steps));
+  };
+}
+
+function statusOf(
+  { reader, clock }: HandlerParts,
+  { namespace, id }: RequestOf<'rolloutStatus'>,
+): ResultOf<'rolloutStatus'> {
+  const prefix = settingKey(namespace);
+  const { all } = reader.rollouts;
+  const found = id === undefined ? [...all.values()].findLast((each) => each.prefix === prefix) : all.get(id);
+  const rollout = found?.prefix === prefix ? rolloutStatus(reader, found, clock.wallTimeMs()) : null;
+  return { revision: reader.revision, rollout };
+}
+
+function* list(
+  { reader }: HandlerParts,
+  { namespace }: RequestOf<'rolloutList'>,
+  may: Guard['may'],
+): Steps<ResultOf<'rolloutList'>> {
+  const { revision } = reader;
+  const wanted = namespace === undefined ? null : settingKey(namespace);
+  const visible = [...reader.rollouts.all.values()].filter(({ prefix }) =>
+    wanted === null ? may(readsPrefix(prefix)) : prefix === wanted,
+  );
+  return { revision, rollouts: yield* mapInSteps(visible.reverse(), rolloutSummary) };
+}

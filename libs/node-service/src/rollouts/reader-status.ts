@@ -1,0 +1,97 @@
+import type { ReaderStatus, RequestOf, ResultOf } from '@latchkey/contracts';
+import {
+  folderOf,
+  key as toKey,
+  namesOutsideFolder,
+  rangesOfPath,
+  type Key,
+  type Reader,
+  type ReaderView,
+  type StateReader,
+} from '@latchkey/state-machine';
+import type { Guard } from '../auth/principal.js';
+import { settingKey } from '../config/config-command.js';
+import type { Steps } from '../pacing/pacer.js';
+import { currentKeys, keysWithHistory } from '../pacing/pages.js';
+import { eachInSteps, ITEMS_PER_STEP, sortInSteps } from '../pacing/steps.js';
+import { textOfBytes } from '../wire/key-text.js';
+import { wireError } from '../wire/wire-error.js';
+import { describedSession, namespaceOfPrefix } from './wire-rollout.js';
+
+const MAX_LISTED_READERS = 10_000;
+const HIDDEN_REASON = '(hidden: the instance also reads layers that you may not read)';
+
+/** Compares each reader's report with the last write to its settings. Nothing is kept for this, so that writes pay nothing. @throws WireError */
+export function* configStatus(
+  reader: StateReader,
+  request: RequestOf<'configStatus'>,
+  may: Guard['may'],
+): Steps<ResultOf<'configStatus'>> {
+  const { revision } = reader;
+  const prefix = settingKey(request.namespace);
+  const lastWrites = new Map<string, number>();
+  const instances: ReaderStatus[] = [];
+  let count = 0;
+  for (const each of reader.readers.inNamespace(prefix)) {
+    if ((count += 1) % (ITEMS_PER_STEP / 8) === 0) yield;
+    const view = `${Number(each.isLayered)}${each.path}`;
+    const lastWrite = lastWrites.get(view) ?? (yield* lastWriteOf(reader, prefix, each));
+    lastWrites.set(view, lastWrite);
+    if (lastWrite < (request.revision ?? 0)) continue;
+    if (instances.length === MAX_LISTED_READERS)
+      throw wireError(
+        'TOO_LARGE',
+        `the status lists at most ${MAX_LISTED_READERS} live settings; this namespace has more`,
+      );
+    const state = request.revision === undefined ? presentState(each, lastWrite) : stateAt(each, request.revision);
+    instances.push({
+      ...describedSession(reader, each.leaseId),
+      path: textOfBytes(each.path),
+      namespaces: each.prefixes.map(namespaceOfPrefix),
+      state: state === 'current' && usesCandidate(reader, prefix, each) ? 'canary' : state,
+      revision: each.revision,
+      reason: reasonOf(each, may),
+    });
+  }
+  return { revision, instances: yield* sortInSteps(instances, byInstance) };
+}
+
+function stateAt({ revision, rejectedRevision }: Reader, wanted: number): ReaderStatus['state'] {
+  if (revision >= wanted) return 'current';
+  return rejectedRevision >= wanted ? 'rejected' : 'behind';
+}
+
+/** The write that it rejected may be in another of its layers. */
+const presentState = (each: Reader, lastWrite: number): ReaderStatus['state'] =>
+  stateAt(each, Math.max(lastWrite, each.rejectedRevision));
+
+function usesCandidate({ rollouts }: StateReader, prefix: string, { leaseId, readerId }: Reader): boolean {
+  const participant = rollouts.running.get(prefix)?.participants.get(leaseId);
+  return participant?.state === 'canary' && participant.readerIds.includes(readerId);
+}
+
+/** A reason may quote a value of any layer. */
+function reasonOf({ revision, rejectedRevision, reason, prefixes, path }: Reader, may: Guard['may']): string | null {
+  if (rejectedRevision <= revision) return null;
+  const ranges = prefixes.flatMap((prefix) => rangesOfPath(prefix, path));
+  return ranges.every((range) => may({ permission: 'read', range })) ? textOfBytes(reason) : HIDDEN_REASON;
+}
+
+/** A deletion is known from the settings' history. */
+function* lastWriteOf(reader: StateReader, prefix: string, view: ReaderView): Steps<number> {
+  let last = 0;
+  const note = (key: Key): void => {
+    last = Math.max(last, reader.get(key)?.modRevision ?? reader.configHistory.versions(key).at(-1)?.modRevision ?? 0);
+  };
+  for (const name of namesOutsideFolder(view)) note(toKey(prefix + name));
+  const folder = prefix + folderOf(view.path);
+  yield* eachInSteps(currentKeys(reader, folder), note);
+  yield* eachInSteps(keysWithHistory(reader, folder), note);
+  yield;
+  return last;
+}
+
+function byInstance(one: ReaderStatus, other: ReaderStatus): number {
+  const field = (['name', 'host', 'pid', 'lease', 'path'] as const).find((name) => one[name] !== other[name]);
+  return field === undefined ? 0 : one[field] < other[field] ? -1 : 1;
+}

@@ -1,0 +1,117 @@
+import { ReplicaError, type Clock, type Timer } from '@latchkey/replica';
+import {
+  AWAITED_STATES,
+  hasAllAnswers,
+  type Command,
+  type LeaseId,
+  type RunningRollout,
+  type StateReader,
+} from '@latchkey/state-machine';
+
+/** How often deadlines are checked, and a failed proposal is repeated, while a roll-out runs. */
+const TICK_MS = 100;
+
+type DriverParts = {
+  readonly clock: Clock;
+  readonly reader: Pick<StateReader, 'rollouts'>;
+  readonly propose: (commands: readonly Command[]) => Promise<unknown>;
+};
+
+/** One phase of one roll-out, timed from when this leader first saw it. */
+type Phase = {
+  readonly step: number;
+  readonly sinceMs: number;
+  readonly healthyAtMs: Map<LeaseId, number>;
+  isProposing: boolean;
+};
+
+/** The leader's task: ends each phase of a roll-out by a log entry. A new leader starts the time of the present phase again. */
+export class RolloutDriver {
+  private readonly phases = new Map<number, Phase>();
+  private term: number | null = null;
+  private timer: Timer | null = null;
+
+  constructor(private readonly parts: DriverParts) {}
+
+  start(term: number): void {
+    this.stop();
+    this.term = term;
+    this.applied();
+  }
+
+  stop(): void {
+    this.term = null;
+    this.timer?.cancel();
+    this.timer = null;
+    this.phases.clear();
+  }
+
+  /** Called after every entry, so it looks at no participant. */
+  applied(): void {
+    const { running } = this.parts.reader.rollouts;
+    if (this.term === null || running.size === 0) return;
+    for (const each of running.values()) {
+      const phase = this.phaseOf(each);
+      if (each.rollout.phase !== 'bake' && hasAllAnswers(each.rollout)) this.end(each, phase, null);
+    }
+    this.timer ??= this.parts.clock.setTimer(TICK_MS, () => this.tick());
+  }
+
+  healthy(id: number, leaseId: LeaseId): void {
+    const { all, running } = this.parts.reader.rollouts;
+    const baking = running.get(all.get(id)?.prefix ?? '');
+    if (baking?.rollout.id === id && baking.participants.get(leaseId)?.state === 'canary')
+      this.phases.get(id)?.healthyAtMs.set(leaseId, this.parts.clock.nowMs());
+  }
+
+  private tick(): void {
+    this.timer = null;
+    const running = [...this.parts.reader.rollouts.running.values()];
+    const ids = new Set(running.map(({ rollout }) => rollout.id));
+    for (const id of this.phases.keys()) if (!ids.has(id)) this.phases.delete(id);
+    for (const each of running) this.checkDeadlines(each, this.phaseOf(each));
+    this.applied();
+  }
+
+  private checkDeadlines(running: RunningRollout, phase: Phase): void {
+    const { plan, phase: name } = running.rollout;
+    const nowMs = this.parts.clock.nowMs();
+    let isBaked = name === 'bake';
+    for (const [leaseId, { state }] of running.participants) {
+      if (state !== AWAITED_STATES[name]) continue;
+      const healthyAtMs = phase.healthyAtMs.get(leaseId);
+      if (nowMs - (healthyAtMs ?? phase.sinceMs) >= plan.timeoutMs) return this.end(running, phase, leaseId);
+      // A report from after the bake time, because a canary that has just crashed still has its session.
+      isBaked &&= healthyAtMs !== undefined && healthyAtMs >= phase.sinceMs + plan.bakeMs;
+    }
+    if (isBaked) this.end(running, phase, null);
+  }
+
+  private phaseOf({ rollout: { id, step } }: RunningRollout): Phase {
+    const known = this.phases.get(id);
+    if (known?.step === step) return known;
+    const phase = { step, sinceMs: this.parts.clock.nowMs(), healthyAtMs: new Map(), isProposing: false };
+    this.phases.set(id, phase);
+    return phase;
+  }
+
+  private end({ rollout }: RunningRollout, phase: Phase, silentLeaseId: LeaseId | null): void {
+    const { term: leaderTerm } = this;
+    if (phase.isProposing || leaderTerm === null) return;
+    phase.isProposing = true;
+    // Not from within the apply of an entry.
+    this.parts.clock.defer(() => {
+      void this.propose(phase, { type: 'rolloutAdvance', id: rollout.id, step: phase.step, leaderTerm, silentLeaseId });
+    });
+  }
+
+  private async propose(phase: Phase, command: Command): Promise<void> {
+    try {
+      await this.parts.propose([command]);
+    } catch (error) {
+      if (!(error instanceof ReplicaError)) throw error;
+    }
+    // The next tick or entry decides again, if the phase has not ended.
+    phase.isProposing = false;
+  }
+}

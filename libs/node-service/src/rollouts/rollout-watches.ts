@@ -1,0 +1,100 @@
+import { errorBody, type ErrorBody, type ResultOf, type RolloutAssignment } from '@latchkey/contracts';
+import {
+  isCanary,
+  type ApplyResult,
+  type LeaseId,
+  type Participant,
+  type RunningRollout,
+  type StateReader,
+} from '@latchkey/state-machine';
+import { SharedMessage } from '../watch/shared-message.js';
+
+export type RolloutWatch = { readonly leaseId: LeaseId; readonly deliver: (message: SharedMessage) => void };
+
+type Roles = ReadonlyMap<LeaseId, RolloutAssignment['role']>;
+
+const RESYNC = errorBody('UNAVAILABLE', 'this node has skipped entries; open the watch again');
+const NO_ROLES: Roles = new Map();
+
+export function roleOf({ rollout }: RunningRollout, participant: Participant): RolloutAssignment['role'] | null {
+  if (rollout.phase === 'check') return 'check';
+  return isCanary(participant) ? 'canary' : null;
+}
+
+/** Tells instances when to read their assignments again. The message has no content, so it needs no permission. */
+export class RolloutWatches {
+  private readonly byLease = new Map<LeaseId, Set<RolloutWatch>>();
+  /** By roll-out. Participants get another role only when a phase begins. */
+  private readonly told = new Map<number, { readonly step: number; readonly roles: Roles }>();
+
+  constructor(private readonly reader: Pick<StateReader, 'rollouts' | 'revision'>) {}
+
+  /** Needs no read barrier: the client reads its assignments next, and a node that is behind signals as it catches up. */
+  open(watch: RolloutWatch): ResultOf<'watchRollouts'> {
+    const { byLease } = this;
+    byLease.set(watch.leaseId, (byLease.get(watch.leaseId) ?? new Set<RolloutWatch>()).add(watch));
+    return { revision: this.reader.revision };
+  }
+
+  close(watch: RolloutWatch): void {
+    const watches = this.byLease.get(watch.leaseId);
+    watches?.delete(watch);
+    if (watches?.size === 0) this.byLease.delete(watch.leaseId);
+  }
+
+  get isEmpty(): boolean {
+    return this.byLease.size === 0;
+  }
+
+  applied({ leaseChanges }: Pick<ApplyResult, 'leaseChanges'>): void {
+    for (const { type, leaseId } of leaseChanges)
+      if (type === 'ended' && this.byLease.has(leaseId))
+        this.end(leaseId, errorBody('LEASE_NOT_FOUND', 'the lease has ended'));
+    const { all, running } = this.reader.rollouts;
+    if (running.size === 0 && this.told.size === 0) return;
+    for (const [id, { roles }] of this.told) {
+      if (running.get(all.get(id)?.prefix ?? '')?.rollout.id === id) continue;
+      this.told.delete(id);
+      this.signal(roles, NO_ROLES);
+    }
+    for (const each of running.values()) {
+      const { id, step } = each.rollout;
+      const before = this.told.get(id);
+      if (before?.step === step) continue;
+      const roles = rolesOf(each);
+      this.told.set(id, { step, roles });
+      this.signal(roles, before?.roles ?? NO_ROLES);
+    }
+  }
+
+  /** A snapshot has replaced the state. */
+  replaced(): void {
+    for (const leaseId of this.byLease.keys()) this.end(leaseId, RESYNC);
+    this.told.clear();
+    this.applied({ leaseChanges: [] });
+  }
+
+  /** Signals the leases whose role in `roles` is not the one in `others`. */
+  private signal(roles: Roles, others: Roles): void {
+    const message = new SharedMessage({ type: 'progress', revision: this.reader.revision });
+    for (const [leaseId, role] of roles) if (others.get(leaseId) !== role) this.tell(leaseId, message);
+  }
+
+  private end(leaseId: LeaseId, error: ErrorBody): void {
+    this.tell(leaseId, new SharedMessage({ type: 'ended', error }));
+    this.byLease.delete(leaseId);
+  }
+
+  private tell(leaseId: LeaseId, message: SharedMessage): void {
+    for (const watch of this.byLease.get(leaseId) ?? []) watch.deliver(message);
+  }
+}
+
+function rolesOf(running: RunningRollout): Roles {
+  const roles = new Map<LeaseId, RolloutAssignment['role']>();
+  for (const [leaseId, participant] of running.participants) {
+    const role = roleOf(running, participant);
+    if (role !== null) roles.set(leaseId, role);
+  }
+  return roles;
+}
