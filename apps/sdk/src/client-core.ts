@@ -1,6 +1,8 @@
 import type { ErrorBody, RequestFrame } from '@latchkey/contracts';
 import { EventHub } from './client-events.js';
 import type { ClientSettings } from './client-settings.js';
+import type { ConfigParts } from './config/config-parts.js';
+import { Sleeps } from './config/sleeps.js';
 import { ClusterIdentity } from './connection/cluster-identity.js';
 import { FailoverConnection, LEADERLESS } from './connection/failover-connection.js';
 import { LivenessProbe } from './connection/liveness-probe.js';
@@ -54,6 +56,7 @@ export class ClientCore {
   readonly requests: RequestPipeline;
   readonly watches: WatchHub;
   readonly queues: QueueClient;
+  readonly config: ConfigParts;
   readonly granter: LeaseGranter;
   readonly heartbeatStarter: HeartbeatStarter;
   readonly #sessions: SessionKeeper;
@@ -116,6 +119,7 @@ export class ClientCore {
       whyUnanswered: () => this.describeEndpoints(),
     });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.#sessions, sessionTtlMs });
+    this.config = { requests, watches, sleeps: new Sleeps(clock) };
   }
 
   get session(): KeptLease | null {
@@ -271,6 +275,7 @@ export class ClientCore {
     this.#probe.stop();
     this.#connection.close();
     this.requests.close();
+    this.config.sleeps.close();
     this.#closed ??= Promise.resolve();
   }
 

@@ -25,6 +25,24 @@ export { LayeredConfig, type LayeredChange } from './config/layers/layered-confi
 export type { LayeredEntry } from './config/layers/layers-feed.js';
 export { LiveConfig, type LiveOptions } from './config/live-config.js';
 export type { ConfigValidator } from './config/live/validation.js';
+export { Rollout, RolloutAbortedError, type RolloutOptions, type StartedRollout } from './config/rollouts/rollout.js';
+export {
+  NotAcceptedError,
+  type ConfigStatus,
+  type NotAcceptedProblem,
+  type WaitForInstancesOptions,
+} from './config/rollouts/wait-for-instances.js';
+export type {
+  ParticipantState,
+  ReaderStatus,
+  RolloutAbort,
+  RolloutAbortCause,
+  RolloutPhase,
+  RolloutPlan,
+  RolloutStage,
+  RolloutStatus,
+  RolloutSummary,
+} from '@latchkey/contracts';
 
 export type { KvEvent, KvWatchOptions, RangeOptions, ReadOptions } from './kv/kv-client.js';
 export { KvClient } from './kv/kv-client.js';

@@ -1,4 +1,4 @@
-import type { StatusResult, WireLock } from '@latchkey/contracts';
+import type { RolloutSummary, StatusResult, WireLock } from '@latchkey/contracts';
 import type { ClientCore, ClientEvents } from './client-core.js';
 import { CORES } from './client-internals.js';
 import { ConfigClient } from './config/config-client.js';
@@ -90,12 +90,17 @@ export class Latchkey implements AsyncDisposable {
    * @throws InvalidArgumentError for a namespace that is empty or has a slash
    */
   config(namespace: string): ConfigClient {
-    return new ConfigClient(namespace, this.core.requests, this.core.watches);
+    return new ConfigClient(namespace, this.core.config);
   }
 
   /** Several namespaces as one view; later ones override earlier ones. */
   layers(namespaces: readonly string[]): LayeredConfig {
     return new LayeredConfig(namespaces, this.core.requests, this.core.watches);
+  }
+
+  /** The running and recent roll-outs of all namespaces that the caller may read, newest first. */
+  async rollouts(): Promise<readonly RolloutSummary[]> {
+    return (await this.core.requests.call({ op: 'rolloutList' })).rollouts;
   }
 
   /** Grants a lease that is separate from the session, and renews it until it is revoked. */

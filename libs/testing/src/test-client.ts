@@ -30,7 +30,8 @@ export class TestClient {
   }
 
   get isWaiting(): boolean {
-    return this.core.requests.awaitsAnswers || this.core.queues.waitingCount > 0;
+    const { requests, queues, config } = this.core;
+    return requests.awaitsAnswers || queues.waitingCount > 0 || config.sleeps.count > 0;
   }
 
   partition(): void {

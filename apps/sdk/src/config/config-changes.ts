@@ -1,4 +1,4 @@
-import type { ChangeContext, ConfigDiffResult, ConfigFormat, RequestOf } from '@latchkey/contracts';
+import type { ChangeContext, ConfigDiffResult, ConfigFormat, RequestOf, RolloutPlan } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { toJsonBytes } from '../kv/text-codec.js';
@@ -40,6 +40,8 @@ export type ConfigRollbackOptions = ConfigChangeOptions & {
   readonly prefix?: string;
   /** Reports the changes and checks the schemas, but writes nothing. */
   readonly dryRun?: boolean;
+  /** Starts a roll-out of the changes instead of writing them. */
+  readonly rollout?: RolloutPlan;
 };
 
 export type ConfigImportOptions = ConfigChangeOptions & {
@@ -55,6 +57,8 @@ export type ConfigImportOptions = ConfigChangeOptions & {
   readonly secret?: boolean;
   /** Reports the changes and checks the schemas, but writes nothing. */
   readonly dryRun?: boolean;
+  /** Starts a roll-out of the changes instead of writing them. */
+  readonly rollout?: RolloutPlan;
 };
 
 /** Without these, a write is a plain put or delete, which a cluster of any version takes. */

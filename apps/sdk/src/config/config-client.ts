@@ -1,4 +1,4 @@
-import type { ConfigFormat, HistoryResult } from '@latchkey/contracts';
+import type { ConfigFormat, HistoryResult, RolloutPlan, RolloutSummary } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { readSnapshot } from '../kv/range-reader.js';
@@ -6,7 +6,6 @@ import { toBytes, toJsonBytes } from '../kv/text-codec.js';
 import { optionCheck } from '../option-warnings.js';
 import { consistencyField, withConsistency, type ConsistencyOptions } from '../requests/read-consistency.js';
 import type { RequestPort } from '../requests/request-port.js';
-import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchStream } from '../watch/watch-stream.js';
 import type { ConfigEntry, ConfigVersion } from './config-entry.js';
 import { configEntry, configValue, settingValue } from './config-entry.js';
@@ -25,7 +24,10 @@ import {
   type ConfigRollbackOptions,
   type ConfigWrite,
 } from './config-changes.js';
+import type { ConfigParts } from './config-parts.js';
 import { rollBackOnOlderNode } from './older-nodes.js';
+import { Rollout, type RolloutOptions, type StartedRollout } from './rollouts/rollout.js';
+import { waitForInstances, type ConfigStatus, type WaitForInstancesOptions } from './rollouts/wait-for-instances.js';
 import { revealRecords, type Revealable, type RevealOptions } from './secrets/reveal.js';
 
 export type ConfigWriteOptions = ConfigChangeOptions & {
@@ -41,13 +43,14 @@ export type ConfigSetOptions = ConfigWriteOptions & {
 /** What is left of `ConfigWriteOptions` when `hasChangeOptions` is false. */
 type PlainOptions = Omit<ConfigWriteOptions, keyof ConfigChangeOptions>;
 type HistoryCut = { readonly revision: number; readonly purged: number };
-type RollbackOptions = ConfigChangeOptions & { readonly toRevision: number };
+type RollbackOptions = ConfigChangeOptions & { readonly toRevision: number; readonly rollout?: RolloutPlan };
 
 const checkRollback = optionCheck<RollbackOptions>('config.rollback', {
   toRevision: true,
   author: true,
   comment: true,
   ifLockHeld: true,
+  rollout: true,
 });
 const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', {
   fromRevision: true,
@@ -59,11 +62,11 @@ const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', {
 /** One namespace of settings: JSON values under text keys. A view of the keys `config/<namespace>/…`. */
 export class ConfigClient {
   readonly #keyPrefix: string;
+  private readonly requests: RequestPort;
 
   constructor(
     readonly namespace: string,
-    private readonly requests: RequestPort,
-    private readonly watches: WatchHub,
+    private readonly parts: ConfigParts,
   ) {
     if (typeof namespace !== 'string' || namespace === '' || namespace.includes('/')) {
       throw new InvalidArgumentError('namespace must be non-empty text without a slash', {
@@ -71,6 +74,7 @@ export class ConfigClient {
       });
     }
     this.#keyPrefix = `config/${namespace}/`;
+    this.requests = parts.requests;
   }
 
   /** Reads a setting. Returns null if it does not exist. */
@@ -144,6 +148,58 @@ export class ConfigClient {
     });
   }
 
+  /**
+   * Has every running instance check the writes, tries them on more and more canaries, and then stores them under one revision. With
+   * `stages: []` they are stored right after the check. Resolves when the roll-out has started; `done()` waits for its end.
+   * @throws the errors of `apply`; LatchkeyError with the code NO_INSTANCES, or CONFLICT while another roll-out runs in the namespace
+   */
+  async rollout(writes: readonly ConfigWrite[], options: RolloutOptions): Promise<Rollout> {
+    const { stages, bakeMs, labels, timeoutMs, ...context } = wireOptions({ ...options });
+    const { id } = await this.requests.call({
+      ...context,
+      op: 'rolloutStart',
+      namespace: this.namespace,
+      changes: writes.map(wireWrite),
+      rollout: {
+        stages,
+        ...(bakeMs === undefined ? {} : { bakeMs }),
+        ...(labels === undefined ? {} : { labels }),
+        ...(timeoutMs === undefined ? {} : { timeoutMs }),
+      },
+    });
+    return new Rollout(this.namespace, id, this.parts);
+  }
+
+  /** The roll-out with this id, or the newest of the namespace. Null if there is none, or it is no longer kept. */
+  async getRollout(id?: number): Promise<Rollout | null> {
+    const { namespace } = this;
+    const { rollout } = await this.requests.call({
+      op: 'rolloutStatus',
+      namespace,
+      ...(id === undefined ? {} : { id }),
+    });
+    return rollout === null ? null : new Rollout(namespace, rollout.id, this.parts);
+  }
+
+  /** The running roll-out and the recent ones, newest first. */
+  async rollouts(): Promise<readonly RolloutSummary[]> {
+    return (await this.requests.call({ op: 'rolloutList', namespace: this.namespace })).rollouts;
+  }
+
+  /** Which instances read this namespace with `live`, and whether they use its present settings. */
+  async status(): Promise<ConfigStatus> {
+    return this.requests.call({ op: 'configStatus', namespace: this.namespace });
+  }
+
+  /**
+   * Waits until every instance that reads what the write with this revision changed has accepted it. Returns those instances, which
+   * may be none.
+   * @throws NotAcceptedError
+   */
+  waitForInstances(revision: number, options: WaitForInstancesOptions = {}): Promise<ConfigStatus> {
+    return waitForInstances(this.parts, { namespace: this.namespace, revision }, options);
+  }
+
   /** Every version that is still kept, oldest first. */
   async history<Value = unknown>(
     key: string,
@@ -176,25 +232,28 @@ export class ConfigClient {
    * Makes the value as of `toRevision` current again, as a new revision; deletes the entry if it did not exist then.
    * @throws CompactedError when that revision is gone; SchemaViolationError
    */
-  async rollback(key: string, options: RollbackOptions): Promise<{ readonly revision: number }> {
+  async rollback(key: string, options: RollbackOptions): Promise<{ readonly revision: number } & StartedRollout> {
     checkRollback(options);
     const fullKey = this.#fullKey(key);
     const { toRevision } = options;
-    const isPlain = !hasChangeOptions(options);
-    const { revision } =
+    const isPlain = !hasChangeOptions(options) && options.rollout === undefined;
+    const { revision, rollout }: { readonly revision: number } & StartedRollout =
       (isPlain ? await rollBackOnOlderNode(this.requests, fullKey, toRevision) : null) ??
       (await this.rollbackAll({ ...(isPlain ? { toRevision } : options), key: fullKey.slice(this.#keyPrefix.length) }));
-    return { revision };
+    return rollout === undefined ? { revision } : { revision, rollout };
   }
 
   /**
    * Restores the namespace, or a part of it, as one new revision. Entries that did not exist then are deleted.
    * @throws CompactedError when the history of any entry does not reach back that far; SchemaViolationError
    */
-  async rollbackAll(options: ConfigRollbackOptions): Promise<ConfigDiff> {
-    return configDiff(
-      await this.requests.call({ ...wireOptions(options), op: 'configRollback', namespace: this.namespace }),
-    );
+  async rollbackAll(options: ConfigRollbackOptions): Promise<ConfigDiff & StartedRollout> {
+    const result = await this.requests.call({
+      ...wireOptions(options),
+      op: 'configRollback',
+      namespace: this.namespace,
+    });
+    return { ...configDiff(result), ...this.#started(options, result) };
   }
 
   /** How the entries differ between two revisions. `toRevision` defaults to now. */
@@ -245,14 +304,14 @@ export class ConfigClient {
   async import(
     content: string | Uint8Array,
     options: ConfigImportOptions,
-  ): Promise<ConfigDiff & { readonly warnings: readonly string[] }> {
+  ): Promise<ConfigDiff & StartedRollout & { readonly warnings: readonly string[] }> {
     const result = await this.requests.call({
       ...wireOptions(options),
       op: 'configImport',
       namespace: this.namespace,
       content: toBytes(content),
     });
-    return { ...configDiff(result), warnings: result.warnings };
+    return { ...configDiff(result), warnings: result.warnings, ...this.#started(options, result) };
   }
 
   /** The namespace as the text of a file; JSON by default. */
@@ -264,7 +323,7 @@ export class ConfigClient {
   /** Every change below `prefix`, once, in order, without a gap; see `ConfigChange` for `reset`. */
   watch<Value = unknown>(prefix = '', options: ConfigWatchOptions = {}): WatchStream<ConfigChange<Value>> {
     checkWatch(options);
-    const { requests, watches } = this;
+    const { requests, watches } = this.parts;
     return watchConfig<Value>({ requests, watches, keyPrefix: this.#keyPrefix, prefix, options });
   }
 
@@ -273,8 +332,15 @@ export class ConfigClient {
    * takes only the settings below it, and '' the whole namespace. Resolves when it has its first value.
    */
   live<Value extends object>(path: string, options: LiveOptions<Value> = {}): Promise<LiveConfig<Value>> {
-    const { requests, watches } = this;
-    return openLiveConfig<Value>({ requests, watches, namespaces: [this.namespace], path, options });
+    return openLiveConfig<Value>({ ...this.parts, namespaces: [this.namespace], path, options });
+  }
+
+  #started(
+    { rollout }: { readonly rollout?: RolloutPlan },
+    { rolloutId }: { readonly rolloutId?: number },
+  ): StartedRollout {
+    if (rollout === undefined) return {};
+    return { rollout: rolloutId === undefined ? null : new Rollout(this.namespace, rolloutId, this.parts) };
   }
 
   #applyOne(write: ConfigWrite, { ifRevision, ...options }: ConfigWriteOptions): ReturnType<ConfigClient['apply']> {

@@ -1,7 +1,8 @@
 import type { ErrorBody, ErrorCode, RetryClass, SchemaViolation } from '@latchkey/contracts';
 
 /** The server's codes, and those which only a client can have. */
-export type LatchkeyErrorCode = ErrorCode | 'SESSION_LOST' | 'CLIENT_CLOSED' | 'STALE_FENCING_TOKEN';
+export type LatchkeyErrorCode =
+  ErrorCode | 'SESSION_LOST' | 'CLIENT_CLOSED' | 'STALE_FENCING_TOKEN' | 'ROLLOUT_ABORTED' | 'NOT_ACCEPTED';
 
 export type ErrorInfo = {
   readonly retry?: RetryClass;

@@ -1,0 +1,10 @@
+import type { RequestPort } from '../requests/request-port.js';
+import type { WatchHub } from '../watch/watch-hub.js';
+import type { Sleeps } from './sleeps.js';
+
+/** What the views of settings need of their client. */
+export type ConfigParts = {
+  readonly requests: RequestPort;
+  readonly watches: WatchHub;
+  readonly sleeps: Sleeps;
+};

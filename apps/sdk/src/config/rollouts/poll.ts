@@ -1,0 +1,42 @@
+import { hasCode } from '../../errors/latchkey-error.js';
+import type { ConfigParts } from '../config-parts.js';
+
+/** A check of a small fleet is over within the first pauses. */
+const FIRST_PAUSE_MS = 20;
+const MAX_PAUSE_MS = 250;
+
+export type PollOptions = {
+  /** How long reads may fail for want of a leader or a node, before their error is thrown. */
+  readonly maxOutageMs: number;
+  readonly signal?: AbortSignal | undefined;
+};
+
+/** The results of one read after another, without end. @throws the signal's reason, and the errors of `read` */
+export async function* poll<Result>(
+  { sleeps, watches: { clock } }: ConfigParts,
+  read: () => Promise<Result>,
+  { maxOutageMs, signal }: PollOptions,
+): AsyncGenerator<Result, never> {
+  let outageSinceMs: number | null = null;
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+    signal?.throwIfAborted();
+    outageSinceMs ??= clock.nowMs();
+    try {
+      yield await unlessAborted(read(), signal);
+      outageSinceMs = null;
+    } catch (error) {
+      const isOutage = hasCode(error, 'UNAVAILABLE', 'OVERLOADED');
+      if (!isOutage || clock.nowMs() - (outageSinceMs ?? 0) >= maxOutageMs) throw error;
+    }
+    await sleeps.sleep(pauseMs, signal);
+  }
+}
+
+function unlessAborted<Result>(result: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+  if (signal === undefined) return result;
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    signal.addEventListener('abort', onAbort);
+    result.finally(() => signal.removeEventListener('abort', onAbort)).then(resolve, reject);
+  });
+}

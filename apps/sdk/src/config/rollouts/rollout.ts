@@ -1,0 +1,108 @@
+import type { RolloutPlan, RolloutStatus } from '@latchkey/contracts';
+import { LatchkeyError } from '../../errors/latchkey-error.js';
+import { optionCheck } from '../../option-warnings.js';
+import type { ConfigChangeOptions } from '../config-changes.js';
+import type { ConfigParts } from '../config-parts.js';
+import { poll } from './poll.js';
+
+/** How long `progress` and `done` wait for a cluster that does not respond. */
+const MAX_OUTAGE_MS = 60_000;
+
+export type RolloutOptions = RolloutPlan & ConfigChangeOptions;
+
+/** Only in the result of a call that had the option `rollout`. Null if there was nothing to change. */
+export type StartedRollout = { readonly rollout?: Rollout | null };
+
+/** The signal ends the wait, not the roll-out. */
+type FollowOptions = { readonly signal?: AbortSignal };
+
+const checkFollow = optionCheck<FollowOptions>('rollout.progress', { signal: true });
+
+/** A roll-out was aborted, and has changed no stored setting. `rollout.abort` has the cause. */
+export class RolloutAbortedError extends LatchkeyError {
+  override readonly name = 'RolloutAbortedError';
+
+  constructor(readonly rollout: RolloutStatus) {
+    const { id, namespace, abort } = rollout;
+    super('ROLLOUT_ABORTED', `roll-out ${id} of ${namespace} was aborted: ${abort?.message}`, {
+      details: { id, namespace, ...abort },
+    });
+  }
+}
+
+/** A handle of a running or recent roll-out. The cluster drives it, whether or not this client stays. */
+export class Rollout {
+  readonly #historyEpoch: number;
+
+  constructor(
+    readonly namespace: string,
+    readonly id: number,
+    private readonly parts: ConfigParts,
+  ) {
+    this.#historyEpoch = parts.watches.history.epoch;
+  }
+
+  /** @throws LatchkeyError with the code NOT_FOUND once the cluster no longer keeps it */
+  async status(): Promise<RolloutStatus> {
+    const { rollout } = await this.parts.requests.call({ op: 'rolloutStatus', ...this.#address() });
+    // The history may have changed while the request was in flight.
+    const { id, namespace } = this.#address();
+    if (rollout !== null) return rollout;
+    throw new LatchkeyError('NOT_FOUND', `roll-out ${id} of ${namespace} is no longer kept`);
+  }
+
+  /**
+   * The present status, then each one that differs, ending with `promoted` or `aborted`. A short phase may be skipped.
+   * @throws UnavailableError after a minute without a response
+   */
+  async *progress(options: FollowOptions = {}): AsyncGenerator<RolloutStatus, void> {
+    checkFollow(options);
+    const statuses = poll(this.parts, () => this.status(), { maxOutageMs: MAX_OUTAGE_MS, signal: options.signal });
+    let previous = '';
+    for await (const status of statuses) {
+      const text = JSON.stringify({ ...status, nowMs: 0 });
+      if (text !== previous) yield status;
+      if (status.phase === 'promoted' || status.phase === 'aborted') return;
+      previous = text;
+    }
+  }
+
+  /**
+   * Resolves with the last status, once the change is stored.
+   * @throws RolloutAbortedError; UnavailableError after a minute without a response
+   */
+  async done(options: FollowOptions = {}): Promise<RolloutStatus> {
+    for await (const status of this.progress(options)) {
+      if (status.phase === 'aborted') throw new RolloutAbortedError(status);
+      if (status.phase === 'promoted') return status;
+    }
+    throw new LatchkeyError('INTERNAL', `roll-out ${this.id} ended without an outcome`);
+  }
+
+  /**
+   * Skips the remaining stages and stores the change.
+   * @throws LatchkeyError with the code CONFLICT during the check, or after an abort
+   */
+  async promote(): Promise<{ readonly revision: number }> {
+    return this.parts.requests.call({ op: 'rolloutPromote', ...this.#address() });
+  }
+
+  /**
+   * Returns the canaries to the stored settings.
+   * @throws LatchkeyError with the code CONFLICT after the promotion
+   */
+  async abort(comment?: string): Promise<{ readonly revision: number }> {
+    const note = comment === undefined ? {} : { comment };
+    return this.parts.requests.call({ op: 'rolloutAbort', ...this.#address(), ...note });
+  }
+
+  /** In another history, the id may name another roll-out. */
+  #address(): { readonly namespace: string; readonly id: number } {
+    const { namespace, id } = this;
+    if (this.parts.watches.history.epoch === this.#historyEpoch) return { namespace, id };
+    throw new LatchkeyError(
+      'NOT_FOUND',
+      `roll-out ${id} of ${namespace} is gone: the cluster was recreated or restored`,
+    );
+  }
+}

@@ -1,0 +1,84 @@
+import { DEFAULT_ROLLOUT_TIMEOUT_MS, type ReaderStatus } from '@latchkey/contracts';
+import { InvalidArgumentError, LatchkeyError } from '../../errors/latchkey-error.js';
+import { optionCheck } from '../../option-warnings.js';
+import type { ConfigParts } from '../config-parts.js';
+import { poll } from './poll.js';
+
+/** The error's `instances` has all of them. */
+const MAX_NAMED_INSTANCES = 3;
+
+/** `instances` has an entry for each `live` object, so one process may appear several times. */
+export type ConfigStatus = { readonly revision: number; readonly instances: readonly ReaderStatus[] };
+
+export type WaitForInstancesOptions = {
+  /** Default: 10 seconds. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+};
+
+/**
+ * - `rejected`: its validator or its `apply` hook refused the value.
+ * - `silent`: it had not accepted the value when the time ran out.
+ * - `gone`: it disappeared before accepting the value, which may have crashed it.
+ */
+export type NotAcceptedProblem = 'rejected' | 'silent' | 'gone';
+
+const checkOptions = optionCheck<WaitForInstancesOptions>('config.waitForInstances', { timeoutMs: true, signal: true });
+
+/** A write is stored, but the listed instances do not use it. */
+export class NotAcceptedError extends LatchkeyError {
+  override readonly name = 'NotAcceptedError';
+
+  constructor(
+    readonly revision: number,
+    readonly problem: NotAcceptedProblem,
+    readonly instances: readonly ReaderStatus[],
+  ) {
+    const named = instances.slice(0, MAX_NAMED_INSTANCES).map((each) => describe(each, problem));
+    const rest = instances.length > named.length ? [`and ${instances.length - named.length} more`] : [];
+    super('NOT_ACCEPTED', `revision ${revision} is stored, but ${[...named, ...rest].join('; ')}`, {
+      details: { revision, problem },
+    });
+  }
+}
+
+export async function waitForInstances(
+  parts: ConfigParts,
+  write: { readonly namespace: string; readonly revision: number },
+  options: WaitForInstancesOptions,
+): Promise<ConfigStatus> {
+  checkOptions(options);
+  const { timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS, signal } = options;
+  // Without a revision, the node would list the readers of other writes too.
+  if (write.revision === undefined) throw invalid('revision', 'must be the revision of a write');
+  if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) throw invalid('timeoutMs', 'must be a number from 0');
+  const { clock } = parts.watches;
+  const deadlineMs = clock.nowMs() + timeoutMs;
+  const read = (): Promise<ConfigStatus> => parts.requests.call({ op: 'configStatus', ...write });
+  const statuses = poll(parts, read, { maxOutageMs: timeoutMs, signal });
+  for (let behind: readonly ReaderStatus[] = []; ;) {
+    const { value: status } = await statuses.next();
+    const rejected = status.instances.filter(({ state }) => state === 'rejected');
+    if (rejected.length > 0) throw new NotAcceptedError(write.revision, 'rejected', rejected);
+    const present = new Set(status.instances.map(identityOf));
+    const gone = behind.filter((each) => !present.has(identityOf(each)));
+    if (gone.length > 0) throw new NotAcceptedError(write.revision, 'gone', gone);
+    behind = status.instances.filter(({ state }) => state === 'behind');
+    if (behind.length === 0) return status;
+    if (clock.nowMs() >= deadlineMs) throw new NotAcceptedError(write.revision, 'silent', behind);
+  }
+}
+
+const identityOf = ({ lease, namespaces, path }: ReaderStatus): string => JSON.stringify([lease, namespaces, path]);
+
+function describe({ name, host, pid, reason }: ReaderStatus, problem: NotAcceptedProblem): string {
+  const what = {
+    rejected: `rejected it: ${reason}`,
+    silent: 'did not accept it in time',
+    gone: 'disappeared before accepting it',
+  };
+  return `${name} (${host}, pid ${pid}) ${what[problem]}`;
+}
+
+const invalid = (field: string, problem: string): InvalidArgumentError =>
+  new InvalidArgumentError(`${field} ${problem}`, { details: { field } });
