@@ -7,6 +7,7 @@ import { raceSchema, rollBackConfig } from './config-scenarios.js';
 import { evictHolder, mixLockKinds } from './lock-kind-scenarios.js';
 import { keepSecret } from './secret-scenarios.js';
 import { revokeToken } from './auth-scenarios.js';
+import { rollOut } from './rollout-scenarios.js';
 
 /** Together they use every operation of the client wire (test/raft/simulation/operations.test.ts). */
 const SCENARIOS: readonly Scenario[] = [
@@ -26,6 +27,7 @@ const SCENARIOS: readonly Scenario[] = [
   rollBackConfig,
   raceSchema,
   keepSecret,
+  rollOut,
 ];
 /** Every other one revokes a token. */
 const SECURE_SCENARIOS: readonly Scenario[] = SCENARIOS.flatMap((scenario) => [scenario, revokeToken]);
