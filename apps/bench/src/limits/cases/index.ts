@@ -9,6 +9,7 @@ import { KV_WRITE_CASES } from './kv-writes.js';
 import { LEASE_CASES } from './leases.js';
 import { LOCK_CASES } from './locks.js';
 import { READ_CASES } from './reads.js';
+import { ROLLOUT_CASES } from './rollouts.js';
 import { SCHEMA_CASES } from './schemas.js';
 import { WATCH_CASES } from './watches.js';
 
@@ -21,6 +22,7 @@ export const LIMIT_CASES: readonly LimitCase[] = [
   ...LOCK_CASES,
   ...WATCH_CASES,
   ...CONFIG_WRITE_CASES,
+  ...ROLLOUT_CASES,
   ...ACCESS_CASES,
   ...CLUSTER_CASES,
   ...SCHEMA_CASES,
