@@ -39,6 +39,8 @@ export class Dashboard {
     });
     page.on('pageerror', (error) => problems.push(String(error)));
     page.on('dialog', (dialog) => {
+      // `reloadDespiteWarning` answers this one.
+      if (dialog.type() === 'beforeunload') return;
       problems.push(`dialog: ${dialog.message()}`);
       void dialog.dismiss();
     });
@@ -72,6 +74,19 @@ export class Dashboard {
 
   group(name: string): Locator {
     return this.page.getByRole('group', { name, exact: true });
+  }
+
+  field(label: string): Locator {
+    return this.page.getByLabel(label, { exact: true });
+  }
+
+  tab(name: string): Locator {
+    return this.page.getByRole('tab', { name });
+  }
+
+  /** Waits for the browser's warning about unsaved changes. */
+  async reloadDespiteWarning(): Promise<void> {
+    await Promise.all([this.page.waitForEvent('dialog').then((dialog) => dialog.accept()), this.page.reload()]);
   }
 
   async goTo(title: string): Promise<void> {
@@ -113,6 +128,13 @@ export class Dashboard {
       await this.page.keyboard.press('Tab');
     }
     await this.page.keyboard.press('Enter');
+  }
+
+  /** At the width of a phone, nothing makes the page scroll sideways. */
+  async expectFitsNarrowWindow(): Promise<void> {
+    await this.page.setViewportSize({ width: 375, height: 720 });
+    await expect.poll(() => this.page.evaluate('document.documentElement.scrollWidth'), PATIENT).toBe(375);
+    await this.page.setViewportSize({ width: 1280, height: 720 });
   }
 
   /** Runs axe on the present state in both themes. */

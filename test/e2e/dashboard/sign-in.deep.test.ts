@@ -130,12 +130,35 @@ it('offers a reader only what its role allows, and signs it out when its token i
   expect(await ui.page.getByLabel('Value (JSON)').isEditable()).toBe(false);
   expect(await ui.button(/^(Save|Delete|Reveal)$/).count()).toBe(0);
   await ui.expectAccessible();
+  await ui.link('Open the namespace').click();
+  await ui.expectRows('Values', [/^password secret \| \*{8}/]);
+  expect(await ui.button(/^(Add|Import|Delete.*)$/).count()).toBe(0);
+  await ui.tab('Schemas').click();
+  await ui.shows('needs the permissions write and reveal');
 
   ui.allowFailedRequests(/401/);
   await admin('DELETE', `/v1/auth/tokens/${String(id)}`);
   await ui.page.getByLabel('Token').waitFor();
   await ui.shows('revoked');
   expect(await ui.page.content()).not.toContain('app/password');
+});
+
+it('keeps a draft when its author signs in again, and asks before a sign-out discards it', async () => {
+  const grants = ['read', 'write'].map((permission) => ({ permission, resource: 'config', name: 'priv*' }));
+  await admin('POST', '/v1/auth/roles', { name: 'editor', grants });
+  const issue = (): Promise<Record<string, unknown>> =>
+    admin('POST', '/v1/auth/tokens', { identity: 'editor', roles: ['editor'] });
+  const [first, second] = [await issue(), await issue()];
+  const ui = await Dashboard.open(`${cluster.url('n1')}/ui/#/workbench?name=private`, /401/);
+  await ui.signIn(String(first['token']));
+  await ui.field('Value of key').fill('2');
+  await admin('DELETE', `/v1/auth/tokens/${String(first['id'])}`);
+  await ui.signIn(String(second['token']));
+  await ui.shows('1 edited');
+  await ui.button('Sign out').click();
+  await ui.button('Discard and sign out').click();
+  await ui.field('Token').waitFor();
+  expect(await ui.page.evaluate('sessionStorage.length')).toBe(0);
 });
 
 it('signs an operator in and shows who holds a lock while there is no leader', async () => {

@@ -12,7 +12,8 @@ import { hasCode, request, type Query } from './request.js';
 /** Polling costs the same however busy the cluster is, which a stream of every lock event would not. */
 export const POLL_MS = 2_000;
 const AUTH_POLL_MS = 30_000;
-const LIVE = 'live';
+/** Starts the key of each query that is read again after a change. */
+export const LIVE = 'live';
 
 export const queryClient: QueryClient = new QueryClient({
   defaultOptions: {

@@ -1,7 +1,7 @@
 import type { ErrorBody } from '@latchkey/contracts';
 
 /** Relative to the page, so that a proxy's path prefix is kept. `fetch` refuses the user and password that `href` may have. */
-const API_ROOT = new URL('../v1/', location.origin + location.pathname);
+export const API_ROOT = new URL('../v1/', location.origin + location.pathname);
 /** One host may serve several clusters under different prefixes. */
 const TOKEN_ITEM = `latchkey-token:${API_ROOT.pathname}`;
 const READ_TIMEOUT_MS = 5_000;
@@ -33,6 +33,12 @@ export const storedToken = (): string | null => sessionStorage.getItem(TOKEN_ITE
 export function storeToken(token: string | null): void {
   if (token === null) sessionStorage.removeItem(TOKEN_ITEM);
   else sessionStorage.setItem(TOKEN_ITEM, token);
+}
+
+/** Adds a field whose value is valid JSON text. Parsing that text would silently round a number that the node refuses. */
+export function withJson(fields: object, name: string, json: string): string {
+  const others = JSON.stringify(fields).slice(1, -1);
+  return `{${others}${others === '' ? '' : ','}"${name}":${json}}`;
 }
 
 /** @throws ApiError, or Error if no response came from the node */

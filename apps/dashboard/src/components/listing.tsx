@@ -46,6 +46,25 @@ export function Listing<Item>({ path, search, folder, empty, children }: Listing
   );
 }
 
+type PagedProps<Item> = {
+  readonly items: readonly Item[];
+  readonly size: number;
+  readonly children: (page: readonly Item[]) => ReactNode;
+};
+
+/** One page of a list that is in memory; nothing if it is empty. */
+export function Paged<Item>({ items, size, children }: PagedProps<Item>): ReactNode {
+  const [wanted, setOffset] = useState(0);
+  if (items.length === 0) return null;
+  const offset = Math.min(wanted, Math.floor((items.length - 1) / size) * size);
+  return (
+    <>
+      {children(items.slice(offset, offset + size))}
+      <Pager total={items.length} offset={offset} size={size} onChange={setOffset} />
+    </>
+  );
+}
+
 type PagerProps = {
   readonly total: number;
   readonly offset: number;

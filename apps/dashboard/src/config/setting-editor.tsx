@@ -1,10 +1,12 @@
-import { Button, Checkbox, Group, Stack, Text, Textarea, TextInput } from '@mantine/core';
+import { Button, Checkbox, Group, Stack, Text, TextInput } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
-import { useEffect, useMemo, useRef, useState, type ReactNode, type SyntheticEvent } from 'react';
+import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { Notice } from '../components/tones.js';
 import { Diff } from './diff.js';
+import { JsonField } from './json-field.js';
 import { saveSetting, textOf, useNote, type Version } from './settings-api.js';
-import { problemOf } from './value-problem.js';
+import { TypeWarning } from './type-warning.js';
+import { parsed, typeChanges } from './value-types.js';
 
 /** `base` is the version from which the edit started. */
 export type Draft = { readonly text: string; readonly base: Version | undefined };
@@ -41,18 +43,22 @@ export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraf
     save.mutate();
   };
   const hasConflict = base?.revision !== current?.revision && !save.isPending;
+  const retyped = typeChanges(parsed(stored), parsed(text));
   const isChanged = draft !== null || (isSecret && current?.secret !== true);
   return (
     <Stack component="form" gap="sm" onSubmit={submit}>
       {hasConflict && <Conflict base={base} current={current} onKeep={() => edit({ text, base: current })} />}
-      <ValueField
+      <JsonField
+        label="Value (JSON)"
+        placeholder={isMasked ? '********' : undefined}
+        description={isMasked && canWrite && 'The secret is hidden. Type a new value to replace it.'}
         text={text}
-        isMasked={isMasked}
         readOnly={!canWrite || save.isPending}
         error={hasConflict ? null : save.error}
         onChange={(typed) => edit({ text: typed, base })}
       />
       {text !== stored && stored !== '' && <Diff label="Your change" before={stored} after={text} />}
+      <TypeWarning changes={retyped} />
       {canWrite && (
         <Group gap="sm">
           <TextInput
@@ -72,7 +78,7 @@ export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraf
             Discard
           </Button>
           <Button type="submit" disabled={!isChanged || hasConflict} loading={save.isPending}>
-            Save
+            {retyped.length > 0 ? 'Save with the new type' : 'Save'}
           </Button>
         </Group>
       )}
@@ -80,44 +86,6 @@ export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraf
         <Notice tone="good" title={`Saved as revision ${current.revision}`} />
       )}
     </Stack>
-  );
-}
-
-type FieldProps = {
-  readonly text: string;
-  readonly isMasked: boolean;
-  readonly readOnly: boolean;
-  readonly error: Error | null;
-  readonly onChange: (text: string) => void;
-};
-
-function ValueField({ text, isMasked, readOnly, error, onChange }: FieldProps): ReactNode {
-  const input = useRef<HTMLTextAreaElement>(null);
-  const problem = useMemo(() => error && problemOf(error, text), [error, text]);
-  useEffect(() => {
-    if (problem?.span === undefined) return;
-    const { offset, length } = problem.span;
-    // Selecting first makes the browser scroll there when it gives the focus.
-    input.current?.setSelectionRange(offset, offset + length);
-    input.current?.focus();
-  }, [problem]);
-  return (
-    <Textarea
-      ref={input}
-      label="Value (JSON)"
-      classNames={{ input: 'mono', error: 'wrap' }}
-      value={text}
-      readOnly={readOnly}
-      placeholder={isMasked ? '********' : undefined}
-      description={isMasked && !readOnly && 'The secret is hidden. Type a new value to replace it.'}
-      rows={Math.max(3, text.split('\n', 18).length)}
-      resize="vertical"
-      spellCheck={false}
-      autoComplete="off"
-      error={problem?.message}
-      errorProps={{ role: 'alert', fz: 'sm', style: { whiteSpace: 'pre-line' } }}
-      onChange={(event) => onChange(event.target.value)}
-    />
   );
 }
 

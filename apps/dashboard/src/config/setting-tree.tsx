@@ -1,5 +1,5 @@
 import type { SettingTreeEntry } from '@latchkey/contracts';
-import { NavLink, Text } from '@mantine/core';
+import { Anchor, NavLink, Text } from '@mantine/core';
 import { Braces, ChevronDown, ChevronRight } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { Listing } from '../components/listing.js';
@@ -61,6 +61,11 @@ function Entry({ path, count, label }: SettingTreeEntry & { readonly label: stri
         }
         onClick={() => setChoice(!isOpen)}
       />
+      {isOpen && path === label && (
+        <Anchor size="xs" display="block" ml="2.25rem" py={2} href={hrefOf('workbench', path.slice(0, -1))}>
+          Open in the workbench
+        </Anchor>
+      )}
       {isOpen && <SettingTree folder={path} search="" />}
     </>
   );

@@ -6,11 +6,11 @@ import { useLive } from '../api/queries.js';
 import { Loaded } from '../components/loaded.js';
 import { Panel } from '../components/panel.js';
 import { Notice, Tag } from '../components/tones.js';
-import { navigate } from '../shell/route.js';
+import { hrefOf, navigate } from '../shell/route.js';
 import { RestoreDialog, type Restoration } from './rollback-dialogs.js';
 import { SettingEditor, type Draft } from './setting-editor.js';
 import { SettingHistory } from './setting-history.js';
-import { fetchHistory, useHistory } from './settings-api.js';
+import { fetchHistory, namespaceOf, useHistory } from './settings-api.js';
 
 export function SettingView({ path }: { readonly path: string }): ReactNode {
   const query = useLive<{ readonly setting: SettingSummary | null }>('browse/setting', { path });
@@ -58,6 +58,7 @@ function Setting({ path, setting }: { readonly path: string; readonly setting: S
           Delete
         </Button>
       )}
+      <NamespaceLink path={path} />
       <CloseButton aria-label="Back to recent changes" onClick={() => navigate('config')} />
     </>
   );
@@ -88,5 +89,13 @@ function Setting({ path, setting }: { readonly path: string; readonly setting: S
       )}
       {restoration !== null && <RestoreDialog path={path} {...restoration} onClose={() => setRestoration(null)} />}
     </>
+  );
+}
+
+function NamespaceLink({ path }: { readonly path: string }): ReactNode {
+  return (
+    <Button component="a" size="compact-sm" variant="default" href={hrefOf('workbench', namespaceOf(path))}>
+      Open the namespace
+    </Button>
   );
 }

@@ -3,7 +3,7 @@ import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react
 import type * as z from 'zod';
 import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/config/config.schemas.js';
 import { ownMember, POLL_MS, useAuth, useCluster } from '../api/queries.js';
-import { request } from '../api/request.js';
+import { request, withJson } from '../api/request.js';
 
 /** The first cluster version that stores authors and comments. */
 const NOTES_VERSION = 5;
@@ -21,13 +21,21 @@ export const namespaceOf = (path: string): string => path.slice(0, path.indexOf(
 const keyOf = (path: string): string => path.slice(path.indexOf('/') + 1);
 const tagOf = (version: Version | undefined): number => (version?.type === 'set' ? version.revision : 0);
 
-/** @throws Error for `.` and `..`, which a browser would resolve to another route */
-export function routeOf(path: string): string {
-  const namespace = namespaceOf(path);
-  if (/^\.{1,2}$/.test(namespace))
-    throw new Error(`A browser cannot address the namespace "${namespace}". Use latchkey config instead.`);
+/** Null if the namespace can be part of a URL. A browser would resolve `.` and `..` to another route. */
+export function namespaceProblem(namespace: string): string | null {
+  if (namespace.includes('/')) return 'A namespace has no slash.';
+  if (!/^\.{1,2}$/.test(namespace)) return null;
+  return `A browser cannot address the namespace "${namespace}". Use latchkey config instead.`;
+}
+
+/** @throws Error */
+export function namespaceRoute(namespace: string): string {
+  const problem = namespaceProblem(namespace);
+  if (problem !== null) throw new Error(problem);
   return `config/${encodeURIComponent(namespace)}`;
 }
+
+export const routeOf = (path: string): string => namespaceRoute(namespaceOf(path));
 
 export function textOf({ value, raw }: Pick<Version, 'value' | 'raw'> = {}): string {
   if (value === undefined) return '';
@@ -55,14 +63,13 @@ export function useNote(comment: string): Note {
   return comment === '' ? { author } : { author, comment };
 }
 
-/** `json` must be valid. It is sent as typed: parsing it here would silently round a number that the node refuses. */
+/** `json` must be valid. It is sent as typed. */
 export function saveSetting(
   { path, current, note }: Change,
   json: string,
   isSecret: boolean,
 ): Promise<{ readonly revision: number }> {
-  const fields = JSON.stringify(isSecret ? { ...note, secret: true } : note).slice(1, -1);
-  const body = `{${fields}${fields === '' ? '' : ','}"value":${json}}`;
+  const body = withJson(isSecret ? { ...note, secret: true } : note, 'value', json);
   return request(`${routeOf(path)}/-`, { method: 'PUT', query: { key: keyOf(path) }, body, ifMatch: tagOf(current) });
 }
 

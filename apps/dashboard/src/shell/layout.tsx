@@ -2,7 +2,6 @@ import type { AuthInfo } from '@latchkey/contracts';
 import {
   ActionIcon,
   Box,
-  Button,
   Group,
   NavLink,
   Stack,
@@ -12,24 +11,27 @@ import {
   useMantineColorScheme,
 } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
-import { Crown, Lock, Moon, Plug, ScrollText, Server, SlidersHorizontal, Sun } from 'lucide-react';
-import { useRef, type ReactNode } from 'react';
+import { Crown, Lock, Moon, Plug, ScrollText, Server, SlidersHorizontal, Sun, TableProperties } from 'lucide-react';
+import { useLayoutEffect, useRef, type ReactNode } from 'react';
 import { storedToken } from '../api/request.js';
 import { AuditPage } from '../audit/audit-page.js';
 import { ClusterPage } from '../cluster/cluster-page.js';
 import { ConfigPage } from '../config/config-page.js';
 import { QueuesPage } from '../queues/queues-page.js';
 import { SessionsPage } from '../sessions/sessions-page.js';
+import { restoreDrafts, useUnsavedDrafts } from '../workbench/drafts.js';
+import { WorkbenchPage } from '../workbench/workbench-page.js';
 import { Brand } from './brand.js';
 import { FreshnessBadge, FreshnessNotice } from './freshness.js';
 import { hrefOf, useRoute } from './route.js';
-import { switchToken } from './sign-in.js';
+import { SignOut } from './sign-out.js';
 
 const PAGES = [
   { id: 'cluster', title: 'Cluster', icon: <Server />, content: <ClusterPage /> },
   { id: 'locks', title: 'Locks', icon: <Lock />, content: <QueuesPage key="locks" space="locks" /> },
   { id: 'elections', title: 'Elections', icon: <Crown />, content: <QueuesPage key="elections" space="elections" /> },
   { id: 'config', title: 'Configuration', icon: <SlidersHorizontal />, content: <ConfigPage /> },
+  { id: 'workbench', title: 'Workbench', icon: <TableProperties />, content: <WorkbenchPage /> },
   { id: 'sessions', title: 'Sessions', icon: <Plug />, content: <SessionsPage /> },
   { id: 'audit', title: 'Audit log', icon: <ScrollText />, content: <AuditPage /> },
 ] as const;
@@ -39,6 +41,10 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
   const heading = useRef<HTMLHeadingElement>(null);
   const page = PAGES.find(({ id }) => id === route.page) ?? PAGES[0];
   useDocumentTitle(`${page.title} · Latchkey`);
+  const identity = auth && (auth.identity ?? '');
+  useLayoutEffect(() => {
+    if (identity !== undefined) restoreDrafts(identity);
+  }, [identity]);
   return (
     <div className="shell">
       <aside className="sidebar">
@@ -52,6 +58,7 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
               href={hrefOf(id)}
               label={title}
               leftSection={icon}
+              rightSection={id === 'workbench' && <DraftDot />}
               aria-current={id === page.id ? 'page' : undefined}
               onClick={() => heading.current?.focus()}
             />
@@ -61,11 +68,7 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
           <Text size="xs" c="dimmed" className="wrap">
             {auth && (auth.enabled ? `Signed in as ${auth.identity}` : 'Authentication is off')}
           </Text>
-          {storedToken() !== null && (
-            <Button variant="default" size="xs" onClick={() => switchToken(null)}>
-              Sign out
-            </Button>
-          )}
+          {storedToken() !== null && <SignOut />}
         </Stack>
       </aside>
       <Stack component="main" w="100%" maw={1500} mx="auto">
@@ -80,6 +83,14 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
         {page.content}
       </Stack>
     </div>
+  );
+}
+
+function DraftDot(): ReactNode {
+  return (
+    useUnsavedDrafts().length > 0 && (
+      <span className="draft-dot" role="img" aria-label="with a draft" title="You have a draft" />
+    )
   );
 }
 

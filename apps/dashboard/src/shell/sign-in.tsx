@@ -1,11 +1,13 @@
 import { Button, Center, Paper, Stack, Text, TextInput, Title } from '@mantine/core';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { storeToken } from '../api/request.js';
+import { allowReload } from '../workbench/drafts.js';
 import { Brand } from './brand.js';
 
 /** Reloads, so that nothing that the previous token read stays in memory. */
 export function switchToken(token: string | null): void {
   storeToken(token);
+  allowReload();
   location.reload();
 }
 

@@ -1,0 +1,87 @@
+import { Checkbox, Group, Stack, Text } from '@mantine/core';
+import type { ReactNode } from 'react';
+import { Paged } from '../components/listing.js';
+import { Tag } from '../components/tones.js';
+import { Diff } from '../config/diff.js';
+import { TypeWarning } from '../config/type-warning.js';
+import { counted } from '../format.js';
+import { editedText, shownText, typeChangesOf, type Edit } from './edit.js';
+import { FIELD_TYPES } from './typed-input.js';
+
+const PAGE_SIZE = 10;
+const MAX_PREVIEW_CHARACTERS = 2_000;
+
+type Props = { readonly edits: readonly Edit[]; readonly children?: (edit: Edit) => ReactNode };
+
+/** Each edit as a diff, followed by what `children` says about it. */
+export function ChangeList({ edits, children }: Props): ReactNode {
+  return (
+    <Paged items={edits} size={PAGE_SIZE}>
+      {(page) =>
+        page.map((edit) => (
+          <Stack key={edit.key} gap={4} role="group" aria-label={edit.key}>
+            <Group gap={6}>
+              <Text className="mono wrap" fw={600}>
+                {edit.key}
+              </Text>
+              <ChangeTag edit={edit} />
+            </Group>
+            <Diff label={`Change of ${edit.key}`} before={shownText(edit.base)} after={editedText(edit)} />
+            <EditWarning edit={edit} />
+            {children?.(edit)}
+          </Stack>
+        ))
+      }
+    </Paged>
+  );
+}
+
+export function EditWarning({ edit }: { readonly edit: Edit }): ReactNode {
+  const { base, input } = edit;
+  if (!base.secret || input === null || input.text === '') return <TypeWarning changes={typeChangesOf(edit)} />;
+  return (
+    <Text size="xs" c="dimmed">
+      The type of the stored secret is hidden. The new one has the type {FIELD_TYPES[input.type]}.
+    </Text>
+  );
+}
+
+export function ChangeTag({ edit: { base, input } }: { readonly edit: Edit }): ReactNode {
+  if (input === null) return <Tag tone="bad">deleted</Tag>;
+  return base.revision === 0 ? <Tag tone="good">new</Tag> : <Tag tone="accent">edited</Tag>;
+}
+
+export function summaryOf(edits: readonly Edit[]): string {
+  const deleted = edits.filter(({ input }) => input === null).length;
+  const added = edits.filter(({ base }) => base.revision === 0).length;
+  return Object.entries({ edited: edits.length - deleted - added, new: added, deleted })
+    .filter(([, count]) => count > 0)
+    .map(([kind, count]) => `${count.toLocaleString('en')} ${kind}`)
+    .join(', ');
+}
+
+type ConsentProps = {
+  readonly count: number;
+  readonly checked: boolean;
+  readonly onChange: (checked: boolean) => void;
+};
+
+export function TypeConsent({ count, checked, onChange }: ConsentProps): ReactNode {
+  if (count === 0) return null;
+  return (
+    <Checkbox
+      label={`Change the type of ${counted(count, 'setting')}`}
+      description="Programs that expect the present type may fail or misread the value."
+      checked={checked}
+      onChange={(event) => onChange(event.target.checked)}
+    />
+  );
+}
+
+export function ValuePreview({ text, isStruck }: { readonly text: string; readonly isStruck?: boolean }): ReactNode {
+  return (
+    <Text className="mono wrap preview" lineClamp={8} td={isStruck === true ? 'line-through' : 'none'}>
+      {text.length > MAX_PREVIEW_CHARACTERS ? `${text.slice(0, MAX_PREVIEW_CHARACTERS)}…` : text}
+    </Text>
+  );
+}

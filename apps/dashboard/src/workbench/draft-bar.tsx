@@ -1,0 +1,67 @@
+import { Button, CloseButton, Group, Paper, Text } from '@mantine/core';
+import { useState, type ReactNode } from 'react';
+import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { summaryOf } from './change-list.js';
+import { changesOf, discardDraft, useDrafts } from './drafts.js';
+import { ReviewDialog } from './review-dialog.js';
+import type { Workspace } from './workspace.js';
+
+type Props = { readonly workspace: Workspace; readonly onRefusals: (refusals: Workspace['refusals']) => void };
+
+/** Stays in view on every tab while there is a draft. */
+export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
+  const { namespace, draft } = workspace;
+  const { areKept } = useDrafts();
+  const [dialog, setDialog] = useState<'review' | 'discard' | null>(null);
+  const [savedRevision, setSavedRevision] = useState<number | null>(null);
+  const changes = changesOf(draft);
+  const close = (): void => setDialog(null);
+  if (savedRevision !== null && changes.length > 0) setSavedRevision(null);
+  return (
+    <section aria-label="Draft" tabIndex={-1} className="draft-bar">
+      {changes.length > 0 && (
+        <Paper withBorder shadow="md" px="md" py="xs">
+          <Group gap="xs">
+            <Text mr="auto">
+              <b>Draft:</b> {summaryOf(changes)}. Nothing is saved yet.
+              {!areKept && <span className="problem"> It is too large to survive a reload.</span>}
+            </Text>
+            <Button variant="default" onClick={() => setDialog('discard')}>
+              Discard
+            </Button>
+            <Button onClick={() => setDialog('review')}>Review</Button>
+          </Group>
+        </Paper>
+      )}
+      {savedRevision !== null && (
+        <Paper withBorder shadow="md" px="md" py="xs" className="tinted" data-tone="good" role="status">
+          <Group justify="space-between">
+            <Text fw={600}>Saved as revision {savedRevision}</Text>
+            <CloseButton aria-label="Dismiss" onClick={() => setSavedRevision(null)} />
+          </Group>
+        </Paper>
+      )}
+      {dialog === 'review' && (
+        <ReviewDialog
+          workspace={workspace}
+          onRefusals={onRefusals}
+          onSaved={(revision) => {
+            setSavedRevision(revision);
+            close();
+          }}
+          onClose={close}
+        />
+      )}
+      {dialog === 'discard' && (
+        <ConfirmDialog
+          title={`Discard the draft of ${namespace}?`}
+          confirmLabel="Discard"
+          action={async () => discardDraft(namespace)}
+          onClose={close}
+        >
+          <Text>You lose these changes: {summaryOf(changes)}.</Text>
+        </ConfirmDialog>
+      )}
+    </section>
+  );
+}

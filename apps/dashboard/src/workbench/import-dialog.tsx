@@ -1,0 +1,138 @@
+import { Button, Checkbox, FileInput, Group, Loader, Modal, NativeSelect, Stack, Text, TextInput } from '@mantine/core';
+import { useDebouncedValue } from '@mantine/hooks';
+import { useMutation, useQuery } from '@tanstack/react-query';
+import { useState, type ReactNode } from 'react';
+import { useFocusRestore } from '../components/confirm-dialog.js';
+import { Notice } from '../components/tones.js';
+import { useNote } from '../config/settings-api.js';
+import { counted } from '../format.js';
+import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
+import { putEdits, updateDraft } from './drafts.js';
+import { typeChangesOf } from './edit.js';
+import { importDirectly, planImport, type ImportOptions, type ImportPlan } from './import-plan.js';
+import { Refusal } from './violations.js';
+import type { Workspace } from './workspace.js';
+
+const FORMATS = [{ value: '', label: 'By file name' }, 'json', 'yaml', 'toml', 'env', 'properties'];
+const DEBOUNCE_MS = 200;
+
+type Props = { readonly workspace: Workspace; readonly onClose: () => void };
+
+export function ImportDialog({ workspace, onClose }: Props): ReactNode {
+  const { namespace } = workspace;
+  // `choice` tells apart two choices of a file with the same name.
+  const [{ file, choice }, setFile] = useState<{ file: File | null; choice: number }>({ file: null, choice: 0 });
+  const [typed, setOptions] = useState<ImportOptions>({ format: '', documents: '', prune: false, secret: false });
+  const [options] = useDebouncedValue(typed, DEBOUNCE_MS);
+  useFocusRestore();
+  const plan = useQuery({
+    queryKey: ['import', namespace, choice, options],
+    queryFn: async () => file && planImport(namespace, file, options),
+    staleTime: Infinity,
+    refetchOnWindowFocus: false,
+  });
+  const set = (changed: Partial<ImportOptions>): void => setOptions({ ...typed, ...changed });
+  const isSettled = options === typed && !plan.isPending;
+  return (
+    <Modal opened title={`Import a file into ${namespace}`} size="xl" closeOnClickOutside={false} onClose={onClose}>
+      <Stack>
+        <Group gap="sm" align="start">
+          <FileInput
+            label="File"
+            placeholder="JSON, YAML, TOML, .env or .properties"
+            flex="1 1 16rem"
+            miw={0}
+            data-autofocus
+            value={file}
+            // Otherwise the browser would ignore a second choice of the same, corrected file.
+            fileInputProps={{ onClick: ({ currentTarget }) => (currentTarget.value = '') }}
+            onChange={(chosen) => setFile({ file: chosen, choice: choice + 1 })}
+          />
+          <NativeSelect label="Format" data={FORMATS} onChange={({ target }) => set({ format: target.value })} />
+          <TextInput
+            label="YAML documents"
+            placeholder="1,3"
+            w="8rem"
+            onChange={({ target }) => set({ documents: target.value })}
+          />
+        </Group>
+        <Group>
+          <Checkbox
+            label="Delete the settings that the file lacks"
+            onChange={({ target }) => set({ prune: target.checked })}
+          />
+          <Checkbox label="Store all values as secrets" onChange={({ target }) => set({ secret: target.checked })} />
+        </Group>
+        {file !== null && !isSettled && <Loader size="sm" mx="auto" role="status" aria-label="Loading" />}
+        {isSettled && <Refusal title="The file cannot be imported" error={plan.error} />}
+        {isSettled && plan.isSuccess && plan.data !== null && (
+          <Preview
+            workspace={workspace}
+            plan={plan.data}
+            comment={`import ${file?.name}`}
+            onOutdated={() => void plan.refetch()}
+            onClose={onClose}
+          />
+        )}
+      </Stack>
+    </Modal>
+  );
+}
+
+type PreviewProps = Props & { readonly plan: ImportPlan; readonly comment: string; readonly onOutdated: () => void };
+
+function Preview({ workspace: { namespace, draft }, plan, comment, onOutdated, onClose }: PreviewProps): ReactNode {
+  const { edits, warnings } = plan;
+  const [hasConsent, setConsent] = useState(false);
+  const note = useNote(comment);
+  const direct = useMutation({
+    mutationFn: () => importDirectly(namespace, plan, note),
+    onSuccess: onClose,
+    onError: onOutdated,
+  });
+  const hasSecrets = edits.some(({ secret, input }) => secret && input !== null);
+  const retypedCount = hasSecrets ? edits.filter((edit) => typeChangesOf(edit).length > 0).length : 0;
+  const replacedCount = edits.filter(({ key }) => draft.edits.has(key)).length;
+  const addToDraft = (): void => {
+    putEdits(namespace, edits);
+    updateDraft(namespace, (old) => ({ comment: old.comment || comment }));
+    onClose();
+  };
+  return (
+    <>
+      {warnings.length > 0 && (
+        <Notice tone="warn" title={counted(warnings.length, 'warning')}>
+          <Text className="scroll preview" mah="8rem" tabIndex={0}>
+            {warnings.join('\n')}
+          </Text>
+        </Notice>
+      )}
+      <Text c="dimmed">{edits.length === 0 ? 'The file changes nothing.' : `${summaryOf(edits)}.`}</Text>
+      <ChangeList edits={edits} />
+      <Stack gap="sm" className="dialog-footer">
+        <Refusal title="The import failed" error={direct.error} />
+        <TypeConsent count={retypedCount} checked={hasConsent} onChange={setConsent} />
+        <Group gap="sm" justify="end">
+          <Text c="dimmed" flex="1 1 14rem">
+            {hasSecrets
+              ? 'The file sets secrets, which the node does not send back. It is saved at once, without a draft.'
+              : replacedCount > 0 && `This replaces ${counted(replacedCount, 'edit')} of your draft.`}
+          </Text>
+          {hasSecrets ? (
+            <Button
+              disabled={retypedCount > 0 && !hasConsent}
+              loading={direct.isPending}
+              onClick={() => direct.mutate()}
+            >
+              Import now
+            </Button>
+          ) : (
+            <Button disabled={edits.length === 0} onClick={addToDraft}>
+              Add to draft
+            </Button>
+          )}
+        </Group>
+      </Stack>
+    </>
+  );
+}

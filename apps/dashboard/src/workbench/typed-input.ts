@@ -1,0 +1,37 @@
+import { parsed, typeOf } from '../config/value-types.js';
+
+export const FIELD_TYPES = { text: 'Text', number: 'Number', boolean: 'Boolean', json: 'JSON' } as const;
+export type FieldType = keyof typeof FIELD_TYPES;
+
+/** What a field holds. It stays text until the node reads it, because parsing could round a number. */
+export type Input = { readonly type: FieldType; readonly text: string };
+
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i;
+/** A text area would hide these characters, or change them, as it does a carriage return. */
+const UNTYPABLE = /[^\P{Cc}\n]|\p{Cs}/u;
+
+export function inputOf(json: string): Input {
+  const value = parsed(json);
+  const type = typeOf(value);
+  if (typeof value === 'string' && !UNTYPABLE.test(value)) return { type: 'text', text: value };
+  return { type: type === 'number' || type === 'boolean' ? type : 'json', text: json };
+}
+
+export const jsonOf = ({ type, text }: Input): string => (type === 'text' ? JSON.stringify(text) : text.trim());
+
+/** Keeps as much of the value as the other type can hold. */
+export function converted(input: Input, type: FieldType): Input {
+  const value = parsed(jsonOf(input));
+  if (type === 'json') return { type, text: input.text === '' ? '' : jsonOf(input) };
+  const text = typeof value === 'string' ? value : input.text;
+  return { type, text: type === 'boolean' ? String(/^(true|yes|on|1)$/i.test(text.trim())) : text };
+}
+
+/** Null if the input can be sent. The node has the last word on which numbers it stores exactly. */
+export function inputProblem(input: Input): string | null {
+  const json = jsonOf(input);
+  if (input.type !== 'number') return parsed(json) === undefined ? 'Not valid JSON. Text needs double quotes.' : null;
+  if (!NUMBER.test(json)) return 'Not a number. Write it like 42, -0.5 or 1e6.';
+  const isExact = /^-?\d{16,}$/.test(json) ? String(Number(json)) === json : Number.isFinite(Number(json));
+  return isExact ? null : 'This number cannot be stored exactly. Choose the type Text.';
+}

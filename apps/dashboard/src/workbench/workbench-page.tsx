@@ -1,0 +1,74 @@
+import { Anchor, Group, Tabs, Text, Title } from '@mantine/core';
+import { useState, type ReactNode } from 'react';
+import { Notice, Tag } from '../components/tones.js';
+import { namespaceProblem } from '../config/settings-api.js';
+import { hrefOf, navigate, useRoute } from '../shell/route.js';
+import { CompareTab } from './compare-tab.js';
+import { DraftBar } from './draft-bar.js';
+import { useDraft } from './drafts.js';
+import { useMay, useSchemas, useSettings } from './namespace-api.js';
+import { NamespaceList } from './namespace-list.js';
+import { SchemasTab } from './schemas-tab.js';
+import { ValuesTab } from './values-tab.js';
+import type { Workspace } from './workspace.js';
+
+const TABS = [
+  { id: 'values', title: 'Values', Content: ValuesTab },
+  { id: 'compare', title: 'Compare', Content: CompareTab },
+  { id: 'schemas', title: 'Schemas', Content: SchemasTab },
+] as const;
+
+export function WorkbenchPage(): ReactNode {
+  const { name } = useRoute();
+  if (name === '') return <NamespaceList />;
+  const problem = namespaceProblem(name);
+  return problem === null ? <Workbench key={name} namespace={name} /> : <Notice tone="bad" title={problem} />;
+}
+
+function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
+  const { options } = useRoute();
+  const tab = TABS.find(({ id }) => id === options.get('tab')) ?? TABS[0];
+  const [prefix, setPrefix] = useState('');
+  const [refusals, setRefusals] = useState<Workspace['refusals']>(new Map());
+  const workspace: Workspace = {
+    namespace,
+    canWrite: useMay('write', namespace),
+    settings: useSettings(namespace, prefix),
+    schemas: useSchemas(namespace),
+    draft: useDraft(namespace),
+    refusals,
+    prefix,
+    setPrefix,
+  };
+  const open = (id: string | null): void =>
+    navigate('workbench', namespace, { ...Object.fromEntries(options), tab: id ?? '' });
+  return (
+    <>
+      <Group gap="xs">
+        <Anchor size="sm" href={hrefOf('workbench')}>
+          Namespaces
+        </Anchor>
+        <Text c="dimmed">/</Text>
+        <Title order={2} size="h4" className="wrap">
+          {namespace}
+        </Title>
+        {!workspace.canWrite && <Tag tone="plain">read only</Tag>}
+      </Group>
+      <Tabs value={tab.id} onChange={open}>
+        <Tabs.List mb="md">
+          {TABS.map(({ id, title }) => (
+            <Tabs.Tab key={id} value={id}>
+              {title}
+            </Tabs.Tab>
+          ))}
+        </Tabs.List>
+        {TABS.map(({ id, Content }) => (
+          <Tabs.Panel key={id} value={id}>
+            {id === tab.id && <Content workspace={workspace} />}
+          </Tabs.Panel>
+        ))}
+      </Tabs>
+      <DraftBar workspace={workspace} onRefusals={setRefusals} />
+    </>
+  );
+}
