@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { key, revision } from '../ids.js';
 import { MAX_ENDED_LEASES, MAX_IDEMPOTENCY_KEYS, MAX_VALUE_BYTES } from '../limits.js';
+import { KeyMap } from '../mvcc/key-map.js';
 import { MAX_PART_BYTES } from '../rows/row-parts.js';
 import { MAX_PAGE_BYTES, MAX_PAGE_ROWS } from './state-changes.js';
 import type { StateChanges, StateRowChange } from '../rows/state-rows.js';
@@ -162,6 +163,27 @@ describe('changes of the state', () => {
       const second = restored(store.rows, { index: machine.state.lastApplied, term: 1 });
       expectSame(everythingReadable(second), everythingReadable(machine.state));
     }
+  });
+
+  it('look up no key of a compacted history that is not swept yet, and stay the same while it is', () => {
+    const machine = machineWithKeys(2 * MANY_WRITES);
+    rewriteOn(machine);
+    machine.run(compact(machine.state.revision));
+    const changes = machine.state.takeChanges();
+    const lookUps = vi.spyOn(KeyMap.prototype, 'get');
+    const rows = rowsIn(changes);
+    expect(lookUps.mock.calls).toHaveLength(0);
+    lookUps.mockRestore();
+    // The one sweep so far has freed some first versions, and later ones of the same keys that it has not come to.
+    expect(rows.length).toBeGreaterThan(2 * MANY_WRITES);
+    expect(rows.length).toBeLessThan(2 * MANY_WRITES + VERSIONS);
+    const second = new TestMachine();
+    new RowStore().save(changes).restoreInto(second.state, { index: machine.state.lastApplied, term: 1 });
+    expectSame(everythingReadable(second.state), everythingReadable(machine.state));
+    rewriteOn(machine);
+    machine.run(compact(machine.state.revision));
+    for (let entry = 0; entry < ENTRIES_TO_SWEEP; entry += 1) machine.run();
+    expectSame(rowsIn(changes), rows);
   });
 
   it('come in the order of their keys, in whatever order a revision wrote them', () => {

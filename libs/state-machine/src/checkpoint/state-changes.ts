@@ -131,7 +131,7 @@ function* versionRows({ gone: freed, slots, compacted }: TakenVersions): Iterabl
 }
 
 /** Those of one revision at a time. */
-function* byRevision(versions: readonly KeyVersion[]): IterableIterator<KeyVersion[]> {
+function* byRevision(versions: Iterable<KeyVersion>): IterableIterator<KeyVersion[]> {
   let ofOne: KeyVersion[] = [];
   for (const version of versions) {
     if (ofOne.length === MAX_SORTED_VERSIONS || (ofOne.length > 0 && ofOne[0]?.modRevision !== version.modRevision)) {

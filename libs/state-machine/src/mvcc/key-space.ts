@@ -116,7 +116,7 @@ export class KeySpace {
     this.#nextRevision = toRevision(revision + 1);
     this.#compactRevision = compactRevision;
     this.#readableFrom = readableFrom;
-    this.#changes = new VersionChanges({ versions, log, readableFrom: () => this.#readableFrom }, revision);
+    this.#changes = new VersionChanges({ log, readableFrom: () => this.#readableFrom }, revision);
   }
 
   static empty(maxHotHistoryBytes = MAX_HOT_HISTORY_BYTES): KeySpace {

@@ -22,6 +22,7 @@ export class StoredRecord implements KeyRecord {
   readonly leaseId: LeaseId | null;
   readonly updatedAtMs: number;
   private kept: StoredValue;
+  #isFreed = false;
 
   constructor(parts: StoredRecordParts) {
     this.key = parts.key;
@@ -39,6 +40,15 @@ export class StoredRecord implements KeyRecord {
 
   get content(): StoredValue {
     return this.kept;
+  }
+
+  /** Freed before any checkpoint had it. Not a plain field, because it is no part of the record and differs between nodes. */
+  get isFreed(): boolean {
+    return this.#isFreed;
+  }
+
+  set isFreed(isFreed: boolean) {
+    this.#isFreed = isFreed;
   }
 
   /** The record stays for long: from now on its value takes little memory. */

@@ -1,8 +1,8 @@
+import { at } from '../at.js';
 import { revision as toRevision, type Key, type Revision } from '../ids.js';
-import { isTombstone, type KeyVersion } from './key-history.js';
-import type { RevisionLog, Slot } from './revision-log.js';
+import { isRecord, isTombstone, type KeyVersion } from './key-history.js';
+import { versionsIn, type RevisionLog, type Slot } from './revision-log.js';
 import type { VersionId } from '../rows/version-rows.js';
-import type { VersionStore } from './version-store.js';
 
 /** Freed versions that are in memory only because a capture needs them: with more it is settled, whether somebody reads it or not. */
 const MAX_KEPT_VERSIONS = 4_096;
@@ -13,7 +13,7 @@ export type TakenVersions = {
   /** Whole revisions: the position of a version is its place in the slot. */
   readonly slots: readonly Slot[];
   /** Versions at or below `readableFrom`, whose position means nothing any more; in the order of their revisions. */
-  readonly compacted: readonly KeyVersion[];
+  readonly compacted: Iterable<KeyVersion>;
   /** Of what could only be seen before this revision some is missing. */
   readonly readableFrom: Revision;
 };
@@ -28,7 +28,6 @@ export type CapturedVersions = {
 
 /** Where the versions are. */
 export type VersionPlace = {
-  readonly versions: VersionStore;
   readonly log: RevisionLog;
   /** What can be seen at this revision or later is held. */
   readonly readableFrom: () => Revision;
@@ -87,7 +86,7 @@ export class VersionChanges {
       const { modRevision, key } = version;
       const isGivenOut = modRevision <= this.#givenThrough;
       if (!isGivenOut && this.#survivors.get(key) === version) this.#survivors.delete(key);
-      if (!isGivenOut && isTombstone(version)) version.isFreed = true;
+      if (!isGivenOut && (isTombstone(version) || isRecord(version))) version.isFreed = true;
       if (wasCurrentAt(this.#open, version, versions[index + 1] ?? successor)) {
         if (!isGivenOut) this.#open?.kept.push(version);
         // A new object, here and below: the value is not to stay in memory for it.
@@ -135,8 +134,10 @@ export class VersionChanges {
   #settle(captured: OpenCapture): TakenVersions {
     const { through, gone, kept } = captured;
     const readableFrom = toRevision(Math.min(this.#place.readableFrom(), through));
-    const compacted = kept.concat(this.#takeSurvivors(through), this.#compactedInLog(readableFrom));
-    if (kept.length > 0) compacted.sort((left, right) => left.modRevision - right.modRevision);
+    kept.sort((left, right) => left.modRevision - right.modRevision);
+    const survivors = this.#takeSurvivors(through);
+    const unswept = this.#unsweptSlots(readableFrom);
+    const compacted = { [Symbol.iterator]: () => merged(kept, heldVersions(survivors, unswept)) };
     const slots = this.#place.log.slots(Math.max(this.#givenThrough, readableFrom) + 1, through);
     captured.taken = { gone, slots, compacted, readableFrom };
     this.#givenThrough = through;
@@ -152,19 +153,33 @@ export class VersionChanges {
     return later.length === 0 ? all : all.filter(({ modRevision }) => modRevision <= through);
   }
 
-  /** Those written after `givenThrough` and compacted since that the sweep has not come to, and that are still held. */
-  #compactedInLog(readableFrom: Revision): KeyVersion[] {
-    const { versions, log } = this.#place;
-    const compacted: KeyVersion[] = [];
+  /** Revisions after `givenThrough` that are compacted, as far as the sweep has not come to them. */
+  #unsweptSlots(readableFrom: Revision): readonly Slot[] {
+    const { log } = this.#place;
     const first = Math.max(this.#givenThrough + 1, log.oldestRevision);
-    for (let revision = first; revision <= readableFrom; revision += 1) {
-      for (const version of log.versionsOf(revision)) {
-        // One revision may have a million deletions: too many to look up.
-        if (isTombstone(version) ? version.isFreed !== true : versions.holds(version)) compacted.push(version);
-      }
-    }
-    return compacted;
+    return first > readableFrom ? [] : [log.versionsOf(first), ...log.slots(first + 1, readableFrom)];
   }
+}
+
+/**
+ * The slots may have millions of versions, so they are filtered as the rows are written. That gives the same result at any time,
+ * because a version is marked as freed only before it is given out.
+ */
+function* heldVersions(survivors: readonly KeyVersion[], unswept: readonly Slot[]): Generator<KeyVersion> {
+  yield* survivors;
+  for (const slot of unswept) {
+    for (const version of versionsIn(slot)) if (!('isFreed' in version && version.isFreed)) yield version;
+  }
+}
+
+/** Both are in the order of their revisions, and so is the result. */
+function* merged(few: readonly KeyVersion[], many: Iterable<KeyVersion>): Generator<KeyVersion> {
+  let next = 0;
+  for (const version of many) {
+    for (; next < few.length && at(few, next).modRevision <= version.modRevision; next += 1) yield at(few, next);
+    yield version;
+  }
+  yield* few.slice(next);
 }
 
 /** Whether the key had this version at the end of what was captured. A deletion is nothing that a state must begin with. */
