@@ -8,6 +8,7 @@ import { STATE_CASES } from './state-cases.js';
 import { TESTED_ELSEWHERE } from './tested-elsewhere.js';
 import { TIMEOUT_CASES } from './timeout-cases.js';
 import { TRANSPORT_CASES } from './transport-cases.js';
+import { UPLOAD_CASES } from './upload-cases.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
@@ -23,7 +24,9 @@ const ROWS = table
 const CASES = [...REQUEST_CASES, ...STATE_CASES];
 const COVERED = [
   ...CASES.map(({ row }) => row),
-  ...[...TRANSPORT_CASES, ...LOAD_CASES, ...SETTING_CASES, ...TIMEOUT_CASES, ...TESTED_ELSEWHERE].map(([row]) => row),
+  ...[...TRANSPORT_CASES, ...LOAD_CASES, ...UPLOAD_CASES, ...SETTING_CASES, ...TIMEOUT_CASES, ...TESTED_ELSEWHERE].map(
+    ([row]) => row,
+  ),
 ];
 
 const rowsOf = (start: string) => ROWS.filter(({ name }) => name.startsWith(start));

@@ -8,6 +8,7 @@ import { STATE_CASES } from './state-cases.js';
 import { SECURED, Target, TOKEN } from './target.js';
 import { TIMEOUT_CASES } from './timeout-cases.js';
 import { TRANSPORT_CASES } from './transport-cases.js';
+import { UPLOAD_CASES } from './upload-cases.js';
 
 const authority = await TestAuthority.create();
 const tokenFile = authority.write(TOKEN);
@@ -42,7 +43,7 @@ describe.each(MODES)('a limit %s', (_mode, tls) => {
 
   it.each([...REQUEST_CASES, ...STATE_CASES])('$row: $limit', (limitCase) => check(bench, limitCase));
 
-  it.each([...TRANSPORT_CASES, ...LOAD_CASES])('%s', (_row, run) => run(bench.target));
+  it.each([...TRANSPORT_CASES, ...LOAD_CASES, ...UPLOAD_CASES])('%s', (_row, run) => run(bench.target));
 
   it.each(SETTING_CASES)('%s, on a node of its own', async (_row, run, settings) => {
     const target = await Target.start(tls, { ...SECURED, ...settings });

@@ -4,7 +4,14 @@ import type { AddressInfo } from 'node:net';
 import { Server, type Socket } from 'socket.io';
 import { io } from 'socket.io-client';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { bufferedBytesOf, divertInput, onWritten, webSocketOf } from './engine-io-internals.js';
+import {
+  bufferedBytesOf,
+  divertInput,
+  onWritten,
+  partialMessageOf,
+  pauseInput,
+  webSocketOf,
+} from './engine-io-internals.js';
 import { SocketMessage } from './sdk-wire/socket-message.js';
 
 /** More than the kernel takes at once. */
@@ -44,6 +51,28 @@ describe('the undocumented parts of engine.io', () => {
     expect(webSocket).toHaveProperty('isPaused', true);
     webSocket?.resume();
     expect(webSocketOf((await connected('polling')).conn)).toBeNull();
+  });
+
+  it('keep a WebSocket paused until all have resumed it', async () => {
+    const webSocket = webSocketOf((await connected()).conn);
+    if (webSocket === null) expect.unreachable();
+    const [first, second] = [pauseInput(webSocket), pauseInput(webSocket)];
+    first();
+    expect(webSocket).toHaveProperty('isPaused', true);
+    second();
+    expect(webSocket).toHaveProperty('isPaused', false);
+  });
+
+  it('tell how much of a message has arrived', async () => {
+    const { client, conn } = await connected();
+    const webSocket = webSocketOf(conn);
+    if (webSocket === null) expect.unreachable();
+    const seen: ReturnType<typeof partialMessageOf>[] = [];
+    conn.request.socket.on('data', () => seen.push(partialMessageOf(webSocket)));
+    client.emit('hello', 'x'.repeat(500_000));
+    await expect.poll(() => seen.at(-1)).toEqual({ receivedBytes: 0, totalBytes: 0 });
+    expect(seen.at(-2)?.totalBytes).toBe(500_014);
+    expect(seen.at(-2)?.receivedBytes).toBeGreaterThan(400_000);
   });
 
   it('hold a packet back from Socket.IO until it is passed on', async () => {

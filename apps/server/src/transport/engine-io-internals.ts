@@ -1,11 +1,29 @@
 /**
- * Everything that the server uses of engine.io beyond its documented API. The test beside this file runs each function
+ * Everything that the server uses of engine.io, and of `ws` below it, beyond their documented APIs. The test beside this file runs each function
  * against the installed version.
  */
-import type { Socket } from 'socket.io';
+import type { IncomingMessage } from 'node:http';
+import type { Server, Socket } from 'socket.io';
 
 type Connection = Socket['conn'];
-type WebSocket = { readonly bufferedAmount: number; pause(): void; resume(): void };
+type WebSocket = {
+  readonly bufferedAmount: number;
+  pause(): void;
+  resume(): void;
+  terminate(): void;
+  on(event: 'message', listener: () => void): void;
+};
+type Receiver = Readonly<Record<(typeof RECEIVER_FIELDS)[number], number>>;
+type Engine = {
+  readonly clients: Readonly<Record<string, Connection | undefined>>;
+  createTransport(
+    name: string,
+    request: IncomingMessage & { readonly _query: { readonly sid?: string } },
+  ): Connection['transport'];
+};
+
+const RECEIVER_FIELDS = ['_bufferedBytes', '_messageLength', '_totalPayloadLength', '_fragmented'] as const;
+const pauseCounts = new WeakMap<WebSocket, number>();
 
 /** The options of a `write` that sends a ready-made WebSocket frame. */
 export type FrameOptions = { readonly compress: false; readonly wsPreEncodedFrame: readonly Buffer[] };
@@ -17,11 +35,54 @@ export const frameOptions = (frame: readonly Buffer[]): FrameOptions => ({ compr
  * The `ws` socket below a connection, or null while the connection polls.
  * @throws if engine.io hides it, because the limits on slow and flooding clients depend on it
  */
-export function webSocketOf({ transport }: Connection): WebSocket | null {
+export function webSocketOf({ transport }: Pick<Connection, 'transport'>): WebSocket | null {
   if (transport.name === 'polling') return null;
   const socket: Partial<WebSocket> | undefined = Reflect.get(transport, 'socket');
   if (!isWebSocket(socket)) throw changed('transport.socket');
   return socket;
+}
+
+/**
+ * Calls `listener` with each new WebSocket before its first message, also with one that only offers to upgrade a polling connection.
+ * @throws if engine.io or `ws` hides what `partialMessageOf` needs
+ */
+export function onWebSocket(
+  server: Server['engine'],
+  listener: (webSocket: WebSocket, request: IncomingMessage, connectionOf: () => Connection | undefined) => void,
+): void {
+  // Both members are protected.
+  const engine = server as unknown as Engine;
+  const create = engine.createTransport.bind(engine);
+  engine.createTransport = (name, request) => {
+    const transport = create(name, request);
+    const webSocket = webSocketOf({ transport });
+    if (webSocket === null) return transport;
+    if (RECEIVER_FIELDS.some((field) => typeof receiverOf(webSocket)?.[field] !== 'number'))
+      throw changed('the receiver of ws');
+    const { sid } = request._query;
+    listener(webSocket, request, () => engine.clients[sid ?? transport.sid]);
+    return transport;
+  };
+}
+
+/** How much `ws` holds of the message that is arriving. The total of a fragmented message is unknown. */
+export function partialMessageOf(webSocket: WebSocket): { receivedBytes: number; totalBytes: number | undefined } {
+  const receiver = receiverOf(webSocket);
+  return {
+    receivedBytes: receiver._bufferedBytes + receiver._messageLength,
+    totalBytes: receiver._fragmented === 0 ? receiver._totalPayloadLength : undefined,
+  };
+}
+
+/** Stops reading until every caller has called the function that it got. */
+export function pauseInput(webSocket: WebSocket): () => void {
+  pauseCounts.set(webSocket, (pauseCounts.get(webSocket) ?? 0) + 1);
+  webSocket.pause();
+  return () => {
+    const count = (pauseCounts.get(webSocket) ?? 1) - 1;
+    pauseCounts.set(webSocket, count);
+    if (count === 0) webSocket.resume();
+  };
 }
 
 /** Bytes that engine.io has passed on and the kernel has not taken yet. */
@@ -45,6 +106,8 @@ export function divertInput(
   connection.removeAllListeners('data').on('data', listener);
   return (packet) => decode(packet);
 }
+
+const receiverOf = (webSocket: WebSocket): Receiver => Reflect.get(webSocket, '_receiver');
 
 const isWebSocket = (socket: Partial<WebSocket> | undefined): socket is WebSocket =>
   typeof socket?.bufferedAmount === 'number';

@@ -11,11 +11,13 @@ import { LOCK_CASES } from './locks.js';
 import { READ_CASES } from './reads.js';
 import { ROLLOUT_CASES } from './rollouts.js';
 import { SCHEMA_CASES } from './schemas.js';
+import { UPLOAD_CASES } from './uploads.js';
 import { WATCH_CASES } from './watches.js';
 
 export const LIMIT_CASES: readonly LimitCase[] = [
   ...FRONT_CASES,
   ...FRONT_WRITE_CASES,
+  ...UPLOAD_CASES,
   ...READ_CASES,
   ...KV_WRITE_CASES,
   ...LEASE_CASES,

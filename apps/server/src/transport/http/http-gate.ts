@@ -5,11 +5,12 @@ import type { FastifyInstance } from 'fastify';
 import { eventLoopPacer, WireError } from '@latchkey/node-service';
 import { ClientAdmission } from '../../auth/client-admission.js';
 import { OriginPolicy } from '../../origins/origin-policy.js';
+import { UploadLimit } from '../uploads/upload-limit.js';
 import { ErrorFilter, sendError } from './error.filter.js';
 import { ConnectionLimit } from './limits/connection-limit.js';
 import { IncompleteRequests } from './limits/incomplete-requests.js';
 import { canonicalUrl } from './name-routing.js';
-import { BODY_TOO_LARGE, MAX_BODY_BYTES } from './request-body.js';
+import { BODY_TOO_LARGE, limitBody, MAX_BODY_BYTES } from './request-body.js';
 import { UnreadAnswers } from './unread-answers.js';
 
 /** What Fastify and Nest take for a small request. Thousands may arrive in one turn. */
@@ -24,6 +25,7 @@ export class HttpGate {
     @Inject(UnreadAnswers) private readonly unread: UnreadAnswers,
     @Inject(ConnectionLimit) private readonly connections: ConnectionLimit,
     @Inject(ClientAdmission) private readonly admission: ClientAdmission,
+    @Inject(UploadLimit) private readonly uploads: UploadLimit,
     @Inject(OriginPolicy) private readonly origins: OriginPolicy,
     @Inject(ErrorFilter) private readonly errors: ErrorFilter,
   ) {}
@@ -68,6 +70,7 @@ export class HttpGate {
     this.connections.check(request, response);
     this.admission.follow(request, response);
     if (isTooLarge(request)) throw new WireError(BODY_TOO_LARGE);
+    limitBody(request, () => this.uploads.poolOf(this.admission.slotOf(request.socket)));
     const throttled = this.admission.throttled(request);
     if (throttled === null) request.url = canonicalUrl(request.url ?? '/');
     else sendError(response, throttled);

@@ -1,12 +1,15 @@
 import { isAscii, isUtf8 } from 'node:buffer';
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';
-import type { FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { findInexactNumber, errorBody, SECRET_MASK, type ErrorBody } from '@latchkey/contracts';
 import { eventLoopPacer, WireError, wireError, type Steps } from '@latchkey/node-service';
 import { encodeValues } from '../../json/encoded-value.js';
 import { parseInSteps } from '../../json/parse-in-steps.js';
+import { BodyUpload } from '../uploads/body-upload.js';
+import { SMALL_UPLOAD_BYTES } from '../uploads/upload-limit.js';
+import type { UploadPool } from '../uploads/upload-pool.js';
 import { MIN_SCANNED_CHARACTERS, outlineProblem } from './json-outline.js';
 
 /** Base64 of the largest values that one transaction can carry, and the JSON around them. */
@@ -17,6 +20,8 @@ export const BODY_TOO_LARGE: ErrorBody = errorBody(
   { field: 'body' },
 );
 
+/** A parsed body counts as an upload until its response, but one that waits for a lock must not keep others out. */
+const MAX_HANDLING_MS = 2_000;
 const MAX_SHOWN_CHARACTERS = 64;
 /** A rough cost of validating a small body and writing its value again. */
 const CHARACTERS_PER_MS = 16 * 1024;
@@ -34,22 +39,43 @@ const DECOMPRESSORS: ReadonlyMap<string, typeof zlib.gunzip | undefined> = new M
   ['zstd', Reflect.get(zlib, 'zstdDecompress')],
 ]);
 
+const uploads = new WeakMap<IncomingMessage, BodyUpload>();
+
+/** Makes `readBody` reserve room in the pool if the body turns out to be large. */
+export function limitBody(request: IncomingMessage, pool: () => UploadPool): void {
+  const { 'content-length': length, 'transfer-encoding': chunked, 'content-encoding': encoding } = request.headers;
+  const mayBeLarge = Number(length) > SMALL_UPLOAD_BYTES || chunked !== undefined || encoding !== undefined;
+  if (mayBeLarge) uploads.set(request, new BodyUpload(request, pool(), MAX_BODY_BYTES));
+}
+
 /** A Fastify hook that sets `request.body` to the JSON of the body, if there is one. Parsing stays within the budget of each turn. */
-export async function readBody(request: FastifyRequest): Promise<void> {
+export async function readBody(request: FastifyRequest, reply: FastifyReply): Promise<void> {
   const { headers } = request.raw;
   if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return;
+  const upload = uploads.get(request.raw);
   try {
-    request.body = await jsonOf(request.raw);
+    request.body = await jsonOf(request.raw, upload);
   } catch (error) {
     throw error instanceof SyntaxError ? invalid(error.message.replace(QUOTED_BODY, 'is not valid JSON')) : error;
+  } finally {
+    if (upload?.isReserved === true) releaseWhenHandled(upload, reply.raw);
   }
 }
 
+function releaseWhenHandled(upload: BodyUpload, response: ServerResponse): void {
+  if (response.destroyed) return upload.release();
+  const timer = setTimeout(() => upload.release(), MAX_HANDLING_MS).unref();
+  response.once('close', () => {
+    clearTimeout(timer);
+    upload.release();
+  });
+}
+
 /** @throws WireError, SyntaxError */
-async function jsonOf(request: IncomingMessage): Promise<unknown> {
+async function jsonOf(request: IncomingMessage, upload: BodyUpload | undefined): Promise<unknown> {
   const { 'content-type': type = '', 'content-encoding': encoding = '' } = request.headers;
-  const sent = await receive(request);
-  const bytes = /^(identity)?$/i.test(encoding) ? sent : await decompress(sent, encoding.toLowerCase());
+  const sent = await receive(request, upload);
+  const bytes = /^(identity)?$/i.test(encoding) ? sent : await decompress(sent, encoding.toLowerCase(), upload);
   const text = decode(bytes, CHARSET.exec(type)?.[1]?.toLowerCase() ?? 'utf-8');
   if (text.length >= MIN_SCANNED_CHARACTERS) return eventLoopPacer.run(largeBodySteps(text));
   await new Promise<void>((resolve) => eventLoopPacer.admit(text.length / CHARACTERS_PER_MS, resolve));
@@ -58,27 +84,36 @@ async function jsonOf(request: IncomingMessage): Promise<unknown> {
 }
 
 /** Never settles if the client disconnects first. */
-function receive(request: IncomingMessage): Promise<Buffer> {
+function receive(request: IncomingMessage, upload: BodyUpload | undefined): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let byteCount = 0;
     const keep = (chunk: Buffer): void => {
       byteCount += chunk.length;
-      if (byteCount <= MAX_BODY_BYTES) return void chunks.push(chunk);
+      if (byteCount <= MAX_BODY_BYTES) chunks.push(chunk);
+      else refuse(BODY_TOO_LARGE);
+    };
+    const refuse = (error: ErrorBody): void => {
       // The rest is read and dropped, so that the client gets to read the error.
       request.off('data', keep);
       chunks.length = 0;
-      reject(new WireError(BODY_TOO_LARGE));
+      reject(new WireError(error));
     };
     request.on('data', keep).on('end', () => resolve(joined(chunks.splice(0))));
+    upload?.follow(refuse);
   });
 }
 
 const joined = (chunks: readonly Buffer[]): Buffer => (chunks.length === 1 ? chunks[0] : null) ?? Buffer.concat(chunks);
 
-async function decompress(bytes: Buffer, encoding: string): Promise<Buffer> {
+async function decompress(bytes: Buffer, encoding: string, upload: BodyUpload | undefined): Promise<Buffer> {
   const decompressor = DECOMPRESSORS.get(encoding);
   if (decompressor === undefined) throw invalid(`unsupported content encoding "${encoding}"`);
+  if (upload?.isReserved === false) {
+    const small = await promisify(decompressor)(bytes, { maxOutputLength: SMALL_UPLOAD_BYTES }).catch(() => null);
+    if (small !== null) return small;
+    await upload.reserveWhole();
+  }
   return promisify(decompressor)(bytes, { maxOutputLength: MAX_BODY_BYTES }).catch((error: NodeJS.ErrnoException) => {
     throw error.code === 'ERR_BUFFER_TOO_LARGE' ? new WireError(BODY_TOO_LARGE) : invalid(error.message);
   });

@@ -21,6 +21,8 @@ import {
 import { ClientAdmission } from '../../auth/client-admission.js';
 import { NODE_SERVICE } from '../../node/tokens.js';
 import { ConnectionLimit } from '../http/limits/connection-limit.js';
+import { limitMessageUploads } from '../uploads/message-uploads.js';
+import { UploadLimit } from '../uploads/upload-limit.js';
 import { LOGGERS } from '../../logging/part-logger.js';
 import { SETTINGS, type NodeSettings } from '../../settings/settings.js';
 import * as parser from './client-packet-parser.js';
@@ -59,6 +61,8 @@ type Client = { readonly socket: Socket; readonly connection: ClientConnection; 
   allowRequest: (request, decide) => decide(null, !isForeignOrigin(request)),
 })
 export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
+  /** Nest sets it before `afterInit`. */
+  @Inject(UploadLimit) private readonly uploads!: UploadLimit;
   private readonly connections = new Map<ClientConnection, SocketLink>();
   private readonly logger: PartLogger;
   private server: Server | null = null;
@@ -92,6 +96,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
 
   afterInit(server: Server): void {
     this.server = server;
+    limitMessageUploads(server.engine, this.uploads, ({ socket }) => this.admission.slotOf(socket));
     server.use((socket, next) => {
       const refusal = this.limit.admit(socket.request.socket) ?? refusalOfHandshake(socket.handshake.auth);
       if (refusal === null) return next();

@@ -1,10 +1,17 @@
 import type { Socket } from 'socket.io';
 import { eventLoopPacer, type Steps } from '@latchkey/node-service';
-import { webSocketOf } from '../engine-io-internals.js';
+import { pauseInput, webSocketOf } from '../engine-io-internals.js';
+import { SMALL_UPLOAD_BYTES } from '../uploads/upload-limit.js';
 
 /** Nothing more is read from a client while this much of its input waits. */
 const MAX_WAITING_BYTES = 1024 * 1024;
+/** While this much waits in all inboxes, each takes no more than a small upload. */
+const MAX_TOTAL_WAITING_BYTES = 16 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 128;
+
+const emptyWaits = new WeakMap<Socket['conn'], (callback: () => void) => void>();
+/** Of the process, as is the pacer that they wait for. */
+let totalWaitingBytes = 0;
 
 /** Handles the messages of one connection in order, within the budget of each turn. While the budget lasts, that is as they arrive. */
 export class Inbox<Message extends { readonly length: number }> {
@@ -12,28 +19,40 @@ export class Inbox<Message extends { readonly length: number }> {
   private handledCount = 0;
   private waitingBytes = 0;
   private isBusy = false;
-  private readonly onRoom: (() => void)[] = [];
+  private isFull = false;
+  private readonly onEmpty: (() => void)[] = [];
 
   /** @param handle returns steps for a message that it cannot handle at once */
   constructor(
-    private readonly connection: Socket['conn'],
+    readonly connection: Socket['conn'],
     private readonly handle: (message: Message) => Steps | undefined,
-  ) {}
+  ) {
+    emptyWaits.set(connection, (callback) => (this.isBusy ? this.onEmpty.push(callback) : callback()));
+  }
+
+  /** Calls `callback` once no message of the connection waits or is being handled. */
+  static whenEmpty(connection: Socket['conn'] | undefined, callback: () => void): void {
+    const wait = connection === undefined ? undefined : emptyWaits.get(connection);
+    if (wait === undefined) callback();
+    else wait(callback);
+  }
 
   push(message: Message): void {
     this.waiting.push(message);
     this.waitingBytes += MESSAGE_OVERHEAD_BYTES + message.length;
+    totalWaitingBytes += MESSAGE_OVERHEAD_BYTES + message.length;
     if (!this.isBusy) this.flow();
-    if (this.waitingBytes <= MAX_WAITING_BYTES || this.onRoom.length > 0) return;
+    const maxBytes = totalWaitingBytes > MAX_TOTAL_WAITING_BYTES ? SMALL_UPLOAD_BYTES : MAX_WAITING_BYTES;
+    if (this.waitingBytes <= maxBytes || this.isFull) return;
+    this.isFull = true;
     const socket = webSocketOf(this.connection);
-    socket?.pause();
-    this.onRoom.push(() => socket?.resume());
+    if (socket !== null) this.onEmpty.push(pauseInput(socket));
   }
 
   /** For input that cannot be paused: calls `proceed` once there is room. */
   whenRoom(proceed: () => void): void {
-    if (this.onRoom.length === 0) proceed();
-    else this.onRoom.push(proceed);
+    if (this.isFull) this.onEmpty.push(proceed);
+    else proceed();
   }
 
   private readonly flow = (): void => {
@@ -52,9 +71,11 @@ export class Inbox<Message extends { readonly length: number }> {
     }
     this.waiting = [];
     this.handledCount = 0;
+    totalWaitingBytes -= this.waitingBytes;
     this.waitingBytes = 0;
     this.isBusy = false;
-    if (this.onRoom.length > 0) for (const proceed of this.onRoom.splice(0)) proceed();
+    this.isFull = false;
+    if (this.onEmpty.length > 0) for (const proceed of this.onEmpty.splice(0)) proceed();
   };
 
   private timedHandle(message: Message): Steps | undefined {

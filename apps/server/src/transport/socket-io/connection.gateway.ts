@@ -8,6 +8,8 @@ import {
 import type { Server } from 'socket.io';
 import { errorBody } from '@latchkey/contracts';
 import { Unthrottled } from '../../auth/auth.guard.js';
+import { limitMessageUploads } from '../uploads/message-uploads.js';
+import { UploadLimit } from '../uploads/upload-limit.js';
 import { CancelWatchMessage } from './connection.dto.js';
 import { JsonGateway, Payload, Session } from './decorators.js';
 import { EngineGate } from './engine-gate.js';
@@ -26,6 +28,7 @@ export class ConnectionGateway implements OnGatewayInit, OnGatewayConnection, On
   constructor(
     @Inject(EngineGate) private readonly gate: EngineGate,
     @Inject(SocketAdmission) private readonly admission: SocketAdmission,
+    @Inject(UploadLimit) private readonly uploads: UploadLimit,
     @Inject(SocketErrorFilter) private readonly errors: SocketErrorFilter,
   ) {}
 
@@ -40,7 +43,8 @@ export class ConnectionGateway implements OnGatewayInit, OnGatewayConnection, On
   afterInit(server: Server): void {
     this.gate.attach(server);
     this.admission.attach(server);
-    paceInput(server);
+    paceInput(server, (connection) => this.uploads.poolOf(this.admission.slotOf(connection)));
+    limitMessageUploads(server.engine, this.uploads, (_request, connection) => this.admission.slotOf(connection));
     server.use((socket, next) => void this.shakeHands(socket, next));
   }
 

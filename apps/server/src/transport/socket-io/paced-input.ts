@@ -1,9 +1,12 @@
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'socket.io';
 import { eventLoopPacer, type Steps } from '@latchkey/node-service';
 import { divertInput } from '../engine-io-internals.js';
 import { Inbox } from '../sdk-wire/inbox.js';
 import { MIN_SCANNED_CHARACTERS } from '../http/json-outline.js';
+import { MAX_BODY_BYTES } from '../http/request-body.js';
+import { BodyUpload } from '../uploads/body-upload.js';
+import type { UploadPool } from '../uploads/upload-pool.js';
 import { LargePacket } from './checking-decoder.js';
 import { queryOf } from './engine-gate.js';
 
@@ -15,7 +18,7 @@ const MAX_POLLED_PACKETS = 32_768;
 const PACKET_SEPARATOR = '\x1e';
 
 /** Puts an `Inbox` between Engine.IO and Socket.IO, whose decoder has to finish each packet in the turn in which it arrives. */
-export function paceInput({ engine }: Server): void {
+export function paceInput({ engine }: Server, poolOf: (connection: Socket['conn']) => UploadPool): void {
   const inboxes = new Map<string | null, Inbox<string | Buffer>>();
   // Socket.IO's own listener came first, and has subscribed by now.
   engine.on('connection', (connection: Socket['conn']) => {
@@ -23,10 +26,13 @@ export function paceInput({ engine }: Server): void {
     inboxes.set(sid, takeOver(connection));
     connection.once('close', () => inboxes.delete(sid));
   });
-  engine.use((request: IncomingMessage, _response: unknown, next: () => void) => {
+  engine.use((request: IncomingMessage, response: ServerResponse, next: () => void) => {
     const inbox = request.method === 'POST' ? inboxes.get(queryOf(request).get('sid')) : undefined;
     if (inbox === undefined) return next();
     inbox.whenRoom(() => {
+      const upload = new BodyUpload(request, poolOf(inbox.connection), MAX_BODY_BYTES);
+      upload.follow(() => request.destroy());
+      response.once('close', () => Inbox.whenEmpty(inbox.connection, () => upload.release()));
       limitPackets(request);
       next();
     });

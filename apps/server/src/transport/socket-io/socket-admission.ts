@@ -1,7 +1,7 @@
 import { ServerResponse, type IncomingMessage } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import type { Server, Socket } from 'socket.io';
-import { WireError, wireError, type NodeService } from '@latchkey/node-service';
+import { WireError, wireError, type ConnectionSlot, type NodeService } from '@latchkey/node-service';
 import { ClientAdmission } from '../../auth/client-admission.js';
 import { NODE_SERVICE } from '../../node/tokens.js';
 import { ApiRequests } from '../api-requests.js';
@@ -41,6 +41,10 @@ export class SocketAdmission {
       this.sessions.get(queryOf(request).get('sid'))?.follow(request, !(response instanceof ServerResponse));
       next();
     });
+  }
+
+  slotOf(connection: Socket['conn'] | undefined): ConnectionSlot | undefined {
+    return connection === undefined ? undefined : this.byConnection.get(connection)?.slot;
   }
 
   /** @throws WireError */

@@ -1,0 +1,34 @@
+import type { IncomingMessage } from 'node:http';
+import type { Server, Socket } from 'socket.io';
+import type { ConnectionSlot } from '@latchkey/node-service';
+import { onWebSocket, partialMessageOf, pauseInput } from '../engine-io-internals.js';
+import { Inbox } from '../sdk-wire/inbox.js';
+import { SMALL_UPLOAD_BYTES, type UploadLimit } from './upload-limit.js';
+import type { Reservation } from './upload-pool.js';
+
+/** @param connection undefined once it has closed */
+type SlotOf = (request: IncomingMessage, connection: Socket['conn'] | undefined) => ConnectionSlot | undefined;
+
+/** Reserves room for each large WebSocket message until its inbox has handled it. A part of a message has no id to refuse it by, so a refusal closes the connection. */
+export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit, slotOf: SlotOf): void {
+  onWebSocket(engine, (webSocket, request, connectionOf) => {
+    const { socket } = request;
+    const sender = { socket, pause: () => pauseInput(webSocket), refuse: () => webSocket.terminate() };
+    let reservation: Reservation | null = null;
+    // Both listeners come after those of the libraries, which have taken the chunk or the message by then.
+    socket.on('data', () => {
+      if (reservation !== null) return;
+      const { receivedBytes, totalBytes = engine.opts.maxHttpBufferSize ?? 0 } = partialMessageOf(webSocket);
+      if (receivedBytes <= SMALL_UPLOAD_BYTES || socket.destroyed) return;
+      reservation = limit.poolOf(slotOf(request, connectionOf())).reserve(sender, totalBytes);
+    });
+    webSocket.on('message', () => {
+      if (reservation === null) return;
+      const complete = reservation;
+      reservation = null;
+      complete.arrived();
+      Inbox.whenEmpty(connectionOf(), () => complete.release());
+    });
+    socket.once('close', () => reservation?.release());
+  });
+}

@@ -1,0 +1,19 @@
+import { Injectable } from '@nestjs/common';
+import { MAX_FRAME_BYTES } from '@latchkey/contracts';
+import type { ConnectionSlot } from '@latchkey/node-service';
+import { UploadPool } from './upload-pool.js';
+
+/** A body or message of up to this size needs no reservation, so large ones cannot delay it. */
+export const SMALL_UPLOAD_BYTES = 32 * 1024;
+
+/** Bounds the memory of the large bodies and messages that a node is receiving or has yet to parse, on all fronts together. */
+@Injectable()
+export class UploadLimit {
+  private readonly authenticated = new UploadPool({ maxBytes: 32 * 1024 * 1024, maxWaiting: 1_024 });
+  /** Not refused outright, because this node may not have applied the sender's new token yet. */
+  private readonly provisional = new UploadPool({ maxBytes: MAX_FRAME_BYTES, maxWaiting: 64 });
+
+  poolOf(slot: ConnectionSlot | undefined): UploadPool {
+    return slot?.isProvisional === false ? this.authenticated : this.provisional;
+  }
+}
