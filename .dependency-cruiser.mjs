@@ -108,6 +108,12 @@ export default {
       'Adapters know ports, not each other.',
     ),
     mayImportOnly(
+      'storage-key-value',
+      lib('storage-key-value'),
+      ['libs/storage-key-value/', 'libs/replica/', 'libs/raft/'],
+      'Adapters know ports, not each other.',
+    ),
+    mayImportOnly(
       'storage-lmdb',
       lib('storage-lmdb'),
       ['libs/storage-lmdb/', 'libs/replica/', 'libs/raft/', ...npm('lmdb')],
@@ -277,7 +283,8 @@ export default {
       severity: 'error',
       // The parser of the client wire reads Socket.IO's text packets as the peers' does, and sets nothing up.
       from: { path: '^apps/server/', pathNot: [TEST_FILE, ADAPTER_SET_UP, '/client-packet-parser\\.ts$'] },
-      to: { path: '^libs/(storage-|transport-)' },
+      // The key-value adapter is no choice of a node: plug-ins build on it.
+      to: { path: '^libs/(storage-|transport-)', pathNot: '^libs/storage-key-value/' },
     },
     {
       name: 'nest-in-adapters-only-in-modules',

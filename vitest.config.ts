@@ -18,7 +18,7 @@ const UPGRADE = 'test/release/upgrade/**/*.test.ts';
 
 /** The tests of `npm run test:unit`, which need no build, process or server. */
 const UNIT = [
-  'libs/{bytes,config-rules,config-schemas,contracts,lessor,linearizability,node-service,raft,replica,simulator,state-machine,storage-memory}',
+  'libs/{bytes,config-rules,config-schemas,contracts,lessor,linearizability,node-service,raft,replica,simulator,state-machine,storage-key-value,storage-memory}',
   'apps/sdk/src/{config,connection,elections,errors,fencing,kv,leases,locks,requests,session,watch}',
   'test/raft/{mit-labs,paper,scenarios}',
 ].map((folder) => `${folder}/**/*.test.ts`);

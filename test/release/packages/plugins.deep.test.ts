@@ -63,7 +63,7 @@ describe('the example store and transport, against the installed package', () =>
     await startNode(nodeId).printed(/"started"/);
     await expect.poll(async () => new Set((await statuses()).map(({ stateHash }) => stateHash)).size).toBe(1);
     expect(readdirSync(join(project.path, '.latchkey'))).toEqual(
-      expect.arrayContaining(IDS.map((id) => `plugins-${id}.state`)),
+      expect.arrayContaining(IDS.map((id) => `plugins-${id}.mdb`)),
     );
 
     await project.run('latchkey', ['backup', 'app.backup', '--endpoints', endpoints.join(',')]);

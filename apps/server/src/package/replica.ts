@@ -8,7 +8,15 @@ export {
   createPostgresStores,
   createSocketIoTransport,
 } from '../plugins/stock-adapters.js';
+export { storesFromKeyValue } from '../plugins/stores-from-key-value.js';
 
+export type {
+  KeyValueChange,
+  KeyValueCondition,
+  KeyValuePair,
+  KeyValueRange,
+  KeyValueStore,
+} from '@latchkey/storage-key-value';
 export type { Stores } from '@latchkey/node-service';
 export { InvariantViolation, logIndex, nodeId, term } from '@latchkey/raft';
 export type { HardState, LogEntry, LogIndex, LogPosition, NodeId, SnapshotMeta, Term } from '@latchkey/raft';
