@@ -2,12 +2,16 @@ import type { ClientRequest, ErrorBody, Grant, WatchMessage } from '@latchkey/co
 import { principalOf, type NodeOptions, type NodeService, type Principal } from '@latchkey/node-service';
 import { nodeId, type NodeId } from '@latchkey/raft';
 import type { PeerMessage, PeerTransport } from '@latchkey/replica';
+import { Latchkey } from '@latchkey/sdk';
 import { encodeCommandBatch, type ApplyResult, type Command } from '@latchkey/state-machine';
 import { onTestFinished } from 'vitest';
+import { readSettings } from '../../apps/sdk/src/connect-options.js';
+import { newLeaseId } from '../../apps/sdk/src/node/lease-id.js';
 import { seededRandom } from '../../libs/raft/src/random-source.js';
 import { ClusterClock, type TimeMode } from '../../libs/testing/src/cluster-clock.js';
 import { PeerNetwork } from '../../libs/testing/src/peer-network.js';
-import { TestNode } from '../../libs/testing/src/test-node.js';
+import { TestClient } from '../../libs/testing/src/test-client.js';
+import { endpointOf, TestNode } from '../../libs/testing/src/test-node.js';
 
 export const ADMIN_TOKEN = 'the-bootstrap-token-of-this-cluster';
 export const ADMIN: Principal = principalOf({ token: ADMIN_TOKEN });
@@ -80,6 +84,14 @@ export class ServiceCluster {
     const settled = Promise.allSettled([promise]);
     while ((await Promise.race([settled, this.clock.advance(10)])) === undefined);
     return promise;
+  }
+
+  /** An SDK client of n1. It ends with the cluster's clock. */
+  async connect(): Promise<Latchkey> {
+    const parts = { clock: this.clock, nodes: this.nodes, newLeaseId, random: () => 0 };
+    const { core } = new TestClient(parts, readSettings({ endpoints: [endpointOf('n1')] }));
+    await this.settle(core.open());
+    return new Latchkey(core);
   }
 
   /** One log entry, proposed at n1. */

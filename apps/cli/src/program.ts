@@ -8,6 +8,7 @@ import { addDoctorCommand } from './commands/cluster/doctor.js';
 import { addElectCommand } from './commands/locks/elect.js';
 import { addGlobalOptions } from './commands/arguments/global-options.js';
 import { addInitCommand } from './commands/setup/init.js';
+import { addInstancesCommand } from './commands/locks/instances.js';
 import { addKvCommands } from './commands/kv/kv.js';
 import { addLeaseCommands } from './commands/locks/lease.js';
 import { addLockCommand } from './commands/locks/lock.js';
@@ -70,6 +71,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addSecretsCommands(program, output);
   addKvCommands(program, output);
   addLeaseCommands(program, output);
+  addInstancesCommand(program, output);
   addAuthCommands(program, output);
   addCertCommands(program, output);
   addMemberCommands(program, output);

@@ -1,4 +1,4 @@
-import type { ErrorBody, RequestFrame } from '@latchkey/contracts';
+import type { ErrorBody, InstanceInfo, RequestFrame } from '@latchkey/contracts';
 import { EventHub } from './client-events.js';
 import type { ClientSettings } from './client-settings.js';
 import type { ConfigParts } from './config/config-parts.js';
@@ -16,6 +16,7 @@ import {
   UnavailableError,
   errorFromBody,
 } from './errors/latchkey-error.js';
+import { InstanceRegistrar } from './instance/instance-registrar.js';
 import { QueueClient } from './locks/queue-client.js';
 import { LocalMutexes } from './locks/local-mutexes.js';
 import type { Clock } from './ports/clock.js';
@@ -59,6 +60,8 @@ export class ClientCore {
   readonly config: ConfigParts;
   readonly granter: LeaseGranter;
   readonly heartbeatStarter: HeartbeatStarter;
+  readonly instance: InstanceInfo | null;
+  readonly #registrar: InstanceRegistrar | null;
   readonly #sessions: SessionKeeper;
   readonly #connection: FailoverConnection;
   readonly #probe: LivenessProbe;
@@ -95,11 +98,17 @@ export class ClientCore {
     this.#probe = this.#createProbe();
     this.#serviceCheck = this.#createServiceCheck();
     this.granter = new LeaseGranter({ requests: this.requests, heartbeat, clock, newLeaseId });
+    this.instance = settings.instance ?? null;
+    this.#registrar = this.instance === null ? null : new InstanceRegistrar(this.requests, clock, this.instance);
     this.#sessions = new SessionKeeper({
       clock,
       granter: this.granter,
       ttlMs: settings.sessionTtlMs,
-      sessionChanged: (lease) => this.requests.setSession(lease?.id ?? null),
+      requested: (leaseId) => this.#registrar?.granting(leaseId),
+      sessionChanged: (lease) => {
+        this.#registrar?.sessionChanged(lease?.id ?? null);
+        this.requests.setSession(lease?.id ?? null);
+      },
       inJeopardy: (lease) => this.events.emit('sessionJeopardy', { remainingMs: lease.remainingMs }),
       lost: (lease, error) => this.#sessionLost(lease, error),
       limitReached: (error) => this.requests.refuseWaitingWrites(error),
@@ -113,6 +122,7 @@ export class ClientCore {
       watches,
       clock,
       mutexes,
+      instance: this.instance,
       sessions: this.#sessions,
       sessionTtlMs,
       sessionNeeded,
@@ -195,6 +205,7 @@ export class ClientCore {
 
   async #close(): Promise<void> {
     this.#sessions.close();
+    this.#registrar?.close();
     this.queues.close();
     this.watches.close();
     const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
@@ -269,6 +280,7 @@ export class ClientCore {
 
   #shutDown(): void {
     this.#sessions.close();
+    this.#registrar?.close();
     this.granter.close();
     this.heartbeatStarter.close();
     this.platform.heartbeat.close();
@@ -310,6 +322,7 @@ export class ClientCore {
     this.#refuseAll(null);
     this.#probe.start();
     this.requests.connected();
+    this.#registrar?.connected();
     this.watches.connected();
     this.queues.evictions.connected();
     this.events.emit('connected', { endpoint });

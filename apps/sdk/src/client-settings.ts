@@ -1,3 +1,4 @@
+import type { InstanceInfo } from '@latchkey/contracts';
 import type { Credentials } from './credentials/credentials.js';
 
 /** The options of `connect`, checked and with their defaults. */
@@ -7,6 +8,8 @@ export type ClientSettings = {
   readonly credentials?: () => Credentials;
   readonly sessionTtlMs: number;
   readonly clientName: string | null;
+  /** Registered with each session. */
+  readonly instance?: InstanceInfo;
   readonly requestTimeoutMs: number;
   readonly waitForCluster?: boolean | undefined;
 };

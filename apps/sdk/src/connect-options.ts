@@ -4,6 +4,7 @@ import { readEndpoints } from './connection/endpoints.js';
 import type { TlsOptions } from './credentials/credentials.js';
 import { readTls, readToken } from './credentials/read-credentials.js';
 import { InvalidArgumentError } from './errors/latchkey-error.js';
+import { readInstance } from './instance/read-instance.js';
 import type { Latchkey } from './latchkey.js';
 import { optionCheck } from './option-warnings.js';
 
@@ -19,8 +20,10 @@ export type ConnectOptions = {
   readonly tls?: TlsOptions | undefined;
   /** Time without a renewal after which this client's locks expire. Default 10,000. */
   readonly sessionTtlMs?: number;
-  /** Sent to each node when connecting. At most 128 characters. */
+  /** Names this instance wherever its session appears. At most 128 characters. Default: the application's package or script name. */
   readonly clientName?: string;
+  /** Up to 16 labels of this instance, such as `{ zone: 'eu-1' }`. A roll-out can choose its first canaries by them. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The deadline of a call, including failover and retries, and of `connect`. Default 10,000. */
   readonly requestTimeoutMs?: number;
   /** False: `connect` resolves at once and keeps trying in the background, so a service can start while the cluster is down. */
@@ -37,6 +40,7 @@ const checkOptions = optionCheck<ConnectOptions>('connect', {
   tls: true,
   sessionTtlMs: true,
   clientName: true,
+  labels: true,
   requestTimeoutMs: true,
   waitForCluster: true,
   signal: true,
@@ -61,13 +65,15 @@ export function readSettings(options: ConnectOptions): ClientSettings {
     ...(options.token === undefined ? {} : { token: readToken(options.token) }),
     ...(options.tls === undefined ? {} : { tls: readTls(options.tls) }),
   };
+  const clientName = readClientName(options.clientName);
   return {
     credentials: () => credentials,
     endpoints,
     sessionTtlMs,
     requestTimeoutMs,
     waitForCluster: options.waitForCluster,
-    clientName: readClientName(options.clientName),
+    clientName,
+    instance: readInstance(clientName, options.labels),
   };
 }
 

@@ -3,6 +3,7 @@ export type { ConnectOptions } from './connect-options.js';
 export type { TlsOptions } from './credentials/credentials.js';
 export type { ClientStatus } from './latchkey.js';
 export { Latchkey } from './latchkey.js';
+export type { InstanceInfo, ListedInstance } from '@latchkey/contracts';
 export type { ClientEvents } from './client-core.js';
 
 export type { AcquireOptions, LockContext, SemaphoreAcquireOptions } from './locks/lock-handle.js';

@@ -1,4 +1,4 @@
-import type { RolloutSummary, StatusResult, WireLock } from '@latchkey/contracts';
+import type { ListedInstance, RolloutSummary, StatusResult, WireLock } from '@latchkey/contracts';
 import type { ClientCore, ClientEvents } from './client-core.js';
 import { CORES } from './client-internals.js';
 import { ConfigClient } from './config/config-client.js';
@@ -78,6 +78,20 @@ export class Latchkey implements AsyncDisposable {
     options: ConsistencyOptions = {},
   ): Promise<{ readonly locks: readonly WireLock[]; readonly more?: true }> {
     return this.core.requests.call({ op: 'lockList', space: 'locks', prefix, ...consistencyField(options) });
+  }
+
+  /**
+   * The connected SDK clients, this one included: those of its identity, or all for an administrator.
+   * @throws LatchkeyError UPGRADE_REQUIRED below cluster version 6; a node before 0.3 gives INVALID_ARGUMENT
+   */
+  async instances(): Promise<readonly ListedInstance[]> {
+    const all: ListedInstance[] = [];
+    for (;;) {
+      const after = all.at(-1)?.lease;
+      const page = await this.core.requests.call({ op: 'instanceList', ...(after === undefined ? {} : { after }) });
+      all.push(...page.instances);
+      if (!page.more) return all;
+    }
   }
 
   /** The election with this name. */

@@ -8,6 +8,7 @@ import { DashboardModule } from './dashboard/dashboard.module.js';
 import { DocsModule } from './docs/docs.module.js';
 import { ElectionsModule } from './elections/elections.module.js';
 import { KvModule } from './kv/kv.module.js';
+import { InstancesModule } from './instances/instances.module.js';
 import { LeasesModule } from './leases/leases.module.js';
 import { LocksModule } from './locks/locks.module.js';
 import { createPeerTransport, createStores } from './node/adapters.js';
@@ -35,6 +36,7 @@ export class AppModule {
         SocketApiModule,
         KvModule,
         LeasesModule,
+        InstancesModule,
         LocksModule,
         ElectionsModule,
         ConfigModule,

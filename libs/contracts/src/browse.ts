@@ -1,3 +1,4 @@
+import type { InstanceInfo } from './instance.js';
 import type { LockHold } from './operations/locks.js';
 import type { LockMode } from './records.js';
 
@@ -6,6 +7,8 @@ export type BrowsePage<Item> = { readonly total: number; readonly items: readonl
 
 export type QueueEntrySummary = {
   readonly lease: string;
+  /** Without labels once its session has ended. */
+  readonly instance: InstanceInfo | null;
   /** The start of the owner's JSON text, or of a candidate's value. */
   readonly owner: string | null;
   /** Of the lease; null without authentication. */
@@ -28,7 +31,7 @@ export type QueueSummary = {
   readonly waiters: readonly QueueEntrySummary[];
 };
 
-export type HoldSummary = Pick<QueueEntrySummary, 'lease' | 'owner' | 'fencingToken'> & {
+export type HoldSummary = Pick<QueueEntrySummary, 'lease' | 'instance' | 'owner' | 'fencingToken'> & {
   readonly acquiredAtMs: number;
   readonly endedAtMs: number;
   readonly endReason: NonNullable<LockHold['endReason']>;
@@ -66,6 +69,7 @@ export type SettingTreeEntry = {
 
 export type SessionSummary = {
   readonly id: string;
+  readonly instance: InstanceInfo | null;
   readonly identity: string | null;
   readonly ttlMs: number;
   readonly keyCount: number;

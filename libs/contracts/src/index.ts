@@ -10,6 +10,7 @@ export {
   MAX_KEY_BYTES,
   MAX_LAYERS,
   MAX_LEASE_TTL_MS,
+  MAX_LISTED_INSTANCES,
   MAX_OWNER_CHARACTERS,
   MAX_QUEUE_NAME_BYTES,
   MAX_REVEALED_SECRETS,
@@ -142,7 +143,8 @@ export type {
 export { SECRET_MASK, storedSecretBytes } from './secrets.js';
 export { onlyRevision, type Precondition } from './precondition.js';
 export { isPlainWrite } from './validation/check-config.js';
-export type { InstanceInfo, Labels } from './instance.js';
+export { checkLabels, type InstanceInfo, type Labels } from './instance.js';
+export type { INSTANCE_OPERATIONS, ListedInstance } from './operations/instances.js';
 export type {
   ParticipantState,
   ReaderStatus,

@@ -1,5 +1,12 @@
-import { MAX_LABEL_NAME_BYTES, MAX_LABEL_VALUE_BYTES, MAX_LABELS } from './limits.js';
-import { checkObject, checkText } from './validation/field-checks.js';
+import {
+  MAX_CLIENT_NAME_CHARACTERS,
+  MAX_HOST_BYTES,
+  MAX_LABEL_NAME_BYTES,
+  MAX_LABEL_VALUE_BYTES,
+  MAX_LABELS,
+  MAX_VERSION_BYTES,
+} from './limits.js';
+import { checkCount, checkNoOthers, checkObject, checkText } from './validation/field-checks.js';
 import { refuse } from './validation/invalid-request.js';
 
 export type Labels = Readonly<Record<string, string>>;
@@ -16,9 +23,27 @@ export type InstanceInfo = {
 
 const LABEL_NAME = /^[A-Za-z0-9][\w./-]*$/;
 
+const INSTANCE_FIELDS = new Set(['name', 'host', 'pid', 'version', 'labels']);
+
+/** @throws InvalidRequest */
+export function checkInstance(value: unknown, field: string): void {
+  const instance = checkObject(value, field);
+  checkNoOthers(instance, INSTANCE_FIELDS, `${field}.`);
+  const { name, host, pid, version, labels } = instance;
+  if (typeof name !== 'string' || name === '' || name.length > MAX_CLIENT_NAME_CHARACTERS)
+    refuse(`${field}.name`, `must be text of 1 to ${MAX_CLIENT_NAME_CHARACTERS} characters`);
+  checkText(name, `${field}.name`, Number.POSITIVE_INFINITY);
+  checkText(host, `${field}.host`, MAX_HOST_BYTES);
+  checkCount(pid, `${field}.pid`);
+  checkText(version, `${field}.version`, MAX_VERSION_BYTES);
+  checkLabels(labels, `${field}.labels`);
+}
+
 /** @throws InvalidRequest */
 export function checkLabels(value: unknown, field: string): void {
   const labels = checkObject(value, field);
+  // The entries of a Map would be dropped without a word.
+  if (Symbol.iterator in labels) refuse(field, 'must be a plain object');
   const names = Object.keys(labels);
   if (names.length > MAX_LABELS) refuse(field, `must not have more than ${MAX_LABELS} labels`);
   for (const name of names) {

@@ -47,6 +47,9 @@ export const MAX_GRANTS_PER_ROLE = 128;
 export const MAX_TOKEN_TTL_MS = 3_650 * 24 * 60 * 60 * 1000;
 export const MAX_CLIENT_NAME_CHARACTERS = 128;
 
+export const MAX_HOST_BYTES = 255;
+export const MAX_VERSION_BYTES = 64;
+export const MAX_LISTED_INSTANCES = 1_000;
 export const MAX_LABELS = 16;
 export const MAX_LABEL_NAME_BYTES = 64;
 export const MAX_LABEL_VALUE_BYTES = 128;

@@ -1,3 +1,5 @@
+import type { InstanceInfo } from './instance.js';
+
 export type Consistency = 'linearizable' | 'serializable';
 
 /** A key as clients see it. Keys are text (UTF-8); values are bytes. */
@@ -21,6 +23,8 @@ export type LockMode = 'exclusive' | 'shared' | 'semaphore';
 
 export type WireQueueEntry = {
   readonly lease: string;
+  /** The process behind the lease; null if it has not registered one. Absent before 0.3, and late in a very large response. */
+  readonly instance?: InstanceInfo | null;
   /** JSON given at acquire; null when there was none. */
   readonly owner: unknown;
   readonly mode: LockMode;

@@ -14,6 +14,7 @@ export { SystemClock } from './cluster/system-clock.js';
 export { VERSION } from './cluster/version.js';
 export { createNodeService, type NodeService, type NodeServiceParts } from './create-node-service.js';
 export { ClusterHealth } from './health/cluster-health.js';
+export { instanceOf } from './instances/wire-instance.js';
 export { valueAtHand } from './history/past-values.js';
 export { conditionalResult, conditionalTxn } from './kv/conditional-write.js';
 export { Acquisition } from './locks/acquisition.js';

@@ -7,7 +7,7 @@ import { AddLockViews1766500000000 } from './migrations/1766500000000-add-lock-v
 import { takeBack } from './test-support/older-database.js';
 import { StateDatabase } from './test-support/state-database.js';
 
-it('shows the holders, waiters and history of every lock kind in SQL', async () => {
+it('shows the holders, waiters and history of every lock kind in SQL, and their instances', async () => {
   const database = await StateDatabase.create();
   onTestFinished(() => database.end());
   const rows = async (query: string): Promise<string[]> =>
@@ -57,6 +57,22 @@ it('shows the holders, waiters and history of every lock kind in SQL', async () 
       '9 10',
       '10',
     ]);
+
+  const instance = {
+    name: 'n'.repeat(200),
+    host: 'h\xc3\xb4te',
+    pid: 70_000,
+    version: '0.3.0',
+    labels: [['zone', '']],
+  } as const;
+  for (const number of [2, 3]) machine.do({ type: 'instanceRegister', leaseId: lease(number), instance });
+  machine.do(expire(lease(3)));
+  await database.save(machine.state);
+  expect(
+    await rows(
+      'SELECT lease, length(name), host, pid, version, labels::text, ended FROM latchkey.instances ORDER BY lease',
+    ),
+  ).toEqual([`${lease(2)} 200 hôte 70000 0.3.0 {"zone": ""} false`, `${lease(3)} 200 hôte 70000 0.3.0 {} true`]);
 
   await takeBack(database.url, AddLockViews1766500000000);
   expect(await rows('SELECT fencing_token FROM latchkey.lock_history')).toEqual(['4']);

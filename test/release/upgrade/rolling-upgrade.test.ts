@@ -74,6 +74,10 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
       await replace(load, 'n3');
       await replace(load, 'n1');
       for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 6 });
+      // The current SDK has kept asking; the released one has no instance.
+      await expect
+        .poll(async () => (await get('n1', '/v1/instances')).json())
+        .toMatchObject({ instances: [{ pid: process.pid }] });
       await load.progress();
       await load.stopAndCheck();
       await expectEqualHashes();

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { VERSION as NODE_VERSION } from '@latchkey/node-service';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { VERSION as CLI_VERSION } from '../../../apps/cli/src/version.js';
+import { VERSION as SDK_VERSION } from '../../../apps/sdk/src/version.js';
 import {
   peerProtocolVersion,
   protocolVersionFor,
@@ -62,7 +63,13 @@ const SERIES = VERSION.split('.', 2).join('.');
 
 describe('the version', () => {
   it('is the same for the node, the CLI and both packages', () => {
-    const versions = [NODE_VERSION, CLI_VERSION, versionIn('apps/sdk/package.json'), versionIn('package-lock.json')];
+    const versions = [
+      NODE_VERSION,
+      CLI_VERSION,
+      SDK_VERSION,
+      versionIn('apps/sdk/package.json'),
+      versionIn('package-lock.json'),
+    ];
     expect(versions).toEqual(versions.map(() => VERSION));
   });
 

@@ -5,6 +5,7 @@ import { optionCheck } from '../option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchStream } from '../watch/watch-stream.js';
+import { CandidateInstances } from './candidate-instances.js';
 import type { Leader } from './election-observer.js';
 import { ElectionView, observeElection } from './election-observer.js';
 import { Leadership } from './leadership.js';
@@ -44,7 +45,7 @@ export class ElectionHandle {
   observe<Value = unknown>(options: ObserveOptions = {}): WatchStream<Leader<Value>> {
     checkObserve(options);
     const { requests, watches, name } = this;
-    return observeElection<Value>({ ...options, requests, watches, name });
+    return observeElection<Value>({ ...options, requests, watches, name, instances: this.#instances() });
   }
 
   /** Returns the current leader, or null if there is none. */
@@ -52,6 +53,11 @@ export class ElectionHandle {
     const prefix = `elections/${this.name}/`;
     const view = new ElectionView<Value>(prefix);
     view.reset((await readSnapshot(this.requests, { prefix })).records);
-    return view.leader;
+    const [leader = null] = await this.#instances().named(view.leader === null ? [] : [view.leader]);
+    return leader;
+  }
+
+  #instances(): CandidateInstances {
+    return new CandidateInstances(this.requests, this.name, () => this.queues.nowMs());
   }
 }

@@ -1,4 +1,4 @@
-import type { WireEvent, WireRecord } from '@latchkey/contracts';
+import type { InstanceInfo, WireEvent, WireRecord } from '@latchkey/contracts';
 import { ClientClosedError, CompactedError, UnavailableError } from '../errors/latchkey-error.js';
 import { readSnapshot } from '../kv/range-reader.js';
 import { fromJsonBytes } from '../kv/text-codec.js';
@@ -9,6 +9,7 @@ import { eventRevision } from '../watch/watch-buffer.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { WatchStream } from '../watch/watch-stream.js';
 import { streamFrom } from '../watch/watch-stream.js';
+import type { CandidateInstances } from './candidate-instances.js';
 
 export type Leader<Value = unknown> = {
   /** What the leader proclaimed last; null when it is not JSON. */
@@ -16,9 +17,13 @@ export type Leader<Value = unknown> = {
   readonly fencingToken: number;
   /** The leader's lease. */
   readonly lease: string;
+  /** The leader's process. Null if it has not registered one, or led too briefly to be looked up. */
+  readonly instance: InstanceInfo | null;
   /** Of the last proclamation. */
   readonly revision: number;
 };
+
+type Unnamed<Value> = Omit<Leader<Value>, 'instance'>;
 
 /** Who leads follows from the keys alone: the oldest one below `elections/<name>/`. */
 export class ElectionView<Value> {
@@ -40,7 +45,7 @@ export class ElectionView<Value> {
     }
   }
 
-  get leader(): Leader<Value> | null {
+  get leader(): Unnamed<Value> | null {
     let oldest: WireRecord | null = null;
     for (const record of this.#records.values()) {
       if (oldest === null || record.createRevision < oldest.createRevision) oldest = record;
@@ -52,7 +57,7 @@ export class ElectionView<Value> {
   }
 
   /** The leader if it, or what it proclaims, is another than at the last call. */
-  takeChange(): Leader<Value> | null {
+  takeChange(): Unnamed<Value> | null {
     const { leader } = this;
     const state = leader === null ? '' : `${leader.lease}/${leader.fencingToken}/${leader.revision}`;
     if (state === this.#seen) return null;
@@ -74,9 +79,10 @@ export function observeElection<Value>(parts: {
   readonly requests: RequestPort;
   readonly watches: WatchHub;
   readonly name: string;
+  readonly instances: CandidateInstances;
   readonly signal?: AbortSignal;
 }): WatchStream<Leader<Value>> {
-  const { requests, watches, name, signal } = parts;
+  const { requests, watches, name, instances, signal } = parts;
   const range = { prefix: `elections/${name}/` };
   const view = new ElectionView<Value>(range.prefix);
   let subscription: Subscription | null = null;
@@ -89,7 +95,7 @@ export function observeElection<Value>(parts: {
     if (!stopped) subscription = watches.subscribe(options);
   };
   /** By revision; none in the first one, when the view was read anew. */
-  const pull = async (): Promise<readonly (readonly WireEvent[])[] | null> => {
+  const nextEvents = async (): Promise<readonly (readonly WireEvent[])[] | null> => {
     if (stopped || signal?.aborted === true) return null;
     try {
       if (subscription !== null) {
@@ -112,16 +118,20 @@ export function observeElection<Value>(parts: {
       return [];
     }
   };
+  const pull = async (): Promise<readonly Leader<Value>[] | null> => {
+    // One by one: a reader who is slow sees every leader, too.
+    const leaders = (await nextEvents())?.flatMap((events) => {
+      view.apply(events);
+      return view.takeChange() ?? [];
+    });
+    return leaders === undefined ? null : instances.named(leaders);
+  };
   // Nothing is requested until the stream is read or `opened` is awaited; both share the first pull.
   let firstPull: ReturnType<typeof pull> | null = null;
   let pulls = 0;
   return streamFrom({
     pull: () => (pulls++ === 0 ? (firstPull ??= pull()) : pull()),
-    // One by one: a reader who is slow sees every leader, too.
-    itemOf: (events) => {
-      view.apply(events);
-      return view.takeChange();
-    },
+    itemOf: (leader) => leader,
     opened: () => (firstPull ??= pull()).then(() => subscription?.opened()),
     stop: () => {
       stopped = true;

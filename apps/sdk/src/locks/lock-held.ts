@@ -22,8 +22,11 @@ export function lockHeldError(request: EntryRequest, { code, details }: Refusal,
 
 function describeHolder(holder: Partial<WireQueueEntry> | null, ownLease: string | undefined): string {
   if (holder === null) return 'another caller';
-  const { owner = null, lease, fencingToken } = holder;
-  const facts = `lease ${lease}, fencing token ${fencingToken}`;
+  const { owner = null, instance = null, lease, fencingToken } = holder;
+  // Quoted, because another client chose this text and it may end up in a log.
+  const where =
+    instance === null ? '' : `, instance ${JSON.stringify(`${instance.name}@${instance.host}[${instance.pid}]`)}`;
+  const facts = `lease ${lease}, fencing token ${fencingToken}${where}`;
   const caller = lease === ownLease ? 'another caller of this client' : 'another client';
   // An election's owner is the leader's value, as bytes.
   if (owner === null || ArrayBuffer.isView(owner)) return `${caller} (${facts})`;

@@ -1,4 +1,4 @@
-import { MAX_WAIT_MS, type ClientRequest, type WireQueueEntry } from '@latchkey/contracts';
+import { MAX_WAIT_MS, type ClientRequest, type InstanceInfo, type WireQueueEntry } from '@latchkey/contracts';
 import { runsReleaseBefore } from '../requests/node-version.js';
 import { ClientClosedError, LatchkeyError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
@@ -40,6 +40,7 @@ export type QueueClientParts = {
   readonly watches: WatchHub;
   readonly clock: Clock;
   readonly mutexes: LocalMutexes;
+  readonly instance: InstanceInfo | null;
   readonly sessionTtlMs: number;
   /** Called before a request is bound to the session. */
   readonly sessionNeeded: () => void;
@@ -196,7 +197,7 @@ export class QueueClient {
     const entry = this.parts.mutexes.holderOf(`${space}/${name}`);
     if (entry === null) return undefined;
     const { lease, owner = null, fencingToken } = entry.parts;
-    return { lease: lease.id, owner, mode: 'exclusive', fencingToken };
+    return { lease: lease.id, instance: this.parts.instance, owner, mode: 'exclusive', fencingToken };
   }
 
   async #nextSession(request: EntryRequest, deadlineMs: number): Promise<KeptLease> {

@@ -26,14 +26,22 @@ export class LeaseGranter {
 
   /**
    * @param deadlineMs Infinity = tries as long as the client lives
+   * @param requested called right after each request, so that another one can follow it in the same frame
    * @throws ClientClosedError
    */
-  async grant(ttlMs: number, deadlineMs: number, inJeopardy: (lease: KeptLease) => void): Promise<KeptLease> {
+  async grant(
+    ttlMs: number,
+    deadlineMs: number,
+    inJeopardy: (lease: KeptLease) => void,
+    requested?: (leaseId: string) => void,
+  ): Promise<KeptLease> {
     this.#suspends.start();
     for (;;) {
       const id = this.parts.newLeaseId();
       const grantedAtMs = this.parts.clock.nowMs();
-      const grantedTtlMs = await this.#ask(id, ttlMs, deadlineMs);
+      const answer = this.#ask(id, ttlMs, deadlineMs);
+      requested?.(id);
+      const grantedTtlMs = await answer;
       // Nobody would end it, and its timers would keep the process alive.
       if (this.#closed) throw new ClientClosedError();
       const renewals = this.parts.heartbeat.keep(id, grantedTtlMs);

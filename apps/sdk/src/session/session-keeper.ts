@@ -11,6 +11,8 @@ export type SessionKeeperParts = {
   readonly clock: Clock;
   readonly granter: LeaseGranter;
   readonly ttlMs: number;
+  /** The grant of a session has been requested. */
+  readonly requested: (leaseId: string) => void;
   /** Session writes go under this lease from now on; null = there is none. */
   readonly sessionChanged: (lease: KeptLease | null) => void;
   readonly inJeopardy: (lease: KeptLease) => void;
@@ -90,7 +92,8 @@ export class SessionKeeper {
 
   async #open(): Promise<void> {
     try {
-      const lease = await this.parts.granter.grant(this.parts.ttlMs, Number.POSITIVE_INFINITY, this.parts.inJeopardy);
+      const { granter, ttlMs, inJeopardy, requested } = this.parts;
+      const lease = await granter.grant(ttlMs, Number.POSITIVE_INFINITY, inJeopardy, requested);
       if (this.#closedBy !== null) return;
       this.#current = lease;
       lease.onLost((error) => this.#onLost(lease, error));

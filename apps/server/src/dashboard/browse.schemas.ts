@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { fencingToken, leaseId } from '../docs/shared-schemas.js';
+import { fencingToken, instance, leaseId } from '../docs/shared-schemas.js';
 
 const pageOf = <Item extends z.ZodType>(item: Item): z.ZodObject<{ total: z.ZodInt; items: z.ZodArray<Item> }> =>
   z.object({ total: z.int().describe('The matches that the caller may read.'), items: z.array(item) });
@@ -11,6 +11,7 @@ const latencyMs = z.number().nullable();
 
 export const QueueEntrySummary = z.object({
   lease: leaseId,
+  instance,
   owner,
   identity,
   mode: z.enum(['exclusive', 'shared', 'semaphore']),
@@ -28,6 +29,7 @@ export const QueueSummary = z.object({
 });
 export const HoldSummary = z.object({
   lease: leaseId,
+  instance,
   owner,
   fencingToken,
   acquiredAtMs: z.number(),
@@ -68,6 +70,6 @@ export const BrowseSettingsResponse = pageOf(
 export const BrowseSettingResponse = z.object({ setting: z.object(SettingSummary.shape).nullable() });
 export const BrowseChangesResponse = pageOf(SettingSummary);
 export const BrowseSessionsResponse = pageOf(
-  z.object({ id: leaseId, identity, ttlMs: z.int(), keyCount: z.int(), keys: z.array(z.string()) }),
+  z.object({ id: leaseId, instance, identity, ttlMs: z.int(), keyCount: z.int(), keys: z.array(z.string()) }),
 );
 export const GetActivityResponse = z.object({ nodeId: z.string(), samples: z.array(ActivitySample) });

@@ -4,6 +4,7 @@ import * as cluster from '../cluster/cluster.schemas.js';
 import * as config from '../config/config.schemas.js';
 import * as browse from '../dashboard/browse.schemas.js';
 import * as elections from '../elections/elections.schemas.js';
+import * as instances from '../instances/instances.schemas.js';
 import type { LazyItems } from '../json/json-chunks.js';
 import * as kv from '../kv/kv.schemas.js';
 import * as leases from '../leases/leases.schemas.js';
@@ -23,6 +24,7 @@ export const API_SCHEMAS = {
   ...cluster,
   ...config,
   ...elections,
+  ...instances,
   ...kv,
   ...leases,
   ...locks,

@@ -21,6 +21,18 @@ export const VERSION_FIELDS = {
   lease: leaseId.nullable(),
 };
 
+export const INSTANCE_FIELDS = {
+  name: z.string(),
+  host: z.string(),
+  pid: z.int(),
+  version: z.string().describe('Of the SDK.'),
+  labels: z.record(z.string(), z.string()),
+};
+export const instance = z
+  .object(INSTANCE_FIELDS)
+  .nullable()
+  .describe('The process behind the lease, as its SDK client describes it. None of this is verified.');
+
 export const HOLDING_FIELDS = { sinceMs: z.int().describe('How long it has been held.') };
 export const WAITING_FIELDS = { position: z.int(), waitedMs: z.int() };
 

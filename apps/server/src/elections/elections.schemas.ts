@@ -2,6 +2,7 @@ import * as z from 'zod';
 import {
   fencingToken,
   HOLDING_FIELDS,
+  instance,
   JSON_VALUE_FIELDS,
   leaseId,
   more,
@@ -10,7 +11,7 @@ import {
 } from '../docs/shared-schemas.js';
 
 const name = z.string();
-const Candidate = z.object({ lease: leaseId, fencingToken, ...JSON_VALUE_FIELDS });
+const Candidate = z.object({ lease: leaseId, instance: instance.optional(), fencingToken, ...JSON_VALUE_FIELDS });
 
 export const Election = z.object({
   name,

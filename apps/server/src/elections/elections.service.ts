@@ -1,6 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { isLeaseIdText, type ResultOf, type WireLock, type WireQueueEntry } from '@latchkey/contracts';
-import { ClusterNode, WireError, wireError } from '@latchkey/node-service';
+import { ClusterNode, instanceOf, WireError, wireError } from '@latchkey/node-service';
 import { leaseId, leaseNeed, queueNeed, type KeyRecord } from '@latchkey/state-machine';
 import { configBytes, configValue, type ConfigValue } from '../config/config-key.js';
 import type { Json } from '../docs/api-schemas.js';
@@ -90,8 +90,14 @@ export class ElectionsService {
   private leaderText(record: KeyRecord): JsonText {
     const known = this.leaderTexts.get(record);
     if (known !== undefined) return known;
+    const instance = record.leaseId === null ? null : instanceOf(this.node.state.reader, record.leaseId);
     const text = new JsonText([
-      ...jsonChunks({ lease: record.leaseId, fencingToken: record.createRevision, ...configValue(record.value) }),
+      ...jsonChunks({
+        lease: record.leaseId,
+        instance,
+        fencingToken: record.createRevision,
+        ...configValue(record.value),
+      }),
     ]);
     this.leaderTexts.set(record, text);
     return text;

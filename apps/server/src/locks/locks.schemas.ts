@@ -3,6 +3,7 @@ import {
   anyJson,
   fencingToken,
   HOLDING_FIELDS,
+  instance,
   leaseId,
   more,
   remainingMs,
@@ -13,6 +14,7 @@ import {
 const name = z.string();
 const QueueEntry = z.object({
   lease: leaseId,
+  instance: instance.optional(),
   owner: anyJson,
   mode: z.enum(['exclusive', 'shared', 'semaphore']),
   caller: z.string().optional(),

@@ -1,3 +1,4 @@
+import type { InstanceInfo } from '../instance.js';
 import { MAX_KEEPALIVE_TOKENS, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 import { checkFencingTokens, checkInteger, checkLeaseId } from '../validation/field-checks.js';
 import { idempotentWrite, optional, read, type NoFields } from './operation.js';
@@ -12,6 +13,8 @@ export type LeaseResult = {
 };
 
 type OfLease = { readonly id: string };
+/** As in `WireQueueEntry`. */
+type WithInstance = { readonly instance?: InstanceInfo | null };
 
 export const LEASE_OPERATIONS = {
   /** `id`: 16 hex digits chosen at random by the client, so that a repeated grant is recognised; absent = the node chooses. */
@@ -28,6 +31,6 @@ export const LEASE_OPERATIONS = {
     id: checkLeaseId,
     holding: optional((value, field) => checkFencingTokens(value, field, MAX_KEEPALIVE_TOKENS)),
   }),
-  leaseInfo: read<OfLease, LeaseResult & { readonly keys: readonly string[] }>({ id: checkLeaseId }),
-  leaseList: read<NoFields, { readonly leases: readonly (OfLease & { readonly ttlMs: number })[] }>({}),
+  leaseInfo: read<OfLease, LeaseResult & WithInstance & { readonly keys: readonly string[] }>({ id: checkLeaseId }),
+  leaseList: read<NoFields, { readonly leases: readonly (OfLease & WithInstance & { readonly ttlMs: number })[] }>({}),
 };

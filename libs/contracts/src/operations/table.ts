@@ -1,5 +1,6 @@
 import { CLUSTER_OPERATIONS } from './cluster.js';
 import { CONFIG_OPERATIONS } from './config.js';
+import { INSTANCE_OPERATIONS } from './instances.js';
 import { KV_OPERATIONS } from './kv.js';
 import { LEASE_OPERATIONS } from './leases.js';
 import { LOCK_OPERATIONS } from './locks.js';
@@ -7,12 +8,14 @@ import { ROLLOUT_OPERATIONS } from './rollouts.js';
 
 /** Every operation of the client wire. CONTRIBUTING.md has the steps for adding one. */
 export const OPERATIONS: typeof KV_OPERATIONS &
+  typeof INSTANCE_OPERATIONS &
   typeof LEASE_OPERATIONS &
   typeof LOCK_OPERATIONS &
   typeof CONFIG_OPERATIONS &
   typeof ROLLOUT_OPERATIONS &
   typeof CLUSTER_OPERATIONS = {
   ...KV_OPERATIONS,
+  ...INSTANCE_OPERATIONS,
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,
   ...CONFIG_OPERATIONS,

@@ -6,12 +6,13 @@ import { previewOf } from './listing.js';
 const MAX_TERMS = 1_000;
 const MAX_LISTED_TERMS = 100;
 
+type Term = Omit<HoldSummary, 'instance'>;
 type OpenTerm = Pick<HoldSummary, 'lease' | 'fencingToken' | 'acquiredAtMs'> & { readonly name: string };
 
 /** The past leaders of elections, as this process has seen them. Unlike the history of locks, this is not replicated. */
 export class ElectionTerms {
   private readonly open = new Map<string, OpenTerm>();
-  private readonly ended: { readonly name: string; readonly hold: HoldSummary }[] = [];
+  private readonly ended: { readonly name: string; readonly hold: Term }[] = [];
 
   applied(result: ApplyResult, proposedAtMs: number): void {
     for (const grant of result.grants) {
@@ -36,7 +37,7 @@ export class ElectionTerms {
   }
 
   /** Newest first. */
-  finished(name: string): HoldSummary[] {
+  finished(name: string): Term[] {
     return this.ended
       .filter((term) => term.name === name)
       .slice(-MAX_LISTED_TERMS)

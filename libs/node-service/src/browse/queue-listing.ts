@@ -6,7 +6,8 @@ import type {
   QueueSummary,
   WireQueueSpace,
 } from '@latchkey/contracts';
-import type { QueueEntryInfo } from '@latchkey/state-machine';
+import { leaseId, type QueueEntryInfo } from '@latchkey/state-machine';
+import { lastInstanceOf } from '../instances/wire-instance.js';
 import type { LockView } from '../locks/lock-view.js';
 import { pacerOf } from '../pacing/pacer.js';
 import { oneStep } from '../pacing/steps.js';
@@ -44,7 +45,7 @@ export async function describeQueue(context: QueueContext, space: WireQueueSpace
   return {
     ...(await pacerOf(context.clock).share(oneStep(() => summarize(context, space, bytes, MAX_DETAIL_ENTRIES)))),
     nowMs: Math.round(context.clock.wallTimeMs()),
-    history: space === 'locks' ? await finishedHolds(context.locks, name) : context.terms.finished(bytes),
+    history: space === 'locks' ? await finishedHolds(context.locks, name) : finishedTerms(context, bytes),
     canRelease: context.viewer.mayQueue('release', space, bytes),
   };
 }
@@ -58,7 +59,18 @@ function summarize(
   const describe = (entry: QueueEntryInfo): QueueEntrySummary => {
     const { lease, owner, mode, weight = 1, fencingToken, sinceMs, delayed = false } = locks.holder(space, name, entry);
     const identity = viewer.identityOf(entry.leaseId);
-    return { lease, owner: ownerText(owner), identity, mode, weight, fencingToken, elapsedMs: sinceMs, delayed };
+    const instance = lastInstanceOf(reader, entry.leaseId);
+    return {
+      lease,
+      instance,
+      owner: ownerText(owner),
+      identity,
+      mode,
+      weight,
+      fencingToken,
+      elapsedMs: sinceMs,
+      delayed,
+    };
   };
   const entries = reader.queue(space, name);
   const holders = entries.filter(({ holding }) => holding);
@@ -74,12 +86,15 @@ function summarize(
 
 async function finishedHolds(locks: LockView, name: string): Promise<HoldSummary[]> {
   return (await locks.history(name)).holds.flatMap(
-    ({ lease, owner, fencingToken, acquiredAtMs, endedAtMs, endReason }) =>
+    ({ lease, instance = null, owner, fencingToken, acquiredAtMs, endedAtMs, endReason }) =>
       endedAtMs === null || endReason === null
         ? []
-        : { lease, owner: ownerText(owner), fencingToken, acquiredAtMs, endedAtMs, endReason },
+        : { lease, instance, owner: ownerText(owner), fencingToken, acquiredAtMs, endedAtMs, endReason },
   );
 }
+
+const finishedTerms = ({ terms, reader }: QueueContext, name: string): HoldSummary[] =>
+  terms.finished(name).map((term) => ({ ...term, instance: lastInstanceOf(reader, leaseId(term.lease)) }));
 
 function ownerText(owner: unknown): string | null {
   if (owner === null) return null;

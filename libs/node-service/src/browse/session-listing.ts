@@ -1,12 +1,13 @@
 import type { BrowsePage, SessionSummary } from '@latchkey/contracts';
-import type { LeaseId } from '@latchkey/state-machine';
+import type { LeaseId, StoredInstance } from '@latchkey/state-machine';
+import { instanceOf } from '../instances/wire-instance.js';
 import { compareText } from '../pacing/steps.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { matcherOf, pageOf, scan, sorted, type ListingContext, type PageRequest } from './listing.js';
 
 const MAX_LISTED_KEYS = 5;
 
-/** Leases in the order of their ids. The search covers ids and identities. */
+/** Leases in the order of their ids. The search covers ids, identities, and the names, hosts and labels of instances. */
 export async function listSessions(
   { reader, clock, viewer }: ListingContext,
   page: PageRequest,
@@ -15,13 +16,16 @@ export async function listSessions(
   const ids: LeaseId[] = [];
   await scan(clock, reader.leases(), ({ leaseId }) => {
     if (!viewer.maySeeLease(leaseId)) return;
-    if (matches(`${leaseId} ${bytesOfText(viewer.identityOf(leaseId) ?? '')}`)) ids.push(leaseId);
+    const identity = bytesOfText(viewer.identityOf(leaseId) ?? '');
+    if (page.search === '' || matches(`${leaseId} ${identity} ${searchText(reader.instances.get(leaseId))}`))
+      ids.push(leaseId);
   });
   return pageOf(clock, await sorted(clock, ids, compareText), page, (id) => {
     const [lease, keys] = [reader.lease(id), reader.leaseKeys(id)];
     if (lease === null || keys === null) return null;
     return {
       id,
+      instance: instanceOf(reader, id),
       identity: viewer.identityOf(id),
       ttlMs: lease.ttlMs,
       keyCount: 'size' in keys ? keys.size : keys.length,
@@ -31,6 +35,11 @@ export async function listSessions(
     };
   });
 }
+
+const searchText = (instance: StoredInstance | null): string =>
+  instance === null
+    ? ''
+    : `${instance.name}@${instance.host} ${instance.labels.map((pair) => pair.join('=')).join(' ')}`;
 
 /** Without sorting them all: a lease may have a million. */
 function firstKeys(keys: Iterable<string>): readonly string[] {

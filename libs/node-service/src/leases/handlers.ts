@@ -2,6 +2,7 @@ import type { LEASE_OPERATIONS, RequestOf, ResultOf } from '@latchkey/contracts'
 import type { Clock } from '@latchkey/replica';
 import { leaseId, leaseNeed, singleKey, type LeaseId, type Need, type StateReader } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
+import { instanceFields, instanceOf } from '../instances/wire-instance.js';
 import { lostTokens } from '../locks/lost-tokens.js';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
 import { andThen, compareText, eachInSteps, sortInSteps } from '../pacing/steps.js';
@@ -34,9 +35,10 @@ export const LEASE_HANDLERS = {
   leaseList: {
     needs: anyIdentity,
     *read({ reader }, _request, may) {
-      const leases: { id: string; ttlMs: number }[] = [];
+      const leases: ResultOf<'leaseList'>['leases'][number][] = [];
+      const instanceField = instanceFields(reader);
       yield* eachInSteps(reader.leases(), ({ leaseId: id, ttlMs }) => {
-        if (may(leaseNeed(id))) leases.push({ id, ttlMs });
+        if (may(leaseNeed(id))) leases.push({ id, ttlMs, ...instanceField(id) });
       });
       return { leases };
     },
@@ -83,7 +85,7 @@ async function leaseInfo(
   const { revision, keys } = await pacerOf(clock).run(visibleKeys(reader, id, call));
   throwIfOverloaded(call.sink);
   const remainingMs = Math.max(0, left.remainingMs - Math.round(clock.nowMs() - askedAtMs));
-  return { revision, id, ttlMs, remainingMs, keys };
+  return { revision, id, ttlMs, remainingMs, instance: instanceOf(reader, id), keys };
 }
 
 /** In key order. An administrator, or another token of the identity, may have attached keys that the caller must not see. */

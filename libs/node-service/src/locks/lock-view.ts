@@ -18,6 +18,7 @@ import {
   type QueueEntryInfo,
   type StateReader,
 } from '@latchkey/state-machine';
+import { instanceFields, type InstanceField } from '../instances/wire-instance.js';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
 import { queueNames } from '../pacing/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
@@ -37,7 +38,7 @@ const MAX_LOCK_VALUE_BYTES = 3 * MAX_OWNER_CHARACTERS + 64;
 type Entry = Pick<QueueEntryInfo, 'leaseId' | 'record'>;
 
 /** What is left of an answer. */
-type Room = { bytes: number };
+type Room = { bytes: number; readonly instanceField: InstanceField };
 
 /** Locks and elections as people look at them, from this node's applied state. */
 export class LockView {
@@ -48,7 +49,7 @@ export class LockView {
   ) {}
 
   *inspect(space: WireQueueSpace, name: string): Steps<WireLock> {
-    return yield* withOwners(space, this.lockOf(space, bytesOfText(name), { bytes: MAX_LISTED_BYTES }));
+    return yield* withOwners(space, this.lockOf(space, bytesOfText(name), this.newRoom()));
   }
 
   /** The locks are read at one moment. Only the search for their names is interrupted, and only where many are hidden. */
@@ -64,7 +65,7 @@ export class LockView {
       else if (++hiddenCount % MAX_LISTED_LOCKS === 0) yield;
       if (names.length > MAX_LISTED_LOCKS) break;
     }
-    const room: Room = { bytes: MAX_LISTED_BYTES };
+    const room = this.newRoom();
     const found: WireLock[] = [];
     let more = names.length > MAX_LISTED_LOCKS;
     for (const name of names.slice(0, MAX_LISTED_LOCKS)) {
@@ -84,7 +85,7 @@ export class LockView {
     name: string,
     held: { readonly leaseId: LeaseId; readonly record: KeyRecord },
   ): WireHolder {
-    const holder = this.holderOf(space, name, held);
+    const holder = Object.assign(this.holderOf(space, name, held), instanceFields(this.reader)(held.leaseId));
     return space === 'locks' ? withOwner(holder) : holder;
   }
 
@@ -95,8 +96,10 @@ export class LockView {
 
   private *historySteps(name: string): Steps<ResultOf<'lockHistory'>> {
     const bytes = bytesOfText(name);
+    const instanceField = instanceFields(this.reader);
     const holds = this.reader.lockHistory.holds(bytes).map((hold): LockHold => ({
       lease: hold.entryId.leaseId,
+      ...instanceField(hold.entryId.leaseId),
       owner: valueOfHold(hold),
       ...kindOf(hold, hold.entryId.caller),
       fencingToken: hold.fencingToken,
@@ -111,12 +114,17 @@ export class LockView {
       room -= ENTRY_OVERHEAD_BYTES + entry.record.value.byteLength;
       holds.push({
         ...this.entryOf(entry),
+        ...instanceField(entry.leaseId),
         acquiredAtMs: this.startMs('locks', bytes, entry),
         endedAtMs: null,
         endReason: null,
       });
     }
     return { name, holds: yield* parsedOwners(holds.sort((left, right) => right.fencingToken - left.fencingToken)) };
+  }
+
+  private newRoom(): Room {
+    return { bytes: MAX_LISTED_BYTES, instanceField: instanceFields(this.reader) };
   }
 
   private holderOf(space: WireQueueSpace, name: string, held: Entry): WireHolder {
@@ -132,8 +140,9 @@ export class LockView {
       room.bytes -= ENTRY_OVERHEAD_BYTES + entry.record.value.byteLength;
       if (room.bytes < 0 && entry.position > 0) return { name: textOfBytes(name), limit, holders, queue, more: true };
       limit = Math.max(limit, this.reader.queueKeyDetails(entry.record.key)?.terms.permits ?? limit);
-      if (entry.holding) holders.push(this.holderOf(space, name, entry));
-      else queue.push(this.waiter(space, name, entry));
+      const instance = room.instanceField(entry.leaseId);
+      if (entry.holding) holders.push(Object.assign(this.holderOf(space, name, entry), instance));
+      else queue.push(Object.assign(this.waiter(space, name, entry), instance));
     }
     return { name: textOfBytes(name), limit, holders, queue };
   }

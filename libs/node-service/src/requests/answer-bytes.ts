@@ -1,4 +1,12 @@
-import type { ClientResult, ErrorBody, WireLock, WireOperationResult, WireRecord } from '@latchkey/contracts';
+import type {
+  ClientResult,
+  ErrorBody,
+  WireLock,
+  WireOperationResult,
+  WireQueueEntry,
+  WireRecord,
+} from '@latchkey/contracts';
+import { instanceBytes } from '../instances/wire-instance.js';
 
 const RECORD_OVERHEAD_BYTES = 128;
 const PART_BYTES = 8;
@@ -12,10 +20,11 @@ export function answerBytes(result: ClientResult): number {
   if ('records' in result) return sum(result.records, recordBytes);
   if ('versions' in result) return sum(result.versions, ({ record }) => recordBytes(record));
   if ('holders' in result) return lockBytes(result);
-  if ('holds' in result) return sum(result.holds, ({ owner }) => RECORD_OVERHEAD_BYTES + ownerBytes(owner));
+  if ('holds' in result) return sum(result.holds, entryBytes);
   if ('fencingTokens' in result) return 8 * (result.fencingTokens?.length ?? 0);
   if ('locks' in result) return sum(result.locks, lockBytes);
-  if ('leases' in result) return result.leases.length * RECORD_OVERHEAD_BYTES;
+  if ('leases' in result) return sum(result.leases, ({ instance }) => RECORD_OVERHEAD_BYTES + instanceBytes(instance));
+  if ('instances' in result) return sum(result.instances, instanceBytes);
   if ('keys' in result) return keysBytes(result.keys);
   if ('changes' in result)
     return sum(result.changes, ({ key, before, after }) => key.length + (before?.length ?? 0) + (after?.length ?? 0));
@@ -43,8 +52,10 @@ export function refusalBytes({ code, details }: ErrorBody): number {
 const recordBytes = (record: WireRecord | null): number =>
   record === null ? 0 : RECORD_OVERHEAD_BYTES + record.key.length + record.value.byteLength;
 
-const lockBytes = ({ holders, queue }: WireLock): number =>
-  sum([...holders, ...queue], ({ owner }) => RECORD_OVERHEAD_BYTES + ownerBytes(owner));
+const lockBytes = ({ holders, queue }: WireLock): number => sum([...holders, ...queue], entryBytes);
+
+const entryBytes = ({ owner, instance }: WireQueueEntry): number =>
+  RECORD_OVERHEAD_BYTES + ownerBytes(owner) + instanceBytes(instance);
 
 /** From a sample, because a look at each of a million keys takes longer than a turn. */
 function keysBytes(keys: readonly string[]): number {

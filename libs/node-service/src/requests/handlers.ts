@@ -2,6 +2,7 @@ import type { ClientRequest, ClientResult, ErrorBody, OperationName, OPERATIONS 
 import type { Command, LeaseId, Need, Outcome } from '@latchkey/state-machine';
 import { CLUSTER_HANDLERS } from '../cluster/handlers.js';
 import { CONFIG_HANDLERS } from '../config/handlers.js';
+import { INSTANCE_HANDLERS } from '../instances/handlers.js';
 import { KV_HANDLERS } from '../kv/handlers.js';
 import { LEASE_HANDLERS } from '../leases/handlers.js';
 import { LOCK_HANDLERS } from '../locks/handlers.js';
@@ -12,6 +13,7 @@ import { ROLLOUT_HANDLERS } from '../rollouts/handlers.js';
 
 const HANDLERS = {
   ...KV_HANDLERS,
+  ...INSTANCE_HANDLERS,
   ...LEASE_HANDLERS,
   ...LOCK_HANDLERS,
   ...CONFIG_HANDLERS,

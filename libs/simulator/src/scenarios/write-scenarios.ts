@@ -60,7 +60,7 @@ export async function repeatWrite(run: ScenarioRun): Promise<void> {
   run.checkEqual('delete', [deleted, previous, run.state.get(key, revision)], [1, [record], null]);
 }
 
-/** A lease owns its keys and is listed until it is revoked. */
+/** A lease owns its keys and its instance, and is listed until it is revoked. */
 export async function useLease(run: ScenarioRun): Promise<void> {
   const { state } = run;
   const { leaseTtlMs } = run.world.plan;
@@ -73,12 +73,19 @@ export async function useLease(run: ScenarioRun): Promise<void> {
     run.check(ttlMs === leaseTtlMs && remainingMs >= 0 && remainingMs <= ttlMs, `${remainingMs} of ${ttlMs} ms remain`);
   }
   const listed = async (): Promise<unknown> =>
-    (await run.call({ op: 'leaseList' })).leases.filter((lease) => lease.id === id);
+    (await run.call({ op: 'leaseList' })).leases.filter((lease) => lease.id === id).map(({ ttlMs }) => ttlMs);
   const before = await listed();
-  if (state.leases.has(id)) run.checkEqual('listed lease', before, [{ id, ttlMs: leaseTtlMs }]);
+  if (state.leases.has(id)) run.checkEqual('listed lease', before, [leaseTtlMs]);
+  const instance = { name: run.name, host: 'hôte', pid: 1, version: '0', labels: { zone: 'a' } };
+  const instances = async (): Promise<unknown> =>
+    (await run.call({ op: 'instanceList' })).instances.filter(({ lease }) => lease === id);
+  await run.call({ op: 'instanceRegister', lease: id, instance });
+  const registered = await instances();
+  if (state.leases.has(id)) run.checkEqual('listed instance', registered, [{ lease: id, ...instance }]);
   const { revision } = await run.call({ op: 'leaseRevoke', id });
   run.checkEqual('key of a revoked lease', state.get(key, revision), null);
   run.checkEqual('listed after revocation', await listed(), []);
+  run.checkEqual('instance after revocation', await instances(), []);
   run.checkEqual('renewal after revocation', await run.attempt({ op: 'leaseKeepAlive', id }, 'LEASE_NOT_FOUND'), null);
 }
 

@@ -20,6 +20,7 @@ export type InstanceRegisterCommand = {
   readonly instance: StoredInstance;
 };
 
+/** Also the format of its row, which the SQL view `instances` reads. */
 export const INSTANCE: Codec<StoredInstance> = {
   encode: (sink, { name, host, pid, version, labels }) => {
     sink.text(name);

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
 import { AttachedKeys, NewClusterRows } from '../checkpoint/new-cluster-rows.js';
 import type { Command } from '../commands.js';
+import { MAX_ENDED_LEASES } from '../limits.js';
 import { decodeMeta } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { grant, lease, put, revoke } from '../test-support/commands.js';
@@ -45,12 +46,15 @@ describe('an instance', () => {
     },
   );
 
-  it('survives a restart, and its row goes with the lease', () => {
+  it('survives a restart, and keeps its row without labels until the ended lease is forgotten', () => {
     const machine = registered();
     const store = new RowStore().save(machine.state.takeChanges());
     const copy = restored(store.rows, { index: 1, term: 1 });
     expect([copy.instances.get(lease(1)), copy.dataBytes]).toEqual([ORDERS, machine.state.dataBytes]);
     machine.do(revoke(1));
+    const { instances } = restored(store.save(machine.state.takeChanges()).rows, { index: 2, term: 1 });
+    expect([instances.get(lease(1)), instances.lastKnown(lease(1))]).toEqual([null, { ...ORDERS, labels: [] }]);
+    for (let number = 2; number < 2 + MAX_ENDED_LEASES; number += 1) machine.run(grant(number), revoke(number));
     expect(sectionsOf(store.save(machine.state.takeChanges()).rows)).not.toContain(SECTIONS.instances);
   });
 

@@ -10,13 +10,19 @@ import { INSTANCE, instanceBytes, type StoredInstance } from './instance.js';
 export type InstancesReader = {
   /** Null if the lease has ended or its client has not registered. */
   get(leaseId: LeaseId): StoredInstance | null;
-  /** The leases that have an instance, as a copy, in an order that may differ between nodes. */
+  /** As `get`, but also for one of the last leases that have ended, without its labels. */
+  lastKnown(leaseId: LeaseId): StoredInstance | null;
+  /** The living leases that have an instance, as a copy, in an order that may differ between nodes. */
   leaseIds(): LeaseId[];
 };
 
-/** The instance of each session that has registered one. It ends with the lease. */
+/**
+ * The instance of each session that has registered one. It ends with the lease, but the history of locks can name it for as long as
+ * the lease's id is remembered. That remainder is bounded, so it does not count against the quota.
+ */
 export class Instances {
   readonly #instances = new Map<LeaseId, StoredInstance>();
+  readonly #ended = new Map<LeaseId, StoredInstance>();
   readonly #changed = new ChangedRows<LeaseId>();
   #byteCount = 0;
   /** What an unfinished entry has changed, as it was. */
@@ -27,6 +33,7 @@ export class Instances {
       const before = this.#frozen?.get(leaseId);
       return before === undefined ? this.get(leaseId) : before;
     },
+    lastKnown: (leaseId) => this.reader.get(leaseId) ?? this.#ended.get(leaseId) ?? null,
     leaseIds: () => {
       if (this.#frozen === null) return [...this.#instances.keys()];
       const ids = new Set([...this.#instances.keys(), ...this.#frozen.keys()]);
@@ -59,14 +66,21 @@ export class Instances {
   }
 
   end(leaseId: LeaseId): void {
-    if (!this.#instances.has(leaseId)) return;
-    this.#changed.deleted(leaseId);
+    const instance = this.get(leaseId);
+    if (instance === null) return;
+    this.#ended.set(leaseId, { ...instance, labels: [] });
+    this.#changed.changed(leaseId);
     this.#replace(leaseId, null);
+  }
+
+  /** The id of an ended lease is no longer remembered. */
+  forget(leaseId: LeaseId): void {
+    if (this.#ended.delete(leaseId)) this.#changed.deleted(leaseId);
   }
 
   /** Captures the changed instances now, and encodes them when they are iterated. */
   takeChanges(): Iterable<StateRowChange> {
-    const changes = this.#changed.take().map((leaseId) => ({ leaseId, instance: this.get(leaseId) }));
+    const changes = this.#changed.take().map((leaseId) => ({ leaseId, instance: this.reader.lastKnown(leaseId) }));
     return {
       *[Symbol.iterator]() {
         for (const { leaseId, instance } of changes) {
@@ -80,8 +94,10 @@ export class Instances {
   /** @throws CorruptStateRows or MalformedCommandBatch */
   restore({ key, value }: StateRow, leases: Leases): void {
     const leaseId = decodeLeaseKey(key);
-    checkRows(leases.has(leaseId), `instance ${leaseId} has no lease`);
-    this.#replace(leaseId, decodeWhole(value, INSTANCE.decode));
+    checkRows(leases.isTaken(leaseId), `instance ${leaseId} has no lease`);
+    const instance = decodeWhole(value, INSTANCE.decode);
+    if (leases.has(leaseId)) this.#replace(leaseId, instance);
+    else this.#ended.set(leaseId, instance);
   }
 
   #replace(leaseId: LeaseId, instance: StoredInstance | null): void {

@@ -58,7 +58,7 @@ function* endLease(
   { leaseId, reason }: { readonly leaseId: LeaseId; readonly reason: 'revoked' | 'expired' },
 ): Steps<Outcome | null> {
   const { keySpace, leases, sessions } = context.state;
-  const attached = leases.end(leaseId);
+  const attached = leases.end(leaseId, (oldest) => context.state.instances.forget(oldest));
   if (attached === null) return null;
   sessions.end(leaseId);
   endReaders(context, leaseId, reason);

@@ -20,7 +20,7 @@
  * | 16 setting version | modRevision (8), bytes of the key | see `config/setting-version.ts`; for the program only |
  * | 17 retention       | `config/<namespace>/`, or `*` | see `config/config-history.ts`; for the program only |
  * | 18 schema          | `0` (active) or `1` (candidate), then the prefix; nothing for the counter | see `config/config-schemas.ts`; for the program only |
- * | 19 instance        | lease id (8) | see `instances/instance.ts`; for the program only |
+ * | 19 instance        | lease id (8), living or ended | see `instances/instance.ts` |
  * | 20 reader          | lease id and number, as text | see `rollouts/readers.ts`; for the program only |
  * | 21 to 23 roll-out  | its id, then the number of a write or the lease id of a participant, as text | see `rollouts/rollout-rows.ts`; for the program only |
  * | 24 to 29 access control | the name of a mark, credential, role, lease or audit entry | see `auth/auth-state.ts`; for the program only |

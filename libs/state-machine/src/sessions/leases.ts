@@ -96,13 +96,13 @@ export class Leases {
   }
 
   /** Ends the lease and names the keys that must vanish with it, in no fixed order; null when it is not alive. */
-  end(leaseId: LeaseId): ReadonlySet<Key> | null {
+  end(leaseId: LeaseId, onForgotten?: (oldest: LeaseId) => void): ReadonlySet<Key> | null {
     const lease = this.#leases.get(leaseId);
     if (lease === undefined) return null;
     this.#willChange(leaseId);
     this.#leases.delete(leaseId);
     this.#changedRows.deleted(leaseId);
-    this.rememberEnded(leaseId);
+    this.rememberEnded(leaseId, onForgotten);
     return lease.keys;
   }
 
@@ -146,12 +146,13 @@ export class Leases {
   }
 
   /** Puts an id that is not alive behind the others that have ended. */
-  rememberEnded(leaseId: LeaseId): void {
+  rememberEnded(leaseId: LeaseId, onForgotten?: (oldest: LeaseId) => void): void {
     this.#ended.add(leaseId);
     this.#endedInOrder.push(leaseId);
     if (this.#ended.size <= MAX_ENDED_LEASES) return;
     const { element, number, wasTaken } = this.#endedInOrder.dropOldest();
     this.#ended.delete(element);
+    onForgotten?.(element);
     if (wasTaken) this.#forgottenRows.push(number);
   }
 

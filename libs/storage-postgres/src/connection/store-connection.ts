@@ -25,6 +25,7 @@ import { parseConnectionString } from './connection-string.js';
 import { refuseSharedSessions } from './pooler-check.js';
 import { isTlsUnsupported } from './setup-advice.js';
 import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
+import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** The server gives up a statement after this long. */
@@ -121,6 +122,7 @@ export class StoreConnection {
         AddLimitedReads1766300000000,
         AddLimitedAnswers1766400000000,
         AddLockViews1766500000000,
+        AddInstancesView1766600000000,
       ],
       migrationsTableName: MIGRATIONS_TABLE,
       installExtensions: false,

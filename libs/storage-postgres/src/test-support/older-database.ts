@@ -14,10 +14,12 @@ import { CreateLogSegments1766200000000 } from '../migrations/1766200000000-crea
 import { AddLimitedReads1766300000000 } from '../migrations/1766300000000-add-limited-reads.js';
 import { AddLimitedAnswers1766400000000 } from '../migrations/1766400000000-add-limited-answers.js';
 import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
+import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
 
 /** Newest first. */
 const MIGRATIONS = [
   AddLockViews1766500000000,
+  AddInstancesView1766600000000,
   AddLimitedAnswers1766400000000,
   AddLimitedReads1766300000000,
   CreateLogSegments1766200000000,

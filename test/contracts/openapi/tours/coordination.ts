@@ -10,6 +10,7 @@ export async function tourLeases(api: CheckedApi): Promise<void> {
   const id = await newLease(api);
   await api.ok('putKey', { key: 'leased', lease: id, body: { value: '' } });
   await api.ok('listLeases');
+  await api.ok('listInstances');
   const operations = ['getLease', 'keepLeaseAlive', 'revokeLease'];
   for (const operation of operations) await api.ok(operation, { id });
   for (const operation of operations) await api.fails('LEASE_NOT_FOUND', operation, { id });

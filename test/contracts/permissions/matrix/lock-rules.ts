@@ -57,6 +57,7 @@ export function leaseRules({ name, lease: own, foreignLease }: Scene): readonly 
     binary({ op: 'leaseKeepAlive', id: lease }),
     binary({ op: 'leaseInfo', id: lease }),
     binary({ op: 'watchEvictions', lease }),
+    binary({ op: 'instanceRegister', lease, instance: { name: 'a', host: 'b', pid: 1, version: '0', labels: {} } }),
     binary({ op: 'release', space: 'locks', name, lease }),
     binary({ op: 'txn', compare: [], success: [], failure: [] }, lease),
     http(`GET /v1/leases/{${lease}}`),
@@ -78,6 +79,7 @@ export function leaseRules({ name, lease: own, foreignLease }: Scene): readonly 
     rule([], ...uses(own), ...revocations(UNKNOWN_LEASE)),
     rule([], binary({ op: 'leaseGrant', ...terms }), http('POST /v1/leases', terms), event('lease:grant', terms)),
     rule([], binary({ op: 'leaseList' }), http('GET /v1/leases'), http('GET /v1/browse/sessions')),
+    rule([], binary({ op: 'instanceList' }), http('GET /v1/instances')),
     rule(
       ['admin'],
       ...uses(foreignLease),

@@ -140,6 +140,22 @@ export const READ_CASES: readonly LimitCase[] = [
     },
   },
   {
+    name: 'instance-list',
+    drives: ['instanceRegister', 'instanceList', 'GET /v1/instances'],
+    unit: 'instances with 16 labels',
+    sizes: { tenfold: 1_000, limit: 50_000 },
+    prepare: async ({ caller }, size) => {
+      const wire = await caller.wire();
+      const labels = Object.fromEntries(Array.from({ length: 16 }, (_, index) => [`label-${index}`, 'v'.repeat(128)]));
+      const instance = { name: 'orders', host: 'web-1', pid: 1, version: '0.3.0', labels };
+      await wire.askMany(size, (index) => ({ op: 'leaseGrant', id: leaseOf(index), ttlMs: LONG_TTL_MS }));
+      await wire.askMany(size, (index) => ({ op: 'instanceRegister', lease: leaseOf(index), instance }));
+      const paths = ['/v1/instances', '/v1/leases', '/v1/browse/sessions?search=none'];
+      return () =>
+        Promise.all([wire.ask({ op: 'instanceList' }), wire.ask({ op: 'leaseList' }), getEach(caller, paths)]);
+    },
+  },
+  {
     name: 'lease-keys',
     drives: ['leaseInfo', 'watchEvictions', 'GET /v1/leases/{}', 'lease:get'],
     unit: 'keys',

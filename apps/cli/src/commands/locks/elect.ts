@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
+import type { WireHolder } from '@latchkey/contracts';
 import { LockHeldError, type Leadership } from '@latchkey/sdk';
 import { listenForInterrupt } from '../../client/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import { CliError, messageOf } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
+import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { aborted } from '../../supervisor/stop-signals.js';
 import { globalOptions } from '../arguments/global-options.js';
@@ -63,8 +65,11 @@ async function leadUntil(leadership: Leadership, interrupted: AbortSignal): Prom
   await leadership.resign();
 }
 
-function notElected(name: string, { code, details }: LockHeldError): LockHeldError {
-  return new LockHeldError(`not elected: election ${name} already has a leader`, {
+function notElected(name: string, { code, details, holder }: LockHeldError): LockHeldError {
+  // The wire contract of both codes.
+  const instance = (holder as WireHolder | null)?.instance ?? null;
+  const where = instance === null ? '' : ` (${instanceText(instance)})`;
+  return new LockHeldError(`not elected: election ${name} already has a leader${where}`, {
     code: code === 'LOCK_HELD' ? code : 'LOCK_WAIT_TIMEOUT',
     details: { ...details, name },
   });

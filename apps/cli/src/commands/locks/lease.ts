@@ -1,11 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
+import type { ResultOf } from '@latchkey/contracts';
 import { requestJson } from '../../client/http-client.js';
 import { listenForInterrupt } from '../../client/interrupt.js';
 import { withOneCluster } from '../../client/one-cluster.js';
 import { ServiceError } from '../../client/service-error.js';
 import { messageOf } from '../../cli-error.js';
 import { formatDuration, parseDurationMs } from '../../duration.js';
+import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import { globalOptions } from '../arguments/global-options.js';
@@ -107,14 +109,15 @@ function addList(lease: Command, output: Output): void {
       const options = globalOptions(command);
       const answer = await requestJson(options, { method: 'GET', path: '/v1/leases' });
       // The wire contract of leaseList.
-      const { leases } = answer as { readonly leases: readonly { readonly id: string; readonly ttlMs: number }[] };
+      const { leases } = answer as ResultOf<'leaseList'>;
       if (options.json) return output.json({ leases });
       if (leases.length === 0) return output.line('no leases');
       output.line(
-        formatTable(
+        formatTable<(typeof leases)[number]>(
           [
             { heading: 'LEASE', cell: (row) => row.id },
             { heading: 'TTL', cell: (row) => formatDuration(row.ttlMs), align: 'right' },
+            INSTANCE_COLUMN,
           ],
           leases,
         ),

@@ -1,5 +1,6 @@
 import type { LockHold } from '@latchkey/sdk';
 import { formatDuration } from '../../duration.js';
+import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import { formatTable } from '../../output/table.js';
 
 export function historyTable(holds: readonly LockHold[]): string {
@@ -16,6 +17,7 @@ export function historyTable(holds: readonly LockHold[]): string {
       { heading: 'TOKEN', cell: ({ fencingToken }) => String(fencingToken), align: 'right' },
       { heading: 'LEASE', cell: ({ lease }) => lease },
       { heading: 'OWNER', cell: ({ owner }) => (owner === null ? '-' : JSON.stringify(owner)) },
+      INSTANCE_COLUMN,
     ],
     holds,
   );

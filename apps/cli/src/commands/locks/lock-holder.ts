@@ -1,6 +1,7 @@
 import type { WireLock } from '@latchkey/contracts';
 import { LockHeldError, type Latchkey } from '@latchkey/sdk';
 import { formatDuration } from '../../duration.js';
+import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 
@@ -55,6 +56,9 @@ function currentHolder(latchkey: Latchkey, name: string): Promise<Holder | null>
 function heldBy(holder: Holder | null): string {
   if (holder === null) return 'held by another client';
   const who = holder.owner === null ? `lease ${holder.lease}` : JSON.stringify(holder.owner);
-  if (holder.delayed === true) return `in its lock delay after ${who} expired ${formatDuration(holder.sinceMs)} ago`;
-  return `held by ${who} for ${formatDuration(holder.sinceMs)}`;
+  const { instance = null } = holder;
+  const where = instance === null ? '' : ` (${instanceText(instance)})`;
+  const since = formatDuration(holder.sinceMs);
+  if (holder.delayed === true) return `in its lock delay after ${who} expired ${since} ago${where}`;
+  return `held by ${who} for ${since}${where}`;
 }

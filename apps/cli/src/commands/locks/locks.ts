@@ -1,10 +1,11 @@
-import type { WireLock, WireQueueEntry } from '@latchkey/contracts';
+import type { InstanceInfo, WireLock, WireQueueEntry } from '@latchkey/contracts';
 import { Option, type Command } from 'commander';
 import type { Latchkey } from '@latchkey/sdk';
 import { CliError } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import { withClient } from '../../client/with-client.js';
 import { formatDuration } from '../../duration.js';
+import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import {
@@ -31,6 +32,7 @@ type Line = {
   readonly forMs: number;
   readonly owner: unknown;
   readonly lease: string;
+  readonly instance?: InstanceInfo | null;
 };
 
 export function addLocksCommand(program: Command, output: Output): void {
@@ -120,6 +122,7 @@ function locksTable(lines: readonly Line[]): string {
       { heading: 'TOKEN', cell: (line) => String(line.fencingToken ?? '-'), align: 'right' },
       { heading: 'LEASE', cell: (line) => line.lease },
       { heading: 'OWNER', cell: (line) => (line.owner === null ? '-' : JSON.stringify(line.owner)) },
+      INSTANCE_COLUMN,
     ],
     lines,
   );

@@ -75,7 +75,7 @@ export class ClientFactory {
   connect(options: LatchkeyModuleOptions): Promise<Latchkey> {
     const own = connectOptionsOf(options);
     const where = this.hasTestBackend ? this.redirection() : Promise.resolve(null);
-    this.client = where.then((redirected) => connect(redirected ?? own));
+    this.client = where.then((redirected) => connect({ ...identityOf(own), ...(redirected ?? own) }));
     return this.client.then(logConnection);
   }
 
@@ -102,6 +102,10 @@ export class ClientFactory {
     return this.discovery.getProviders().findLast(({ token }) => token === TEST_BACKEND)?.instance;
   }
 }
+
+/** A test backend replaces where the application connects, but not what it calls itself. */
+const identityOf = ({ clientName, labels }: ConnectOptions): Pick<ConnectOptions, 'clientName' | 'labels'> =>
+  clientName === undefined ? { labels } : { clientName, labels };
 
 function connectOptionsOf({ shutdownTimeoutMs = 0, ...options }: LatchkeyModuleOptions): ConnectOptions {
   if (!Number.isInteger(shutdownTimeoutMs) || shutdownTimeoutMs < 0 || shutdownTimeoutMs > MAX_SHUTDOWN_TIMEOUT_MS)

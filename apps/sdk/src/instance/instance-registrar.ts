@@ -1,0 +1,86 @@
+import type { InstanceInfo } from '@latchkey/contracts';
+import { hasCode } from '../errors/latchkey-error.js';
+import type { Clock, Timer } from '../ports/clock.js';
+import type { RequestPort } from '../requests/request-port.js';
+
+const FIRST_CLUSTER_VERSION = 6;
+const MIN_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 16_000;
+const NO_DEADLINE = { deadlineMs: Number.POSITIVE_INFINITY };
+
+/**
+ * Tells the cluster which process is behind each session. No call waits for it or fails with it. A cluster that is too old or
+ * over its quota refuses it, and is asked again until it accepts.
+ */
+export class InstanceRegistrar {
+  #session: string | null = null;
+  /** The lease of the last attempt, until a retry is due. */
+  #attempted: string | null = null;
+  #refusal: 'tooOld' | 'other' | null = null;
+  #retry: Timer | null = null;
+  #retryMs = MIN_RETRY_MS;
+  #isClosed = false;
+
+  constructor(
+    private readonly requests: RequestPort,
+    private readonly clock: Clock,
+    private readonly instance: InstanceInfo,
+  ) {}
+
+  /** A session's grant has just been requested. Sent in the same frame, the registration shares its log entry and round trip. */
+  granting(lease: string): void {
+    if (this.#refusal === null) void this.#register(lease);
+  }
+
+  sessionChanged(lease: string | null): void {
+    this.#session = lease;
+    if (lease !== null && lease !== this.#attempted) void this.#register(lease);
+  }
+
+  /** An upgrade restarts the node, so a new connection is a reason to ask again. */
+  connected(): void {
+    if (this.#retry === null) return;
+    this.#retryMs = MIN_RETRY_MS;
+    this.#retryNow();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+    this.#retry = null;
+  }
+
+  async #register(lease: string): Promise<void> {
+    this.#attempted = lease;
+    try {
+      // The node answers `status` by itself, but asks the leader before it refuses a registration.
+      if (this.#refusal === 'tooOld' && !(await this.#isUpgraded())) return this.#retryLater();
+      await this.requests.call({ op: 'instanceRegister', lease, instance: this.instance }, NO_DEADLINE);
+      this.#refusal = null;
+      this.#retryMs = MIN_RETRY_MS;
+    } catch (error) {
+      // A node before 0.3 does not know the operation.
+      this.#refusal = hasCode(error, 'INVALID_ARGUMENT', 'UPGRADE_REQUIRED') ? 'tooOld' : 'other';
+      if (lease === this.#attempted) this.#retryLater();
+    }
+  }
+
+  async #isUpgraded(): Promise<boolean> {
+    const { clusterVersion = 0 } = await this.requests.call({ op: 'status' }, NO_DEADLINE);
+    return clusterVersion >= FIRST_CLUSTER_VERSION;
+  }
+
+  #retryLater(): void {
+    if (this.#isClosed) return;
+    this.#retry?.cancel();
+    this.#retry = this.clock.setTimer(this.#retryMs, () => this.#retryNow());
+    this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
+  }
+
+  #retryNow(): void {
+    this.#retry?.cancel();
+    this.#retry = null;
+    this.#attempted = null;
+    this.sessionChanged(this.#session);
+  }
+}

@@ -1,0 +1,52 @@
+import {
+  MAX_LISTED_INSTANCES,
+  type INSTANCE_OPERATIONS,
+  type ListedInstance,
+  type RequestOf,
+  type ResultOf,
+} from '@latchkey/contracts';
+import { BEHAVIOURS, leaseId, leaseNeed, type LeaseId, type StateReader } from '@latchkey/state-machine';
+import type { Guard } from '../auth/principal.js';
+import { pacerOf, type Steps } from '../pacing/pacer.js';
+import { compareText, eachInSteps, sortInSteps } from '../pacing/steps.js';
+import { anyIdentity, type Handlers } from '../requests/handler.js';
+import { instanceOf, storedInstance } from './wire-instance.js';
+
+export const INSTANCE_HANDLERS = {
+  instanceRegister: {
+    toCommand: ({ lease, instance }) => ({
+      type: 'instanceRegister',
+      leaseId: leaseId(lease),
+      instance: storedInstance(instance),
+    }),
+    toResult: ({ type, revision }) => (type === 'leaseUpdated' ? { revision } : null),
+  },
+  instanceList: {
+    needs: anyIdentity,
+    read: async ({ reader, clock, requireUpgrade }, request, may) => {
+      await requireUpgrade('listing instances', BEHAVIOURS.fleet);
+      return pacerOf(clock).run(listInstances(reader, request, may));
+    },
+  },
+} satisfies Handlers<typeof INSTANCE_OPERATIONS>;
+
+/** As with leases, a caller sees those of its own identity, and an administrator sees all. */
+function* listInstances(
+  reader: StateReader,
+  { after = '', limit = MAX_LISTED_INSTANCES }: RequestOf<'instanceList'>,
+  may: Guard['may'],
+): Steps<ResultOf<'instanceList'>> {
+  const leases: LeaseId[] = [];
+  yield* eachInSteps(reader.instances.leaseIds(), (lease) => {
+    if (lease > after && may(leaseNeed(lease))) leases.push(lease);
+  });
+  const instances: ListedInstance[] = [];
+  for (const lease of yield* sortInSteps(leases, compareText)) {
+    // It may have ended between two steps.
+    const instance = instanceOf(reader, lease);
+    if (instance === null) continue;
+    if (instances.length === limit) return { instances, more: true };
+    instances.push({ lease, ...instance });
+  }
+  return { instances, more: false };
+}
