@@ -17,7 +17,20 @@ export class LmdbVerifier implements StoreVerifier {
     readIdentity(this.directory.owned().log);
     yield { table: 'identity', rowCount: 1, byteCount: 0 };
     yield* this.logPages(maxBytesPerPage);
+    yield* this.segmentPages(maxBytesPerPage);
     yield* this.statePages(maxBytesPerPage);
+  }
+
+  private async *segmentPages(maxBytes: number): AsyncIterable<VerifiedPage> {
+    let page = { table: 'log', rowCount: 0, byteCount: 0 };
+    for await (const { rowCount, byteCount } of this.directory.owned().segments.verify()) {
+      page.rowCount += rowCount;
+      page.byteCount += byteCount;
+      if (page.byteCount < maxBytes) continue;
+      yield page;
+      page = { table: 'log', rowCount: 0, byteCount: 0 };
+    }
+    if (page.byteCount > 0) yield page;
   }
 
   private *logPages(maxBytes: number): Iterable<VerifiedPage> {
@@ -40,8 +53,8 @@ export class LmdbVerifier implements StoreVerifier {
   }
 
   private *statePages(maxBytes: number): Iterable<VerifiedPage> {
-    const { log, state } = this.directory.owned();
-    const before = readCheckpoint({ log, state });
+    const { state } = this.directory.owned();
+    const before = readCheckpoint(this.directory.owned());
     const cursor = new RowCursor(state, before.generation);
     for (let page = cursor.nextPage(maxBytes); page !== null; page = cursor.nextPage(maxBytes)) {
       yield { table: 'state', rowCount: page.rows.length, byteCount: page.byteCount };

@@ -9,7 +9,8 @@ import { corruption } from './file/store-errors.js';
 import { readIdentity, readLabel } from './identity/identity-record.js';
 import { readEntries } from './log/log-entries.js';
 import { readHead } from './log/log-head.js';
-import type { StoreFiles } from './store-directory.js';
+import { diskAt } from './segments/disk.js';
+import { readLog } from './segments/read-segments.js';
 
 /** @throws LogStoreError `fenced` if a running node uses the store; `corrupt`; `foreign` */
 export async function openStoppedLmdbStore(directory: string): Promise<StoppedStore> {
@@ -23,7 +24,7 @@ export async function openStoppedLmdbStore(directory: string): Promise<StoppedSt
     throw new LogStoreError('fenced', `a running node (pid ${pid}) uses ${directory}; stop it first`);
   };
   try {
-    return { ...read({ log: open('log.mdb'), state: open('state.mdb') }), close };
+    return { ...(await read(directory, open('log.mdb'), open('state.mdb'))), close };
   } catch (error) {
     await close();
     throw error;
@@ -36,18 +37,19 @@ function openReadOnly(path: string): RecordFile {
   return new RecordFile(path, { readOnly: true });
 }
 
-function read({ log, state }: StoreFiles): Omit<StoppedStore, 'close'> {
+async function read(directory: string, log: RecordFile, state: RecordFile): Promise<Omit<StoppedStore, 'close'>> {
   const label = readLabel(log);
   if (label === null) throw corruption(log.path, 'its identity is missing');
-  // All of this is one tick, and so one read transaction per file.
   const head = readHead(log);
-  const { generation, meta, totals } = readCheckpointUnclaimed({ log, state });
+  const whole = await readLog(diskAt(directory), head, readEntries(log, head));
+  // These two are one tick, and so one read transaction.
+  const { generation, meta, totals } = readCheckpointUnclaimed(state, head, whole);
   const snapshot = state.takeSnapshot();
   return {
     nodeId: label.nodeId,
     clusterId: label.clusterId,
     lost: readIdentity(log).lost,
-    durable: { hardState: head.hardState, base: head.base, entries: readEntries(log, head), checkpoint: meta },
+    durable: { hardState: whole.hardState, base: head.base, entries: whole.entries, checkpoint: meta },
     async *checkpointPages(maxBytes) {
       const cursor = new RowCursor(state, generation, snapshot);
       for (let page = cursor.nextPage(maxBytes); page !== null; page = cursor.nextPage(maxBytes)) yield page.rows;

@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { invariant, type NodeId } from '@latchkey/raft';
@@ -6,6 +6,10 @@ import { LogStoreError } from '@latchkey/replica';
 import { createEnvironment } from './file/environment.js';
 import { findStructureDamage } from './file/file-structure.js';
 import { RecordFile } from './file/record-file.js';
+import { headRecord, readHead } from './log/log-head.js';
+import { diskAt } from './segments/disk.js';
+import { idOfSegmentName } from './segments/segment-format.js';
+import { SegmentLog } from './segments/segment-log.js';
 import { messageOf, unusableFile } from './file/store-errors.js';
 
 export type LmdbStoreOptions = {
@@ -19,7 +23,7 @@ export type LmdbStoreOptions = {
  * An LMDB file has a single writer, and grows while a reader is open. Checkpoints therefore have a file of their own:
  * saving one does not block the log, and reading one does not pin the log's pages.
  */
-export type StoreFiles = { readonly log: RecordFile; readonly state: RecordFile };
+export type StoreFiles = { readonly log: RecordFile; readonly state: RecordFile; readonly segments: SegmentLog };
 
 const FILE_NAMES = ['log.mdb', 'state.mdb'] as const;
 /** Files that have not changed for this long are no longer being copied. */
@@ -97,6 +101,7 @@ export class StoreDirectory {
     try {
       this.files?.log.assertInPlace();
       this.files?.state.assertInPlace();
+      this.files?.segments.assertInPlace();
     } catch (error) {
       if (error instanceof LogStoreError && error.isRollback === true) this.rollback = error;
       throw error;
@@ -105,14 +110,21 @@ export class StoreDirectory {
 
   private async closeFiles(): Promise<void> {
     const files = await this.opening?.catch(() => null);
-    await Promise.all([files?.state.close(), files?.log.close()]);
+    if (files === undefined || files === null) return;
+    // A store that is not sealed opens as after a crash.
+    await files.log.exclusive(() => this.owned().segments.seal()).catch(() => undefined);
+    await Promise.all([files.state.close(), files.log.close()]);
+    await files.segments.release();
   }
 }
 
 /** A copy that is still being written would overwrite what is recorded in it. */
 async function copyFinished(directory: string): Promise<void> {
+  const segmentNames = (): string[] => (existsSync(directory) ? readdirSync(directory).filter(idOfSegmentName) : []);
   const changeTimes = (): string =>
-    FILE_NAMES.map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.ctimeMs).join();
+    [...FILE_NAMES, ...segmentNames()]
+      .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.ctimeMs)
+      .join();
   for (let before = ''; before !== changeTimes();) {
     before = changeTimes();
     await setTimeout(COPY_PAUSE_MS);
@@ -127,7 +139,13 @@ async function openFiles(directory: string): Promise<StoreFiles> {
   }
   const state = await openFile(join(directory, 'state.mdb'), { mustExist: existsSync(logPath) });
   try {
-    return { state, log: await openFile(logPath, { mustExist: state.wasEverClaimed }) };
+    const log = await openFile(logPath, { mustExist: state.wasEverClaimed });
+    const segments = new SegmentLog(diskAt(directory), {
+      read: () => readHead(log),
+      commit: (head) => log.commit([headRecord(head)]),
+      assertOwner: () => log.assertOwner(),
+    });
+    return { state, log, segments };
   } catch (error) {
     await state.close();
     throw error;

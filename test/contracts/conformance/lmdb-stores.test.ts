@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -15,28 +15,47 @@ import { nodeId } from '@latchkey/raft';
 import { createLmdbStores } from '@latchkey/storage-lmdb';
 import { describe, it, vi } from 'vitest';
 
+type Stores = ReturnType<typeof createLmdbStores>;
 type Place = {
   readonly directory: string;
-  readonly open: () => Promise<ReturnType<typeof createLmdbStores>>;
+  readonly open: () => Promise<Stores>;
   readonly dispose: () => Promise<void>;
 };
 
-async function newPlace(): Promise<Place> {
+/** As in a cluster of version 6, whose log is in segments. */
+function upgraded(stores: Stores): Stores {
+  const { logStore } = stores;
+  const load = logStore.load.bind(logStore);
+  logStore.load = async () => {
+    const durable = await load();
+    await logStore.requireClusterVersion?.(6);
+    return durable;
+  };
+  return stores;
+}
+
+async function placeFor(format: number): Promise<Place> {
   const directory = await mkdtemp(join(tmpdir(), 'latchkey-lmdb-'));
   return {
     directory,
-    open: async () => createLmdbStores({ directory, nodeId: nodeId('n1'), clusterId: 'conformance' }),
+    open: async () => {
+      const stores = createLmdbStores({ directory, nodeId: nodeId('n1'), clusterId: 'conformance' });
+      return format === 1 ? stores : upgraded(stores);
+    },
     dispose: () => rm(directory, { recursive: true }),
   };
 }
 
 const runner = { describe, it };
-registerConformance(runner, 'log store contract: LMDB', logStoreChecks, async () => {
-  const place = await newPlace();
-  return { ...place, open: async () => (await place.open()).logStore };
+describe.each([1, 2])('format %d', (format) => {
+  const newPlace = () => placeFor(format);
+  registerConformance(runner, 'log store contract: LMDB', logStoreChecks, async () => {
+    const place = await newPlace();
+    return { ...place, open: async () => (await place.open()).logStore };
+  });
+  registerConformance(runner, 'checkpoint store contract: LMDB', checkpointStoreChecks, newPlace);
+  registerConformance(runner, 'identity store contract: LMDB', identityStoreChecks, newPlace);
 });
-registerConformance(runner, 'checkpoint store contract: LMDB', checkpointStoreChecks, newPlace);
-registerConformance(runner, 'identity store contract: LMDB', identityStoreChecks, newPlace);
 
 /** Bytes of the log file, and what replaces them. */
 const DAMAGES = {
@@ -47,13 +66,22 @@ const DAMAGES = {
 
 for (const [what, [written, damaged]] of Object.entries(DAMAGES)) {
   registerConformance(runner, `identity store contract: LMDB, ${what}`, damagedIdentityStoreChecks, async () => {
-    const place = await newPlace();
+    const place = await placeFor(1);
     const path = join(place.directory, 'log.mdb');
     const damage = async (): Promise<void> =>
       writeFile(path, (await readFile(path, 'latin1')).replaceAll(written, damaged), 'latin1');
     return { ...place, damage };
   });
 }
+
+registerConformance(runner, 'identity store contract: LMDB, lost segments', damagedIdentityStoreChecks, async () => {
+  const place = await placeFor(2);
+  const damage = async (): Promise<void> => {
+    for (const name of await readdir(place.directory))
+      if (name.endsWith('.segment')) await rm(join(place.directory, name));
+  };
+  return { ...place, damage };
+});
 
 /** Makes the operating system refuse this process's file writes during `call`, as a full disk does. */
 async function withFailingWrites(call: () => Promise<void>): Promise<void> {
@@ -65,7 +93,8 @@ async function withFailingWrites(call: () => Promise<void>): Promise<void> {
   }
 }
 
-describe('LMDB with failing writes', { tags: ['prlimit'] }, () => {
+describe.each([1, 2])('format %d with failing writes', { tags: ['prlimit'] }, (format) => {
+  const newPlace = () => placeFor(format);
   registerConformance(runner, 'log store contract', interruptedPersistChecks, async () => {
     const place = await newPlace();
     return {

@@ -1,4 +1,4 @@
-import { copyFileSync, cpSync, renameSync, rmSync } from 'node:fs';
+import { copyFileSync, cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { queryOnce, testPostgres } from '../../support/postgres.js';
@@ -40,7 +40,8 @@ const swapDirectory = copyDirectory((copy, directory) => {
 });
 
 const overwriteFiles = copyDirectory((copy, directory) => {
-  for (const file of ['log.mdb', 'state.mdb']) copyFileSync(join(copy, file), join(directory, file));
+  for (const file of readdirSync(copy).filter((name) => /\.(mdb|segment)$/.test(name)))
+    copyFileSync(join(copy, file), join(directory, file));
 });
 
 type Story = {

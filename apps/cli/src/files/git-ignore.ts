@@ -44,7 +44,7 @@ export function ignoreFile(path: string): void {
 
 /** Creates the directory if need be. Does nothing outside a git work tree. */
 export function ignoreEmbeddedStore(directory: string): void {
-  ignoreInWorkTree(resolve(directory), ['/log.mdb*', '/state.mdb*']);
+  ignoreInWorkTree(resolve(directory), ['/log.mdb*', '/state.mdb*', '/log-*.segment']);
 }
 
 function ignoreInWorkTree(directory: string, patterns: readonly string[]): void {

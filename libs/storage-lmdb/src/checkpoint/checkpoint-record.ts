@@ -1,7 +1,8 @@
 import type { SnapshotMeta } from '@latchkey/raft';
 import { jsonRecord, type StoredRecord } from '../file/records.js';
 import { corruption } from '../file/store-errors.js';
-import { readHead } from '../log/log-head.js';
+import type { RecordFile } from '../file/record-file.js';
+import { readHead, type LogEnd, type LogHead } from '../log/log-head.js';
 import type { StoreFiles } from '../store-directory.js';
 import { checkpointKey, rowRange, type Generation } from './generation.js';
 
@@ -31,11 +32,15 @@ export function checkpointRecord(checkpoint: StoredCheckpoint): StoredRecord {
 /** @throws LogStoreError `corrupt` if the two files do not belong together */
 export function readCheckpoint(files: StoreFiles): StoredCheckpoint {
   files.state.assertOwner();
-  return readCheckpointUnclaimed(files);
+  const head = readHead(files.log);
+  return readCheckpointUnclaimed(files.state, head, files.segments.end(head));
 }
 
-export function readCheckpointUnclaimed({ log, state }: StoreFiles): StoredCheckpoint {
-  const { generation, base, lastIndex } = readHead(log);
+export function readCheckpointUnclaimed(
+  state: RecordFile,
+  { generation, base }: LogHead,
+  { lastIndex }: LogEnd,
+): StoredCheckpoint {
   // The checksum shows that checkpointRecord wrote it.
   const found = state.getJson(checkpointKey(generation)) as StoredCheckpoint | null;
   const index = found?.meta?.index ?? 0;

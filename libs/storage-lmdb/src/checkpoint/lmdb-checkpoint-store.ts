@@ -13,7 +13,7 @@ import {
 import type { RecordFile } from '../file/record-file.js';
 import type { Change } from '../file/records.js';
 import { garbageEntries } from '../log/log-entries.js';
-import { headRecord, readHead } from '../log/log-head.js';
+import { readHead } from '../log/log-head.js';
 import type { StoreDirectory } from '../store-directory.js';
 import { checkpointRecord, readCheckpoint, tally, type StoredCheckpoint } from './checkpoint-record.js';
 import { otherGenerations } from './generation.js';
@@ -28,11 +28,15 @@ export class LmdbCheckpointStore implements CheckpointStore {
   constructor(private readonly directory: StoreDirectory) {}
 
   async save({ meta, changes }: Checkpoint): Promise<void> {
-    const { log, state } = this.directory.owned();
+    const files = this.directory.owned();
+    const { log, state, segments } = files;
     await state.exclusive(async () => {
-      const { generation, totals, meta: previous } = readCheckpoint({ log, state });
+      const { generation, totals, meta: previous } = readCheckpoint(files);
       invariant(meta.index >= (previous?.index ?? 1), `checkpoint ${meta.index} is older than the stored one`);
-      invariant(meta.index <= readHead(log).lastIndex, `checkpoint ${meta.index} is beyond the end of the log`);
+      invariant(
+        meta.index <= segments.end(readHead(log)).lastIndex,
+        `checkpoint ${meta.index} is beyond the end of the log`,
+      );
       await state.commitPages(recordsOf(changes, state, { generation, meta, totals }));
     });
   }
@@ -56,12 +60,11 @@ export class LmdbCheckpointStore implements CheckpointStore {
   }
 
   async compactLog({ index, term }: LogPosition, signal?: AbortSignal): Promise<void> {
-    const { log, state } = this.directory.owned();
-    await log.exclusive(async () => {
-      const { meta } = readCheckpoint({ log, state });
+    const files = this.directory.owned();
+    await files.log.exclusive(async () => {
+      const { meta } = readCheckpoint(files);
       invariant(index <= (meta?.index ?? 0), 'the log was compacted beyond the checkpoint');
-      const head = readHead(log);
-      if (index > head.base.index) await log.commit([headRecord({ ...head, base: { index, term } })]);
+      await files.segments.compact({ index, term });
     });
     await this.collectGarbage(signal);
   }
@@ -75,24 +78,21 @@ export class LmdbCheckpointStore implements CheckpointStore {
   }
 
   async installSnapshot({ staging, hardState, keepsTail }: SnapshotInstallation): Promise<void> {
-    const { log, state } = this.directory.owned();
+    const files = this.directory.owned();
+    const { log, state, segments } = files;
     const staged = this.staging;
     invariant(staged === staging && staged.isOpen, 'a snapshot was installed that is not staged');
     const { snapshot, generation, totals } = staged;
     await state.exclusive(async () => {
-      const { meta } = readCheckpoint({ log, state });
+      const { meta } = readCheckpoint(files);
       invariant(snapshot.index >= (meta?.index ?? 1), 'the snapshot is older than the checkpoint');
-      invariant(!keepsTail || snapshot.index <= readHead(log).lastIndex, 'the log has no tail to keep');
+      invariant(!keepsTail || snapshot.index <= segments.end(readHead(log)).lastIndex, 'the log has no tail to keep');
       if (!staged.isOpen) throw new LogStoreError('unavailable', 'the staged snapshot was discarded');
       staged.isOpen = false;
       await state.commit([checkpointRecord({ generation, meta: snapshot, totals })]);
       // This commit is the atomic step: until the head names the generation, it is garbage.
-      await log.exclusive(() => {
-        const head = readHead(log);
-        const base = { index: snapshot.index, term: snapshot.term };
-        const lastIndex = keepsTail ? head.lastIndex : snapshot.index;
-        return log.commit([headRecord({ hardState: hardState ?? head.hardState, base, lastIndex, generation })]);
-      });
+      const base = { index: snapshot.index, term: snapshot.term };
+      await log.exclusive(() => segments.install({ base, generation, hardState, keepsTail }));
     });
   }
 
@@ -103,7 +103,8 @@ export class LmdbCheckpointStore implements CheckpointStore {
   }
 
   private async collectGarbage(signal?: AbortSignal): Promise<void> {
-    const { log, state } = this.directory.owned();
+    const { log, state, segments } = this.directory.owned();
+    await segments.removeUnused();
     await log.sweep(() => garbageEntries(readHead(log)), signal);
     await state.sweep(() => {
       log.assertOwner();

@@ -61,6 +61,8 @@ export function readLabel(log: RecordFile): Label | null {
   return label;
 }
 
+export const allowsSegments = (log: RecordFile): boolean => (readLabel(log)?.format ?? FIRST_FORMAT) > FIRST_FORMAT;
+
 /** Makes builds that predate the cluster version refuse the store. The format never goes down. */
 export function raiseStoreFormat(log: RecordFile, clusterVersion: number): Promise<void> {
   const format = FORMAT_OF_CLUSTER_VERSION[clusterVersion];

@@ -11,7 +11,7 @@ import type { LmdbCheckpointStore } from '../checkpoint/lmdb-checkpoint-store.js
 import type { RecordFile } from '../file/record-file.js';
 import { testGrowth } from '../file/test-write.js';
 import { emptyHead, headRecord, readHead } from '../log/log-head.js';
-import type { StoreDirectory } from '../store-directory.js';
+import type { StoreDirectory, StoreFiles } from '../store-directory.js';
 import { claimStore, identityRecord, readIdentity, withClaim, type StoredIdentity } from './identity-record.js';
 
 type IdentityChange = (identity: StoredIdentity) => Partial<StoredIdentity>;
@@ -23,11 +23,12 @@ export class LmdbIdentityStore implements IdentityStore {
   ) {}
 
   async identify(): Promise<StoreIdentity> {
-    const { log } = await this.directory.open();
+    const files = await this.directory.open();
+    const { log } = files;
     // Read first: damage that prevented the claim must be reported as damage, not as fencing.
     const identity = readIdentity(log);
     log.assertOwner();
-    return { ...identity, claims: identity.claims.map(({ epoch, mark }) => ({ epoch, mark })), isNew: isNew(log) };
+    return { ...identity, claims: identity.claims.map(({ epoch, mark }) => ({ epoch, mark })), isNew: isNew(files) };
   }
 
   keepClaim(epoch: number): Promise<void> {
@@ -72,12 +73,12 @@ export class LmdbIdentityStore implements IdentityStore {
   }
 
   async startAnew(history: NewHistory): Promise<void> {
-    const { log, state } = this.directory.owned();
+    const { log, state, segments } = this.directory.owned();
     const reset = (): Promise<void> => {
       const identity = { ...readIdentity(log), ...history, claims: [], founders: [], lost: null };
       return log.commit([identityRecord(withClaim(identity, identity.epoch)), headRecord(emptyHead())]);
     };
-    await state.exclusive(() => log.exclusive(reset));
+    await state.exclusive(() => log.exclusive(() => segments.reset(reset)));
     await this.checkpoints.discardHistory();
   }
 
@@ -98,9 +99,9 @@ function updateIdentity(log: RecordFile, change: IdentityChange): Promise<void> 
   });
 }
 
-function isNew(log: RecordFile): boolean {
+function isNew({ log, segments }: StoreFiles): boolean {
   try {
-    const { hardState, lastIndex } = readHead(log);
+    const { hardState, lastIndex } = segments.end(readHead(log));
     return hardState.currentTerm === 0 && hardState.votedFor === null && lastIndex === 0;
   } catch (error) {
     if (error instanceof LogStoreError && error.code === 'corrupt') return false;

@@ -1,42 +1,50 @@
-import { invariant } from '@latchkey/raft';
 import type { DurableState, LogStore, PersistBatch } from '@latchkey/replica';
 import { readCheckpoint } from '../checkpoint/checkpoint-record.js';
-import { claimStore, raiseStoreFormat } from '../identity/identity-record.js';
+import type { RecordFile } from '../file/record-file.js';
+import { allowsSegments, claimStore, raiseStoreFormat } from '../identity/identity-record.js';
 import type { StoreDirectory } from '../store-directory.js';
 import { entryRecord, readEntries } from './log-entries.js';
-import { headRecord, readHead } from './log-head.js';
+import { headRecord, keptIndexOf, readHead } from './log-head.js';
 
+/** Appends to segments once the store has format 2. Until then entries go into LMDB, where Latchkey 0.2 can read them. */
 export class LmdbLogStore implements LogStore {
+  private usesSegments = false;
+
   constructor(private readonly directory: StoreDirectory) {}
 
   async load(): Promise<DurableState> {
     const files = await this.directory.open();
+    const { log, segments } = files;
     await claimStore(files, this.directory.options);
-    const head = readHead(files.log);
-    const { hardState, base } = head;
-    return { hardState, base, entries: readEntries(files.log, head), checkpoint: readCheckpoint(files).meta };
+    this.usesSegments = allowsSegments(log);
+    const { hardState, base, entries } = await log.exclusive(async () => ({
+      ...(await segments.load((head) => readEntries(log, head))),
+      base: readHead(log).base,
+    }));
+    return { hardState, base, entries, checkpoint: readCheckpoint(files).meta };
   }
 
-  async persist({ hardState, truncateFrom, entries }: PersistBatch): Promise<void> {
-    const { log } = this.directory.owned();
-    if (hardState === null && truncateFrom === null && entries.length === 0) return;
-    const records = entries.map(entryRecord);
-    await log.exclusive(() => {
-      const head = readHead(log);
-      invariant(truncateFrom === null || truncateFrom > head.base.index, 'a compacted entry was truncated');
-      const keptIndex = Math.min(head.lastIndex, (truncateFrom ?? Infinity) - 1);
-      const areConsecutive = entries.every((entry, at) => entry.index === keptIndex + 1 + at);
-      invariant(areConsecutive, 'appended entries do not follow the end of the log');
-      const next = { ...head, hardState: hardState ?? head.hardState, lastIndex: keptIndex + entries.length };
-      return log.commit([...records, headRecord(next)]);
-    });
+  async persist(batch: PersistBatch): Promise<void> {
+    const { log, segments } = this.directory.owned();
+    if (batch.hardState === null && batch.truncateFrom === null && batch.entries.length === 0) return;
+    await log.exclusive(() => (this.usesSegments ? segments.append(batch) : commitBatch(log, batch)));
   }
 
+  /** This one commit is the whole migration. The entries in LMDB stay there until they are compacted. */
   async requireClusterVersion(version: number): Promise<void> {
-    await raiseStoreFormat(this.directory.owned().log, version);
+    const { log } = this.directory.owned();
+    await raiseStoreFormat(log, version);
+    this.usesSegments = allowsSegments(log);
   }
 
   close(): Promise<void> {
     return this.directory.close();
   }
+}
+
+function commitBatch(log: RecordFile, batch: PersistBatch): Promise<void> {
+  const head = readHead(log);
+  const lastIndex = keptIndexOf(batch, head, () => head.base) + batch.entries.length;
+  const next = { ...head, hardState: batch.hardState ?? head.hardState, lastIndex };
+  return log.commit([...batch.entries.map(entryRecord), headRecord(next)]);
 }

@@ -27,6 +27,11 @@ export function entryRecord(entry: LogEntry): StoredRecord {
   return record(entryKey(entry.index), tagged(TYPE_TAG[entry.type], entry.term, payloadOf(entry)));
 }
 
+/** The value of an entry in two parts, so that a segment copies the payload only once. */
+export function entryParts(entry: LogEntry): readonly [head: Buffer, payload: Uint8Array] {
+  return [tagged(TYPE_TAG[entry.type], entry.term, NO_PAYLOAD), payloadOf(entry)];
+}
+
 function payloadOf(entry: LogEntry): Uint8Array {
   if (entry.type === 'command') return entry.data;
   return entry.type === 'membership' ? Buffer.from(JSON.stringify(entry.membership)) : NO_PAYLOAD;
@@ -39,8 +44,7 @@ export function readEntryBytes(log: RecordFile, index: number): Buffer {
   return found.value;
 }
 
-export function readEntry(log: RecordFile, index: number): LogEntry {
-  const bytes = readEntryBytes(log, index);
+export function decodeEntry(bytes: Buffer, index: number): LogEntry {
   const position = { index: logIndex(index), term: term(bytes.readDoubleBE(1)) };
   if (bytes[0] === TYPE_TAG.noop) return { type: 'noop', ...position };
   if (bytes[0] === TYPE_TAG.command) return { type: 'command', ...position, data: bytesFrom(bytes, HEADER_BYTES) };
@@ -50,7 +54,8 @@ export function readEntry(log: RecordFile, index: number): LogEntry {
 }
 
 export function readEntries(log: RecordFile, { base, lastIndex }: LogHead): LogEntry[] {
-  return Array.from({ length: lastIndex - base.index }, (_, at) => readEntry(log, base.index + 1 + at));
+  const indexes = Array.from({ length: Math.max(0, lastIndex - base.index) }, (_, at) => base.index + 1 + at);
+  return indexes.map((index) => decodeEntry(readEntryBytes(log, index), index));
 }
 
 /** Entries that were compacted or truncated. */

@@ -1,4 +1,5 @@
-import { logIndex, term, type HardState, type LogPosition } from '@latchkey/raft';
+import { invariant, logIndex, term, type HardState, type LogPosition } from '@latchkey/raft';
+import type { PersistBatch } from '@latchkey/replica';
 import { newGeneration, type Generation } from '../checkpoint/generation.js';
 import type { RecordFile } from '../file/record-file.js';
 import { jsonRecord, type StoredRecord } from '../file/records.js';
@@ -7,13 +8,37 @@ import { corruption } from '../file/store-errors.js';
 /** Sorts right after the newest entry, so an append usually changes a single leaf page. */
 const HEAD_KEY = Buffer.from('head');
 
-/** Defines what is live: the entries in (base, lastIndex] and one generation of state rows. The rest is garbage. */
-export type LogHead = {
-  readonly hardState: HardState;
-  readonly base: LogPosition;
-  readonly lastIndex: number;
-  readonly generation: Generation;
+export type LogEnd = { readonly hardState: HardState; readonly lastIndex: number };
+
+/** A file of the append-only log. */
+export type Segment = {
+  readonly id: string;
+  readonly sizeBytes: number;
+  /** The log's last index when the segment began. */
+  readonly indexBefore: number;
+  /** The end of its records. Null while it may grow, which only the last segment can. */
+  readonly sealedBytes: number | null;
 };
+
+/**
+ * Defines what is live: the entries in (base, lastIndex], the segments that continue them, and one generation of state rows. The rest
+ * is garbage. The records of an unsealed segment have a newer hard state.
+ */
+export type LogHead = LogEnd & {
+  readonly base: LogPosition;
+  readonly generation: Generation;
+  /** Only in format 2. */
+  readonly segments?: readonly Segment[];
+};
+
+/** The index that the batch's entries follow. */
+export function keptIndexOf({ truncateFrom, entries }: PersistBatch, end: LogEnd, base: () => LogPosition): number {
+  invariant(truncateFrom === null || truncateFrom > base().index, 'a compacted entry was truncated');
+  const keptIndex = Math.min(end.lastIndex, (truncateFrom ?? Infinity) - 1);
+  const areConsecutive = entries.every((entry, at) => entry.index === keptIndex + 1 + at);
+  invariant(areConsecutive, 'appended entries do not follow the end of the log');
+  return keptIndex;
+}
 
 export function emptyHead(): LogHead {
   return {

@@ -1,0 +1,81 @@
+import type { LogEntry } from '@latchkey/raft';
+import { LogStoreError } from '@latchkey/replica';
+import { corruption, messageOf } from '../file/store-errors.js';
+import { decodeEntry } from '../log/log-entries.js';
+import type { LogEnd, LogHead, Segment } from '../log/log-head.js';
+import type { Disk } from './disk.js';
+import { decodeRecord, hasHeader, recordAt, SECTOR_BYTES, segmentName } from './segment-format.js';
+
+export type ReadLog = LogEnd & {
+  /** From `base.index` + 1 on. */
+  readonly entries: readonly LogEntry[];
+  /** The last record of a segment that was not sealed. It is whole, but its sync may have failed or never ended. */
+  readonly doubtful: { readonly record: Buffer; readonly offset: number; readonly indexBefore: number } | null;
+};
+
+/**
+ * The records of one segment. Only the record after the last whole one of an unsealed segment may be torn, and is left out.
+ * @throws LogStoreError `corrupt` for any other damage
+ */
+export async function readSegment(disk: Disk, { id, sizeBytes, sealedBytes }: Segment): Promise<readonly Buffer[]> {
+  const path = disk.pathOf(segmentName(id));
+  const file = await disk.read(segmentName(id)).catch((error: unknown) => {
+    throw new LogStoreError('unavailable', `cannot read ${path}: ${messageOf(error)}`, { cause: error });
+  });
+  if (file === null) throw corruption(path, 'the file is missing');
+  if (file.length < sizeBytes) throw corruption(path, `it is truncated to ${file.length} of ${sizeBytes} bytes`);
+  const records: Buffer[] = [];
+  for (let offset = 0; offset < (sealedBytes ?? sizeBytes);) {
+    const record = recordAt(file, { id, offset });
+    if (record === null && sealedBytes === null && !hasLaterHeader(file, id, offset)) break;
+    if (record === null) throw corruption(path, `checksum mismatch in the record at byte ${offset}`);
+    records.push(record);
+    offset += record.length;
+  }
+  return records;
+}
+
+/** A record is written only after the one before it is durable, so a later header shows that the damaged one was whole. */
+function hasLaterHeader(file: Buffer, id: string, damagedOffset: number): boolean {
+  for (let offset = damagedOffset + SECTOR_BYTES; offset < file.length; offset += SECTOR_BYTES)
+    if (hasHeader(file, { id, offset })) return true;
+  return false;
+}
+
+/**
+ * Replays the segments on the entries that LMDB holds.
+ * @param older the entries from `head.base.index` + 1 to `head.lastIndex`
+ * @throws LogStoreError
+ */
+export async function readLog(disk: Disk, head: LogHead, older: readonly LogEntry[]): Promise<ReadLog> {
+  const { base, segments = [] } = head;
+  const entries = [...older];
+  let { hardState, lastIndex } = head;
+  let doubtful: ReadLog['doubtful'] = null;
+  const keepThrough = (index: number, { id }: Segment): void => {
+    if (index > Math.max(lastIndex, base.index))
+      throw corruption(disk.pathOf(segmentName(id)), `the entries before ${index + 1} are missing`);
+    entries.length = Math.max(0, index - base.index);
+    lastIndex = index;
+  };
+  for (const segment of segments) {
+    keepThrough(segment.indexBefore, segment);
+    let offset = 0;
+    for (const bytes of await readSegment(disk, segment)) {
+      const record = decodeRecord(bytes);
+      // The head is written whenever a segment is sealed, and a snapshot may have brought a newer term with it.
+      if (segment.sealedBytes === null) {
+        ({ hardState } = record);
+        doubtful = { record: bytes, offset, indexBefore: lastIndex };
+      }
+      keepThrough(record.keptIndex, segment);
+      for (const entry of record.entries) {
+        lastIndex += 1;
+        // A copy, because a view would keep the whole segment in memory.
+        if (lastIndex > base.index) entries.push(decodeEntry(Buffer.from(new Uint8Array(entry).buffer), lastIndex));
+      }
+      offset += bytes.length;
+    }
+  }
+  return { hardState, lastIndex, entries, doubtful };
+}

@@ -1,0 +1,250 @@
+import { invariant, type HardState, type LogEntry, type LogPosition } from '@latchkey/raft';
+import { LogStoreError, type PersistBatch } from '@latchkey/replica';
+import { messageOf, rollback } from '../file/store-errors.js';
+import { keptIndexOf, type LogEnd, type LogHead, type Segment } from '../log/log-head.js';
+import type { Disk } from './disk.js';
+import { readLog, readSegment, type ReadLog } from './read-segments.js';
+import { decodeRecord, encodeRecord, segmentName } from './segment-format.js';
+import { SEGMENT_SIZES, SegmentSupply, type SegmentSizes } from './segment-supply.js';
+import type { SegmentWriter } from './segment-writer.js';
+
+/** The head, which names the segments. All three throw LogStoreError; `commit` is atomic, durable and fenced. */
+export type HeadStore = {
+  read(): LogHead;
+  commit(head: LogHead): Promise<void>;
+  assertOwner(): void;
+};
+
+export type Installation = Pick<LogHead, 'base' | 'generation'> & {
+  readonly hardState: HardState | null;
+  readonly keepsTail: boolean;
+};
+
+/**
+ * The append-only part of the log. It continues the entries that LMDB holds, so a store needs no copying to begin using it.
+ * A process appends only to segments that it has created; the head seals those of its predecessor. Methods that write run one at a time.
+ */
+export class SegmentLog {
+  private readonly supply: SegmentSupply;
+  private writer: SegmentWriter | null = null;
+  /** Null while the head has it. */
+  private knownEnd: LogEnd | null = null;
+  /** Until the next `load`, nothing is appended or sealed. */
+  private failure: unknown = new LogStoreError('unavailable', 'the log is not loaded');
+
+  constructor(
+    private readonly disk: Disk,
+    private readonly heads: HeadStore,
+    sizes: SegmentSizes = SEGMENT_SIZES,
+  ) {
+    this.supply = new SegmentSupply(disk, sizes);
+  }
+
+  /** As of the last write that succeeded. @throws LogStoreError if there are segments that could not be read */
+  end(head: LogHead): LogEnd {
+    if (this.knownEnd !== null) return this.knownEnd;
+    if ((head.segments ?? []).length > 0) throw this.failure;
+    return { hardState: head.hardState, lastIndex: head.lastIndex };
+  }
+
+  /** Call it after the claim, so that it finds every record that the previous owner has acknowledged. @throws LogStoreError */
+  load(olderOf: (head: LogHead) => readonly LogEntry[]): Promise<ReadLog> {
+    return this.failing('unavailable', async () => {
+      await this.release();
+      const head = this.heads.read();
+      // First, because the disk may be full.
+      await this.removeUnused();
+      const log = await readLog(this.disk, head, olderOf(head));
+      if (head.segments?.at(-1)?.sealedBytes === null) await this.sealInherited(head, log);
+      this.knownEnd = head.segments === undefined ? null : { hardState: log.hardState, lastIndex: log.lastIndex };
+      this.failure = null;
+      return log;
+    });
+  }
+
+  /** One synchronous write, unless a segment begins. @throws LogStoreError */
+  append(batch: PersistBatch): Promise<void> {
+    return this.failing('outcomeUnknown', async () => {
+      if (this.failure !== null) throw this.failure;
+      const end = this.knownEnd ?? this.end(this.heads.read());
+      const { entries } = batch;
+      const keptIndex = keptIndexOf(batch, end, () => this.heads.read().base);
+      const hardState = batch.hardState ?? end.hardState;
+      const record = encodeRecord({ keptIndex, hardState, entries });
+      const writer =
+        this.writer !== null && this.writer.freeBytes >= record.length ? this.writer : await this.rotate(record.length);
+      await writer.append(record);
+      // A process that claims the store from now on will find the record. One that has claimed it may have missed it.
+      this.heads.assertOwner();
+      this.knownEnd = { hardState, lastIndex: keptIndex + entries.length };
+      if (writer.freeBytes < writer.usedBytes) this.supply.prepare();
+    });
+  }
+
+  /** @throws LogStoreError */
+  async compact(base: LogPosition): Promise<void> {
+    const head = this.heads.read();
+    if (base.index > head.base.index) await this.heads.commit(withoutCompacted({ ...head, base }));
+  }
+
+  /** One commit of the head. @throws LogStoreError */
+  install({ base, generation, hardState, keepsTail }: Installation): Promise<void> {
+    return this.failing('outcomeUnknown', async () => {
+      if (this.failure !== null) throw this.failure;
+      const head = this.sealedHead();
+      const { lastIndex } = this.end(head);
+      const kept = { base, generation, hardState: hardState ?? head.hardState };
+      // First, because the file is garbage from the moment of the commit.
+      await this.closeWriter();
+      await this.heads.commit(keepsTail ? withoutCompacted({ ...head, ...kept }) : { ...kept, lastIndex: base.index });
+      this.knownEnd = keepsTail && head.segments !== undefined ? { hardState: kept.hardState, lastIndex } : null;
+    });
+  }
+
+  /** Runs a commit that replaces the head with one without segments. The old head may be unreadable. @throws LogStoreError */
+  reset(commit: () => Promise<void>): Promise<void> {
+    return this.failing('outcomeUnknown', async () => {
+      await this.release();
+      await commit();
+      this.knownEnd = null;
+      this.failure = null;
+    });
+  }
+
+  /** @throws LogStoreError */
+  async removeUnused(): Promise<void> {
+    try {
+      await this.supply.removeUnused(() => {
+        this.heads.assertOwner();
+        return (this.heads.read().segments ?? []).map(({ id }) => id);
+      });
+    } catch (error) {
+      throw this.storeError('unavailable', error);
+    }
+  }
+
+  /** Checks every durable record again, and yields its size and number of entries. @throws LogStoreError */
+  async *verify(): AsyncIterable<{ readonly rowCount: number; readonly byteCount: number }> {
+    const { writer } = this;
+    const usedBytes = writer?.usedBytes ?? 0;
+    for (const segment of this.heads.read().segments ?? []) {
+      const sealedBytes = segment.sealedBytes ?? (segment.id === writer?.id ? usedBytes : 0);
+      const records = await readSegment(this.disk, { ...segment, sealedBytes }).catch((error: unknown) => {
+        // It may have been compacted meanwhile.
+        if (this.heads.read().segments?.some(({ id }) => id === segment.id) === true) throw error;
+        return [];
+      });
+      for (const record of records) yield { rowCount: decodeRecord(record).entries.length, byteCount: record.length };
+    }
+  }
+
+  /** @throws LogStoreError `corrupt` with `isRollback` if the segment no longer holds what this process has written */
+  assertInPlace(): void {
+    if (this.writer === null) return;
+    let replacement: string | null;
+    try {
+      replacement = this.writer.findReplacement();
+    } catch (error) {
+      throw this.storeError('unavailable', error);
+    }
+    if (replacement !== null) throw rollback(this.disk.pathOf(segmentName(this.writer.id)), replacement);
+  }
+
+  /** After this, damage to the last record is reported too. Otherwise the next process takes it for a torn write. @throws LogStoreError */
+  async seal(): Promise<void> {
+    if (this.writer !== null && this.failure === null) await this.heads.commit(this.sealedHead());
+  }
+
+  /** Closes the files. */
+  async release(): Promise<void> {
+    this.failure ??= new LogStoreError('unavailable', 'the log is not loaded');
+    await this.closeWriter();
+    await this.supply.reset();
+  }
+
+  private async rotate(minBytes: number): Promise<SegmentWriter> {
+    const writer = await this.supply.take(minBytes);
+    try {
+      const head = this.sealedHead();
+      const end = this.end(head);
+      const next: Segment = {
+        id: writer.id,
+        sizeBytes: writer.sizeBytes,
+        indexBefore: end.lastIndex,
+        sealedBytes: null,
+      };
+      this.knownEnd = end;
+      await this.heads.commit({ ...head, segments: [...(head.segments ?? []), next] });
+    } catch (error) {
+      await writer.close();
+      throw error;
+    }
+    this.supply.named(writer);
+    await this.closeWriter();
+    this.writer = writer;
+    return writer;
+  }
+
+  /**
+   * After a failed sync the system may return the record from its cache, never write it, and report no error again. So the record that
+   * may be in that state is written anew, to a segment of its own.
+   */
+  private async sealInherited(head: LogHead, { hardState, doubtful }: ReadLog): Promise<void> {
+    const segments = withLastSealed(head.segments ?? [], doubtful?.offset ?? 0);
+    if (doubtful === null) return this.heads.commit({ ...head, segments });
+    const { record, indexBefore } = doubtful;
+    const copy = await this.supply.create(record.length);
+    try {
+      await copy.append(record);
+    } finally {
+      await copy.close();
+    }
+    const last: Segment = { id: copy.id, sizeBytes: record.length, indexBefore, sealedBytes: record.length };
+    await this.heads.commit({ ...head, hardState, segments: [...segments, last] });
+    this.supply.named(copy);
+  }
+
+  private sealedHead(): LogHead {
+    const head = this.heads.read();
+    if (this.writer === null) return head;
+    invariant(head.segments?.at(-1)?.id === this.writer.id, 'the head does not name the segment that is written');
+    return {
+      ...head,
+      hardState: this.end(head).hardState,
+      segments: withLastSealed(head.segments, this.writer.usedBytes),
+    };
+  }
+
+  private async closeWriter(): Promise<void> {
+    const { writer } = this;
+    this.writer = null;
+    await writer?.close();
+  }
+
+  private async failing<Result>(code: 'outcomeUnknown' | 'unavailable', work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      this.failure = this.storeError(code, error);
+      throw this.failure;
+    }
+  }
+
+  /** Only errors of the file system are wrapped: any other is a LogStoreError already, or a bug. */
+  private storeError(code: 'outcomeUnknown' | 'unavailable', error: unknown): unknown {
+    if (!(error instanceof Error && 'syscall' in error)) return error;
+    const message = `cannot use the log in ${this.disk.pathOf('')} (is the disk full?): ${messageOf(error)}`;
+    return new LogStoreError(code, message, { cause: error, summary: 'the store cannot be written' });
+  }
+}
+
+/** An empty segment stays too: it may be all that says where the log ends. */
+const withLastSealed = (segments: readonly Segment[], sealedBytes: number): readonly Segment[] =>
+  segments.map((segment) => (segment.sealedBytes === null ? { ...segment, sealedBytes } : segment));
+
+/** All that precedes a segment is needless once the base has reached the index at which that segment began. */
+function withoutCompacted(head: LogHead): LogHead {
+  const first = head.segments?.findLastIndex(({ indexBefore }) => indexBefore <= head.base.index) ?? -1;
+  if (head.segments === undefined || first < 0) return head;
+  return { ...head, lastIndex: Math.min(head.lastIndex, head.base.index), segments: head.segments.slice(first) };
+}
