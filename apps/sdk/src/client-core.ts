@@ -2,6 +2,7 @@ import type { ErrorBody, InstanceInfo, RequestFrame } from '@latchkey/contracts'
 import { EventHub } from './client-events.js';
 import type { ClientSettings } from './client-settings.js';
 import type { ConfigParts } from './config/config-parts.js';
+import { ReaderRegistry } from './config/readers/reader-registry.js';
 import { Sleeps } from './config/sleeps.js';
 import { ClusterIdentity } from './connection/cluster-identity.js';
 import { FailoverConnection, LEADERLESS } from './connection/failover-connection.js';
@@ -105,10 +106,7 @@ export class ClientCore {
       granter: this.granter,
       ttlMs: settings.sessionTtlMs,
       requested: (leaseId) => this.#registrar?.granting(leaseId),
-      sessionChanged: (lease) => {
-        this.#registrar?.sessionChanged(lease?.id ?? null);
-        this.requests.setSession(lease?.id ?? null);
-      },
+      sessionChanged: (lease) => this.#sessionChanged(lease),
       inJeopardy: (lease) => this.events.emit('sessionJeopardy', { remainingMs: lease.remainingMs }),
       lost: (lease, error) => this.#sessionLost(lease, error),
       limitReached: (error) => this.requests.refuseWaitingWrites(error),
@@ -129,7 +127,8 @@ export class ClientCore {
       whyUnanswered: () => this.describeEndpoints(),
     });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.#sessions, sessionTtlMs });
-    this.config = { requests, watches, sleeps: new Sleeps(clock) };
+    const sleeps = new Sleeps(clock);
+    this.config = { requests, watches, sleeps, readers: new ReaderRegistry({ requests, sleeps, clock, random }) };
   }
 
   get session(): KeptLease | null {
@@ -207,6 +206,7 @@ export class ClientCore {
     this.#sessions.close();
     this.#registrar?.close();
     this.queues.close();
+    this.config.readers.close();
     this.watches.close();
     const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
     // What cannot be revoked in time ends by its TTL: nobody renews it any longer. More than once, because a grant may be answered meanwhile.
@@ -238,6 +238,7 @@ export class ClientCore {
         watch: (frame) => {
           this.#heard();
           this.queues.evictions.frame(frame);
+          this.config.readers.frame(frame);
           this.watches.frame(frame);
         },
       },
@@ -301,7 +302,14 @@ export class ClientCore {
   /** The heartbeat has its own connection, and may not notice for a third of the TTL. */
   #historyChanged(reason: string): void {
     this.granter.reconfirm();
+    this.config.readers.historyChanged();
     this.events.emit('historyChanged', { reason });
+  }
+
+  #sessionChanged(lease: KeptLease | null): void {
+    this.#registrar?.sessionChanged(lease?.id ?? null);
+    this.requests.setSession(lease?.id ?? null);
+    this.config.readers.sessionChanged(lease);
   }
 
   #sessionLost(lease: KeptLease, error: SessionLostError): void {
@@ -325,6 +333,7 @@ export class ClientCore {
     this.#registrar?.connected();
     this.watches.connected();
     this.queues.evictions.connected();
+    this.config.readers.connected();
     this.events.emit('connected', { endpoint });
   }
 
@@ -332,6 +341,7 @@ export class ClientCore {
     this.#probe.stop();
     this.watches.disconnected();
     this.queues.evictions.disconnected();
+    this.config.readers.disconnected();
     this.requests.disconnected();
     this.#serviceCheck.disconnected();
     this.#troubles.set(endpoint, reason);

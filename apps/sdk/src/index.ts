@@ -24,7 +24,9 @@ export type { ConfigEntry, ConfigVersion } from './config/config-entry.js';
 export type { ConfigChange, ConfigWatchOptions } from './config/config-watch.js';
 export { LayeredConfig, type LayeredChange } from './config/layers/layered-config.js';
 export type { LayeredEntry } from './config/layers/layers-feed.js';
-export { LiveConfig, type LiveOptions } from './config/live-config.js';
+export { LiveConfig } from './config/live-config.js';
+export { HookError } from './config/live/hooks.js';
+export type { LiveOptions } from './config/live/live-options.js';
 export type { ConfigValidator } from './config/live/validation.js';
 export { Rollout, RolloutAbortedError, type RolloutOptions, type StartedRollout } from './config/rollouts/rollout.js';
 export {

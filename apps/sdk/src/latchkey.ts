@@ -109,7 +109,7 @@ export class Latchkey implements AsyncDisposable {
 
   /** Several namespaces as one view; later ones override earlier ones. */
   layers(namespaces: readonly string[]): LayeredConfig {
-    return new LayeredConfig(namespaces, this.core.requests, this.core.watches);
+    return new LayeredConfig(namespaces, this.core.config);
   }
 
   /** The running and recent roll-outs of all namespaces that the caller may read, newest first. */

@@ -11,8 +11,9 @@ import type { ConfigEntry, ConfigVersion } from './config-entry.js';
 import { configEntry, configValue, settingValue } from './config-entry.js';
 import type { ConfigChange, ConfigWatchOptions } from './config-watch.js';
 import { watchConfig } from './config-watch.js';
-import type { LiveConfig, LiveOptions } from './live-config.js';
-import { openLiveConfig } from './live-config.js';
+import type { LiveConfig } from './live-config.js';
+import type { LiveOptions } from './live/live-options.js';
+import { openLiveConfig } from './live/open-live-config.js';
 import {
   configDiff,
   hasChangeOptions,
@@ -330,6 +331,7 @@ export class ConfigClient {
   /**
    * The value at `path`, overlaid with the settings below `path/`, as one object that keeps itself up to date. A path that ends with a slash
    * takes only the settings below it, and '' the whole namespace. Resolves when it has its first value.
+   * The object tells the cluster which settings it accepts, and takes part in checks and roll-outs.
    */
   live<Value extends object>(path: string, options: LiveOptions<Value> = {}): Promise<LiveConfig<Value>> {
     return openLiveConfig<Value>({ ...this.parts, namespaces: [this.namespace], path, options });

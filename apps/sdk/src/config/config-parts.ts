@@ -1,5 +1,6 @@
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
+import type { ReaderRegistry } from './readers/reader-registry.js';
 import type { Sleeps } from './sleeps.js';
 
 /** What the views of settings need of their client. */
@@ -7,4 +8,5 @@ export type ConfigParts = {
   readonly requests: RequestPort;
   readonly watches: WatchHub;
   readonly sleeps: Sleeps;
+  readonly readers: ReaderRegistry;
 };

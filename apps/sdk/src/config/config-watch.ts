@@ -79,7 +79,9 @@ export const watchConfig = <Value>(parts: ConfigWatchParts): WatchStream<ConfigC
   streamFrom(configSource<Value>(parts));
 
 /** The same, for who takes all that comes at once. */
-export const configSource = <Value>(parts: ConfigWatchParts): WatchSource<ConfigPart<Value>, ConfigChange<Value>> =>
+export const configSource = <Value>(
+  parts: ConfigWatchParts,
+): WatchSource<ConfigPart<Value>, ConfigChange<Value>> & { readonly historyEpoch: number } =>
   new ConfigSource<Value>(parts);
 
 class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange<Value>> {
@@ -92,6 +94,11 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
     this.#range = parts.range ?? { prefix: parts.keyPrefix + parts.prefix };
     this.#historyEpoch = parts.historyEpoch ?? parts.watches.history.epoch;
     this.#subscription = this.#subscribe(parts.options.fromRevision);
+  }
+
+  /** The history of what was pulled last. */
+  get historyEpoch(): number {
+    return this.#historyEpoch;
   }
 
   opened(): Promise<void> {

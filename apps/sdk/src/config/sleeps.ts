@@ -1,34 +1,43 @@
 import type { Clock } from '../ports/clock.js';
 
-/** Pauses between polls. They end with the client, so that none keeps the process alive after `close()`. */
+/** Pauses and time limits. They end with the client, so that none keeps the process alive after `close()`. */
 export class Sleeps {
-  readonly #wakers = new Set<() => void>();
+  readonly #cancels = new Set<() => void>();
   #isClosed = false;
 
   constructor(private readonly clock: Clock) {}
 
   get count(): number {
-    return this.#wakers.size;
+    return this.#cancels.size;
   }
 
-  /** Resolves after `delayMs`, or as soon as the signal aborts or the client closes. */
-  sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-    if (this.#isClosed || signal?.aborted === true) return Promise.resolve();
+  /** Resolves with true after `delayMs`, or with false as soon as the signal aborts or the client closes. */
+  sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
+    if (this.#isClosed || signal?.aborted === true) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const wake = (): void => {
+      const end = (hasElapsed: boolean): void => {
         timer.cancel();
-        this.#wakers.delete(wake);
-        signal?.removeEventListener('abort', wake);
-        resolve();
+        this.#cancels.delete(cancel);
+        signal?.removeEventListener('abort', cancel);
+        resolve(hasElapsed);
       };
-      const timer = this.clock.setTimer(delayMs, wake);
-      this.#wakers.add(wake);
-      signal?.addEventListener('abort', wake);
+      const cancel = (): void => end(false);
+      const timer = this.clock.setTimer(delayMs, () => end(true));
+      this.#cancels.add(cancel);
+      signal?.addEventListener('abort', cancel);
     });
+  }
+
+  /** Waits until `work` settles, but no longer than the limit. Returns true if the limit came first. */
+  async outlasts(work: Promise<unknown>, limitMs: number): Promise<boolean> {
+    const settled = new AbortController();
+    const abort = (): void => settled.abort(null);
+    work.then(abort, abort);
+    return this.sleep(limitMs, settled.signal);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const wake of this.#wakers) wake();
+    for (const cancel of this.#cancels) cancel();
   }
 }

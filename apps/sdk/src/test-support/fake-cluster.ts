@@ -185,6 +185,9 @@ export class FakeCluster implements Connector {
       case 'status':
         // Asked only for a sign of life.
         return { result: {} };
+      case 'configReport':
+        // As a node of release 0.2.
+        return { error: refusal('INVALID_ARGUMENT', { field: 'op' }) };
       default:
         return { error: refusal('INTERNAL') };
     }

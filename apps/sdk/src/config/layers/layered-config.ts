@@ -2,14 +2,15 @@ import { MAX_LAYERS } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
 import { withConsistency, type ConsistencyOptions } from '../../requests/read-consistency.js';
-import type { RequestPort } from '../../requests/request-port.js';
-import type { WatchHub } from '../../watch/watch-hub.js';
 import { streamFrom, type WatchStream } from '../../watch/watch-stream.js';
+import type { ConfigParts } from '../config-parts.js';
 import type { ResumeOptions } from '../config-watch.js';
-import { openLiveConfig, type LiveConfig, type LiveOptions } from '../live-config.js';
+import type { LiveConfig } from '../live-config.js';
 import type { ConfigState, FeedParts } from '../live/config-feed.js';
 import { isWithin, rangeOf as rangeAt } from '../live/settings-object.js';
 import { copyOfJson } from '../live/json-copy.js';
+import type { LiveOptions } from '../live/live-options.js';
+import { openLiveConfig } from '../live/open-live-config.js';
 import { LayersFeed, readLayers, type LayeredEntry } from './layers-feed.js';
 import type { RevealOptions } from '../secrets/reveal.js';
 import { secretField } from '../secrets/secret-value.js';
@@ -32,8 +33,7 @@ const checkWatch = optionCheck<WatchOptions>('layers.watch', { signal: true, rev
 export class LayeredConfig {
   constructor(
     readonly namespaces: readonly string[],
-    private readonly requests: RequestPort,
-    private readonly watches: WatchHub,
+    private readonly client: ConfigParts,
   ) {
     const isList = Array.isArray(namespaces) && namespaces.length > 0 && namespaces.length <= MAX_LAYERS;
     if (!isList || namespaces.some((namespace) => typeof namespace !== 'string' || !/^[^/]+$/.test(namespace)))
@@ -89,7 +89,7 @@ export class LayeredConfig {
         } catch (error) {
           if (options.onError === undefined) throw error;
           await options.onError(error);
-          await this.watches.pause();
+          await this.client.watches.pause();
         }
       }
     };
@@ -110,14 +110,13 @@ export class LayeredConfig {
 
   /** As `ConfigClient.live`. `sourceOf` tells which layer a setting came from. */
   live<Value extends object>(path: string, options: LiveOptions<Value> = {}): Promise<LiveConfig<Value>> {
-    const { requests, watches, namespaces } = this;
-    return openLiveConfig({ requests, watches, namespaces, isLayered: true, path, options });
+    return openLiveConfig({ ...this.client, namespaces: this.namespaces, isLayered: true, path, options });
   }
 
   #parts(rangeOf: FeedParts['rangeOf'], { reveal, ...options }: RevealOptions & ConsistencyOptions): FeedParts {
     return {
-      requests: withConsistency(this.requests, options),
-      watches: this.watches,
+      requests: withConsistency(this.client.requests, options),
+      watches: this.client.watches,
       rangeOf,
       includes: () => true,
       reveal,

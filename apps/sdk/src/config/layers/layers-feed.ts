@@ -1,11 +1,11 @@
 import { keysAbove, layersView, type LayersViewKind } from '@latchkey/config-rules';
-import type { WireRange } from '@latchkey/contracts';
+import type { WireRange, WireRecord } from '@latchkey/contracts';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { prefixEnd } from '../../kv/key-range.js';
-import { readSnapshots } from '../../kv/range-reader.js';
+import { readSnapshots, type Snapshot } from '../../kv/range-reader.js';
 import type { Subscription } from '../../watch/subscription.js';
 import { configEntry, type ConfigEntry } from '../config-entry.js';
-import type { ConfigFeed, ConfigState, FeedParts } from '../live/config-feed.js';
+import type { ConfigFeed, ConfigState, FeedParts, FeedState } from '../live/config-feed.js';
 import { revealRecords } from '../secrets/reveal.js';
 
 /** The entry of the last layer that has the key. */
@@ -14,15 +14,23 @@ export type LayeredEntry<Value = unknown> = ConfigEntry<Value> & { readonly name
 const startOf = (range: WireRange): string =>
   'key' in range ? range.key : 'prefix' in range ? range.prefix : range.from;
 
-/** All layers as of one revision, in key order. */
-export async function readLayers<Value>(
-  { requests, rangeOf, includes, reveal }: FeedParts,
+/** Tells whether a whole key counts for the view. A setting above the range may replace or hold those in it. */
+function keyFilter({ rangeOf, includes }: FeedParts): (fullKey: string) => boolean {
+  const above = keysAbove(startOf(rangeOf('')));
+  return (fullKey) => {
+    const key = fullKey.slice(`config/${namespaceIn(fullKey)}/`.length);
+    return includes(key) || above.includes(key);
+  };
+}
+
+const namespaceIn = (fullKey: string): string => fullKey.split('/', 2)[1] ?? '';
+
+/** The records of all layers as of one revision. */
+export async function readLayerRecords(
+  { requests, rangeOf }: FeedParts,
   namespaces: readonly string[],
-  kind: LayersViewKind,
-): Promise<ConfigState<LayeredEntry<Value>>> {
-  const start = startOf(rangeOf(''));
-  // A setting above the range may replace or hold those in it.
-  const above = keysAbove(start);
+): Promise<Snapshot> {
+  const above = keysAbove(startOf(rangeOf('')));
   const snapshots = await readSnapshots(
     requests,
     namespaces.flatMap((namespace) => [
@@ -30,24 +38,37 @@ export async function readLayers<Value>(
       ...above.map((key) => ({ key: `config/${namespace}/${key}` })),
     ]),
   );
-  const records = snapshots
-    .flatMap((snapshot) => snapshot.records)
-    .map((record) => ({ ...record, namespace: record.key.split('/', 2)[1] ?? '' }))
-    .filter((record) => {
-      const key = record.key.slice(`config/${record.namespace}/`.length);
-      return includes(key) || above.includes(key);
-    });
-  const settings = await layersView(records, {
-    namespaces,
-    kind,
-    start,
-    entryOf: (record): LayeredEntry<Value> => ({
-      ...configEntry<Value>(record, `config/${record.namespace}/`),
-      namespace: record.namespace,
-    }),
+  return { revision: snapshots[0]?.revision ?? 0, records: snapshots.flatMap((snapshot) => snapshot.records) };
+}
+
+/** The merged view of such records, in key order. */
+export function layersOf<Value>(
+  parts: FeedParts,
+  records: readonly WireRecord[],
+  view: { readonly namespaces: readonly string[]; readonly kind: LayersViewKind },
+): Promise<readonly LayeredEntry<Value>[]> {
+  const { requests, rangeOf, reveal } = parts;
+  const counts = keyFilter(parts);
+  const included = records.filter(({ key }) => counts(key));
+  return layersView(included, {
+    ...view,
+    start: startOf(rangeOf('')),
+    entryOf: (record): LayeredEntry<Value> => {
+      const namespace = namespaceIn(record.key);
+      return { ...configEntry<Value>(record, `config/${namespace}/`), namespace };
+    },
     reveal: (secrets) => revealRecords(requests, secrets, { reveal }),
   });
-  return { revision: snapshots[0]?.revision ?? 0, settings };
+}
+
+/** All layers as of one revision, in key order. */
+export async function readLayers<Value>(
+  parts: FeedParts,
+  namespaces: readonly string[],
+  kind: LayersViewKind,
+): Promise<ConfigState<LayeredEntry<Value>>> {
+  const { revision, records } = await readLayerRecords(parts, namespaces);
+  return { revision, settings: await layersOf<Value>(parts, records, { namespaces, kind }) };
 }
 
 /** One watch for each layer, so it spans the keys between the topmost setting above the range and the range. */
@@ -72,13 +93,12 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
     private readonly kind: LayersViewKind,
   ) {}
 
-  async next(): Promise<ConfigState<LayeredEntry<Value>> | null> {
+  async next(): Promise<FeedState<LayeredEntry<Value>> | null> {
     if (this.#read === null) return this.#readAgain();
     while (!this.#isStopped) {
       try {
         if (!(await this.#awaitEvent(this.#read))) break;
-        const state = await this.#readAgain();
-        if (state !== null) return state;
+        return await this.#readAgain();
       } catch (error) {
         if (hasCode(error, 'CLIENT_CLOSED')) break;
         if (!hasCode(error, 'UNAVAILABLE', 'OVERLOADED', 'COMPACTED', 'FUTURE_REVISION')) throw error;
@@ -93,17 +113,16 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
     this.#unsubscribe();
   }
 
-  /** Null if only overridden entries have changed. */
-  async #readAgain(): Promise<ConfigState<LayeredEntry<Value>> | null> {
+  async #readAgain(): Promise<FeedState<LayeredEntry<Value>>> {
     const historyEpoch = this.parts.watches.history.epoch;
     const state = await readLayers<Value>(this.parts, this.namespaces, this.kind);
     const identity = JSON.stringify([
       historyEpoch,
       state.settings.map(({ namespace, key, revision, value }) => [namespace, key, revision, value]),
     ]);
-    const isSame = identity === this.#read?.identity;
+    const isOverridden = identity === this.#read?.identity;
     this.#read = { revision: state.revision, historyEpoch, identity };
-    return isSame ? null : state;
+    return { ...state, historyEpoch, isOverridden };
   }
 
   /** False when the feed or the client was closed. */
@@ -123,13 +142,21 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
       }),
     );
     try {
-      return (await Promise.race(this.#subscriptions.map((subscription) => subscription.next()))) !== null;
+      return await Promise.race(this.#subscriptions.map((subscription) => this.#awaitWrite(subscription)));
     } catch (error) {
       if (hasCode(error, 'COMPACTED')) return true;
       throw error;
     } finally {
       this.#unsubscribe();
     }
+  }
+
+  /** Skips the siblings of the path, which the watch covers too. */
+  async #awaitWrite(subscription: Subscription): Promise<boolean> {
+    const counts = keyFilter(this.parts);
+    for (let events = await subscription.next(); events !== null; events = await subscription.next())
+      if (events.some((event) => counts(event.type === 'put' ? event.record.key : event.key))) return true;
+    return false;
   }
 
   #unsubscribe(): void {

@@ -1,5 +1,5 @@
-import type { WireRange } from '@latchkey/contracts';
-import { readSnapshot } from '../../kv/range-reader.js';
+import type { WireRange, WireRecord } from '@latchkey/contracts';
+import { readSnapshot, type Snapshot } from '../../kv/range-reader.js';
 import type { RequestPort } from '../../requests/request-port.js';
 import type { WatchHub } from '../../watch/watch-hub.js';
 import { configEntry } from '../config-entry.js';
@@ -19,10 +19,30 @@ export type ConfigState<Setting = SourcedSetting> = {
   readonly settings: readonly Setting[];
 };
 
+/** A revision, and the history that it belongs to (`HistoryGuard.epoch`). */
+export type Position = { readonly revision: number; readonly historyEpoch: number };
+
+export type FeedState<Setting = SourcedSetting> = ConfigState<Setting> &
+  Position & {
+    /** Since the previous state, only settings that a later layer overrides were written. */
+    readonly isOverridden?: boolean;
+  };
+
+export const isLater = (one: Position, other: Position): boolean =>
+  one.historyEpoch === other.historyEpoch ? one.revision > other.revision : one.historyEpoch > other.historyEpoch;
+
+/** A text that is equal for equal settings, whenever they were written. */
+export const contentOf = ({ settings }: ConfigState): string =>
+  JSON.stringify(
+    settings
+      .toSorted((a, b) => (a.key < b.key ? -1 : 1))
+      .map(({ key, namespace, secret, value }) => [key, namespace, secret, value]),
+  );
+
 /** Successive states of some settings. */
 export interface ConfigFeed<Setting = SourcedSetting> {
-  /** First the present state, then one whenever it has changed. Null after `stop`. A feed that has thrown is not used again. */
-  next(): Promise<ConfigState<Setting> | null>;
+  /** First the present state, then one after every write. Null after `stop`. A feed that has thrown is not used again. */
+  next(): Promise<FeedState<Setting> | null>;
   stop(): void;
 }
 
@@ -35,6 +55,23 @@ export type FeedParts = RevealOptions & {
   readonly includes: (key: string) => boolean;
 };
 
+export const readNamespaceRecords = ({ requests, rangeOf }: FeedParts, namespace: string): Promise<Snapshot> =>
+  readSnapshot(requests, rangeOf(`config/${namespace}/`));
+
+/** The settings that the state includes, out of records of one namespace. */
+export async function settingsOf(
+  { requests, includes, reveal }: FeedParts,
+  records: readonly WireRecord[],
+  namespace: string,
+): Promise<readonly SourcedSetting[]> {
+  const keyPrefix = `config/${namespace}/`;
+  const included = records.filter(({ key }) => includes(key.slice(keyPrefix.length)));
+  return (await revealRecords(requests, included, { reveal })).map((record) => {
+    const { key, value, secret } = configEntry(record, keyPrefix);
+    return { key, value, namespace, ...secretField(secret) };
+  });
+}
+
 /** Follows one namespace: a snapshot, then a watch. */
 export class NamespaceFeed implements ConfigFeed {
   readonly #values = new Map<string, SourcedSetting>();
@@ -46,7 +83,7 @@ export class NamespaceFeed implements ConfigFeed {
     private readonly namespace: string,
   ) {}
 
-  async next(): Promise<ConfigState | null> {
+  async next(): Promise<FeedState | null> {
     const source = this.#changes;
     if (source === null) return this.#open();
     // What arrives together is whole revisions, and makes one state: one for each change would block the application.
@@ -59,7 +96,7 @@ export class NamespaceFeed implements ConfigFeed {
         else if (change.type === 'delete') this.#values.delete(change.key);
         else this.#replace(change.entries);
       }
-      if (revision !== null) return this.#state(revision);
+      if (revision !== null) return this.#state(revision, source.historyEpoch);
     }
     return null;
   }
@@ -69,16 +106,13 @@ export class NamespaceFeed implements ConfigFeed {
     this.#changes?.stop();
   }
 
-  async #open(): Promise<ConfigState> {
-    const { requests, watches, rangeOf, includes, reveal } = this.parts;
+  async #open(): Promise<FeedState> {
+    const { requests, watches, rangeOf, reveal } = this.parts;
     const keyPrefix = `config/${this.namespace}/`;
     const range = rangeOf(keyPrefix);
     const historyEpoch = watches.history.epoch;
     const { revision, records } = await readSnapshot(requests, range);
-    const included = records.filter(({ key }) => includes(key.slice(keyPrefix.length)));
-    this.#replace(
-      (await revealRecords(requests, included, { reveal })).map((record) => configEntry(record, keyPrefix)),
-    );
+    this.#replace(await settingsOf(this.parts, records, this.namespace));
     this.#changes = configSource({
       requests,
       watches,
@@ -89,7 +123,7 @@ export class NamespaceFeed implements ConfigFeed {
       options: { fromRevision: revision + 1, reveal },
     });
     if (this.#isStopped) this.#changes.stop();
-    return this.#state(revision);
+    return this.#state(revision, historyEpoch);
   }
 
   #replace(entries: readonly Omit<SourcedSetting, 'namespace'>[]): void {
@@ -101,7 +135,7 @@ export class NamespaceFeed implements ConfigFeed {
     this.#values.set(key, { key, value, namespace: this.namespace, ...secretField(secret) });
   }
 
-  #state(revision: number): ConfigState {
-    return { revision, settings: [...this.#values.values()] };
+  #state(revision: number, historyEpoch: number): FeedState {
+    return { revision, historyEpoch, settings: [...this.#values.values()] };
   }
 }

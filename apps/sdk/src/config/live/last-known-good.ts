@@ -49,9 +49,9 @@ export class LastKnownGoodFile {
   }
 
   /** Resolves when this state, or a later one, is on disk. Never rejects. */
-  save(state: ConfigState): Promise<void> {
+  save({ revision, settings }: ConfigState): Promise<void> {
     if (this.#pending === null) this.#writing = this.#writing.then(() => this.#write());
-    this.#pending = { ...state, settings: this.#masked(state.settings) };
+    this.#pending = { revision, settings: this.#masked(settings) };
     return this.#writing;
   }
 

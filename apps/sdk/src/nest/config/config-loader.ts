@@ -28,7 +28,7 @@ export function latchkeyConfigLoader<Value extends object = Record<string, unkno
       ...((await factory?.redirection()) ?? (typeof connection === 'function' ? connection() : connection)),
     });
     try {
-      const live = await openLive(client, source);
+      const live = await openLive(client, { ...source, report: false });
       live.close();
       return live.value;
     } finally {

@@ -1,6 +1,7 @@
 import type { ConfigClient } from '../../config/config-client.js';
 import type { LayeredConfig } from '../../config/layers/layered-config.js';
-import type { LiveConfig, LiveOptions } from '../../config/live-config.js';
+import type { LiveConfig } from '../../config/live-config.js';
+import type { LiveOptions } from '../../config/live/live-options.js';
 import type { Latchkey } from '../../latchkey.js';
 
 /** One namespace, or layers of which later ones override earlier ones. */

@@ -1,0 +1,161 @@
+import { CoalescedTask } from '../coalesced-task.js';
+import type { CanaryCandidate, Candidate, RolloutParticipant } from '../readers/reader.js';
+import { isOutage, OUTAGE_PAUSE_MS } from '../readers/retries.js';
+import type { Sleeps } from '../sleeps.js';
+import { isLater, type FeedState, type Position } from './config-feed.js';
+import { asReason, type Hooks } from './hooks.js';
+import type { LiveSource } from './live-source.js';
+import type { LiveValue } from './live-value.js';
+
+type ViewParts<Value extends object> = {
+  readonly source: LiveSource;
+  readonly hooks: Hooks<Value>;
+  readonly value: LiveValue<Value>;
+  readonly sleeps: Sleeps;
+  readonly candidateFailed: (error: unknown) => void;
+};
+
+/**
+ * Passes the stored settings on to the value, with the candidates of a canary laid over them.
+ *
+ * A write may be the promotion of a candidate, or abort it, and the watch does not say so. A canary therefore reads the settings between two
+ * reads of its assignments. If both list the same candidates, they all existed at the revision of the settings, and any that has ended
+ * had ended before it. So no mixed state is used, and a promoted candidate gives way to equal settings.
+ */
+export class CandidateViews<Value extends object> implements RolloutParticipant {
+  readonly #reading = new CoalescedTask(() => this.#readUntilConfirmed());
+  /** The waiting callers of `adopt`. */
+  readonly #adoptions = new Map<CanaryCandidate, () => void>();
+  /** Replaced on every change, so that a read can tell that it is out of date. */
+  #candidates: readonly CanaryCandidate[] = [];
+  /** Stored settings are held back: from the first candidate until the reader has caught up after the last. */
+  #isCanary = false;
+  #lastRead: Promise<void> = Promise.resolve();
+
+  /** @param latest the newest stored settings known, which may be those of a last-known-good file */
+  constructor(
+    private readonly parts: ViewParts<Value>,
+    private latest: FeedState,
+  ) {}
+
+  hasSeen(position: Position): boolean {
+    return position.historyEpoch === this.latest.historyEpoch && !isLater(position, this.latest);
+  }
+
+  /** Takes stored settings, unless newer ones are known. */
+  stored(state: FeedState, isWrite: boolean): void {
+    if (!isLater(state, this.latest)) return;
+    this.latest = state;
+    if (this.#isCanary) this.#readAgain();
+    else void this.parts.value.offerStored(state, isWrite);
+  }
+
+  /** Resolves when the settings taken so far are in use, or rejected. */
+  async settled(): Promise<void> {
+    if (this.#isCanary) await this.#lastRead;
+    await this.parts.value.idle;
+  }
+
+  async check(candidate: Candidate): Promise<string | null> {
+    const { source, hooks } = this.parts;
+    // A roll-out in another layer may end either way.
+    const others = this.#candidates;
+    const combinations = others.length === 0 ? [[candidate]] : [[candidate], [...others, candidate]];
+    let states: readonly FeedState[];
+    try {
+      states = await Promise.all(combinations.map(await source.read()));
+    } catch (error) {
+      if (isOutage(error)) throw error;
+      return unreadable(error);
+    }
+    try {
+      for (const state of states) await hooks.validateCandidate(state);
+      return null;
+    } catch (error) {
+      return hooks.reasonOf(error);
+    }
+  }
+
+  adopt(candidate: CanaryCandidate): Promise<void> {
+    this.#candidates = [...this.#candidates, candidate];
+    this.#isCanary = true;
+    this.#readAgain();
+    return new Promise((resolve) => this.#adoptions.set(candidate, resolve));
+  }
+
+  release(candidate: CanaryCandidate): void {
+    if (this.#remove(candidate)) this.#readAgain();
+  }
+
+  drop(candidate: CanaryCandidate): void {
+    if (!this.#remove(candidate)) return;
+    if (this.#candidates.length === 0) return this.dropAll();
+    if (this.parts.value.current.candidates.includes(candidate)) void this.parts.value.offerStored(this.latest, false);
+    this.#readAgain();
+  }
+
+  dropAll(): void {
+    if (!this.#isCanary) return;
+    for (const candidate of this.#candidates) this.#remove(candidate);
+    this.#candidates = [];
+    this.#isCanary = false;
+    void this.parts.value.offerStored(this.latest, false);
+  }
+
+  async health(): Promise<string | null> {
+    try {
+      await this.parts.hooks.checkHealth();
+      return null;
+    } catch (error) {
+      this.parts.candidateFailed(error);
+      return this.parts.hooks.reasonOf(error);
+    }
+  }
+
+  #remove(candidate: CanaryCandidate): boolean {
+    if (!this.#candidates.includes(candidate)) return false;
+    this.#candidates = this.#candidates.filter((each) => each !== candidate);
+    this.#endAdoption(candidate);
+    return true;
+  }
+
+  #endAdoption(candidate: CanaryCandidate): void {
+    this.#adoptions.get(candidate)?.();
+    this.#adoptions.delete(candidate);
+  }
+
+  #readAgain(): void {
+    this.#lastRead = this.#reading.request();
+  }
+
+  async #readUntilConfirmed(): Promise<void> {
+    while (this.#isCanary) {
+      const candidates = this.#candidates;
+      try {
+        return await this.#read(candidates);
+      } catch (error) {
+        const suspect = candidates.at(-1);
+        if (candidates !== this.#candidates) return;
+        if (isOutage(error)) await this.parts.sleeps.sleep(OUTAGE_PAUSE_MS);
+        else if (suspect === undefined) return this.dropAll();
+        else return suspect.fail('rejected', unreadable(error));
+      }
+    }
+  }
+
+  /** Offers nothing if the candidates change meanwhile, which requests another read. */
+  async #read(candidates: readonly CanaryCandidate[]): Promise<void> {
+    const { source, value } = this.parts;
+    const views = await source.read();
+    const [first] = candidates;
+    const [stored, state] = await Promise.all([views([]), first && views(candidates), first?.confirm()]);
+    if (candidates !== this.#candidates) return;
+    if (isLater(stored, this.latest)) this.latest = stored;
+    if (state === undefined) return this.dropAll();
+    await value.offerOverlay(stored, { state, candidates });
+    for (const candidate of value.current.candidates) this.#endAdoption(candidate);
+  }
+}
+
+/** A node's message quotes no secret. */
+const unreadable = (error: unknown): string => asReason(`the settings cannot be read: ${String(error)}`);

@@ -1,0 +1,114 @@
+import { MAX_REASON_BYTES } from '@latchkey/contracts';
+import { SchemaViolationError } from '../../errors/latchkey-error.js';
+import { detached } from '../../locks/call-chain.js';
+import type { ConfigState } from './config-feed.js';
+import { copyOfJson } from './json-copy.js';
+import type { LiveConfigParts } from './live-options.js';
+import { folderOf, objectOf } from './settings-object.js';
+import { validated } from './validation.js';
+
+const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
+const WITHHELD = '(the message is withheld, because it may quote a secret)';
+
+/** An `apply` or `health` hook failed, or took too long. `cause` is what it threw. The message contains no secret. */
+export class HookError extends Error {
+  override readonly name = 'HookError';
+}
+
+/**
+ * Calls the application's validator and hooks, and describes their failures for the cluster. A message can quote a secret in any
+ * encoding, so searching it would not do: once the code has been given a secret, its messages stay in the process.
+ */
+export class Hooks<Value extends object> {
+  #hasSeenSecrets = false;
+
+  constructor(private readonly parts: LiveConfigParts<Value>) {}
+
+  /** @throws SchemaViolationError, or what the validator throws */
+  async validate({ settings }: ConfigState): Promise<Value> {
+    const { path, namespaces, options, readers } = this.parts;
+    // Later values are built from the same settings, so neither a validator nor a caller may get hold of them.
+    const input = copyOfJson(objectOf(path, settings, namespaces));
+    const secretPaths = settings
+      .filter(({ secret }) => secret)
+      .map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
+    this.#hasSeenSecrets ||= options.reveal === true && secretPaths.length > 0;
+    readers.hasSeenSecrets ||= this.#hasSeenSecrets;
+    // Without a validator the caller only names the shape.
+    return options.validate === undefined ? (input as Value) : validated(options.validate, input, path, secretPaths);
+  }
+
+  /** With a time limit, so that a candidate cannot hold up the stored settings. */
+  validateCandidate(state: ConfigState): Promise<Value> {
+    return this.#inTime('validate', this.validate(state));
+  }
+
+  /**
+   * @param settledLate called if the hook ends after its time limit, when it may have undone a later call
+   * @throws HookError
+   */
+  async apply(value: Value, settledLate?: () => void): Promise<void> {
+    const { apply } = this.parts.options;
+    if (apply === undefined) return;
+    await this.#inTime(
+      'apply',
+      this.#call('apply', () => apply(value)),
+      settledLate,
+    );
+  }
+
+  /** @throws HookError */
+  async checkHealth(): Promise<void> {
+    const { health } = this.parts.options;
+    if (health === undefined) return;
+    const result = await this.#inTime('health', this.#call('health', health));
+    if (isUnhealthy(result)) throw new HookError(`health returned ${JSON.stringify(result)}`);
+  }
+
+  /** One line within the limit of a report. */
+  reasonOf(error: unknown): string {
+    if (error instanceof HookError) return asReason(error.message);
+    if (!this.#hasSeenSecrets) return asReason(messageOf(error));
+    if (!(error instanceof SchemaViolationError)) return `validate failed ${WITHHELD}`;
+    // These paths end at a secret, and never lead into one.
+    const paths = new Set(error.violations.map(({ key, path }) => key + path));
+    return asReason(`invalid configuration: ${[...paths].join(', ')} ${WITHHELD}`);
+  }
+
+  async #call(name: string, hook: () => unknown): Promise<unknown> {
+    try {
+      return await detached(hook);
+    } catch (cause) {
+      const message = this.parts.readers.hasSeenSecrets ? ` ${WITHHELD}` : `: ${messageOf(cause)}`;
+      throw new HookError(`${name} failed${message}`, { cause });
+    }
+  }
+
+  async #inTime<Result>(name: string, call: Promise<Result>, settledLate?: () => void): Promise<Result> {
+    const { hookTimeoutMs = DEFAULT_HOOK_TIMEOUT_MS } = this.parts.options;
+    if (!(await this.parts.sleeps.outlasts(call, hookTimeoutMs))) return call;
+    if (settledLate !== undefined) call.then(settledLate, settledLate);
+    throw new HookError(`${name} did not finish within ${hookTimeoutMs} ms (hookTimeoutMs)`);
+  }
+}
+
+/** A hook that only throws returns undefined when all is well. */
+export const isUnhealthy = (result: unknown): boolean => result !== undefined && !result;
+
+function messageOf(error: unknown): string {
+  try {
+    // Not `instanceof Error`, which is false for the errors of another realm under Jest.
+    const message = typeof error === 'object' && error !== null && 'message' in error ? error.message : '';
+    return String(message === '' ? error : message);
+  } catch {
+    return 'an error that has no text';
+  }
+}
+
+/** Makes one well-formed line of the text, and cuts it between two characters. */
+export function asReason(text: string): string {
+  const bytes = new Uint8Array(MAX_REASON_BYTES);
+  const line = text.slice(0, 2 * MAX_REASON_BYTES).replaceAll(/\p{Cc}+/gu, ' ');
+  const { written } = new TextEncoder().encodeInto(line, bytes);
+  return new TextDecoder().decode(bytes.subarray(0, written)) || 'no reason was given';
+}

@@ -1,0 +1,156 @@
+import type { CanaryCandidate } from '../readers/reader.js';
+import type { Sleeps } from '../sleeps.js';
+import { AppliedValue, isActive, type Valid } from './applied-value.js';
+import { contentOf, type FeedState } from './config-feed.js';
+import { asReason, type Hooks } from './hooks.js';
+import type { Standing } from './reader-standing.js';
+
+/** The stored settings with candidates laid over them. */
+export type Overlay = { readonly state: FeedState; readonly candidates: readonly CanaryCandidate[] };
+
+type ValueParts<Value extends object> = {
+  readonly hooks: Hooks<Value>;
+  readonly sleeps: Sleeps;
+  readonly changed: (current: Valid<Value>) => void;
+  /** Other stored settings are in use now. */
+  readonly accepted: (stored: FeedState) => void;
+  /** The stored settings cannot be used. */
+  readonly failed: (error: unknown) => void;
+  readonly candidateFailed: (error: unknown) => void;
+  /** A step is over, and this is what to report. */
+  readonly settled: (standing: Standing) => void;
+};
+
+/** Decides which settings a `live` object uses. Validators and hooks are asynchronous, so its steps take turns; none waits for the cluster. */
+export class LiveValue<Value extends object> {
+  readonly #closed = new AbortController();
+  readonly #applied: AppliedValue<Value>;
+  /** The last stored settings that were in use. A failure leads back to these, never to a candidate. */
+  #base: Valid<Value>;
+  /** The last stored settings that are not known to be bad. They are ahead of `#base` while a candidate is in use. */
+  #valid: Valid<Value>;
+  /** The last stored settings from the cluster, and why they were rejected. */
+  #judged: { readonly state: FeedState; readonly content: string; reason: string | null } | null;
+  #steps: Promise<void> = Promise.resolve();
+
+  /** @param first has been applied */
+  constructor(
+    private readonly parts: ValueParts<Value>,
+    first: FeedState & { readonly value: Value },
+    isFromCluster: boolean,
+  ) {
+    const content = contentOf(first);
+    this.#base = this.#valid = { ...first, content, candidates: [] };
+    this.#judged = isFromCluster ? { state: first, content, reason: null } : null;
+    const enqueue = (step: () => Promise<void>): void => void this.#enqueue(() => step().then(() => this.#settle()));
+    this.#applied = new AppliedValue({ ...parts, closed: this.#closed.signal, enqueue }, this.#base);
+  }
+
+  get current(): Valid<Value> {
+    return this.#applied.current;
+  }
+
+  /** Resolves when all that was offered so far has been dealt with. */
+  get idle(): Promise<void> {
+    return this.#steps;
+  }
+
+  /** @param isWrite it makes a `change` even if the settings are equal, and gives rejected ones another try */
+  offerStored(stored: FeedState, isWrite: boolean): Promise<void> {
+    return this.#enqueue(async () => {
+      const isForced = isWrite || this.#judged === null;
+      await this.#judge(stored, isForced);
+      await this.#useStored(isForced && this.#judged?.reason === null);
+      this.#settle();
+    });
+  }
+
+  /** @param stored is judged too, because an instance that starts now would get it */
+  offerOverlay(stored: FeedState, overlay: Overlay): Promise<void> {
+    return this.#enqueue(async () => {
+      if (!isActive(overlay)) return;
+      await this.#judge(stored, false);
+      await this.#useOverlay(overlay);
+      // Otherwise another step follows, and `stored` is not in effect before it.
+      if (isActive(overlay)) this.#settle();
+    });
+  }
+
+  /** No hook is called after this. Nothing could take a candidate back later, so `current` leaves it now. */
+  close(): void {
+    this.#closed.abort();
+    this.#applied.current = this.#base;
+  }
+
+  #enqueue(step: () => Promise<void>): Promise<void> {
+    return (this.#steps = this.#steps.then(() => (this.#closed.signal.aborted ? undefined : step())));
+  }
+
+  async #judge(state: FeedState, isForced: boolean): Promise<void> {
+    const content = contentOf(state);
+    const previous = this.#judged;
+    // Settings that `apply` once refused may have become the current ones as a candidate.
+    const isRefuted = previous?.reason !== null && content === this.current.content;
+    if (previous !== null && previous.content === content && !isForced && !isRefuted) {
+      this.#judged = { ...previous, state };
+      if (previous.reason === null) this.#valid = { ...this.#valid, ...state };
+      return;
+    }
+    this.#judged = { state, content, reason: null };
+    try {
+      this.#valid = { ...state, content, candidates: [], value: await this.parts.hooks.validate(state) };
+    } catch (error) {
+      this.#reject(error);
+    }
+  }
+
+  async #useStored(isForced: boolean): Promise<void> {
+    const isNew = isForced || this.#valid.content !== this.#base.content;
+    try {
+      await this.#applied.use(this.#valid, isForced);
+      if (this.#closed.signal.aborted) return;
+      this.#base = this.#valid = this.current;
+      if (isNew) this.parts.accepted(this.#base);
+    } catch (error) {
+      if (isNew) this.#reject(error);
+      else this.parts.failed(error);
+      if (isNew) this.#valid = this.#base;
+      this.#applied.show(this.#base);
+      await this.#applied.reapply();
+    }
+  }
+
+  async #useOverlay({ state, candidates }: Overlay): Promise<void> {
+    const { hooks } = this.parts;
+    const inUse = this.current.candidates;
+    const suspect = candidates.findLast((candidate) => !inUse.includes(candidate)) ?? candidates.at(-1);
+    let verdict: 'rejected' | 'applyFailed' = 'rejected';
+    try {
+      const next = { ...state, content: contentOf(state), candidates, value: await hooks.validateCandidate(state) };
+      verdict = 'applyFailed';
+      if (isActive(next)) await this.#applied.use(next);
+    } catch (error) {
+      suspect?.fail(verdict, hooks.reasonOf(error));
+      this.parts.candidateFailed(error);
+      await this.#applied.reapply();
+    }
+  }
+
+  #reject(error: unknown): void {
+    if (this.#judged !== null) this.#judged.reason ??= this.parts.hooks.reasonOf(error);
+    this.parts.failed(error);
+  }
+
+  #settle(): void {
+    if (this.#judged === null || this.#closed.signal.aborted) return;
+    const { state, content, reason } = this.#judged;
+    const { fault } = this.#applied;
+    const faultReason = fault === null ? null : asReason(`the last good value could not be applied again: ${fault}`);
+    this.parts.settled({
+      judged: state,
+      content,
+      accepted: fault === null ? this.#valid : null,
+      reason: faultReason ?? reason,
+    });
+  }
+}

@@ -1,0 +1,58 @@
+import { hasCode, UnavailableError } from '../../errors/latchkey-error.js';
+import { warnOnce } from '../../option-warnings.js';
+import { LiveConfig, type LiveStart } from '../live-config.js';
+import { Hooks } from './hooks.js';
+import { LastKnownGoodFile } from './last-known-good.js';
+import { checkLiveOptions, type LiveConfigParts } from './live-options.js';
+import { LiveSource } from './live-source.js';
+
+/** Before that of any cluster: a file does not say which history its revision belongs to. */
+const FILE_EPOCH = -1;
+
+/** Resolves when the first value has been validated and applied, and a cluster that responds knows the reader. */
+export async function openLiveConfig<Value extends object>(parts: LiveConfigParts<Value>): Promise<LiveConfig<Value>> {
+  checkLiveOptions(parts.options);
+  const start = await firstValue(parts);
+  return new Promise((resolve) => {
+    const live: LiveConfig<Value> = new LiveConfig(parts, start, () => resolve(live));
+  });
+}
+
+async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): Promise<LiveStart<Value>> {
+  const { options, namespaces, path, watches } = parts;
+  const [source, hooks] = [new LiveSource(parts), new Hooks(parts)];
+  const file =
+    options.lastKnownGoodFile === undefined
+      ? null
+      : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path], options);
+  const saved = file === null ? null : await file.load();
+  // A file that no longer passes the validator is no fallback.
+  const [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
+  const feed = source.feed();
+  const start = { source, hooks, file, feed, isClusterUp: false };
+  try {
+    const state = await (fallback?.status === 'fulfilled'
+      ? Promise.race([feed.next(), watches.pause().then(() => null)])
+      : feed.next());
+    if (state === null) throw new UnavailableError('the cluster gave no value in time');
+    start.isClusterUp = true;
+    const value = await hooks.validate(state);
+    await hooks.apply(value);
+    await file?.save(state);
+    return { ...start, first: { ...state, value }, ageMs: null };
+  } catch (error) {
+    feed.stop();
+    // The file bridges an outage. It must not hide wrong credentials.
+    if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED')) throw error;
+    if (saved !== null && saved.missingSecrets.length > 0)
+      warnOnce(
+        'LATCHKEY_LAST_KNOWN_GOOD',
+        `the last-known-good file lacks the secrets ${saved.missingSecrets.join(', ')}; set lastKnownGoodSecrets to keep them`,
+      );
+    if (saved === null || fallback?.status !== 'fulfilled') throw error;
+    await hooks.apply(fallback.value);
+    const { revision, settings, ageMs } = saved;
+    const first = { revision, settings, historyEpoch: FILE_EPOCH, value: fallback.value };
+    return { ...start, feed: source.feed(), first, ageMs };
+  }
+}

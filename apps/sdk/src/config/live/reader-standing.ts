@@ -1,0 +1,46 @@
+import type { ReaderReport } from '../readers/reader.js';
+import { isLater, type Position } from './config-feed.js';
+
+/** What a reader has made of the stored settings. */
+export type Standing = {
+  /** The last that it has seen, and their content. */
+  readonly judged: Position;
+  readonly content: string;
+  /** Why it does not use those. */
+  readonly reason: string | null;
+  /** The last that it has accepted. Null if none are in effect. */
+  readonly accepted: Position | null;
+};
+
+/** Gives the revisions of a report. They follow the writes to the reader's keys and not every read, because each report is a log entry. */
+export class ReaderStanding {
+  #lastWrite: Position;
+
+  constructor(private standing: Standing) {
+    this.#lastWrite = standing.judged;
+  }
+
+  get isCurrent(): boolean {
+    return this.standing.reason === null;
+  }
+
+  /** One of the reader's keys may have been written at this position. */
+  written(position: Position): void {
+    if (isLater(position, this.#lastWrite)) this.#lastWrite = position;
+  }
+
+  update(standing: Standing): void {
+    if (standing.content !== this.standing.content) this.written(standing.judged);
+    this.standing = standing;
+  }
+
+  /** A revision of another history, or of a last-known-good file, counts as 0. */
+  revisions(historyEpoch: number): Pick<ReaderReport, 'revision' | 'rejectedRevision' | 'reason'> {
+    const { judged, accepted, reason } = this.standing;
+    const limit = this.#lastWrite.historyEpoch === historyEpoch ? this.#lastWrite.revision : Infinity;
+    const revisionOf = (position: Position | null): number =>
+      position?.historyEpoch === historyEpoch ? Math.min(position.revision, limit) : 0;
+    const [revision, rejectedRevision] = [revisionOf(accepted), revisionOf(judged)];
+    return reason === null || rejectedRevision === 0 ? { revision } : { revision, rejectedRevision, reason };
+  }
+}

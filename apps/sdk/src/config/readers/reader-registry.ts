@@ -1,0 +1,127 @@
+import type { WatchFrame } from '@latchkey/contracts';
+import type { Clock } from '../../ports/clock.js';
+import type { KeptLease } from '../../session/kept-lease.js';
+import { AssignmentWatch } from './assignment-watch.js';
+import type { Reader } from './reader.js';
+import { ReportSender } from './report-sender.js';
+import type { SessionParts } from './retries.js';
+
+export type Registration = {
+  /** Resolves when the cluster has stored or refused the first report, or the reader has ended. */
+  readonly attempted: Promise<void>;
+  /** The report may have changed. */
+  readonly update: () => void;
+  readonly end: () => void;
+};
+
+type RegistryParts = Omit<SessionParts, 'lease'> & { readonly clock: Clock };
+type Entry = { readonly reader: Reader; readonly label: string; readonly attempted: () => void };
+type Session = {
+  readonly lease: KeptLease;
+  readonly watch: AssignmentWatch;
+  /** Also of closed readers, until the cluster has removed them. */
+  readonly senders: Map<number, ReportSender>;
+  /** The cluster has stored a report, so it has roll-outs. */
+  isRegistered: boolean;
+};
+
+/** The `live` objects of one client. Registers them under each session, and passes them that session's assignments. */
+export class ReaderRegistry {
+  /** Some reader has held a revealed secret, which the message of any hook may quote. */
+  hasSeenSecrets = false;
+  readonly #entries = new Map<number, Entry>();
+  /** Never reused, so that no assignment can name a later reader. */
+  #lastNumber = 0;
+  #session: Session | null = null;
+  #isConnected = false;
+  #isClosed = false;
+
+  constructor(private readonly parts: RegistryParts) {}
+
+  add(reader: Reader, label: string): Registration {
+    const number = (this.#lastNumber += 1);
+    let settle = (): void => undefined;
+    const attempted = new Promise<void>((resolve) => (settle = resolve));
+    if (this.#isClosed) settle();
+    else this.#entries.set(number, { reader, label, attempted: settle });
+    this.#startSender(number);
+    const update = (): void => this.#session?.senders.get(number)?.update();
+    const end = (): void => {
+      this.#entries.delete(number);
+      settle();
+      update();
+    };
+    return { attempted, update, end };
+  }
+
+  /** Null: the session is lost, and with it all reports and candidates. */
+  sessionChanged(lease: KeptLease | null): void {
+    const previous = this.#session;
+    this.#session = null;
+    previous?.watch.stop();
+    for (const sender of previous?.senders.values() ?? []) sender.stop();
+    if (lease === null || this.#isClosed) return;
+    this.#session = { lease, watch: this.#createWatch(lease), senders: new Map(), isRegistered: false };
+    for (const number of this.#entries.keys()) this.#startSender(number);
+  }
+
+  /** Even if the session has survived, its reports and roll-outs may not have. */
+  historyChanged(): void {
+    this.sessionChanged(this.#session?.lease ?? null);
+  }
+
+  connected(): void {
+    this.#isConnected = true;
+    for (const sender of this.#session?.senders.values() ?? []) sender.connected();
+    this.#session?.watch.open();
+  }
+
+  disconnected(): void {
+    this.#isConnected = false;
+    this.#session?.watch.disconnected();
+  }
+
+  frame(frame: WatchFrame): void {
+    this.#session?.watch.frame(frame);
+  }
+
+  /** Sends nothing: the reports end with the session. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { reader } of this.#entries.values()) reader.close();
+    this.sessionChanged(null);
+  }
+
+  #createWatch(lease: KeptLease): AssignmentWatch {
+    return new AssignmentWatch({
+      ...this.parts,
+      lease,
+      isWanted: () => this.#isConnected && this.#entries.size > 0 && this.#session?.isRegistered === true,
+      participants: (numbers) => numbers.flatMap((number) => this.#entries.get(number)?.reader.participant ?? []),
+      dropCandidates: () => {
+        for (const { reader } of this.#entries.values()) reader.participant.dropAll();
+      },
+    });
+  }
+
+  #startSender(number: number): void {
+    const session = this.#session;
+    const entry = this.#entries.get(number);
+    if (session === null || entry === undefined) return;
+    const sender = new ReportSender({
+      ...this.parts,
+      lease: session.lease,
+      reader: number,
+      label: entry.label,
+      report: () => this.#entries.get(number)?.reader.report() ?? null,
+      attempted: (isStored) => {
+        session.isRegistered ||= isStored;
+        if (isStored) session.watch.open();
+        entry.attempted();
+      },
+      ended: () => session.senders.delete(number),
+    });
+    session.senders.set(number, sender);
+    sender.update();
+  }
+}

@@ -1,0 +1,40 @@
+import type { RequestOf, RolloutAssignment } from '@latchkey/contracts';
+
+export type ReaderReport = Omit<RequestOf<'configReport'>, 'lease' | 'reader'>;
+
+/** The changes of one roll-out. */
+export type Candidate = Pick<RolloutAssignment, 'id' | 'namespace' | 'changes'>;
+
+/** A candidate for which this instance is a canary. */
+export interface CanaryCandidate extends Candidate {
+  /** False once it has failed here, or the roll-out no longer assigns it. */
+  readonly isActive: boolean;
+  /** Reads the assignments again. Every candidate that has ended by now is released or dropped before this resolves. */
+  confirm(): Promise<void>;
+  /** Aborts the roll-out, and drops the candidate from all readers. */
+  fail(verdict: 'rejected' | 'applyFailed' | 'unhealthy', reason: string): void;
+}
+
+/** How a reader takes part in roll-outs. A reason is free of secrets, and within the limit. */
+export interface RolloutParticipant {
+  /** Validates the candidate without using it. Returns the reason for a rejection, or null. @throws the errors of an outage */
+  check(candidate: Candidate): Promise<string | null>;
+  /** Resolves when the candidate is in use, or never will be. */
+  adopt(candidate: CanaryCandidate): Promise<void>;
+  /** The roll-out has ended. The reader catches up before it leaves the candidate, which may have been promoted. */
+  release(candidate: CanaryCandidate): void;
+  /** Leaves the candidate without asking the cluster. */
+  drop(candidate: CanaryCandidate): void;
+  /** The same for all candidates, also the released ones. */
+  dropAll(): void;
+  /** Returns why the instance is unhealthy, or null. */
+  health(): Promise<string | null>;
+}
+
+/** One `live` object, as the cluster knows it. */
+export type Reader = {
+  readonly report: () => ReaderReport;
+  readonly participant: RolloutParticipant;
+  /** The client is closing. */
+  readonly close: () => void;
+};

@@ -1,0 +1,77 @@
+import { hasCode, InvalidArgumentError } from '../../errors/latchkey-error.js';
+import { CoalescedTask } from '../coalesced-task.js';
+import type { ReaderReport } from './reader.js';
+import { Retries, type SessionParts } from './retries.js';
+
+const NO_REPORT = JSON.stringify(null);
+
+type SenderParts = SessionParts & {
+  readonly reader: number;
+  readonly label: string;
+  /** Null once the reader is closed. */
+  readonly report: () => ReaderReport | null;
+  /** The cluster has stored a report, or refused one. */
+  readonly attempted: (isStored: boolean) => void;
+  /** The reader is closed, and the cluster no longer lists it. */
+  readonly ended: () => void;
+};
+
+/** Keeps the cluster's copy of one reader's report up to date, under one session. Only the newest report is sent. */
+export class ReportSender {
+  readonly #sending = new CoalescedTask(() => this.#sendUntilCurrent());
+  readonly #retries: Retries;
+  /** What the cluster has, as text. Null after a request whose outcome is unknown. */
+  #stored: string | null = NO_REPORT;
+  /** Such a node is upgraded by a restart, so the next connection is the time to try again. */
+  #isNodeTooOld = false;
+  #isStopped = false;
+
+  constructor(private readonly parts: SenderParts) {
+    this.#retries = new Retries(parts, `${parts.label} is not reported, so checks and roll-outs may miss it`);
+  }
+
+  update(): void {
+    void this.#sending.request();
+  }
+
+  connected(): void {
+    this.#isNodeTooOld = false;
+    this.#retries.wake();
+    this.update();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#retries.wake();
+  }
+
+  async #sendUntilCurrent(): Promise<void> {
+    while (!this.#isStopped) {
+      const report = this.parts.report();
+      const text = JSON.stringify(report);
+      if (text === this.#stored && report === null) return this.parts.ended();
+      if (text === this.#stored || this.#isNodeTooOld) return;
+      try {
+        await this.#send(report);
+        this.#stored = text;
+        this.#retries.succeeded();
+        this.parts.attempted(true);
+      } catch (error) {
+        if (hasCode(error, 'OUTCOME_UNKNOWN')) this.#stored = null;
+        this.#isNodeTooOld = error instanceof InvalidArgumentError && error.field === 'op';
+        if (this.#isStopped) return;
+        this.parts.attempted(false);
+        if (!this.#isNodeTooOld) await this.#retries.failed(error);
+      }
+    }
+  }
+
+  #send(report: ReaderReport | null): Promise<unknown> {
+    const { requests, lease, reader } = this.parts;
+    // A request that was given up must not overtake this one.
+    const options = { session: lease.id, afterAllEarlier: this.#stored === null };
+    return report === null
+      ? requests.call({ op: 'configReportEnd', lease: lease.id, reader }, options)
+      : requests.call({ op: 'configReport', lease: lease.id, reader, ...report }, options);
+  }
+}

@@ -1,0 +1,103 @@
+import { join } from 'node:path';
+import { nodeId } from '@latchkey/raft';
+import { Latchkey } from '@latchkey/sdk';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ClusterClock } from '../../../libs/testing/src/cluster-clock.js';
+import { PeerNetwork } from '../../../libs/testing/src/peer-network.js';
+import { TestClient } from '../../../libs/testing/src/test-client.js';
+import { endpointOf, TestNode } from '../../../libs/testing/src/test-node.js';
+import { readSettings } from '../../../apps/sdk/src/connect-options.js';
+import { scratchDirectory } from '../../support/scratch.js';
+import { finish } from './fleet.js';
+
+const ID = nodeId('n1');
+const folder = scratchDirectory();
+
+/** One node, which a test can restart with other options or replace by an empty one. */
+class Site {
+  readonly clock = new ClusterClock('manual');
+  readonly #parts = { members: [ID], clock: this.clock, network: new PeerNetwork(this.clock), random: () => 0.5 };
+  readonly #nodes = [new TestNode(ID, this.#parts)];
+  #leaseCount = 0;
+
+  constructor() {
+    onTestFinished(() => this.clock.stop());
+  }
+
+  async restart({
+    isEmpty = false,
+    ...options
+  }: { isEmpty?: boolean; maxClusterVersion?: number } = {}): Promise<void> {
+    this.#nodes[0]?.crash();
+    if (isEmpty) this.#nodes[0] = new TestNode(ID, this.#parts);
+    await this.#nodes[0]?.start(options);
+    await this.clock.advance(3_000);
+  }
+
+  async connect(): Promise<Latchkey> {
+    const newLeaseId = (): string => String((this.#leaseCount += 1)).padStart(16, '0');
+    const settings = readSettings({ endpoints: [endpointOf(ID)], waitForCluster: false });
+    const { core } = new TestClient({ ...this.#parts, nodes: this.#nodes, newLeaseId }, settings);
+    await core.open();
+    return new Latchkey(core);
+  }
+
+  async finish<Result>(promise: Promise<Result>): Promise<Result> {
+    const result = await finish(promise, (durationMs) => this.clock.advance(durationMs));
+    await this.clock.advance(20);
+    return result;
+  }
+}
+
+describe('a live object', () => {
+  it('works without a warning below cluster version 6, and reports after the upgrade', async () => {
+    using warned = vi.spyOn(process, 'emitWarning');
+    const site = new Site();
+    await site.restart({ maxClusterVersion: 5 });
+    const config = (await site.connect()).config('app');
+    const live = await site.finish(config.live(''));
+    await site.finish(config.set('max', 2));
+    expect(live.value).toEqual({ max: 2 });
+    await expect(site.finish(config.status())).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
+    await site.restart();
+    await site.finish((await site.finish(config.rollout([{ key: 'max', value: 3 }], { stages: [] }))).done());
+    expect(live.value).toEqual({ max: 3 });
+    expect(warned).not.toHaveBeenCalled();
+  });
+
+  it('drops its candidate in a new history, and reports no revision of the old one', async () => {
+    const site = new Site();
+    await site.restart();
+    const config = (await site.connect()).config('app');
+    for (const max of [1, 2, 3]) await site.finish(config.set('max', max));
+    const apply = ({ max }: { max?: number }): unknown =>
+      max === 3 || max === 4 ? null : Promise.reject(new Error('no'));
+    const live = await site.finish(config.live('', { apply }));
+    live.on('error', () => undefined);
+    const rollout = await site.finish(config.rollout([{ key: 'max', value: 4 }], { stages: [1] }));
+    expect(live.value).toEqual({ max: 4 });
+    await site.restart({ isEmpty: true });
+    await site.finish(config.set('max', 9));
+    expect(live.value).toEqual({ max: 3 });
+    expect((await site.finish(config.status())).instances).toMatchObject([{ state: 'rejected', revision: 0 }]);
+    await expect(rollout.abort()).rejects.toThrow('recreated or restored');
+  });
+
+  it('that starts from its file because it rejects the stored settings is reported as rejecting them', async () => {
+    const site = new Site();
+    await site.restart();
+    const config = (await site.connect()).config('app');
+    await site.finish(config.set('max', 1));
+    const apply = vi.fn<(value: { max?: number }) => unknown>(
+      ({ max }) => max === 0 && Promise.reject(new Error('no')),
+    );
+    const options = { lastKnownGoodFile: join(folder, 'max.json'), apply };
+    (await config.live('', options)).close();
+    await site.finish(config.set('max', 0));
+    const live = await config.live('', options);
+    live.on('error', () => undefined);
+    await site.clock.advance(20);
+    expect([live.value, apply.mock.lastCall]).toEqual([{ max: 1 }, [{ max: 1 }]]);
+    expect((await site.finish(config.status())).instances).toMatchObject([{ state: 'rejected', revision: 0 }]);
+  });
+});
