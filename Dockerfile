@@ -11,6 +11,8 @@ RUN node tools/build.mjs server cli \
 
 FROM node:24-bookworm-slim
 ENV NODE_ENV=production
+# Makes glibc return the memory of large buffers (docs/operate/quota.md).
+ENV MALLOC_MMAP_THRESHOLD_=131072 MALLOC_TRIM_THRESHOLD_=8388608
 WORKDIR /app
 # Owned by root and read by `node`: a node cannot change its own program.
 COPY --from=build /app/package.json ./

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { failure } from '../cli-error.js';
 import { watchOverOrphan } from '../postgres/orphan-watch.js';
+import { ALLOCATOR_SETTINGS } from './allocator-settings.js';
 import { identityOf, signalProcess, type ProcessIdentity } from './process-identity.js';
 
 /** Beside this file's own place in the build: dist/cli/apps/cli/src/supervisor → dist/server/bundle. */
@@ -43,7 +44,7 @@ export class ServerProcess {
   ): ServerProcess {
     // A group of its own: Ctrl-C in the terminal reaches only `up`, which stops everything in order.
     const child = spawn(process.execPath, ['--enable-source-maps', entry], {
-      env: environment,
+      env: { ...ALLOCATOR_SETTINGS, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     });

@@ -108,7 +108,8 @@ export const KV_WRITE_CASES: readonly LimitCase[] = [
       await fillKeys(wire, MAX_READ_RECORDS);
       const compare = [{ range: ALL, target: 'version', result: 'equal', operand: 1 }] as const;
       const request: ClientRequest = { ...txn([{ op: 'put', key: 'done', value: ONE_BYTE }]), compare };
-      return () => Promise.all(wire.frame(times(size, () => request)));
+      const isWritten = ({ keyCount }: { keyCount: number }): boolean => keyCount > MAX_READ_RECORDS;
+      return () => untilRemoved(caller, Promise.all(wire.frame(times(size, () => request))), isWritten);
     },
   },
   {
@@ -123,7 +124,7 @@ export const KV_WRITE_CASES: readonly LimitCase[] = [
         op: 'delete',
         range: { from: 'k/', to: keyOf('k/', (index + 1) * 900) },
       });
-      return () => Promise.all(wire.frame(times(size, deletion)));
+      return () => untilRemoved(caller, Promise.all(wire.frame(times(size, deletion))));
     },
   },
   {

@@ -7,6 +7,7 @@ import { SIGNAL_EXIT_BASE } from '../../exit-code.js';
 import { ignoreEmbeddedStore } from '../../files/git-ignore.js';
 import type { Output } from '../../output/output.js';
 import { watchOverOrphan } from '../../postgres/orphan-watch.js';
+import { ALLOCATOR_SETTINGS } from '../../supervisor/allocator-settings.js';
 import { serverEntry } from '../../supervisor/server-process.js';
 
 const PASSED_ON: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'];
@@ -47,7 +48,8 @@ export function addNodeCommand(program: Command, output: Output): void {
  */
 function runInForeground(entry: string, environment: Readonly<Record<string, string>>): Promise<number> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, ['--enable-source-maps', entry], { env: environment, stdio: 'inherit' });
+    const env = { ...ALLOCATOR_SETTINGS, ...environment };
+    const child = spawn(process.execPath, ['--enable-source-maps', entry], { env, stdio: 'inherit' });
     const passOn = (signal: NodeJS.Signals): void => {
       child.kill(signal);
     };
