@@ -11,7 +11,20 @@ declare module 'vitest' {
 }
 
 /** Programs that some test runs from the PATH. Each name is a tag. `.ci/run` must install them. */
-const PROGRAMS = ['chromium', 'git', 'helm', 'pgrep', 'pgbouncer', 'openssl', 'prlimit', 'promtool', 'script'];
+const PROGRAMS = [
+  'chromium',
+  'git',
+  'helm',
+  'pgrep',
+  'pgbouncer',
+  'openssl',
+  'prlimit',
+  'promtool',
+  'script',
+  'bash',
+  'zsh',
+  'fish',
+];
 
 /** A Vitest tag for something that a machine may lack. Its description is the reason shown for a skipped test. */
 export type Requirement = { readonly name: string; readonly description: string; readonly skip?: true };

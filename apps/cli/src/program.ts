@@ -3,9 +3,11 @@ import { addAuthCommands } from './commands/auth/auth.js';
 import { addBackupCommand } from './commands/cluster/backup.js';
 import { addCertCommands } from './commands/setup/cert.js';
 import { addCompactCommand } from './commands/cluster/compact.js';
+import { addCompletionCommand } from './commands/setup/completion.js';
 import { addConfigCommands } from './commands/config/config.js';
 import { addDoctorCommand } from './commands/cluster/doctor.js';
 import { addElectCommand } from './commands/locks/elect.js';
+import { addElectionsCommand } from './commands/locks/elections.js';
 import { addGlobalOptions } from './commands/arguments/global-options.js';
 import { addInitCommand } from './commands/setup/init.js';
 import { addInstancesCommand } from './commands/locks/instances.js';
@@ -19,6 +21,7 @@ import { addPostgresCommand } from './commands/setup/postgres.js';
 import { addRestoreCommand } from './commands/cluster/restore.js';
 import { addStatusCommand } from './commands/cluster/status.js';
 import { addTransferLeaderCommand } from './commands/cluster/transfer-leader.js';
+import { addUnlockCommand } from './commands/locks/unlock.js';
 import { addUpCommand } from './commands/setup/up.js';
 import { assertUtf8Arguments } from './argument-encoding.js';
 import { messageOf } from './cli-error.js';
@@ -66,7 +69,9 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addDoctorCommand(program, output);
   addLockCommand(program, output);
   addLocksCommand(program, output);
+  addUnlockCommand(program, output);
   addElectCommand(program, output);
+  addElectionsCommand(program, output);
   addConfigCommands(program, output);
   addSecretsCommands(program, output);
   addKvCommands(program, output);
@@ -80,6 +85,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addBackupCommand(program, output);
   addRestoreCommand(program, output);
   addPostgresCommand(program, output);
+  addCompletionCommand(program, output);
   return program;
 }
 

@@ -87,9 +87,10 @@ export type {
   ConfigDifference,
   ConfigImportOptions,
   ConfigRollbackOptions,
+  ConfigUndoOptions,
   ConfigWrite,
 } from './config/config-changes.js';
-export type { ConfigFormat, SchemaViolation } from '@latchkey/contracts';
+export type { ConfigFormat, RecordedChange, SchemaViolation } from '@latchkey/contracts';
 export type { ConsistencyOptions } from './requests/read-consistency.js';
 export type { RevealOptions } from './config/secrets/reveal.js';
 export { SECRET_MASK } from '@latchkey/contracts';

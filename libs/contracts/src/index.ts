@@ -97,6 +97,7 @@ export type {
   CONFIG_OPERATIONS,
   ConfigDiffResult,
   ConfigFormat,
+  RecordedChange,
   SchemaViolation,
   WireDifference,
 } from './operations/config.js';

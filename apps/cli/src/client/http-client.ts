@@ -18,6 +18,7 @@ export type HttpRequest = {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
   /** False for a write whose route ignores idempotency keys: it is not sent again once it may have been applied. */
   readonly isRepeatable?: boolean;
 };
@@ -67,13 +68,17 @@ async function retryThrottled<Result>(timeoutMs: number, attempt: () => Promise<
 async function requestOne(
   endpoint: string,
   { timeoutMs, credentials }: HttpOptions,
-  { method, path, body }: HttpRequest,
+  { method, path, body, headers }: HttpRequest,
   idempotencyKey: string,
 ): Promise<Readonly<Record<string, unknown>>> {
   const response = await fetchWithCredentials(`${endpoint}${path}`, credentials?.() ?? {}, {
     method,
     signal: AbortSignal.timeout(timeoutMs),
-    headers: { 'content-type': 'application/json', ...(method === 'GET' ? {} : { 'idempotency-key': idempotencyKey }) },
+    headers: {
+      ...headers,
+      'content-type': 'application/json',
+      ...(method === 'GET' ? {} : { 'idempotency-key': idempotencyKey }),
+    },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   }).catch((error: unknown) => {
     throw method === 'GET' || wasRefused(error) ? unavailable(endpoint, error) : outcomeUnknown(endpoint, error);

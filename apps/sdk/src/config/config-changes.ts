@@ -44,7 +44,20 @@ export type ConfigRollbackOptions = ConfigChangeOptions & {
   readonly rollout?: RolloutPlan;
 };
 
+export type ConfigUndoOptions = ConfigChangeOptions & {
+  /** Only this key. */
+  readonly key?: string;
+  /** Of the change to undo. Default: the last one that changed a value. */
+  readonly revision?: number;
+  /** Reports the changes and checks the schemas, but writes nothing. */
+  readonly dryRun?: boolean;
+  /** Starts a roll-out of the changes instead of storing them. */
+  readonly rollout?: RolloutPlan;
+};
+
 export type ConfigImportOptions = ConfigChangeOptions & {
+  /** Reads and prunes only the settings under it. Every key of the file must start with it. */
+  readonly prefix?: string;
   /** Default: the one that `fileName` suggests. */
   readonly format?: ConfigFormat;
   /** Shown in errors and warnings. */

@@ -1,4 +1,4 @@
-import type { ConfigFormat, HistoryResult, RolloutPlan, RolloutSummary } from '@latchkey/contracts';
+import type { ConfigFormat, HistoryResult, RecordedChange, RolloutPlan, RolloutSummary } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { readSnapshot } from '../kv/range-reader.js';
@@ -23,6 +23,7 @@ import {
   type ConfigDiff,
   type ConfigImportOptions,
   type ConfigRollbackOptions,
+  type ConfigUndoOptions,
   type ConfigWrite,
 } from './config-changes.js';
 import type { ConfigParts } from './config-parts.js';
@@ -257,6 +258,19 @@ export class ConfigClient {
     return { ...configDiff(result), ...this.#started(options, result) };
   }
 
+  /**
+   * Restores the entries that one change replaced, as one new revision. Other entries stay as they are.
+   * @throws RevisionMismatchError if one of them has changed since; CompactedError if its earlier value is gone; SchemaViolationError
+   */
+  async undo(options: ConfigUndoOptions = {}): Promise<ConfigDiff & StartedRollout & { readonly undone: RecordedChange }> {
+    const { rollout, ...change } = wireOptions(options);
+    const request = { ...change, op: 'configUndo', namespace: this.namespace } as const;
+    const isNamed = options.revision !== undefined || options.dryRun === true;
+    const last = isNamed ? {} : { revision: (await this.requests.call({ ...request, dryRun: true })).undone.revision };
+    const result = await this.requests.call({ ...request, ...last, ...(rollout === undefined ? {} : { rollout }) });
+    return { ...configDiff(result), undone: result.undone, ...this.#started(options, result) };
+  }
+
   /** How the entries differ between two revisions. `toRevision` defaults to now. */
   async diff({
     reveal,
@@ -315,8 +329,10 @@ export class ConfigClient {
     return { ...configDiff(result), warnings: result.warnings, ...this.#started(options, result) };
   }
 
-  /** The namespace as the text of a file; JSON by default. */
-  async export(options: { readonly format?: ConfigFormat; readonly reveal?: boolean } = {}): Promise<string> {
+  /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. */
+  async export(
+    options: { readonly format?: ConfigFormat; readonly reveal?: boolean; readonly prefix?: string } = {},
+  ): Promise<string> {
     return (await this.requests.call({ format: 'json', ...options, op: 'configExport', namespace: this.namespace }))
       .text;
   }

@@ -109,9 +109,9 @@ export class ConfigNamespaceController {
   export(
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
-    @QueryFields() { format = 'json', reveal }: ConfigExportQuery,
+    @QueryFields() { format = 'json', reveal, prefix }: ConfigExportQuery,
   ): Promise<ResultOf<'configExport'>> {
-    return requests.execute('configExport', { namespace, format, reveal: reveal === 'true' });
+    return requests.execute('configExport', { namespace, format, prefix, reveal: reveal === 'true' });
   }
 
   @Put('schema')

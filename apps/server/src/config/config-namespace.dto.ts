@@ -45,10 +45,15 @@ export class ConfigImportBody extends GuardedChange {
   @OptionalField() @IsFlag('Deletes the settings that the file lacks.') prune?: boolean;
   @OptionalField() @IsSecretFlag() secret?: boolean;
   @OptionalField() @IsFlag(DRY_RUN) dryRun?: boolean;
+
+  @OptionalField()
+  @IsPrefix('Reads and prunes only the settings under it. Every key of the file must start with it.')
+  prefix?: string;
 }
 
 export class ConfigExportQuery extends RevealQuery {
   @OptionalField() @IsFormat() format?: ConfigFormat;
+  @OptionalField() @IsPrefix() prefix?: string;
 }
 
 export class ConfigDiffQuery extends RevealQuery {

@@ -108,6 +108,24 @@ type RollbackRequest = InNamespace &
     readonly rollout?: RolloutPlan;
   };
 
+/** Of one `key`, or of the whole namespace. */
+type UndoRequest = InNamespace &
+  ChangeContext & {
+    readonly key?: string;
+    /** Of the change. A dry run may omit it, to find the last one. */
+    readonly revision?: number;
+    readonly dryRun?: boolean;
+    readonly rollout?: RolloutPlan;
+  };
+
+/** A change of settings, as their history has it. */
+export type RecordedChange = {
+  readonly revision: number;
+  readonly updatedAtMs: number;
+  readonly author: string;
+  readonly comment: string;
+};
+
 type ImportRequest = InNamespace &
   ChangeContext & {
     readonly content: Uint8Array;
@@ -121,6 +139,8 @@ type ImportRequest = InNamespace &
     readonly dryRun?: boolean;
     /** Starts a roll-out instead of writing. Needs cluster version 6. */
     readonly rollout?: RolloutPlan;
+    /** Reads and prunes only the settings under it. Every key of the file must start with it. */
+    readonly prefix?: string;
   };
 
 const flag = optional(checkBoolean);
@@ -174,6 +194,18 @@ export const CONFIG_OPERATIONS = {
     precondition: ofKeyRollback(checkPrecondition),
     rollout: optional(checkPlan),
   }),
+  /** Restores what one change replaced. REVISION_MISMATCH if one of those settings has changed since. */
+  configUndo: sessionWrite<UndoRequest, ConfigDiffResult & { readonly undone: RecordedChange }>({
+    namespace: checkNamespace,
+    key: optional(checkSettingKey),
+    // Otherwise a repeated request would find its own first attempt.
+    revision: (value, field, { dryRun }) => {
+      if (value !== undefined || dryRun !== true) checkPositive(value, field);
+    },
+    ...CHANGE_CONTEXT,
+    dryRun: flag,
+    rollout: optional(checkPlan),
+  }),
   configImport: sessionWrite<ImportRequest, ConfigDiffResult & { readonly warnings: readonly string[] }>({
     namespace: checkNamespace,
     content: (value, field) => checkBytes(value, field, MAX_CONFIG_FILE_BYTES),
@@ -185,11 +217,12 @@ export const CONFIG_OPERATIONS = {
     secret: flag,
     dryRun: flag,
     rollout: optional(checkPlan),
+    prefix: optional(checkPrefix),
   }),
   configExport: read<
-    InNamespace & { readonly format: ConfigFormat; readonly reveal?: boolean },
+    InNamespace & { readonly format: ConfigFormat; readonly reveal?: boolean; readonly prefix?: string },
     { readonly revision: number; readonly text: string }
-  >({ namespace: checkNamespace, format: checkFormat, reveal: flag }),
+  >({ namespace: checkNamespace, format: checkFormat, reveal: flag, prefix: optional(checkPrefix) }),
   /** `schema` is JSON text; null removes the schema. */
   configSetSchema: sessionWrite<
     InNamespace & { readonly prefix: string; readonly schema: Uint8Array | null },

@@ -19,6 +19,7 @@ import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
 import { isConditionalChange, isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { differences, snapshotAt } from './snapshots.js';
+import { undoChange } from './undo-change.js';
 
 /** Each may hold a whole namespace in memory. */
 const MAX_RUNNING_REQUESTS = 16;
@@ -37,7 +38,7 @@ function plannedChange({
   namespace,
   dryRun,
   ifLockHeld,
-}: RequestOf<'configImport' | 'configRollback'>): readonly Need[] {
+}: RequestOf<'configImport' | 'configRollback' | 'configUndo'>): readonly Need[] {
   if (dryRun === true) return onNamespace(namespace, 'read');
   const needs = onNamespace(namespace, 'read', 'write');
   return ifLockHeld === undefined ? needs : [...needs, queueNeed('read', 'locks', bytesOfText(ifLockHeld.name))];
@@ -80,6 +81,10 @@ export const CONFIG_HANDLERS = {
       throwIfDenied(call.guard.denial());
       return rollBackKey(parts.config, { ...request, key }, call.origin);
     },
+  },
+  configUndo: {
+    needs: plannedChange,
+    run: limited<'configUndo'>((parts, request, { origin }) => undoChange(parts, request, origin)),
   },
   configImport: {
     needs: plannedChange,

@@ -7,7 +7,7 @@ import {
   type PackedSettings,
 } from '@latchkey/config-jobs';
 import { CONFIG_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
-import { isSecretValue, prefixRange, type CommandOrigin } from '@latchkey/state-machine';
+import { isSecretValue, key as toKey, prefixRange, type CommandOrigin } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
 import { eachInSteps } from '../pacing/steps.js';
@@ -15,7 +15,7 @@ import { WireError, wireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { outputOf } from './job-output.js';
-import { applyPlan } from './planned-change.js';
+import { applyPlan, SHOWN_KEY_CHARACTERS } from './planned-change.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
@@ -48,6 +48,7 @@ export async function importFile(
       `${name}: the name does not show the format; give one of ${CONFIG_FORMATS.join(', ')}`,
       { field: 'format' },
     );
+  refuseSettingAbove(parts, request);
   const stored = await snapshotAt(parts, request, parts.reader.revision);
   const { isLarge, hasSecrets } = await pacerOf(parts.clock).run(surveyOf(stored));
   const hidesValues = request.secret === true || hasSecrets;
@@ -68,6 +69,7 @@ export async function importFile(
     exceeded: (limit) => `${name}: the file could not be processed within ${limit}; split it`,
   });
   if ('tooLarge' in imported) throw wireError('TOO_LARGE', `changes: ${imported.tooLarge}`, { field: 'changes' });
+  refuseKeysOutside(request, imported.keys);
   // An empty file is more often a failed export than a wish to delete everything.
   if (prune && imported.settingCount === 0 && stored.size > 0)
     throw wireError('INVALID_ARGUMENT', `${name}: the file has no settings; refusing to prune the whole namespace`, {
@@ -78,6 +80,30 @@ export async function importFile(
     pacerOf(parts.clock).run(importTarget(parts, { request, mayReveal, stored, imported }, current));
   const applied = await applyPlan(parts, { request, origin, isExact: prune, targetOf, mayHoldSecrets: hidesValues });
   return { ...applied, warnings: imported.warnings };
+}
+
+/** Its fields would not be matched with the file's keys, and would be stored as plain text if it is a secret. */
+function refuseSettingAbove({ reader }: ConfigParts, { namespace, prefix = '' }: RequestOf<'configImport'>): void {
+  const above = Array.from(prefix.matchAll(/\//g), ({ index }) => prefix.slice(0, index)).find(
+    (parent) => reader.get(toKey(settingKey(namespace, parent))) !== null,
+  );
+  if (above !== undefined)
+    throw wireError('INVALID_ARGUMENT', `prefix: it lies inside the setting ${above}; use the prefix ${above}`, {
+      field: 'prefix',
+    });
+}
+
+function refuseKeysOutside(
+  { prefix = '', fileName = 'file' }: RequestOf<'configImport'>,
+  keys: readonly string[],
+): void {
+  const outside = keys.find((key) => !key.startsWith(prefix))?.slice(0, SHOWN_KEY_CHARACTERS);
+  if (outside !== undefined)
+    throw wireError(
+      'INVALID_ARGUMENT',
+      `${fileName}: the key ${JSON.stringify(outside)} does not start with the prefix ${JSON.stringify(prefix)}; a file has whole keys`,
+      { field: 'content' },
+    );
 }
 
 function* importTarget(parts: ConfigParts, from: Import, current: Snapshot): Steps<Snapshot> {
@@ -137,7 +163,8 @@ export async function exportFile(
   });
   const file = outputOf(result, {
     field: 'format',
-    exceeded: (limit) => `the file could not be written within ${limit}; export as properties, or split the namespace`,
+    exceeded: (limit) =>
+      `the file could not be written within ${limit}; export as properties, or one key prefix at a time`,
   });
   return { revision, text: Buffer.from(file.buffer, file.byteOffset, file.length).toString() };
 }

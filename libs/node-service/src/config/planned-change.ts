@@ -7,9 +7,9 @@ import { commit, untilUndisturbed, type ConfigParts } from './config-parts.js';
 import { differences, snapshotAt, type Scope, type Snapshot } from './snapshots.js';
 import { rolloutCommandOf, startRollout } from '../rollouts/start-rollout.js';
 
-const SHOWN_KEY_CHARACTERS = 80;
+export const SHOWN_KEY_CHARACTERS = 80;
 
-type PlannedRequest = (RequestOf<'configRollback'> | RequestOf<'configImport'>) & Scope;
+type PlannedRequest = (RequestOf<'configRollback'> | RequestOf<'configImport'> | RequestOf<'configUndo'>) & Scope;
 
 export type Plan = {
   readonly request: PlannedRequest;
@@ -19,6 +19,8 @@ export type Plan = {
   readonly targetOf: (current: Snapshot) => Snapshot | Promise<Snapshot>;
   /** The request may contain the plain text of secrets. */
   readonly mayHoldSecrets?: boolean;
+  /** The revision at which each key must still be; 0 if it must not exist. */
+  readonly ifRevisions?: ReadonlyMap<string, number>;
 };
 
 /** Writes the difference between the present settings and a target, under one revision. @throws WireError */
@@ -28,7 +30,7 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
     const { revision } = parts.reader;
     const current = await snapshotAt(parts, request, revision);
     const changes = differences(current, await targetOf(current));
-    const command = commandOf(parts, request, changes);
+    const command = commandOf(parts, plan, changes);
     if (request.dryRun === true) {
       const [check] = await parts.checker.check([settingValuesOf(command)]);
       if (check?.verdict === 'invalid') throw new WireError(check.error());
@@ -62,12 +64,15 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
 /** Held to the same limits as a change that a client sends. */
 function commandOf(
   { limits }: ConfigParts,
-  request: PlannedRequest,
+  { request, ifRevisions }: Plan,
   planned: ConfigDiffResult['changes'],
 ): ConfigChangeCommand {
-  // A rollback may restore a version from before the setting became a secret.
-  const intent = 'toRevision' in request ? { secret: false } : {};
-  const changes = planned.map(({ key, after }) => ({ key, value: after, ...intent }));
+  // A rollback or undo may restore a version from before the setting became a secret.
+  const intent = 'content' in request ? {} : { secret: false };
+  const changes = planned.map(({ key, after }) => {
+    const ifRevision = ifRevisions?.get(key);
+    return { key, value: after, ...intent, ...(ifRevision === undefined ? {} : { ifRevision }) };
+  });
   const checked = parseRequest({ op: 'configChange', namespace: request.namespace, changes }, limits);
   if (!(checked instanceof InvalidRequest)) return changeCommandOf({ ...request, changes }, request.prefix);
   const message = checked.body.message.replace(

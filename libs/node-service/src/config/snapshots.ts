@@ -1,5 +1,6 @@
 import type { WireDifference } from '@latchkey/contracts';
 import {
+  key as toKey,
   pastValueBytes,
   prefixRange,
   revision as toRevision,
@@ -20,8 +21,8 @@ import { withinNamespace } from './schema-checker.js';
 const MAX_SNAPSHOT_KEYS = 50_000;
 const MAX_SNAPSHOT_BYTES = 8 * 1024 * 1024;
 
-/** The keys under a prefix, or the whole namespace. */
-export type Scope = { readonly namespace: string; readonly prefix?: string };
+/** The listed keys, those under a prefix, or the whole namespace. */
+export type Scope = { readonly namespace: string; readonly prefix?: string; readonly keys?: readonly string[] };
 /** Values by their keys within the namespace. Keys on a lease belong to a running process, and are left out. */
 export type Snapshot = ReadonlyMap<string, Uint8Array>;
 
@@ -55,10 +56,23 @@ function* snapshotOf(records: readonly PastRecord[], valueOf: ValueOf): Steps<Sn
 }
 
 function* recordsAt(reader: StateReader, scope: Scope, revision: number): Steps<readonly PastRecord[]> {
-  const all = (yield* fromKeySpace(reader, scope, revision)) ?? (yield* fromHistory(reader, scope, revision));
+  const all =
+    (yield* ofListedKeys(reader, scope, revision)) ??
+    (yield* fromKeySpace(reader, scope, revision)) ??
+    (yield* fromHistory(reader, scope, revision));
   const records = all.filter(({ leaseId }) => leaseId === null);
   if (records.reduce((sum, record) => sum + record.key.length + pastValueBytes(record), 0) > MAX_SNAPSHOT_BYTES)
     throw tooLarge();
+  return records;
+}
+
+/** Null if the scope lists none. */
+function* ofListedKeys(reader: StateReader, scope: Scope, revision: number): Steps<readonly PastRecord[] | null> {
+  if (scope.keys === undefined) return null;
+  const records: PastRecord[] = [];
+  yield* eachInSteps(scope.keys, (key) =>
+    records.push(...versionAt(reader, toKey(settingKey(scope.namespace, key)), revision)),
+  );
   return records;
 }
 
@@ -111,5 +125,5 @@ const notKept = ({ compactRevision }: StateReader, subject: string, revision: nu
 const tooLarge = (): WireError =>
   wireError(
     'TOO_LARGE',
-    `one request can read at most ${MAX_SNAPSHOT_KEYS} settings and ${MAX_SNAPSHOT_BYTES} bytes of them; use a prefix or smaller namespaces`,
+    `one request can read at most ${MAX_SNAPSHOT_KEYS} settings and ${MAX_SNAPSHOT_BYTES} bytes of them; select fewer with a key prefix, or split the namespace`,
   );

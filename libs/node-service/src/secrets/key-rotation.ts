@@ -11,6 +11,9 @@ import { currentKeys, keysWithHistory } from '../pacing/pages.js';
 import { WireError } from '../wire/wire-error.js';
 import { keyIdOf, settingPath } from './secret-sealer.js';
 
+/** How the history's comment on a re-encrypted version starts. */
+export const REENCRYPTION_COMMENT = 're-encrypted with key ';
+
 const VERSIONS_PER_TURN = 2_000;
 const MAX_BATCH_SECRETS = 500;
 const MAX_BATCH_BYTES = 512 * 1024;
@@ -44,7 +47,7 @@ export async function keysInUse(parts: ConfigParts): Promise<ResultOf<'secretKey
 /** Writes one batch of secrets again under the active key. A repeat finds other secrets or none, so it needs no origin. @throws WireError */
 export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<ResultOf<'secretReencrypt'>> {
   const keyId = parts.sealer.activeKeyId();
-  const note = { author: '', comment: `re-encrypted with key ${keyId}` };
+  const note = { author: '', comment: REENCRYPTION_COMMENT + keyId };
   return untilUndisturbed(async () => {
     const { writes, more, skipped } = await nextBatch(parts, keyId);
     const change = { ...note, prefix: CONFIG_PREFIX, writes, lock: null, basis: null, requestHash: '' };

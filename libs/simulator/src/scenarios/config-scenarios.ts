@@ -24,6 +24,23 @@ export async function rollBackConfig(run: ScenarioRun): Promise<void> {
   run.checkEqual('a purge', (await run.call({ op: 'configPurge', namespace })).purged, 4);
 }
 
+/** An undo and a write of the same key race on different nodes. The write is never lost. */
+export async function raceUndo(run: ScenarioRun): Promise<void> {
+  const namespace = namespaceOf(run);
+  const change = (value: string, ...keys: string[]): Promise<{ readonly revision: number }> =>
+    run.call({ op: 'configChange', namespace, changes: keys.map((key) => ({ key, value: bytesOf(value) })) });
+  await change('1', 'a', 'b');
+  const { revision } = await change('2', 'a', 'b');
+  const { undone } = await run.call({ op: 'configUndo', namespace, dryRun: true });
+  run.checkEqual('the last change', undone.revision, revision);
+  const [undo, write] = await Promise.all([
+    run.attempt({ op: 'configUndo', namespace, revision }, 'REVISION_MISMATCH'),
+    change('3', 'a'),
+  ]);
+  const last = Math.max(write.revision, undo?.revision ?? 0);
+  run.checkEqual('after an undo', valuesAt(run, last), ['3', undo === null ? '2' : '1']);
+}
+
 /** A schema and a value that breaks it race on different nodes. At most one of them may be committed. */
 export async function raceSchema(run: ScenarioRun): Promise<void> {
   const namespace = namespaceOf(run);

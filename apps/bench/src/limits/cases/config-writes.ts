@@ -86,6 +86,21 @@ export const CONFIG_WRITE_CASES: readonly LimitCase[] = [
     },
   },
   {
+    name: 'config-undo',
+    drives: ['configUndo'],
+    unit: 'settings',
+    sizes: CHANGE_SIZES,
+    prepare: async ({ caller }, size) => {
+      const wire = await caller.wire();
+      await fillSettings(wire, size, textOf('x'));
+      const revision = await fillSettings(wire, size, textOf('y'));
+      return async () => {
+        const { changes } = await wire.ask({ op: 'configUndo', namespace, revision });
+        expectCount('undone', changes.length, size);
+      };
+    },
+  },
+  {
     name: 'config-retention',
     drives: ['configRetention'],
     unit: 'settings with two versions',

@@ -22,6 +22,7 @@ import { addHistoryCommands } from './history.js';
 import { addSchemaCommands } from './schema.js';
 import { addExecCommand } from './exec.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
+import { addNamespacesCommand } from './namespaces.js';
 import { revealOption, secretValue } from './secret-flags.js';
 
 const KEY_HELP = 'namespace and key: payments/limits/max';
@@ -39,6 +40,7 @@ export function addConfigCommands(program: Command, output: Output): void {
   addSet(config, output);
   addDelete(config, output);
   addList(config, output);
+  addNamespacesCommand(config, output);
   addHistoryCommands(config, output);
   addFileCommands(config, output);
   addSchemaCommands(config, output);

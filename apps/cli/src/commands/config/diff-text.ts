@@ -4,7 +4,7 @@ import { printable, printableJson } from '../../output/printable.js';
 const TYPES = ['added', 'changed', 'removed'] as const;
 
 /** One line per setting, then a summary that ends with `note`. Values are JSON, so that 1 and "1" differ. */
-export function diffText({ changes }: ConfigDiff, note: string): string {
+export function diffText({ changes }: Pick<ConfigDiff, 'changes'>, note: string): string {
   if (changes.length === 0) return 'no changes';
   const counts = TYPES.map((type) => `${changes.filter((change) => change.type === type).length} ${type}`);
   return [...changes.map(lineOf), `${counts.join(', ')} (${note})`].join('\n');

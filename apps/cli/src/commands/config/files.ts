@@ -5,6 +5,7 @@ import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { withChangeFlags } from './change-flags.js';
+import { parseConfigPrefix } from './config-path.js';
 import { changeText } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { revealOption } from './secret-flags.js';
@@ -20,18 +21,19 @@ export function addFileCommands(config: Command, output: Output): void {
 function addImport(config: Command, output: Output): void {
   withChangeFlags(config.command('import'))
     .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
-    .argument('<namespace>')
+    .argument('<namespace>', 'with a key prefix (payments/limits/), the file may have only keys under it')
     .argument('<file>', 'a path, or - for standard input')
     .addOption(new Option('--format <format>', 'default: by the file name').choices(FORMATS))
     .option('--documents <numbers>', 'the YAML documents to merge, such as 1,3', parseDocuments)
     .option('--secret', 'store every setting of the file encrypted')
     .option('--prune', 'delete the settings that the file lacks')
     .option('--dry-run', 'show the changes and write nothing')
-    .action(async (namespace: string, fileName: string, flags: ConfigImportOptions, command: Command) => {
+    .action(async (path: string, fileName: string, flags: ConfigImportOptions, command: Command) => {
       const options = globalOptions(command);
+      const { namespace, ...scope } = parseFileScope(path);
       const content = await readInput(fileName);
       const result = await withClient(options, (latchkey) =>
-        latchkey.config(namespace).import(content, { ...flags, fileName }),
+        latchkey.config(namespace).import(content, { ...flags, ...scope, fileName }),
       );
       if (options.json) return output.json(result);
       output.line(changeText(result, flags.dryRun));
@@ -43,12 +45,15 @@ function addExport(config: Command, output: Output): void {
   config
     .command('export')
     .description('Writes a namespace to standard output.')
-    .argument('<namespace>')
+    .argument('<namespace>', 'with a key prefix (payments/limits/), only the keys under it')
     .addOption(new Option('--format <format>', 'the file format').choices(FORMATS).default('json'))
     .addOption(revealOption())
     .action(
-      async (namespace: string, flags: { readonly format: ConfigFormat; readonly reveal?: true }, command: Command) => {
-        const text = await withClient(globalOptions(command), (latchkey) => latchkey.config(namespace).export(flags));
+      async (path: string, flags: { readonly format: ConfigFormat; readonly reveal?: true }, command: Command) => {
+        const { namespace, ...scope } = parseFileScope(path);
+        const text = await withClient(globalOptions(command), (latchkey) =>
+          latchkey.config(namespace).export({ ...flags, ...scope }),
+        );
         output.line(text.replace(/\n$/, ''));
       },
     );
@@ -74,6 +79,14 @@ function addApply(config: Command, output: Output): void {
       if (options.json) output.json(result);
       else output.line(`${result.changed} changed (revision ${result.revision})`);
     });
+}
+
+/** `payments/$PREFIX` with an empty variable must not prune the whole namespace. Nodes of 0.2 take no prefix. */
+function parseFileScope(path: string): { readonly namespace: string; readonly prefix?: string } {
+  const { namespace, prefix } = parseConfigPrefix(path);
+  if (prefix !== '') return { namespace, prefix };
+  if (path !== namespace) throw usageError(`"${path}" has no key prefix; for the whole namespace, omit the slash`);
+  return { namespace };
 }
 
 function parseDocuments(text: string): number[] {

@@ -9,16 +9,18 @@ import { parseConfigKey, parseConfigPrefix } from './config-path.js';
 import { showValue } from '../arguments/json-value.js';
 import { parseRevision } from '../arguments/revision.js';
 import { withChangeFlags } from './change-flags.js';
-import { changeText, diffText } from './diff-text.js';
+import { addDiffCommand } from './diff.js';
+import { changeText } from './diff-text.js';
+import { addUndoCommand } from './undo.js';
 import { revealOption } from './secret-flags.js';
 
-type DiffFlags = RevealOptions & { readonly from: number; readonly to?: number };
 type RollbackFlags = ConfigChangeOptions & { readonly to: number; readonly prefix?: true; readonly dryRun?: true };
 
 export function addHistoryCommands(config: Command, output: Output): void {
   addHistory(config, output);
-  addDiff(config, output);
+  addDiffCommand(config, output);
   addRollback(config, output);
+  addUndoCommand(config, output);
   addPurge(config, output);
   addRetention(config, output);
 }
@@ -58,24 +60,6 @@ function historyTable(versions: readonly ConfigVersion[]): string {
     ],
     versions.toReversed(),
   );
-}
-
-function addDiff(config: Command, output: Output): void {
-  config
-    .command('diff')
-    .description('Shows how settings differ between two revisions.')
-    .argument('<prefix>', 'namespace with an optional key prefix: payments/limits/')
-    .requiredOption('--from <revision>', 'the earlier revision', parseRevision)
-    .option('--to <revision>', 'the later revision (default: now)', parseRevision)
-    .addOption(revealOption())
-    .action(async (path: string, { from, to, reveal }: DiffFlags, command: Command) => {
-      const options = globalOptions(command);
-      const { namespace, prefix } = parseConfigPrefix(path);
-      const range = { prefix, reveal, fromRevision: from, ...(to === undefined ? {} : { toRevision: to }) };
-      const diff = await withClient(options, (latchkey) => latchkey.config(namespace).diff(range));
-      if (options.json) output.json(diff);
-      else output.line(diffText(diff, `revision ${from} to ${to ?? diff.revision}`));
-    });
 }
 
 function addRollback(config: Command, output: Output): void {
