@@ -14,6 +14,7 @@ import { LocksModule } from './locks/locks.module.js';
 import { createPeerTransport, createStores } from './node/adapters.js';
 import { NodeModule } from './node/node.module.js';
 import { OriginsModule } from './origins/origins.module.js';
+import { RolloutsModule } from './rollouts/rollouts.module.js';
 import type { NodeSettings } from './settings/settings.js';
 import { HttpTransportModule } from './transport/http/http-transport.module.js';
 import { GatewayModule } from './transport/sdk-wire/gateway.module.js';
@@ -40,6 +41,7 @@ export class AppModule {
         LocksModule,
         ElectionsModule,
         ConfigModule,
+        RolloutsModule,
         ClusterModule,
         BackupModule,
         DocsModule,

@@ -16,6 +16,7 @@ import {
   txn,
   utf8,
 } from './probes.js';
+import { ROLLOUT_CASES } from './rollout-cases.js';
 
 const numbers = (count: number): number[] => times(count, (index) => index + 1);
 const fields = (count: number, value: unknown = 0): object =>
@@ -251,6 +252,7 @@ const PROTOCOLS: readonly LimitCase[] = [
 export const REQUEST_CASES: readonly LimitCase[] = [
   ...DATA,
   ...CONFIG,
+  ...ROLLOUT_CASES,
   ...TRANSACTIONS,
   ...LOCKS,
   ...ACCESS,

@@ -1,5 +1,7 @@
 const COMPACTOR = 'libs/node-service/src/history/history-compactor';
 const LOCKS = 'libs/state-machine/src/locks/lock-enter';
+const ROLLOUTS = 'libs/state-machine/src/rollouts/rollouts';
+const FLEET = 'test/contracts/limits/fleet';
 
 /**
  * Rows that no single node reaches in seconds, or that are the same on every front because they refuse no request. Each names a test
@@ -13,6 +15,12 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Config: Exported file', 'libs/config-jobs/src/config-jobs', 'indentation makes huge'],
   ['Config: Values that wait', 'libs/node-service/src/config/schema-checker', 'a limited amount of values'],
   ['Config: Reading or writing', 'apps/server/src/config/forked-config-jobs', 'names the time limit'],
+  ['Roll-outs: Running in one', ROLLOUTS, 'has limits on readers and on running roll-outs'],
+  ['Roll-outs: Reporting', ROLLOUTS, 'has limits on readers and on running roll-outs'],
+  ['Roll-outs: Kept', ROLLOUTS, 'among the last 20 of its namespace'],
+  ['Roll-outs: Keys and instances', FLEET, 'have at most 50,000 keys and instances'],
+  ['Roll-outs: `live` settings in one', FLEET, 'lists at most 10,000 live settings'],
+  ['Roll-outs: Keys; instances listed', FLEET, 'lists 20 keys and 200 instances'],
   ['Lock: One listing', 'libs/node-service/src/locks/lock-view', 'are listed as far as they fit'],
   ['Lock: Deadlock search', LOCKS, 'too many steps'],
   ['Lock: Names in a reported cycle', LOCKS, 'the first 15 locks'],

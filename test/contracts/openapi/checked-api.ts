@@ -58,7 +58,7 @@ export class CheckedApi {
   async ok(id: string, input: Input = {}, status = 200): Promise<Json> {
     const response = await this.send(id, input);
     expect(response.status, `${id}: ${JSON.stringify(response.body)}`).toBe(status);
-    if (status === 200) this.succeeded.set(id, input);
+    if (status < 300) this.succeeded.set(id, input);
     return response.body;
   }
 

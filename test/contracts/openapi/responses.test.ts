@@ -7,6 +7,7 @@ import { tourBrowse } from './tours/browse.js';
 import { tourCluster, tourDocumentation } from './tours/cluster.js';
 import { tourElections, tourLeases, tourLocks } from './tours/coordination.js';
 import { tourKeys, tourNamespaces, tourSettings } from './tours/data.js';
+import { tourRollouts } from './tours/rollouts.js';
 import { tourAccess, tourSecrets } from './tours/security.js';
 
 const TOURS = {
@@ -15,6 +16,7 @@ const TOURS = {
   tourSecrets,
   tourSettings,
   tourNamespaces,
+  tourRollouts,
   tourLeases,
   tourLocks,
   tourElections,

@@ -25,6 +25,7 @@ const ALLOWED = new Set([
   'REVISION_MISMATCH',
   'FUTURE_REVISION',
   'CONFLICT',
+  'NO_INSTANCES',
 ]);
 const TIMEOUT_MS = 120_000;
 

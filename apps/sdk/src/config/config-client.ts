@@ -262,7 +262,9 @@ export class ConfigClient {
    * Restores the entries that one change replaced, as one new revision. Other entries stay as they are.
    * @throws RevisionMismatchError if one of them has changed since; CompactedError if its earlier value is gone; SchemaViolationError
    */
-  async undo(options: ConfigUndoOptions = {}): Promise<ConfigDiff & StartedRollout & { readonly undone: RecordedChange }> {
+  async undo(
+    options: ConfigUndoOptions = {},
+  ): Promise<ConfigDiff & StartedRollout & { readonly undone: RecordedChange }> {
     const { rollout, ...change } = wireOptions(options);
     const request = { ...change, op: 'configUndo', namespace: this.namespace } as const;
     const isNamed = options.revision !== undefined || options.dryRun === true;

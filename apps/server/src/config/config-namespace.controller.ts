@@ -1,13 +1,12 @@
 import { Controller, Get, Post, Put } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
-import { MAX_CHANGE_KEYS, type ConfigDiffResult, type ResultOf } from '@latchkey/contracts';
+import type { ConfigDiffResult, ResultOf } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import { isSecretValue } from '@latchkey/state-machine';
 import { ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
 import { LazyList } from '../json/json-chunks.js';
 import type { ApiRequests } from '../transport/api-requests.js';
-import { isWide } from '../transport/http/json-outline.js';
 import { optionalNumber } from '../transport/http/optional-number.js';
 import { IdempotencyKey, NamespaceParam, Requests } from '../transport/http/parameters.js';
 import { JsonBody, QueryFields } from '../transport/http/route-parameters.js';
@@ -22,8 +21,9 @@ import {
   ConfigSchemaBody,
   NamespaceRollbackBody,
 } from './config-namespace.dto.js';
-import { CHANGE_ERRORS } from './config.controller.js';
+import { CHANGE_ERRORS, ROLLOUT_ERRORS } from './config.controller.js';
 import { revealRecords } from './secrets/reveal.js';
+import { wireWrites } from './wire-writes.js';
 
 @ApiTags('Namespaces')
 @Controller('v1/config/:namespace')
@@ -72,7 +72,7 @@ export class ConfigNamespaceController {
     id: 'rollBackNamespace',
     summary: 'Restore the settings of an earlier revision',
     response: 'Diff',
-    errors: ['COMPACTED', 'FUTURE_REVISION', ...CHANGE_ERRORS],
+    errors: ['COMPACTED', 'FUTURE_REVISION', ...CHANGE_ERRORS, ...ROLLOUT_ERRORS],
   })
   async rollback(
     @Requests() requests: ApiRequests,
@@ -89,7 +89,7 @@ export class ConfigNamespaceController {
     id: 'importNamespace',
     summary: 'Import a configuration file',
     response: 'ImportNamespaceResponse',
-    errors: CHANGE_ERRORS,
+    errors: [...CHANGE_ERRORS, ...ROLLOUT_ERRORS],
   })
   async import(
     @Requests() requests: ApiRequests,
@@ -172,27 +172,10 @@ export class ConfigNamespaceController {
   }
 }
 
-/** What the request's check is bound to refuse is left as it is: copying megabytes of it would take long. */
-function wireWrites(changes: readonly unknown[]): readonly unknown[] {
-  if (changes.length > MAX_CHANGE_KEYS) return changes;
-  const wide = changes.findIndex(isWide);
-  return wide < 0 ? changes.map(wireWrite) : [...changes.slice(0, wide).map(wireWrite), changes[wide]];
-}
-
-/** The other fields are checked with the request. */
-function wireWrite(write: unknown, index: number): object {
-  const {
-    value,
-    delete: isDeletion,
-    ...others
-  }: Record<string, unknown> = typeof write === 'object' ? { ...write } : {};
-  if (value !== undefined && isDeletion === undefined) return { ...others, value: configBytes(value) };
-  if (value === undefined && isDeletion === true) return { ...others, value: null };
-  const field = `changes[${index}]`;
-  throw wireError('INVALID_ARGUMENT', `${field}: must have either a value or "delete": true`, { field });
-}
-
-function diffBody({ revision, changes }: ConfigDiffResult, revealed: readonly Revealable[] = []): Json<'Diff'> {
+function diffBody(
+  { revision, changes, rolloutId }: ConfigDiffResult,
+  revealed: readonly Revealable[] = [],
+): Json<'Diff'> {
   const sides = new Map(revealed.map((side) => [side.value, side]));
   const shown = (value: Uint8Array | null): unknown =>
     value === null ? undefined : shownValue(sides.get(value) ?? { value });
@@ -201,7 +184,7 @@ function diffBody({ revision, changes }: ConfigDiffResult, revealed: readonly Re
     const secret = isSecret(before) || isSecret(after) ? true : undefined;
     return { key, type, before: shown(before), after: shown(after), secret };
   });
-  return { revision, changes: differences };
+  return { revision, changes: differences, rolloutId };
 }
 
 const isSecret = (value: Uint8Array | null): value is Uint8Array => value !== null && isSecretValue(value);

@@ -1,6 +1,6 @@
 import { ApiProperty } from '@nestjs/swagger';
 import { IsArray } from 'class-validator';
-import { CONFIG_FORMATS, type ConfigFormat } from '@latchkey/contracts';
+import { CONFIG_FORMATS, type ConfigFormat, type RolloutPlan } from '@latchkey/contracts';
 import {
   IsBase64Text,
   IsFlag,
@@ -12,7 +12,7 @@ import {
   IsText,
   OptionalField,
 } from '../transport/field-rules.js';
-import { GuardedChange, IsGivenJson, IsSecretFlag, RevealQuery } from './config.dto.js';
+import { GuardedChange, IsGivenJson, IsSecretFlag, OptionalRolloutPlan, RevealQuery } from './config.dto.js';
 
 const DRY_RUN = 'Returns the changes without applying them.';
 
@@ -29,6 +29,7 @@ export class NamespaceRollbackBody extends GuardedChange {
   @IsPositiveInteger() revision!: number;
   @OptionalField() @IsPrefix() prefix?: string;
   @OptionalField() @IsFlag(DRY_RUN) dryRun?: boolean;
+  @OptionalRolloutPlan() rollout?: RolloutPlan;
 }
 
 export class ConfigImportBody extends GuardedChange {
@@ -49,6 +50,8 @@ export class ConfigImportBody extends GuardedChange {
   @OptionalField()
   @IsPrefix('Reads and prunes only the settings under it. Every key of the file must start with it.')
   prefix?: string;
+
+  @OptionalRolloutPlan() rollout?: RolloutPlan;
 }
 
 export class ConfigExportQuery extends RevealQuery {

@@ -22,6 +22,7 @@ import { ConfigService } from './config.service.js';
 import { revealIfAsked } from './secrets/reveal.js';
 
 export const CHANGE_ERRORS = ['SECRET_UNAVAILABLE', 'LOCK_NOT_HELD', 'SCHEMA_VIOLATION', 'QUOTA_EXCEEDED'] as const;
+export const ROLLOUT_ERRORS = ['NO_INSTANCES', 'CONFLICT'] as const;
 
 @ApiTags('Settings')
 @Controller('v1/config/:namespace')
@@ -116,8 +117,8 @@ export class ConfigController {
   @ApiRoute({
     id: 'rollBackSetting',
     summary: 'Write an old value as a new version',
-    response: 'Written',
-    errors: ['KEY_NOT_FOUND', 'COMPACTED', 'FUTURE_REVISION', ...CHANGE_ERRORS],
+    response: 'RollBackSettingResponse',
+    errors: ['KEY_NOT_FOUND', 'COMPACTED', 'FUTURE_REVISION', ...CHANGE_ERRORS, ...ROLLOUT_ERRORS],
   })
   async rollback(
     @Requests() requests: ApiRequests,
@@ -125,9 +126,9 @@ export class ConfigController {
     @KeyParam() key: string,
     @JsonBody() { revision: toRevision, ...context }: RollbackBody,
     @WriteConditions() { precondition, idempotencyKey }: WriteOptions,
-  ): Promise<Json<'Written'>> {
+  ): Promise<Json<'RollBackSettingResponse'>> {
     const request = { ...context, namespace, key, toRevision, mustExist: true, precondition };
-    const { revision } = await requests.execute('configRollback', request, { idempotencyKey });
-    return { revision };
+    const { revision, rolloutId } = await requests.execute('configRollback', request, { idempotencyKey });
+    return { revision, rolloutId };
   }
 }

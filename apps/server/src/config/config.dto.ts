@@ -1,7 +1,7 @@
 import { applyDecorators } from '@nestjs/common';
-import { ApiPropertyOptional, getSchemaPath } from '@nestjs/swagger';
+import { ApiProperty, ApiPropertyOptional, getSchemaPath } from '@nestjs/swagger';
 import { IsObject, Matches, NotEquals, ValidateIf } from 'class-validator';
-import { MAX_LAYERS, type ChangeContext } from '@latchkey/contracts';
+import { MAX_LAYERS, type ChangeContext, type RolloutPlan } from '@latchkey/contracts';
 import { GetKeyQuery, WatchQuery } from '../kv/kv.dto.js';
 import {
   AnyJson,
@@ -25,6 +25,21 @@ export const IsGivenJson = (description?: string): PropertyDecorator =>
 
 export const IsSecretFlag = (): PropertyDecorator =>
   IsFlag('true encrypts the value. Replacing a secret with plain text takes an explicit false.');
+
+/** The node service validates its fields. */
+export const IsRolloutPlan = (): PropertyDecorator =>
+  applyDecorators(
+    IsObject({ message: 'must be an object with stages' }),
+    ApiProperty({ allOf: [{ $ref: getSchemaPath('RolloutPlan') }] }),
+  );
+
+/** Null is refused, so that a roll-out is never skipped by mistake. */
+export const OptionalRolloutPlan = (): PropertyDecorator =>
+  applyDecorators(
+    ValidateIf((_, value) => value !== undefined),
+    IsRolloutPlan(),
+    ApiPropertyOptional({ description: 'Starts a roll-out of the changes instead of storing them.' }),
+  );
 
 export class RevealQuery {
   @OptionalField() @IsFlagText(REVEAL) reveal?: string;
@@ -62,6 +77,7 @@ export class ConfigHistoryQuery extends RevealQuery {
 
 export class RollbackBody extends GuardedChange {
   @IsPositiveInteger() revision!: number;
+  @OptionalRolloutPlan() rollout?: RolloutPlan;
 }
 
 export class ConfigWatchQuery extends WatchQuery {

@@ -62,7 +62,12 @@ export const Difference = z.object({
   after: anyJson.optional(),
   secret,
 });
-export const Diff = z.object({ revision, changes: z.array(Difference) });
+const rolloutId = z
+  .int()
+  .optional()
+  .describe('Of the roll-out that the request started. Absent if there is nothing to change.');
+export const Diff = z.object({ revision, changes: z.array(Difference), rolloutId });
+export const RollBackSettingResponse = z.object({ revision, rolloutId });
 export const Purged = z.object({ revision, purged: z.int().describe('The number of versions removed.') });
 export const ChangeSettingsResponse = z.object({ revision, changed: z.int() });
 export const ImportNamespaceResponse = Diff.extend({ warnings: z.array(z.string()) });

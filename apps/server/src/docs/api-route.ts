@@ -1,5 +1,12 @@
 import { applyDecorators, HttpCode, HttpStatus } from '@nestjs/common';
-import { ApiBearerAuth, ApiOkResponse, ApiOperation, ApiResponse, getSchemaPath } from '@nestjs/swagger';
+import {
+  ApiAcceptedResponse,
+  ApiBearerAuth,
+  ApiOkResponse,
+  ApiOperation,
+  ApiResponse,
+  getSchemaPath,
+} from '@nestjs/swagger';
 import { ERROR_TRAITS, type ErrorCode } from '@latchkey/contracts';
 import type { LazyItems } from '../json/json-chunks.js';
 import type { Json, SchemaName } from './api-schemas.js';
@@ -32,11 +39,15 @@ type HandlerDecorator<Body> = <Handler extends (...parameters: never[]) => Body 
     NoOtherPaths<Exclude<Paths<Awaited<ReturnType<Handler>>>, Paths<Body>>>,
 ) => void;
 
-/** Describes a route that responds with JSON. */
-export const ApiRoute = <Name extends SchemaName>(
-  route: Route & { readonly response: Name },
-): HandlerDecorator<Json<Name>> =>
-  describe(route, ApiOkResponse({ description: 'OK', schema: { $ref: getSchemaPath(route.response) } }));
+/** Describes a route that responds with JSON. With `isAccepted` its status is 202: the work goes on after the response. */
+export function ApiRoute<Name extends SchemaName>(
+  route: Route & { readonly response: Name; readonly isAccepted?: true },
+): HandlerDecorator<Json<Name>> {
+  const schema = { $ref: getSchemaPath(route.response) };
+  if (route.isAccepted !== true) return describe(route, ApiOkResponse({ description: 'OK', schema }));
+  const accepted = ApiAcceptedResponse({ description: 'Accepted', schema });
+  return describe(route, applyDecorators(accepted, HttpCode(HttpStatus.ACCEPTED)));
+}
 
 /** Describes a route that streams server-sent events, whose data is `events`. */
 export function ApiStreamRoute(route: Route & { readonly events: SchemaName }): MethodDecorator {

@@ -9,6 +9,7 @@ import type { LazyItems } from '../json/json-chunks.js';
 import * as kv from '../kv/kv.schemas.js';
 import * as leases from '../leases/leases.schemas.js';
 import * as locks from '../locks/locks.schemas.js';
+import * as rollouts from '../rollouts/rollouts.schemas.js';
 import { ApiError, Deleted, Written } from './shared-schemas.js';
 
 /**
@@ -28,6 +29,7 @@ export const API_SCHEMAS = {
   ...kv,
   ...leases,
   ...locks,
+  ...rollouts,
 };
 
 export type SchemaName = keyof typeof API_SCHEMAS;

@@ -10,6 +10,7 @@ type Operation = NonNullable<OpenAPIObject['paths'][string]['get']>;
 const TAGS = {
   Settings: 'JSON values in namespaces, with their history.',
   Namespaces: 'Atomic changes, diffs, files and schemas of a whole namespace.',
+  'Roll-outs': 'Running instances report which settings they use, and check and try a change before it is stored.',
   Leases: 'A lease expires unless it is renewed, and its locks and keys end with it.',
   Locks: 'Exclusive locks, read-write locks and semaphores, with fencing tokens.',
   Elections: 'One leader among the instances of an application.',

@@ -5,14 +5,8 @@ import { Unthrottled } from '../auth/auth.guard.js';
 import { ApiRoute } from '../docs/api-route.js';
 import type { ApiRequests } from '../transport/api-requests.js';
 import { IdempotencyKey, IdParam, Requests } from '../transport/http/parameters.js';
-import { JsonBody } from '../transport/http/route-parameters.js';
+import { EMPTY_AS_OBJECT, JsonBody } from '../transport/http/route-parameters.js';
 import { GrantLeaseBody, KeepAliveBody } from './leases.dto.js';
-
-/** Clients of 0.1 could renew with any body that has no fields, such as `[]`. */
-const EMPTY_AS_OBJECT = {
-  transform: (body: unknown): unknown =>
-    (typeof body === 'string' || Array.isArray(body) ? body : Object.keys(body ?? {})).length === 0 ? {} : body,
-};
 
 @ApiTags('Leases')
 @Controller('v1/leases')

@@ -7,6 +7,7 @@ import type { Fronts } from './fronts.js';
 import { keyRules, OPEN_RANGES } from './key-rules.js';
 import { leaseRules, lockRules } from './lock-rules.js';
 import type { Requirement } from './model.js';
+import { rolloutRules } from './rollout-rules.js';
 
 export const TOKEN = 'the-bootstrap-token-of-this-cluster';
 export const SECRET = 'plain-text-of-the-secret';
@@ -23,7 +24,9 @@ export const rowsOf = (scene: Scene): readonly Row[] =>
   [
     OPEN_RANGES,
     ...CLUSTER_RULES,
-    ...[configReadRules, configWriteRules, keyRules, lockRules, leaseRules].flatMap((rules) => rules(scene)),
+    ...[configReadRules, configWriteRules, keyRules, lockRules, leaseRules, rolloutRules].flatMap((rules) =>
+      rules(scene),
+    ),
   ].flatMap(({ requires, calls }) => calls.map((call) => ({ call, requires })));
 
 export async function resultOf(fronts: Fronts, request: ClientRequest): Promise<Result> {
@@ -55,5 +58,9 @@ export async function plantForeignData(admin: Fronts): Promise<string> {
   await resultOf(admin, { op: 'put', key: 'config/foreign-config/x', value: Buffer.from('1') });
   await resultOf(admin, { op: 'acquire', space: 'locks', name: 'foreign-lock', lease });
   await resultOf(admin, { op: 'acquire', space: 'elections', name: 'foreign-election', lease });
+  const namespace = 'foreign-config';
+  await resultOf(admin, { op: 'configReport', lease, reader: 0, namespaces: [namespace], path: '', revision: 1 });
+  const changes = [{ key: 'x', value: Buffer.from('2') }];
+  await resultOf(admin, { op: 'rolloutStart', namespace, changes, rollout: { stages: [] } });
   return lease;
 }

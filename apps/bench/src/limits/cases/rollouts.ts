@@ -118,6 +118,37 @@ export const ROLLOUT_CASES: readonly LimitCase[] = [
     },
   },
   {
+    name: 'rollouts-http',
+    drives: [
+      'GET /v1/config/{}/-/status',
+      'POST /v1/config/{}/-/rollouts',
+      'GET /v1/config/{}/-/rollouts/{}',
+      'POST /v1/config/{}/-/rollouts/{}/promote',
+      'POST /v1/config/{}/-/rollouts/{}/abort',
+      'GET /v1/rollouts',
+    ],
+    unit: 'settings, to as many instances',
+    sizes: { tenfold: 1_000, limit: MAX_LISTED_READERS },
+    prepare: async ({ caller }, size) => {
+      const wire = await caller.wire();
+      await join(wire, size);
+      const base = `/v1/config/{${APP}}/-`;
+      const changes = times(size, (index) => ({ key: keyOf('k', index), value: 'x'.repeat(100) }));
+      const body = { changes, rollout: { stages: [1], timeoutMs: HOUR_MS } };
+      const begin = async (): Promise<number> => (await caller.http<Started>(`POST ${base}/rollouts`, body)).id;
+      return async () => {
+        await caller.http(`POST ${base}/rollouts/{${await begin()}}/abort`);
+        const id = await begin();
+        await wire.askMany(size, (at) => ({ op: 'rolloutReport', lease: leaseIdOf(at), id, verdict: 'accepted' }));
+        await reach(wire, { namespace: APP, id }, 'stage');
+        await caller.http(`GET ${base}/rollouts/{${id}}`);
+        await caller.http(`POST ${base}/rollouts/{${id}}/promote`);
+        await caller.http(`GET ${base}/status`);
+        await caller.http('GET /v1/rollouts');
+      };
+    },
+  },
+  {
     name: 'rollout-instances',
     drives: ['watchRollouts', 'rolloutReport', 'rolloutHealth', 'rolloutStatus', 'rolloutAbort'],
     unit: 'canaries',

@@ -1,0 +1,117 @@
+import { Controller, Get, Post } from '@nestjs/common';
+import { ApiBody, ApiTags } from '@nestjs/swagger';
+import type { ResultOf, RolloutStatus } from '@latchkey/contracts';
+import { wireError } from '@latchkey/node-service';
+import { CHANGE_ERRORS, ROLLOUT_ERRORS } from '../config/config.controller.js';
+import { wireWrites } from '../config/wire-writes.js';
+import { ApiRoute } from '../docs/api-route.js';
+import type { Json } from '../docs/api-schemas.js';
+import { LazyList } from '../json/json-chunks.js';
+import type { ApiRequests } from '../transport/api-requests.js';
+import { optionalNumber } from '../transport/http/optional-number.js';
+import { IdempotencyKey, IdParam, NamespaceParam, Requests } from '../transport/http/parameters.js';
+import { EMPTY_AS_OBJECT, JsonBody, QueryFields } from '../transport/http/route-parameters.js';
+import { AbortRolloutBody, ListRolloutsQuery, NamespaceStatusQuery, StartRolloutBody } from './rollouts.dto.js';
+
+const ROLLOUTS = 'config/:namespace/-/rollouts';
+
+@ApiTags('Roll-outs')
+@Controller('v1')
+export class RolloutsController {
+  @Get('config/:namespace/-/status')
+  @ApiRoute({
+    id: 'getNamespaceStatus',
+    summary: 'Show which instances use the present settings',
+    response: 'GetNamespaceStatusResponse',
+  })
+  async status(
+    @Requests() requests: ApiRequests,
+    @NamespaceParam() namespace: string,
+    @QueryFields() query: NamespaceStatusQuery,
+  ): Promise<Json<'GetNamespaceStatusResponse'>> {
+    const request = { namespace, revision: optionalNumber(query.revision) };
+    const { revision, instances } = await requests.execute('configStatus', request);
+    return { revision, instances: new LazyList(instances, (instance) => instance) };
+  }
+
+  @Post(ROLLOUTS)
+  @ApiRoute({
+    id: 'startRollout',
+    summary: 'Have the running instances check a change, and roll it out in stages',
+    response: 'StartRolloutResponse',
+    isAccepted: true,
+    errors: ['REVISION_MISMATCH', 'DUPLICATE_KEY', ...CHANGE_ERRORS, ...ROLLOUT_ERRORS],
+  })
+  start(
+    @Requests() requests: ApiRequests,
+    @NamespaceParam() namespace: string,
+    @JsonBody() { changes, ...fields }: StartRolloutBody,
+    @IdempotencyKey() idempotencyKey?: string,
+  ): Promise<ResultOf<'rolloutStart'>> {
+    const request = requests.parse('rolloutStart', { ...fields, namespace, changes: wireWrites(changes) });
+    return requests.execute('rolloutStart', request, { idempotencyKey });
+  }
+
+  @Get('rollouts')
+  @ApiRoute({
+    id: 'listRollouts',
+    summary: 'List running and recent roll-outs, newest first',
+    response: 'ListRolloutsResponse',
+  })
+  async list(
+    @Requests() requests: ApiRequests,
+    @QueryFields() { namespace }: ListRolloutsQuery,
+  ): Promise<Json<'ListRolloutsResponse'>> {
+    const { revision, rollouts } = await requests.execute('rolloutList', { namespace });
+    return { revision, rollouts: new LazyList(rollouts, (rollout) => rollout) };
+  }
+
+  @Get(`${ROLLOUTS}/:id`)
+  @ApiRoute({ id: 'getRollout', summary: 'Show a roll-out', response: 'RolloutStatus', errors: ['NOT_FOUND'] })
+  async get(
+    @Requests() requests: ApiRequests,
+    @NamespaceParam() namespace: string,
+    @IdParam() id: string,
+  ): Promise<RolloutStatus> {
+    const { rollout } = await requests.execute('rolloutStatus', { namespace, id: idOf(id) });
+    if (rollout === null) throw wireError('NOT_FOUND', 'this namespace has no such roll-out');
+    return rollout;
+  }
+
+  @Post(`${ROLLOUTS}/:id/promote`)
+  @ApiRoute({
+    id: 'promoteRollout',
+    summary: 'Skip the remaining stages, and store the change',
+    response: 'Written',
+    errors: ['NOT_FOUND', 'CONFLICT'],
+  })
+  promote(
+    @Requests() requests: ApiRequests,
+    @NamespaceParam() namespace: string,
+    @IdParam() id: string,
+    @IdempotencyKey() idempotencyKey?: string,
+  ): Promise<Json<'Written'>> {
+    return requests.execute('rolloutPromote', { namespace, id: idOf(id) }, { idempotencyKey });
+  }
+
+  @Post(`${ROLLOUTS}/:id/abort`)
+  @ApiBody({ type: AbortRolloutBody, required: false })
+  @ApiRoute({
+    id: 'abortRollout',
+    summary: 'Return the canaries to the stored settings',
+    response: 'Written',
+    errors: ['NOT_FOUND', 'CONFLICT'],
+  })
+  abort(
+    @Requests() requests: ApiRequests,
+    @NamespaceParam() namespace: string,
+    @IdParam() id: string,
+    @JsonBody(EMPTY_AS_OBJECT) { comment }: AbortRolloutBody,
+    @IdempotencyKey() idempotencyKey?: string,
+  ): Promise<Json<'Written'>> {
+    return requests.execute('rolloutAbort', { namespace, id: idOf(id), comment }, { idempotencyKey });
+  }
+}
+
+/** `Number` alone would also read `0x10` and `1e2`. The request's check refuses NaN. */
+const idOf = (text: string): number => (/^\d+$/.test(text) ? Number(text) : Number.NaN);

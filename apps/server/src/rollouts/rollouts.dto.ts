@@ -1,0 +1,21 @@
+import { ConfigChangeBody } from '../config/config-namespace.dto.js';
+import { IsRolloutPlan } from '../config/config.dto.js';
+import { IsNaturalText, IsText, OptionalField } from '../transport/field-rules.js';
+
+export class StartRolloutBody extends ConfigChangeBody {
+  @IsRolloutPlan() rollout!: object;
+}
+
+export class AbortRolloutBody {
+  @OptionalField() @IsText('Recorded with the cause.') comment?: string;
+}
+
+export class NamespaceStatusQuery {
+  @OptionalField()
+  @IsNaturalText('Only the instances that the write with this revision concerns, and whether they have accepted it.')
+  revision?: string;
+}
+
+export class ListRolloutsQuery {
+  @OptionalField() @IsText('Default: all that the caller may read.') namespace?: string;
+}
