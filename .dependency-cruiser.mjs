@@ -220,6 +220,7 @@ export default {
           'msgpackr',
           '@nestjs',
           'croner',
+          '@opentelemetry/api',
           'class-validator',
           'class-transformer',
         ),
@@ -239,6 +240,12 @@ export default {
       severity: 'error',
       from: { path: '^apps/dashboard/', pathNot: TEST_FILE },
       to: { path: '^(libs/contracts|apps/server)/', dependencyTypesNot: ['type-only'] },
+    },
+    {
+      name: 'sdk-otel-on-demand',
+      severity: 'error',
+      from: { path: '^apps/sdk/', pathNot: '^apps/sdk/src/otel/' },
+      to: { path: ['node_modules/@opentelemetry', '^apps/sdk/src/otel/'] },
     },
     {
       name: 'sdk-nest-only-under-nest',

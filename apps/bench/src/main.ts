@@ -15,6 +15,7 @@ import { positiveNumber } from './option-parsers.js';
 import { limitsCommand } from './limits/limits-command.js';
 import { measureLocks } from './locks/measure-locks.js';
 import { securityCommand } from './security/security-command.js';
+import { tracingCommand } from './tracing/tracing-command.js';
 
 const program = new Command('bench')
   .description('Measures clusters of three nodes on this machine, fsync on.')
@@ -58,6 +59,7 @@ program.addCommand(storesCommand());
 program.addCommand(httpCommand());
 program.addCommand(limitsCommand());
 program.addCommand(securityCommand());
+program.addCommand(tracingCommand());
 program.addCommand(systemCommand(), { hidden: true });
 
 await program.parseAsync();

@@ -10,6 +10,7 @@ import { LivenessProbe } from './connection/liveness-probe.js';
 import { ServiceCheck } from './connection/service-check.js';
 import type { Credentials } from './credentials/credentials.js';
 import { tryCredentials } from './credentials/try-credentials.js';
+import { observeConfigWrites } from './diagnostics/config-writes.js';
 import {
   ClientClosedError,
   type LatchkeyError,
@@ -128,7 +129,8 @@ export class ClientCore {
     });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.#sessions, sessionTtlMs });
     const sleeps = new Sleeps(clock);
-    this.config = { requests, watches, sleeps, readers: new ReaderRegistry({ requests, sleeps, clock, random }) };
+    const readers = new ReaderRegistry({ requests, sleeps, clock, random });
+    this.config = { requests: observeConfigWrites(requests), watches, sleeps, readers };
   }
 
   get session(): KeptLease | null {

@@ -9,6 +9,16 @@ export type { ClientEvents } from './client-core.js';
 export type { AcquireOptions, LockContext, SemaphoreAcquireOptions } from './locks/lock-handle.js';
 export type { LockOptions, ReadWriteLock, SemaphoreOptions } from './locks/lock-kinds.js';
 export type { LockHold } from '@latchkey/contracts';
+export type { Blocker } from '@latchkey/contracts';
+export type {
+  Around,
+  ConfigLiveEvent,
+  ConfigWriteEvent,
+  CronRunEvent,
+  DiagnosticEvents,
+  LockHoldEvent,
+  LockWaitEvent,
+} from './diagnostics/events.js';
 export { detached } from './locks/call-chain.js';
 export { LockHandle } from './locks/lock-handle.js';
 export { Lock } from './locks/lock.js';

@@ -1,6 +1,7 @@
 export type { ErrorBody, ErrorCode, RetryClass } from './errors.js';
 export { ERROR_TRAITS, errorBody } from './errors.js';
 export {
+  MAX_BLOCKERS,
   MAX_CHANGE_BYTES,
   MAX_CHANGE_KEYS,
   MAX_CLIENT_NAME_CHARACTERS,
@@ -77,6 +78,7 @@ export type { LEASE_OPERATIONS, LeaseResult } from './operations/leases.js';
 export type {
   AcquireRequest,
   AcquireResult,
+  Blocker,
   LockHold,
   LockKindFields,
   LOCK_OPERATIONS,
@@ -102,7 +104,7 @@ export type {
   WireDifference,
 } from './operations/config.js';
 export type { LockMode } from './records.js';
-export { hasLockKind, LOCK_MODES } from './validation/check-locks.js';
+export { hasLockKind, isTraceparent, LOCK_MODES } from './validation/check-locks.js';
 export {
   SLOW_WRITE_MS,
   type CLUSTER_OPERATIONS,

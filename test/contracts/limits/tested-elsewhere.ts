@@ -25,6 +25,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Lock: Deadlock search', LOCKS, 'too many steps'],
   ['Lock: Names in a reported cycle', LOCKS, 'the first 15 locks'],
   ['Lock: History', LOCKS, 'is bounded per lock'],
+  ['Lock: Holders that a traced', 'test/e2e/tracing/spans', 'at most 16'],
   ['Instance: Labels', 'test/e2e/instances/instances', 'refuses wrong labels'],
   ['Instance: One page', 'test/e2e/instances/instances', 'is listed in pages'],
   [

@@ -122,7 +122,7 @@ describe('an instance over HTTP and in the CLI', () => {
   const NAME = 'or\x1b[2Jders';
   let node: MemoryNode;
   let clients: Latchkey[];
-  const get = async (path: string): Promise<any> => (await fetch(`${node.url}${path}`)).json();
+  const get = async (path: string) => JSON.parse(await (await fetch(`${node.url}${path}`)).text());
 
   async function cli(...args: string[]): Promise<string> {
     const lines: string[] = [];

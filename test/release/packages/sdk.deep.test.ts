@@ -87,6 +87,23 @@ describe('the installed @latchkey/sdk', () => {
     expect([...packages].toSorted()).toEqual(['@latchkey/sdk', '@types/node', 'typescript', 'undici-types']);
   });
 
+  it('traces a lock under both names and formats, and loads OpenTelemetry only for that', async () => {
+    const program = (sdk: string, load: string): string => `(async () => {
+      const { connect } = await ${load}('${sdk}');
+      console.log(String(Object.keys(require.cache).some((path) => path.includes('@opentelemetry'))));
+      const { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } = require('@opentelemetry/sdk-trace-node');
+      const exporter = new InMemorySpanExporter();
+      new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+      (await ${load}('${sdk}/otel')).instrument();
+      const client = await connect({ endpoints: [process.env.ENDPOINT] });
+      await client.lock('traced').run(() => undefined);
+      await client.close();
+      console.log(exporter.getFinishedSpans().map(({ name }) => name).join());
+    })()`;
+    for (const source of [program('@latchkey/sdk', 'import'), program('latchkey/sdk', 'require')])
+      expect((await project.run('node', ['--eval', source], env)).stdout).toBe('false\nlatchkey.lock.wait,latchkey.lock.hold\n');
+  });
+
   it('works under Jest with ts-jest', async () => {
     const { stderr } = await project.run('jest', ['--preset', 'ts-jest', '--runInBand', 'jest.spec'], env);
     expect(stderr).toMatch(/Tests: +1 passed/);

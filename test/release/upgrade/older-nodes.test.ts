@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { connect } from '@latchkey/sdk';
+import { recordTelemetry } from '../../support/telemetry.js';
 import { TestCluster } from '../../support/test-cluster.js';
 import { RELEASE_0_1, RELEASE_0_2 } from './released-build.js';
 
@@ -35,6 +36,24 @@ it('rolls a key back on every build at cluster version 4, and names the upgrade 
     await expect(acquire(2)).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
     if (node !== 'n1') await expect(acquire(2_000_000)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   }
+});
+
+it('takes a traced lock on every build, and every build shows its owner', async () => {
+  await using cluster = await TestCluster.prepare({ storage: 'memory' });
+  cluster.startNode('n1', { entry: RELEASE_0_1.server });
+  cluster.startNode('n2', { entry: RELEASE_0_2.server });
+  cluster.startNode('n3');
+  await cluster.leader();
+  const { spans } = recordTelemetry();
+  for (const node of cluster.ids) {
+    await using latchkey = await connect({ endpoints: [cluster.url(node)], ...PATIENT });
+    await latchkey.lock(node).acquire({ owner: { node } });
+    for (const url of cluster.endpoints)
+      expect(await (await fetch(`${url}/v1/locks/${node}`)).json()).toMatchObject({ holders: [{ owner: { node } }] });
+    await latchkey.election(node).campaign(1);
+    expect(await latchkey.election(node).leader()).toMatchObject({ value: 1, instance: null });
+  }
+  expect(spans('latchkey.lock.wait')).toHaveLength(3);
 });
 
 it('rolls a key back on a 0.2 node at cluster version 5', async () => {

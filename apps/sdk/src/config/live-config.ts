@@ -1,4 +1,6 @@
 import { EventHub, warnOfListener } from '../client-events.js';
+import { CONFIG_LIVE } from '../diagnostics/channels.js';
+import type { ConfigLiveEvent } from '../diagnostics/events.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { warnOnce } from '../option-warnings.js';
 import { CandidateViews } from './live/candidate-views.js';
@@ -43,6 +45,7 @@ export class LiveConfig<Value extends object> implements Disposable {
   readonly #events = new EventHub<LiveEvents<Value>>((name, error) => this.#listenerFailed(name, error));
   readonly #onAbort = (): void => this.close();
   readonly #label: string;
+  readonly #published: ConfigLiveEvent;
   readonly #source: LiveSource;
   readonly #value: LiveValue<Value>;
   readonly #views: CandidateViews<Value>;
@@ -69,6 +72,8 @@ export class LiveConfig<Value extends object> implements Disposable {
     this.#views = new CandidateViews({ source, hooks, value, sleeps, candidateFailed }, first);
     const reader = { report: () => this.#report(), participant: this.#views, close: this.#onAbort };
     this.#registration = options.report === false ? null : readers.add(reader, this.#label);
+    this.#published = { namespaces: parts.namespaces, path: parts.path, staleMs: () => this.staleMs };
+    CONFIG_LIVE.start(this.#published);
     options.signal?.addEventListener('abort', this.#onAbort);
     if (options.signal?.aborted === true) this.close();
     void this.#start(start.isClusterUp, opened);
@@ -130,6 +135,7 @@ export class LiveConfig<Value extends object> implements Disposable {
 
   /** Stops following, and calls no more hooks or listeners. A canary's `value` returns to the stored settings. */
   close(): void {
+    if (!this.#closed) CONFIG_LIVE.end(this.#published);
     this.#closed = true;
     this.#staleSinceMs ??= this.parts.watches.clock.nowMs();
     this.parts.options.signal?.removeEventListener('abort', this.#onAbort);

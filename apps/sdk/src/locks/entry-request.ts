@@ -1,5 +1,19 @@
-import { MAX_WAIT_MS, type ClientRequest, type LockKindFields, type WireQueueSpace } from '@latchkey/contracts';
+import {
+  MAX_WAIT_MS,
+  type Blocker,
+  type ClientRequest,
+  type LockKindFields,
+  type WireQueueSpace,
+} from '@latchkey/contracts';
 import type { KeptLease } from '../session/kept-lease.js';
+
+/** The trace context of a call, and what the cluster says about the holders that it waited for. */
+export type EntryTrace = {
+  traceparent: string | undefined;
+  readonly granted: (waitedFor: readonly Blocker[] | undefined) => void;
+  /** Returns true if the node refused the trace context, which is then unset so that the request can be repeated. */
+  readonly failed: (error: unknown) => boolean;
+};
 
 export type EntryRequest = {
   readonly space: WireQueueSpace;
@@ -11,6 +25,7 @@ export type EntryRequest = {
   readonly signal?: AbortSignal | undefined;
   readonly owner?: unknown;
   readonly value?: Uint8Array;
+  readonly trace?: EntryTrace | undefined;
   /**
    * If set, the caller gets a queue entry of its own. Otherwise callers use the session's single entry, one at a time.
    */
@@ -40,6 +55,8 @@ export function acquireRequest(
     ...(owner === undefined ? {} : { owner }),
     ...(value === undefined ? {} : { value }),
   };
+  const traceparent = request.trace?.traceparent;
+  if (traceparent !== undefined) Object.assign(wire, { traceparent });
   return kind === undefined ? wire : Object.assign(wire, kind);
 }
 

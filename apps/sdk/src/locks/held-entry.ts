@@ -1,4 +1,5 @@
 import type { LockKindFields, WireQueueSpace } from '@latchkey/contracts';
+import type { Around } from '../diagnostics/events.js';
 import { LockNotHeldError, SessionLostError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
 
@@ -25,6 +26,9 @@ export class HeldEntry {
   index = -1;
   /** How many `Lock` objects share it through re-entrance. */
   users = 0;
+  /** Encloses the function of the `run` that acquired it. */
+  around: Around | undefined = undefined;
+  #onEnded: ((loss: Error | null) => void) | null = null;
   #state: 'held' | 'released' | 'lost' = 'held';
   /** Null after a release: an error is made for who asks, because its stack costs more than the rest of a release. */
   #loss: Error | null = null;
@@ -63,12 +67,19 @@ export class HeldEntry {
     throw this.#whyEnded();
   }
 
+  /** For one listener, which is told at once if it has ended. Cheaper than `signal`, which makes an error for each release. */
+  whenEnded(listener: (loss: Error | null) => void): void {
+    if (this.#state === 'held') this.#onEnded = listener;
+    else listener(this.#loss);
+  }
+
   /** Gives it back; the second call answers like the first. That it is lost already is not an error. */
   release(): Promise<void> {
     if (this.#released !== null) return this.#released;
     this.#hearOfLoss();
     if (this.#state !== 'held') return Promise.resolve();
     this.#state = 'released';
+    this.#onEnded?.(null);
     this.#controller?.abort(this.#whyEnded());
     this.#released = this.parts.giveBack(this);
     return this.#released;
@@ -78,6 +89,7 @@ export class HeldEntry {
     if (this.#state !== 'held') return;
     this.#state = 'lost';
     this.#loss = error;
+    this.#onEnded?.(error);
     this.#controller?.abort(error);
     this.parts.lost(this);
   }

@@ -83,10 +83,11 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
     const pending = this.#obtain(options);
     const entry = pending instanceof Promise ? await pending : pending;
     const lock = new Lock(this.name, entry);
+    const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
+    // A call that re-enters the lock stays in the context that it has.
+    const around = pending === entry ? undefined : entry.around;
     try {
-      return await runHolding(this.queues, entry, () =>
-        work({ signal: lock.signal, fencingToken: lock.fencingToken, lock }),
-      );
+      return await runHolding(this.queues, entry, around === undefined ? call : () => around(call));
     } finally {
       await lock[Symbol.asyncDispose]();
     }
@@ -113,6 +114,12 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
       held.assertHeld();
       return held;
     }
+    const { diagnostics } = this.queues;
+    if (diagnostics.hasSubscribers) return diagnostics.observe(request, (traced) => this.#ask(traced, chain));
+    return this.#ask(request, chain);
+  }
+
+  #ask(request: EntryRequest, chain: readonly HeldEntry[]): Promise<HeldEntry> {
     return chain.length === 0 || request.waitMs === 0
       ? this.queues.acquire(request)
       : acquireNested(this.queues, request, chain, this.spec.deadlockTimeoutMs);

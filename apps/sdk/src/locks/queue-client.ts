@@ -12,6 +12,7 @@ import type { LocalMutexes, MutexGuard } from './local-mutexes.js';
 import { EntryWatches } from './entry-watches.js';
 import { acquireRequest, releaseRequest, type EntryTarget, type EntryRequest } from './entry-request.js';
 import { EvictionWatch } from './eviction-watch.js';
+import { LockDiagnostics } from './lock-diagnostics.js';
 import { lockHeldError } from './lock-held.js';
 import { warnOfSelfWait } from './self-wait-warning.js';
 
@@ -55,6 +56,7 @@ type Deadlines = { readonly waitUntilMs: number; readonly deadlineMs: number };
 /** Acquires and releases this client's entries in the queues of locks and elections. */
 export class QueueClient {
   readonly evictions: EvictionWatch;
+  readonly diagnostics: LockDiagnostics;
   /** Calls of `acquire` that have not settled. */
   waitingCount = 0;
   #callerCount = 0;
@@ -64,6 +66,7 @@ export class QueueClient {
   readonly #entryWatches: EntryWatches;
 
   constructor(private readonly parts: QueueClientParts) {
+    this.diagnostics = new LockDiagnostics(parts.clock, parts.instance);
     this.#entryWatches = new EntryWatches({ ...parts, held: () => (this.evictions.isRefused ? this.#held : []) });
     this.evictions = new EvictionWatch({
       requests: parts.requests,
@@ -237,11 +240,17 @@ export class QueueClient {
     signal?.addEventListener('abort', call.cancel, { once: true });
     try {
       if (signal?.aborted === true) call.cancel();
-      const { fencingToken } = await call.result;
+      const { fencingToken, waitedFor } = await call.result;
+      request.trace?.granted(waitedFor);
       // Answered, but too late to be relied on.
       if (!lease.isLive || this.evictions.isEvicted(lease, fencingToken)) return 'askAgain';
       return this.#hold(request, lease, { fencingToken, guard });
     } catch (error) {
+      if (request.trace?.failed(error) === true) {
+        // An earlier sending may have reached a newer node.
+        if (signal?.aborted === true) throw new UnsettledEntry(lease, signal.reason);
+        return 'askAgain';
+      }
       if (hasCode(error, 'SESSION_LOST', 'LEASE_NOT_FOUND')) {
         // The renewals may not have noticed yet. Without this, the next attempt would use the same lease.
         lease.lose('lease not found or expired');

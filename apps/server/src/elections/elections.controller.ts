@@ -1,7 +1,7 @@
 import { Controller, Delete, Get, Inject, Post, Res } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
-import type { ResultOf } from '@latchkey/contracts';
+import type { AcquireResult, ResultOf } from '@latchkey/contracts';
 import { Unthrottled } from '../auth/auth.guard.js';
 import { ApiRoute, ApiStreamRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
@@ -73,7 +73,7 @@ export class ElectionsController {
     @JsonBody() body: CampaignBody,
     @IdempotencyKey() idempotencyKey: string | undefined,
     @Res({ passthrough: true }) { raw: response }: FastifyReply,
-  ): Promise<ResultOf<'acquire'>> {
+  ): Promise<AcquireResult> {
     return this.elections.campaign(name, body, (request) =>
       this.waiting.acquire(requests, request, idempotencyKey, response),
     );

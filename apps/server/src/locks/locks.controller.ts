@@ -1,7 +1,7 @@
 import { Controller, Delete, Get, Inject, Post, Res } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
-import type { ResultOf } from '@latchkey/contracts';
+import type { AcquireResult, ResultOf } from '@latchkey/contracts';
 import { Unthrottled } from '../auth/auth.guard.js';
 import { ApiRoute } from '../docs/api-route.js';
 import type { ApiRequests } from '../transport/api-requests.js';
@@ -57,7 +57,7 @@ export class LocksController {
     @JsonBody() { names: [name, ...otherNames], ...body }: AcquireAllBody,
     @IdempotencyKey() idempotencyKey: string | undefined,
     @Res({ passthrough: true }) { raw: response }: FastifyReply,
-  ): Promise<ResultOf<'acquire'>> {
+  ): Promise<AcquireResult> {
     return this.waiting.acquire(requests, { ...acquireRequest(name, body), otherNames }, idempotencyKey, response);
   }
 
@@ -69,7 +69,7 @@ export class LocksController {
     @JsonBody() body: AcquireLockBody,
     @IdempotencyKey() idempotencyKey: string | undefined,
     @Res({ passthrough: true }) { raw: response }: FastifyReply,
-  ): Promise<ResultOf<'acquire'>> {
+  ): Promise<AcquireResult> {
     return this.waiting.acquire(requests, acquireRequest(name, body), idempotencyKey, response);
   }
 

@@ -1,3 +1,4 @@
+import type { InstanceInfo } from '../instance.js';
 import { MAX_QUEUE_NAME_BYTES } from '../limits.js';
 import type { Consistency, LockMode, WireLock, WireQueueEntry } from '../records.js';
 import { checkConsistency } from '../validation/check-kv.js';
@@ -31,6 +32,15 @@ export type LockHold = WireQueueEntry & {
   readonly endReason: 'released' | 'forced' | 'expired' | 'revoked' | null;
 };
 
+/** A holder that a caller has waited for. */
+export type Blocker = {
+  readonly lease: string;
+  readonly fencingToken: number;
+  readonly instance: InstanceInfo | null;
+  /** The W3C trace context of its acquire, if it gave one. */
+  readonly traceparent: string | null;
+};
+
 export type AcquireRequest = LockKindFields & {
   readonly space: WireQueueSpace;
   readonly name: string;
@@ -39,6 +49,8 @@ export type AcquireRequest = LockKindFields & {
   readonly waitMs?: number;
   /** Locks: any JSON, shown to whoever inspects the lock. */
   readonly owner?: unknown;
+  /** Locks: a W3C trace context, stored with the queue entry. It also asks for `waitedFor`. Nodes before 0.3 refuse it. */
+  readonly traceparent?: string;
   /** Elections: the proclaimed value. */
   readonly value?: Uint8Array;
 };
@@ -47,8 +59,11 @@ export type AcquireResult = { readonly revision: number; readonly fencingToken: 
 
 /** An election is a lock in the space `elections`. */
 export const LOCK_OPERATIONS = {
-  /** Answered when granted, refused, timed out or cancelled. Repeating it for the same lease finds the same queue entry. */
-  acquire: leaseWrite<AcquireRequest, AcquireResult>(checkAcquire),
+  /**
+   * Answered when granted, refused, timed out or cancelled. Repeating it for the same lease finds the same queue entry.
+   * `waitedFor` is also in the details of LOCK_HELD and LOCK_WAIT_TIMEOUT.
+   */
+  acquire: leaseWrite<AcquireRequest, AcquireResult & { readonly waitedFor?: readonly Blocker[] }>(checkAcquire),
   release: leaseWrite<InQueue & { readonly lease: string; readonly caller?: string }, { readonly revision: number }>(
     checkRelease,
   ),

@@ -28,13 +28,26 @@ const PERMITS = { min: 1, max: MAX_PERMITS };
 const DELAYS = { min: MIN_LEASE_TTL_MS, max: MAX_LOCK_DELAY_MS };
 const WAITS = { min: 0, max: MAX_WAIT_MS };
 const SPACES = ['locks', 'elections'];
-const ACQUIRE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'waitMs', 'owner', 'value', ...LOCK_KIND_FIELDS]);
+const ACQUIRE_FIELDS = new Set([
+  'op',
+  'space',
+  'name',
+  'lease',
+  'waitMs',
+  'owner',
+  'traceparent',
+  'value',
+  ...LOCK_KIND_FIELDS,
+]);
 const RELEASE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'caller']);
 const CALLER = /^[\w-]{1,64}$/;
+const TRACEPARENT = /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
 /** What a queue key has room for. */
 const MAX_NAME_AND_CALLER_BYTES = MAX_QUEUE_NAME_BYTES + 8;
 
 export const checkSpace = (value: unknown, field: string): void => checkOneOf(value, field, SPACES);
+
+export const isTraceparent = (value: unknown): value is string => typeof value === 'string' && TRACEPARENT.test(value);
 
 export function checkAcquire(fields: Fields, limits: RequestLimits): void {
   checkNoOthers(fields, ACQUIRE_FIELDS, '');
@@ -46,6 +59,10 @@ export function checkAcquire(fields: Fields, limits: RequestLimits): void {
   if (fields['owner'] !== undefined) {
     if (fields['space'] !== 'locks') refuse('owner', 'is for locks; an election has a value');
     checkOwner(fields['owner'], 'owner');
+  }
+  if (fields['traceparent'] !== undefined) {
+    if (fields['space'] !== 'locks') refuse('traceparent', 'is for locks only');
+    if (!isTraceparent(fields['traceparent'])) refuse('traceparent', 'must be a W3C trace context of version 00');
   }
   if (fields['value'] !== undefined) {
     if (fields['space'] !== 'elections') refuse('value', 'is for elections; a lock has an owner');

@@ -1,12 +1,14 @@
-import { errorBody, type AcquireRequest, type AcquireResult, type ErrorBody } from '@latchkey/contracts';
+import { errorBody, type AcquireRequest, type Blocker, type ErrorBody, type ResultOf } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
 import {
   queueNeed,
   singleKey,
   type ApplyResult,
   type Command,
+  type KeyRecord,
   type LeaseId,
   type Outcome,
+  type QueueEntryInfo,
   type StateReader,
 } from '@latchkey/state-machine';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
@@ -15,6 +17,7 @@ import { leaveQueue } from './leave-queue.js';
 import type { LockView } from './lock-view.js';
 import { hadLock } from './past-holding.js';
 import type { QueueEntryId } from './queue-entry-key.js';
+import { blockerOf, blockersOf } from './trace-context.js';
 import type { Waiter, Waiters } from './waiters.js';
 import { entryIdOfAcquire } from './lock-command.js';
 import type { Guard } from '../auth/principal.js';
@@ -22,7 +25,7 @@ import type { Guard } from '../auth/principal.js';
 export type AcquireReply = Guard & {
   /** On behalf of the caller. @throws ReplicaError */
   readonly propose: AcquisitionParts['propose'];
-  readonly granted: (result: AcquireResult) => void;
+  readonly granted: (result: ResultOf<'acquire'>) => void;
   readonly failed: (error: ErrorBody) => void;
 };
 
@@ -44,6 +47,7 @@ const MIN_PATIENT_WAIT_MS = 100;
 const HIDDEN_LOCK = '(hidden)';
 const MAY_BE_GRANTED = 'the queue entry may still exist and be granted the lock; release it or acquire again';
 
+type Traced = { readonly waitedFor: readonly Blocker[] };
 type CancelReason = 'CANCELLED' | 'UNAVAILABLE';
 type LeaveReason = 'LOCK_WAIT_TIMEOUT' | CancelReason;
 
@@ -112,9 +116,8 @@ export class Acquisition implements Waiter {
           return this.fail(errorBody('PERMISSION_DENIED', 'the identity may not read the lock that is held'));
         const holder = this.parts.view.holder(this.entryId.space, this.entryId.name, outcome.holder);
         const other = holder.lease === this.entryId.leaseId ? 'caller' : 'lease';
-        return this.fail(
-          errorBody('LOCK_HELD', `the lock is held by another ${other}`, { holder, currentRevision: outcome.revision }),
-        );
+        const details = { holder, currentRevision: outcome.revision, ...this.blockedBy(outcome.holder) };
+        return this.fail(errorBody('LOCK_HELD', `the lock is held by another ${other}`, details));
       }
       case 'acquired':
       case 'queued':
@@ -163,7 +166,7 @@ export class Acquisition implements Waiter {
       if (this.phase !== 'leaving') this.fail(this.entryRemovedError());
       return;
     }
-    if (entry.holding) return this.grant(entry.record.createRevision);
+    if (entry.holding) return this.grant(entry.record);
     const denial = this.reply.denial();
     if (denial !== null) void this.leave(denial);
   }
@@ -222,20 +225,48 @@ export class Acquisition implements Waiter {
   /** A timeout names the holder of the first requested lock that has one. */
   private detailsOf(reason: LeaveReason): ErrorBody['details'] {
     if (reason !== 'LOCK_WAIT_TIMEOUT') return {};
-    const { space, name: first } = this.entryId;
-    for (const name of [first, ...(this.request.otherNames ?? []).map(bytesOfText)]) {
+    const { space, name: first, leaseId: lease, caller } = this.entryId;
+    const own = this.parts.reader.queueEntry(space, first, lease, caller);
+    const traced = own === null ? null : this.waitedFor(own.record, true);
+    for (const name of this.names) {
       const [front] = this.parts.reader.queue(space, name, 1);
-      if (front?.holding === true) return { holder: this.parts.view.holder(space, name, front) };
+      if (front?.holding === true) return { holder: this.parts.view.holder(space, name, front), ...traced };
     }
-    return {};
+    return { ...traced };
   }
 
-  private grant(fencingToken: number): void {
+  private get names(): readonly string[] {
+    return [this.entryId.name, ...(this.request.otherNames ?? []).map(bytesOfText)];
+  }
+
+  /** Null unless the request is traced and has waited for a holder. */
+  private waitedFor(own: KeyRecord, isWaiting: boolean): Traced | null {
+    if (this.request.traceparent === undefined) return null;
+    const { reader } = this.parts;
+    // A plain lock that was granted at once has no time of its grant, which saves the search.
+    if (!isWaiting && (reader.queueKeyDetails(own.key)?.grantedAtMs ?? null) === null) return null;
+    const waitedFor = blockersOf(reader, this.names, own.createRevision, isWaiting);
+    return waitedFor.length === 0 ? null : { waitedFor };
+  }
+
+  private blockedBy({ leaseId, record }: Pick<QueueEntryInfo, 'leaseId' | 'record'>): Traced | null {
+    if (this.request.traceparent === undefined) return null;
+    const found = { leaseId, fencingToken: record.createRevision, value: () => record.value };
+    return { waitedFor: [blockerOf(this.parts.reader, found)] };
+  }
+
+  private grant(record: KeyRecord): void {
     this.finish();
     const { revision } = this.parts.reader;
+    const fencingToken = record.createRevision;
+    const traced = this.waitedFor(record, false);
+    const granted = (remainingMs: number): void => {
+      const result = { revision, fencingToken, remainingMs };
+      this.reply.granted(traced === null ? result : { ...result, ...traced });
+    };
     const remainingMs = this.parts.remainingMs(this.entryId.leaseId);
-    if (typeof remainingMs === 'number') this.reply.granted({ revision, fencingToken, remainingMs });
-    else void remainingMs.then((known) => this.reply.granted({ revision, fencingToken, remainingMs: known }));
+    if (typeof remainingMs === 'number') granted(remainingMs);
+    else void remainingMs.then(granted);
   }
 
   /**

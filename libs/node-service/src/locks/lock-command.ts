@@ -1,4 +1,4 @@
-import { hasLockKind, type AcquireRequest } from '@latchkey/contracts';
+import { hasLockKind, MAX_OWNER_CHARACTERS, type AcquireRequest } from '@latchkey/contracts';
 import {
   DEFAULT_CALLER,
   leaseId,
@@ -8,7 +8,11 @@ import {
 } from '@latchkey/state-machine';
 import { bytesOfText } from '../wire/key-text.js';
 
-const lockValue = (mode: string, owner?: unknown): Uint8Array => Buffer.from(JSON.stringify({ mode, owner }), 'utf8');
+/** Three bytes of UTF-8 for each character of the longest owner, and what stands around it. */
+export const MAX_LOCK_VALUE_BYTES: number = 3 * MAX_OWNER_CHARACTERS + 64;
+
+const lockValue = (mode: string, owner?: unknown, traceparent?: string): Uint8Array =>
+  Buffer.from(JSON.stringify({ mode, owner, traceparent }), 'utf8');
 
 const EMPTY_VALUE = new Uint8Array(0);
 const WITHOUT_OWNER = {
@@ -58,7 +62,10 @@ function lockEnter(request: AcquireRequest): LockEnterCommand {
 }
 
 /** A lock's value says how it is held and by whom; an election's is what the candidate proclaims. */
-function queueValue({ space, value, mode = 'exclusive', owner }: AcquireRequest): Uint8Array {
+function queueValue({ space, value, mode = 'exclusive', owner, traceparent }: AcquireRequest): Uint8Array {
   if (space === 'elections') return value ?? EMPTY_VALUE;
+  const traced = traceparent === undefined ? null : lockValue(mode, owner, traceparent);
+  // No release shows the owner of a longer value, and the owner matters more.
+  if (traced !== null && traced.length <= MAX_LOCK_VALUE_BYTES) return traced;
   return owner === undefined ? WITHOUT_OWNER[mode] : lockValue(mode, owner);
 }

@@ -1,5 +1,4 @@
 import {
-  MAX_OWNER_CHARACTERS,
   findInexactNumber,
   isNestedTooDeep,
   type LockHold,
@@ -22,6 +21,7 @@ import { instanceFields, type InstanceField } from '../instances/wire-instance.j
 import { pacerOf, type Steps } from '../pacing/pacer.js';
 import { queueNames } from '../pacing/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
+import { MAX_LOCK_VALUE_BYTES } from './lock-command.js';
 import type { QueueTimes } from './queue-times.js';
 
 /** Locks in one answer to a listing. */
@@ -32,8 +32,6 @@ const ENTRY_OVERHEAD_BYTES = 128;
 /** One more than can fit. */
 const MAX_LISTED_ENTRIES = MAX_LISTED_BYTES / ENTRY_OVERHEAD_BYTES + 1;
 const EXCLUSIVE_LIMIT = 1;
-/** Three bytes of UTF-8 for each character of the longest owner, and what stands around it. */
-const MAX_LOCK_VALUE_BYTES = 3 * MAX_OWNER_CHARACTERS + 64;
 
 type Entry = Pick<QueueEntryInfo, 'leaseId' | 'record'>;
 

@@ -1,3 +1,4 @@
+import { observeCronRun } from '../../diagnostics/channels.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import type { LockContext } from '../../locks/lock-handle.js';
 import { checkKeyAccess, checkQueueAccess } from '../application/access.js';
@@ -150,7 +151,8 @@ export class CronJob implements Task {
       return this.#misses.report(dueMs, error);
     }
     const fromMs = Date.now();
-    await callHolding({ held: context, label: name }, () => call(context)).catch((error: unknown) =>
+    const run = (): Promise<unknown> => callHolding({ held: context, label: name }, () => call(context));
+    await observeCronRun({ name, fireTime: context.fireTime }, run).catch((error: unknown) =>
       logFailure(`${name} failed`, error),
     );
     this.#lastRun = { fromMs, toMs: Date.now() };

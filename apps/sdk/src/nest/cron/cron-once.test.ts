@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { recordTelemetry } from '../../../../../test/support/telemetry.js';
 import { CronOnce, type CronContext, type CronOnceOptions } from '../index.js';
 import { parseSchedule } from './schedule.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
@@ -36,6 +37,18 @@ async function passMinutes(count: number): Promise<void> {
 }
 
 describe('@CronOnce', () => {
+  it('has a span for each run, inside that of its lock', async () => {
+    const { spans } = recordTelemetry();
+    await startJob(() => Promise.reject(new RangeError('no paper')));
+    await passMinutes(1);
+    expect(spans('latchkey.cron.run')).toMatchObject([
+      {
+        attributes: { 'latchkey.cron.fire_time': '2030-01-01T00:01:00.000Z', 'error.type': 'RangeError' },
+        parentSpanContext: spans('latchkey.lock.hold').at(-1)?.spanContext(),
+      },
+    ]);
+  });
+
   it('starts each fire time once on three replicas, through a leader change and failing runs', async () => {
     for (let replica = 0; replica < 3; replica += 1) await startJob(() => Promise.reject(new Error('no paper')));
     await passMinutes(1);

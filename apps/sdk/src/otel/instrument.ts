@@ -1,0 +1,65 @@
+import { context, INVALID_SPAN_CONTEXT, trace, type Tracer } from '@opentelemetry/api';
+import { CONFIG_LIVE, CONFIG_WRITE, CRON_RUN } from '../diagnostics/channels.js';
+import { VERSION } from '../version.js';
+import { followLocks } from './lock-spans.js';
+import { Meters } from './meters.js';
+import { endSpan, SCOPE } from './spans.js';
+
+const users = new Set<object>();
+let stopAll: (() => void) | null = null;
+
+/**
+ * Records the lock waits and holds, cron runs and configuration writes of all clients in this process, with OpenTelemetry's global
+ * tracer and meter providers. Call it before `connect`. A second call records nothing twice.
+ * @returns a function that ends it. Spans that are open then still end.
+ */
+export function instrument(): () => void {
+  // The peer range is wider, so that an older API in an application does not keep the SDK from installing.
+  if (typeof trace.wrapSpanContext(INVALID_SPAN_CONTEXT).addLink !== 'function')
+    throw new Error('@latchkey/sdk/otel needs @opentelemetry/api 1.9 or later');
+  const user = {};
+  users.add(user);
+  stopAll ??= start();
+  return () => {
+    if (!users.delete(user) || users.size > 0) return;
+    stopAll?.();
+    stopAll = null;
+  };
+}
+
+function start(): () => void {
+  const tracer = trace.getTracer(SCOPE, VERSION);
+  const meters = new Meters();
+  const stops = [
+    ...followLocks(tracer, meters),
+    followCronRuns(tracer),
+    followConfigWrites(tracer),
+    CONFIG_LIVE.follow((live) => meters.observe(live)),
+    () => meters.close(),
+  ];
+  return () => stops.forEach((stop) => stop());
+}
+
+function followCronRuns(tracer: Tracer): () => void {
+  return CRON_RUN.follow((run) => {
+    const attributes = { 'latchkey.cron.name': run.name, 'latchkey.cron.fire_time': run.fireTime.toISOString() };
+    const span = tracer.startSpan('latchkey.cron.run', { attributes });
+    run.around = (work) => context.with(trace.setSpan(context.active(), span), work);
+    return () => endSpan(span, run);
+  });
+}
+
+function followConfigWrites(tracer: Tracer): () => void {
+  return CONFIG_WRITE.follow((write) => {
+    const attributes = {
+      'latchkey.config.namespace': write.namespace,
+      'latchkey.config.operation': write.operation,
+      ...(write.key !== undefined && { 'latchkey.config.key': write.key }),
+    };
+    const span = tracer.startSpan('latchkey.config.write', { attributes });
+    return () => {
+      if (write.revision !== undefined) span.setAttribute('latchkey.config.revision', write.revision);
+      endSpan(span, write);
+    };
+  });
+}

@@ -1,0 +1,18 @@
+import { SpanStatusCode, type Span } from '@opentelemetry/api';
+
+export const SCOPE = '@latchkey/sdk';
+
+/** By its code, not its class: `latchkey/sdk` and `@latchkey/sdk` publish on the same channels, each with classes of its own. */
+export function errorType(error: unknown): string {
+  const { code, name }: { readonly code?: unknown; readonly name?: unknown } = Object(error);
+  return typeof code === 'string' ? code : typeof name === 'string' ? name : '_OTHER';
+}
+
+/** Only the type of an error is recorded. Its message may quote a setting's value or a lock's owner. */
+export function endSpan(span: Span, outcome: { readonly error?: unknown }): void {
+  if ('error' in outcome) {
+    const type = errorType(outcome.error);
+    span.setAttribute('error.type', type).setStatus({ code: SpanStatusCode.ERROR, message: type });
+  }
+  span.end();
+}

@@ -1,0 +1,24 @@
+// Holds the lock `report` inside a span until its stdin ends, and then prints its spans as JSON.
+import { once } from 'node:events';
+import { trace } from '@opentelemetry/api';
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
+
+const [sdkFolder, endpoint] = process.argv.slice(2);
+const { connect } = await import(`${sdkFolder}index.js`);
+const { instrument } = await import(`${sdkFolder}otel/index.js`);
+const exporter = new InMemorySpanExporter();
+new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+instrument();
+
+const latchkey = await connect({ endpoints: [endpoint], clientName: 'reports' });
+await trace.getTracer('test').startActiveSpan('request', async (request) => {
+  const work = async () => {
+    console.log('holding');
+    await once(process.stdin.resume(), 'end');
+  };
+  await latchkey.lock('report').run(work, { owner: { job: 7 } });
+  request.end();
+});
+await latchkey.close();
+const spans = exporter.getFinishedSpans().map((span) => [span.name, { ...span.spanContext(), ...span.attributes }]);
+console.log(JSON.stringify(Object.fromEntries(spans)));
