@@ -8,7 +8,7 @@ import { PARTICIPANT_STATES, type Participant, type ParticipantCounts, type Roll
 
 export const MAX_RUNNING_ROLLOUTS = 100;
 /** Keys and instances of all running roll-outs together. One write can abort them all, and must do so without a pause. */
-export const MAX_ROLLOUT_PARTS = 50_000;
+export const MAX_ROLLOUT_PARTS = 20_000;
 const KEPT_ROLLOUTS = 1_000;
 const KEPT_ROLLOUTS_PER_NAMESPACE = 20;
 

@@ -95,7 +95,7 @@ export function leave(context: ApplyContext, running: RunningRollout, leaseId: L
   if (isCanary(participant) && running.rollout.instanceCount > running.rollout.canaryCount) {
     if (replacedCount >= Math.max(MIN_REPLACEMENTS_PER_STAGE, stageSize))
       return abort(asCluster(context), running, { cause: 'instancesLeft', detail: `${replacedCount + 1}` });
-    addCanaries(context, running, eligibleOf(context.state, running), 1);
+    addCanaries(context, running, nextInLine(context.state, running), 1);
     // The new canary gets a whole bake.
     if (running.rollout.canaryCount === stageSize)
       enter(context, running, { phase: 'stage', replacedCount: replacedCount + 1 });
@@ -111,6 +111,16 @@ type Entry = readonly [LeaseId, Participant];
 function eligibleOf(state: ReplicatedState, { rollout, participants }: RunningRollout): readonly Entry[] {
   const all = [...participants];
   return rollout.stage === 1 ? all.filter(([leaseId]) => hasLabels(state, leaseId, rollout.plan)) : all;
+}
+
+/** The one that `addCanaries` would take first, if any. Without a sort, because thousands of canaries may close at once. */
+function nextInLine(state: ReplicatedState, { rollout, participants }: RunningRollout): readonly Entry[] {
+  let next: Entry | null = null;
+  participants.forEach((participant, leaseId) => {
+    if (isCanary(participant) || (next !== null && next[0] < leaseId)) return;
+    if (rollout.stage !== 1 || hasLabels(state, leaseId, rollout.plan)) next = [leaseId, participant];
+  });
+  return next === null ? [] : [next];
 }
 
 /** By lease id, which is random and the same on every node. */

@@ -12,11 +12,11 @@ const MAX_LISTED_READERS = 10_000;
 const MAX_RUNNING_ROLLOUTS = 100;
 const KEPT_ROLLOUTS = 1_000;
 /** Keys and instances of all running roll-outs. */
-const MAX_PARTS = 50_000;
+const MAX_PARTS = 20_000;
 const INSTANCES = { tenfold: 1_000, limit: MAX_PARTS - 1 };
 const HOUR_MS = 3_600_000;
 /** Long enough to make all sessions canaries. */
-const CROWD_TTL_MS = 40_000;
+const CROWD_TTL_MS = 60_000;
 const EFFECT_LIMIT_MS = 120_000;
 const APP = 'app';
 const VALUE = Buffer.from(JSON.stringify('x'.repeat(100)));
@@ -204,7 +204,7 @@ export const ROLLOUT_CASES: readonly LimitCase[] = [
   {
     name: 'rollouts-overwritten',
     drives: ['delete', 'rolloutList'],
-    unit: 'running roll-outs of 499 settings',
+    unit: 'running roll-outs of 199 settings',
     sizes: { tenfold: 10, limit: MAX_RUNNING_ROLLOUTS },
     prepare: async ({ caller }, size) => {
       const wire = await caller.wire();
