@@ -107,6 +107,7 @@ async function checkConvergence(world: World, workload: Workload): Promise<void>
   world.trace.note(world.nowMs, null, 'healAll');
   await world.runUntil(world.nowMs + SERVE_AGAIN_MS);
   await checkWatchersGoOn(world);
+  await withinConvergence(world, 'the fleet did not settle', () => workload.fleet?.whatIsUnsettled() ?? null);
   if (world.violation !== null) return;
   workload.end();
   await world.runUntil(world.nowMs + DRAIN_MS, () => workload.runningCount === 0);
@@ -182,10 +183,14 @@ function whatDiffers(world: World): string | null {
   return states.size === 1 ? null : [...states].map(([state, id]) => `${id}: ${state}`).join(', ');
 }
 
-async function withinConvergence(world: World, otherwise: string): Promise<void> {
+async function withinConvergence(
+  world: World,
+  otherwise: string,
+  differs: (world: World) => string | null = whatDiffers,
+): Promise<void> {
   const deadlineMs = world.nowMs + CONVERGENCE_MS;
   while (world.violation === null) {
-    const difference = whatDiffers(world);
+    const difference = differs(world);
     if (difference === null) return;
     if (world.nowMs >= deadlineMs) return late(world, `${otherwise} within ${CONVERGENCE_MS} ms: ${difference}`);
     await world.runUntil(world.nowMs + CONVERGENCE_LOOK_MS);

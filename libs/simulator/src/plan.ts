@@ -72,16 +72,20 @@ export const PROFILES = [
   'process',
   'membership',
   'secure',
+  'fleet',
 ] as const;
 export type Profile = (typeof PROFILES)[number];
 
+/** For nodes that do not check store identities. What only other nodes survive is asked for by name. */
+const SWARM_CLASSES = DRAWN_CLASSES.filter((name) => !OF_NODES_THAT_BEGIN_ANEW.includes(name));
+
 /** Classes that a profile draws from; `stores` draws from all. */
 const CLASSES_OF: Readonly<Record<Profile, readonly FaultClass[]>> = {
-  // In these runs no node looks at who the stores of the others are: what only such nodes survive is asked for by name.
-  swarm: DRAWN_CLASSES.filter((name) => !OF_NODES_THAT_BEGIN_ANEW.includes(name)),
+  swarm: SWARM_CLASSES,
   stores: DRAWN_CLASSES,
   // With a bootstrap token.
   secure: DRAWN_CLASSES,
+  fleet: SWARM_CLASSES,
   calm: [],
   benchmark: [],
   network: [
@@ -190,6 +194,8 @@ const MAX_TRAILING_ENTRIES = 100;
 const PRODUCTION_CHECKPOINTS: CheckpointPlan = { everyEntries: 10_000, trailingEntries: 10_000 };
 const BENCHMARK_OPERATIONS_PER_SECOND = 50;
 const BENCHMARK_CLIENTS = 10;
+/** One client keeps the leader committing; the time goes to roll-outs. */
+const BESIDE_A_FLEET = { clientCount: 1, lockClientCount: 0, thinkMs: 50 };
 
 /** Each class is on with probability one half, with an intensity of its own (swarm testing). */
 export function planFor({
@@ -227,6 +233,7 @@ export function planFor({
     leaseTtlMs: random.pick([1_000, 2_000, 5_000]),
   };
   const plan = { seed, profile, safetyMs: seconds * 1_000, ...drawn, faults, hasLyingDisks, without, including };
+  if (profile === 'fleet') return { ...plan, ...BESIDE_A_FLEET };
   return profile === 'benchmark' ? { ...plan, ...benchmark() } : plan;
 }
 

@@ -1,6 +1,7 @@
 import { checkByRevision, checkRegistersBySearch } from '@latchkey/linearizability';
 import { Workload } from './clients/workload.js';
 import { Nemesis } from './faults/nemesis.js';
+import type { RolloutCounts } from './fleet/rollout-ledger.js';
 import type { Violation } from './invariants/all-invariants.js';
 import { checkLiveness } from './liveness.js';
 import { planFor, type PlanOptions, type SimulationPlan } from './plan.js';
@@ -23,6 +24,8 @@ export type SimulationResult = {
   readonly lockGrantCount: number;
   /** Successful responses that scenarios have checked. */
   readonly checkedOperations: OperationCounts;
+  /** How the roll-outs of the profile `fleet` ended. */
+  readonly rollouts: RolloutCounts;
   readonly committedIndex: number;
   /** The last things that happened. */
   readonly lastLines: readonly TraceLine[];
@@ -62,6 +65,7 @@ export async function simulate(
     acknowledgedCount: workload.history.acknowledgedCount,
     lockGrantCount: workload.grantCount,
     checkedOperations: workload.checkedOperations,
+    rollouts: workload.fleet?.ledger.counts ?? {},
     committedIndex: world.committed.committedIndex,
     lastLines: world.trace.lastLines,
   };

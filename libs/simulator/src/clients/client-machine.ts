@@ -5,6 +5,8 @@ import { SimulatedProcess } from '../world/simulated-process.js';
 /** Where a client program runs: a process that may be paused, and the clock port of the SDK, which may drift. */
 export class ClientMachine implements Clock {
   readonly process: SimulatedProcess;
+  /** It reaches no node, and no node reaches it. */
+  isPartitioned = false;
 
   constructor(
     private readonly queue: EventQueue,
@@ -15,6 +17,10 @@ export class ClientMachine implements Clock {
       (run) => void queue.schedule(queue.nowMs, run),
       () => undefined,
     );
+  }
+
+  get isReachable(): boolean {
+    return this.process.isAlive && !this.isPartitioned;
   }
 
   nowMs(): number {

@@ -79,6 +79,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
   send(frame: RequestFrame): void {
     const { random, rates } = this.world;
     const { loss, late } = rates();
+    if (!this.ends.machine.isReachable) return this.die();
     // Half of the frames that their connection dies with have got there.
     const isLost = random.chance(loss);
     if (!isLost || random.chance(0.5)) {
@@ -126,7 +127,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
   private reachNode(): void {
     const { node } = this.ends;
     const { life } = node;
-    if (life === null) return this.tellClosed('connection refused');
+    if (life === null || !this.ends.machine.isReachable) return this.tellClosed('connection refused');
     life.process.run(() => {
       if (this.isClosedByClient) return;
       this.life = life;
@@ -149,7 +150,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
   private toClient(deliver: () => void): void {
     const { random, rates } = this.world;
     if (this.isDead || this.life?.process.isAlive !== true) return;
-    if (random.chance(rates().loss)) return this.die();
+    if (!this.ends.machine.isReachable || random.chance(rates().loss)) return this.die();
     this.arrive('atClient', () => this.atClient(deliver));
   }
 

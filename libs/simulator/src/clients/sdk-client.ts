@@ -1,3 +1,4 @@
+import type { Labels } from '@latchkey/contracts';
 import { ClientCore, Latchkey, LatchkeyError, MainThreadHeartbeat, type LatchkeyErrorCode } from '@latchkey/sdk-core';
 import type { LeaseId } from '@latchkey/state-machine';
 import type { Random } from '../world/random.js';
@@ -21,6 +22,8 @@ export type SdkClientOptions = {
   readonly clockRate: number;
   /** The fastest clock of any node. */
   readonly nodeClockRateMax: number;
+  /** With these, it registers as an instance. */
+  readonly labels?: Labels;
 };
 
 /** What the SDK promises to believe less than a lease's TTL. Not asked of the SDK, which is what is tested. */
@@ -65,6 +68,10 @@ export class SdkClient {
     this.core = null;
   }
 
+  owns(leaseId: LeaseId): boolean {
+    return Math.floor(Number.parseInt(leaseId, 16) / LEASES_OF_A_CLIENT) === this.options.number;
+  }
+
   /** What the client believes of its session, now; null when it has none. */
   get session(): { readonly leaseId: LeaseId; readonly remainingMs: number; readonly toleranceMs: number } | null {
     const session = this.core?.session ?? null;
@@ -93,7 +100,8 @@ export class SdkClient {
 
   private newCore(endpoints: readonly string[]): ClientCore {
     const { context, machine, options } = this;
-    const connector = context.network.connector(options.name, machine);
+    const { name, labels } = options;
+    const connector = context.network.connector(name, machine);
     const random = (): number => context.random.next();
     const core = new ClientCore(
       {
@@ -111,6 +119,7 @@ export class SdkClient {
         sessionTtlMs: options.sessionTtlMs,
         requestTimeoutMs: options.requestTimeoutMs,
         clientName: options.name,
+        ...(labels === undefined ? {} : { instance: { name, host: 'simulated', pid: 1, version: '0', labels } }),
       },
     );
     const note = (what: string, detail = ''): void => {

@@ -1,4 +1,6 @@
 import { encodeCommandBatch, revision } from '@latchkey/state-machine';
+import { Fleet } from '../fleet/fleet.js';
+import type { NewClient } from '../fleet/fleet-world.js';
 import type { ClientBeliefs, LockBelief, SessionBelief } from '../invariants/client-beliefs.js';
 import { UNIQUE_VALUES_PREFIX } from '../invariants/effect-once.js';
 import { CommittedState } from '../scenarios/committed-state.js';
@@ -13,7 +15,7 @@ import { FreshReader } from './fresh-reader.js';
 import { HistoryRecorder } from './history-recorder.js';
 import { LockClient } from './lock-client.js';
 import { Prober } from './prober.js';
-import { SdkClient, type ClientWorld } from './sdk-client.js';
+import { SdkClient, type ClientWorld, type SdkClientOptions } from './sdk-client.js';
 import { Watcher } from './watcher.js';
 import { originIn, principalIn } from '../world/node-settings.js';
 
@@ -34,6 +36,7 @@ const CALM = { loss: 0, late: 0 };
 export class Workload implements ClientBeliefs {
   readonly history = new HistoryRecorder();
   readonly checkedOperations: OperationCounts = {};
+  readonly fleet: Fleet | null;
   grantCount = 0;
   /** Clients that have not ended yet. */
   runningCount = 0;
@@ -59,9 +62,12 @@ export class Workload implements ClientBeliefs {
     });
     this.context = { world, network, random: new Random(plan.seed, 'clients') };
     const state = new CommittedState();
-    world.onCommitted = (result) => {
+    const newClient: NewClient = (name, number, options) => this.sdkClient(name, number, options);
+    this.fleet = plan.profile === 'fleet' ? new Fleet(this.context, state, newClient) : null;
+    world.onCommitted = (result, reader, term) => {
       this.history.applied(result.revisions);
       state.applied(result);
+      this.fleet?.committed(result, reader, term);
     };
     const scenarios = {
       world,
@@ -70,8 +76,8 @@ export class Workload implements ClientBeliefs {
       state,
       counts: this.checkedOperations,
     };
-    // The benchmark profile has a fixed load.
-    const scenarioNames = plan.profile === 'benchmark' ? [] : ['s1', 's2'];
+    // These profiles have loads of their own.
+    const scenarioNames = plan.profile === 'benchmark' || plan.profile === 'fleet' ? [] : ['s1', 's2'];
     this.scenarioClients = scenarioNames.map((name) => new ScenarioClient(scenarios, name));
     world.beliefs = this;
     const numbers = (count: number, first: number) => Array.from({ length: count }, (_, position) => first + position);
@@ -91,6 +97,7 @@ export class Workload implements ClientBeliefs {
       ...this.lockClients,
       ...this.watchers,
       ...this.scenarioClients,
+      ...(this.fleet === null ? [] : [this.fleet]),
       reader,
     ]) {
       this.runningCount += 1;
@@ -122,7 +129,7 @@ export class Workload implements ClientBeliefs {
   /** Asks only these nodes, and is in a hurry. */
   prober(nodeIds: () => readonly string[]): Prober {
     const newClient = (number: number): SdkClient =>
-      this.sdkClient(`p${number}`, FIRST_PROBER + number, PROBE_TIMEOUT_MS);
+      this.sdkClient(`p${number}`, FIRST_PROBER + number, { requestTimeoutMs: PROBE_TIMEOUT_MS });
     return new Prober(this.context, this.history, { newClient, nodeIds });
   }
 
@@ -146,15 +153,16 @@ export class Workload implements ClientBeliefs {
     });
   }
 
-  private sdkClient(name: string, number: number, requestTimeoutMs = this.requestTimeoutMs()): SdkClient {
+  private sdkClient(name: string, number: number, options: Partial<SdkClientOptions> = {}): SdkClient {
     const { world } = this;
     return new SdkClient(this.context, {
       name,
       number,
       sessionTtlMs: world.plan.leaseTtlMs,
-      requestTimeoutMs,
+      requestTimeoutMs: options.requestTimeoutMs ?? this.requestTimeoutMs(),
       clockRate: 1 + this.rates.between(-world.clockDrift, world.clockDrift),
       nodeClockRateMax: Math.max(...world.nodes.map(({ time }) => time.rate)),
+      ...options,
     });
   }
 

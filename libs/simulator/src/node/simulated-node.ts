@@ -30,7 +30,7 @@ import { nodeOptions, randomSourceOf, traceLoggers, variedOptions } from './serv
 export interface NodeWatcher {
   diskWritten(node: SimulatedNode, write: DiskWrite): void;
   checkpointWritten(node: SimulatedNode, write: CheckpointWrite): void;
-  applied(node: SimulatedNode, entry: AppliedEntry, state: Pick<StateReader, 'stateHash'>): void;
+  applied(node: SimulatedNode, entry: AppliedEntry, state: StateReader): void;
   /** Its state machine holds a state that it was given, in the place of entries. */
   restored(node: SimulatedNode, position: LogPosition, state: Pick<StateReader, 'stateHash'>): void;
   roleChanged(node: SimulatedNode, role: Role, term: Term): void;

@@ -45,7 +45,7 @@ export class World implements NodeWatcher {
   violation: Violation | null = null;
   behaviour: NetworkBehaviour;
   /** Told of what each entry did, when the first node applies it. */
-  onCommitted: (result: ApplyResult) => void = () => undefined;
+  onCommitted: (result: ApplyResult, state: StateReader, term: Term) => void = () => undefined;
   /** What clients believe, for the invariants that hold them to the state. */
   beliefs: ClientBeliefs = NO_BELIEFS;
   /** By how much clocks run fast or slow at the most, as a part of one. */
@@ -151,11 +151,7 @@ export class World implements NodeWatcher {
     this.invariants.restored({ node: node.id, position, stateHash });
   }
 
-  applied(
-    node: SimulatedNode,
-    { index, term, command, result }: AppliedEntry,
-    state: Pick<StateReader, 'stateHash'>,
-  ): void {
+  applied(node: SimulatedNode, { index, term, command, result }: AppliedEntry, state: StateReader): void {
     const isFirst = index === this.committed.committedIndex + 1;
     const stateHash = isFirst || index % HASH_EVERY === 0 ? state.stateHash : null;
     // Whoever applies it later comes to the same hash, or breaks a promise.
@@ -169,7 +165,7 @@ export class World implements NodeWatcher {
       this.violate({ invariant: 'durableQuorum', message });
       return;
     }
-    if (result !== null) this.onCommitted(result);
+    if (result !== null) this.onCommitted(result, state, term);
     this.invariants.applied(fact);
   }
 

@@ -1,0 +1,100 @@
+import { hasCode, type Latchkey, type Lock, type Rollout } from '@latchkey/sdk-core';
+import { SdkClient } from '../clients/sdk-client.js';
+import { OUTAGES, type FleetWorld } from './fleet-world.js';
+import { CONTESTED_KEYS, drawProposal, type Proposal } from './proposal.js';
+
+const MEAN_THINK_MS = 300;
+/** Sometimes, so that no next roll-out wakes the canaries of the last. */
+const LONG_THINK_MS = 2_500;
+const MEAN_PATIENCE_MS = 500;
+const LOOK_MS = 100;
+const INTERFERENCES = ['promote', 'abort', 'overwrite', 'schema', 'unlock', 'writeNearby'] as const;
+
+type Interference = (typeof INTERFERENCES)[number];
+
+/** Starts one roll-out after another in a namespace, and interferes with some of them. */
+export class FleetOperator {
+  private count = 0;
+
+  constructor(
+    private readonly context: FleetWorld,
+    private readonly sdk: SdkClient,
+    private readonly namespace: string,
+  ) {}
+
+  /** The last roll-out is left to end by itself. */
+  async run(): Promise<void> {
+    const { world, random } = this.context;
+    while (!world.areFaultsOver) {
+      await world.sleep(random.chance(0.2) ? LONG_THINK_MS : random.exponential(MEAN_THINK_MS));
+      const core = await this.sdk.opened();
+      if (core === null) continue;
+      const latchkey = SdkClient.faceOf(core);
+      await this.tolerating(random.chance(0.15) ? this.write(latchkey, CONTESTED_KEYS) : this.rollOut(latchkey));
+    }
+    await this.sdk.close();
+  }
+
+  private async rollOut(latchkey: Latchkey): Promise<void> {
+    const { world, random, ledger } = this.context;
+    const proposal = drawProposal(random, this.namespace, `${this.namespace}-r${(this.count += 1)}`);
+    const { token, plan } = proposal;
+    ledger.proposals.set(token, proposal);
+    const interference = random.chance(0.45) ? random.pick(INTERFERENCES) : null;
+    const lock = interference === 'unlock' ? await latchkey.lock(token).acquire({ waitMs: 0 }) : null;
+    const writes = Array.from(proposal.writes, ([key, value]) =>
+      value === null ? { key, delete: true as const } : { key, value },
+    );
+    const detail = `${token} ${JSON.stringify(plan)} ${proposal.poison} ${interference}`;
+    world.trace.note(world.nowMs, null, 'roll-out', { detail });
+    const options = { ...plan, comment: token, ...(lock === null ? {} : { ifLockHeld: lock }) };
+    const rollout = await latchkey.config(this.namespace).rollout(writes, options);
+    if (interference !== null) {
+      await world.sleep(random.exponential(MEAN_PATIENCE_MS));
+      await this.tolerating(this.interfere(interference, { latchkey, proposal, rollout, lock }));
+    }
+    while (ledger.withToken(token)?.endRevision === null && !world.areFaultsOver) await world.sleep(LOOK_MS);
+  }
+
+  private interfere(
+    interference: Interference,
+    {
+      latchkey,
+      proposal,
+      rollout,
+      lock,
+    }: { latchkey: Latchkey; proposal: Proposal; rollout: Rollout; lock: Lock | null },
+  ): Promise<unknown> {
+    switch (interference) {
+      case 'promote':
+        proposal.isForced = true;
+        return rollout.promote();
+      case 'abort':
+        return rollout.abort();
+      case 'overwrite':
+        return this.write(latchkey, [...proposal.writes.keys()]);
+      case 'schema':
+        return latchkey.config(this.namespace).setSchema('limits/', { maxLength: 100 + this.count });
+      case 'unlock':
+        return lock?.release() ?? Promise.resolve();
+      case 'writeNearby':
+        return this.write(latchkey, ['limits/other', 'flags/other']);
+    }
+  }
+
+  /** An ordinary write to one of these keys. */
+  async write(latchkey: Latchkey, keys: readonly string[]): Promise<void> {
+    const { random } = this.context;
+    const [config, key] = [latchkey.config(this.namespace), random.pick(keys)];
+    await (random.chance(0.2) ? config.delete(key) : config.set(key, `${this.namespace}-w${(this.count += 1)}`));
+  }
+
+  private async tolerating(request: Promise<unknown>): Promise<void> {
+    try {
+      await request;
+    } catch (error) {
+      if (hasCode(error, 'CONFLICT', 'NO_INSTANCES', 'LOCK_NOT_HELD', 'LOCK_HELD', 'UPGRADE_REQUIRED')) return;
+      this.sdk.expect(error, OUTAGES);
+    }
+  }
+}

@@ -1,0 +1,19 @@
+import type { LatchkeyErrorCode } from '@latchkey/sdk-core';
+import type { ClientWorld, SdkClient, SdkClientOptions } from '../clients/sdk-client.js';
+import type { AtomicPromotion } from '../invariants/atomic-promotion.js';
+import type { CanaryReturn } from '../invariants/canary-return.js';
+import type { CandidateExposure } from '../invariants/candidate-exposure.js';
+import type { RolloutLedger } from './rollout-ledger.js';
+
+/** What faults explain, whatever the request. */
+export const OUTAGES: readonly LatchkeyErrorCode[] = ['UNAVAILABLE', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'SESSION_LOST'];
+
+export type NewClient = (name: string, number: number, options?: Partial<SdkClientOptions>) => SdkClient;
+
+/** What the instances and operators of a run share. */
+export type FleetWorld = ClientWorld & {
+  readonly ledger: RolloutLedger;
+  readonly exposure: CandidateExposure;
+  readonly promotion: AtomicPromotion;
+  readonly canaryReturn: CanaryReturn;
+};

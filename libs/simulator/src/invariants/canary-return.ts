@@ -1,0 +1,26 @@
+import type { LedgerEntry } from '../fleet/rollout-ledger.js';
+import type { Report } from './invariant.js';
+
+/** The cluster's signal and the instance's reads take a few round trips, perhaps after a reconnection. */
+const ALLOWED_LOOKS = 10;
+
+/**
+ * After an abort, every connected instance returns to the stored settings, and so does one that has lost its session. An instance
+ * counts as connected while its own linearizable reads succeed promptly, so this holds in the midst of faults too.
+ */
+export class CanaryReturn {
+  /** By instance and roll-out: the looks in a row at which it could have returned. */
+  private readonly looks = new Map<string, Map<LedgerEntry, number>>();
+
+  constructor(private readonly report: Report) {}
+
+  /** @param ended the roll-outs that had ended before the look, and that the instance still uses; empty if it cannot know that */
+  looked(instance: string, ended: readonly LedgerEntry[]): void {
+    const before = this.looks.get(instance);
+    const looks = new Map(ended.map((entry) => [entry, (before?.get(entry) ?? 0) + 1]));
+    this.looks.set(instance, looks);
+    for (const [{ proposal, rollout }, count] of looks)
+      if (count > ALLOWED_LOOKS)
+        this.report(`${instance} still uses the candidate ${proposal.token}, which was ${rollout.phase}`);
+  }
+}

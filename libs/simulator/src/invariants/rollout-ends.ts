@@ -1,0 +1,35 @@
+import type { RolloutFact } from '../fleet/rollout-ledger.js';
+import type { Report } from './invariant.js';
+
+/** A longer time without a commit may be a fault, during which the leader's clock may have stood still. */
+const MAX_COUNTED_GAP_MS = 100;
+/** For slow clocks, and for the leader's decision to be committed. */
+const SLACK_MS = 2_000;
+
+/**
+ * Every roll-out ends: a leader that commits entries ends each phase within the bake time and the timeout. The liveness check then
+ * requires the end of those that are still running when the faults stop.
+ */
+export class RolloutEnds {
+  /** By roll-out: for how long one leader has been committing during its present phase. */
+  private phases = new Map<number, { readonly phase: string; readonly activeMs: number }>();
+  private lastCommitMs = 0;
+
+  constructor(private readonly report: Report) {}
+
+  committed({ entries, term, nowMs }: RolloutFact): void {
+    const before = this.phases;
+    const gapMs = Math.min(nowMs - this.lastCommitMs, MAX_COUNTED_GAP_MS);
+    this.lastCommitMs = nowMs;
+    this.phases = new Map();
+    for (const { proposal, rollout } of entries) {
+      const phase = `${rollout.phase} (step ${rollout.step}) in term ${term}`;
+      const known = before.get(rollout.id);
+      const activeMs = known?.phase === phase ? known.activeMs + gapMs : 0;
+      this.phases.set(rollout.id, { phase, activeMs });
+      const { bakeMs = 0, timeoutMs } = proposal.plan;
+      if (activeMs > bakeMs + timeoutMs + SLACK_MS)
+        this.report(`${proposal.token} has been in its ${phase} for ${Math.round(activeMs)} ms`);
+    }
+  }
+}

@@ -1,0 +1,20 @@
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import { Program } from '../../support/launcher/program.js';
+
+const SIMULATE = fileURLToPath(new URL('../../../tools/simulate.mjs', import.meta.url));
+/** It stops at the first violation, usually within three seeds. */
+const SWEEP = ['--profile', 'fleet', '--seeds', '2..40', '--seconds', '20', '--jobs', '1', '--stop'];
+
+describe('the invariants of roll-outs', () => {
+  it.for([
+    ['candidateExposure', 'every-instance-a-canary'],
+    ['canaryReturn', 'abort-not-signalled'],
+    ['atomicPromotion', 'promotion-skips-deletions'],
+    ['rolloutEnds', 'new-leader-leaves-rollouts'],
+  ] as const)('%s kills the mutant %s', async ([invariant, mutant], { signal }) => {
+    const env = { ...process.env, LATCHKEY_MUTANT: mutant };
+    const { stdout, stderr } = await Program.node([SIMULATE, ...SWEEP], { env, signal }).ended;
+    expect(stdout + stderr).toContain(`${invariant} is broken`);
+  });
+});

@@ -1,0 +1,34 @@
+import { describe, expect, it } from 'vitest';
+import type { RolloutCounts } from '../../../libs/simulator/src/fleet/rollout-ledger.js';
+import { reportOf, simulate } from '../../../libs/simulator/src/index.js';
+
+/** The test goes on to more seeds only while an outcome is missing. */
+const SEEDS = { min: 6, max: 40 };
+const OUTCOMES: Readonly<Record<keyof RolloutCounts, true>> = {
+  promoted: true,
+  rejected: true,
+  applyFailed: true,
+  unhealthy: true,
+  silent: true,
+  sessionExpired: true,
+  instancesLeft: true,
+  overwritten: true,
+  schemaChanged: true,
+  lockLost: true,
+  operator: true,
+  replacedCanary: true,
+  leaderChange: true,
+  survivedLeaderChange: true,
+};
+
+describe('simulated roll-outs under faults of nodes and instances', () => {
+  it('keep every invariant, and reach promotions, every cause of an abort and changes of leader', async () => {
+    const missing = new Set(Object.keys(OUTCOMES));
+    for (let seed = 1; seed <= SEEDS.max && (seed <= SEEDS.min || missing.size > 0); seed += 1) {
+      const result = await simulate({ seed, seconds: 20, profile: 'fleet' });
+      if (result.violation !== null) expect.fail(reportOf(result));
+      for (const outcome of Object.keys(result.rollouts)) missing.delete(outcome);
+    }
+    expect([...missing]).toEqual([]);
+  });
+});
