@@ -218,7 +218,7 @@ describe('leases', () => {
     await call('PUT', `/v1/kv/leased?lease=${id}`, { value: 'x' });
     expect(await call('PUT', `/v1/leases/${id}/keepalive`)).toMatchObject({ status: 200, body: { id, ttlMs: TTL_MS } });
     expect((await call('GET', `/v1/leases/${id}`)).body).toMatchObject({ id, ttlMs: TTL_MS, keys: ['leased'] });
-    expect((await call('GET', '/v1/leases')).body['leases']).toContainEqual({ id, ttlMs: TTL_MS });
+    expect((await call('GET', '/v1/leases')).body['leases']).toContainEqual({ id, ttlMs: TTL_MS, instance: null });
     expect(await call('DELETE', `/v1/leases/${id}`)).toMatchObject({
       status: 200,
       body: { revision: expect.any(Number) },

@@ -120,7 +120,7 @@ describe('a frame of requests', () => {
     ]);
     expect(resultOf(status)).toMatchObject({ nodeId: 'n1', role: 'leader', leaderId: 'n1' });
     expect(resultOf(history)['versions']).toHaveLength(1);
-    expect(resultOf(leases)['leases']).toContainEqual({ id, ttlMs: NEVER_HELD_LONGER_MS });
+    expect(resultOf(leases)['leases']).toContainEqual({ id, ttlMs: NEVER_HELD_LONGER_MS, instance: null });
     expect(resultOf(info)).toMatchObject({ id, ttlMs: NEVER_HELD_LONGER_MS, keys: [] });
   });
 });
