@@ -92,7 +92,7 @@ function prune(project) {
  * @param {string} markdown
  */
 function publish({ name, specifier }, markdown) {
-  const text = `# ${specifier}\n\n${NOTICE}\n\n${compact(markdown)}`;
+  const text = `# ${specifier}\n\n${NOTICE}\n\n${withOwnAnchors(compact(markdown))}`;
   const path = join(ROOT, FOLDER, `${name}.md`);
   if (!process.argv.includes('--check')) {
     mkdirSync(join(ROOT, FOLDER), { recursive: true });
@@ -130,6 +130,18 @@ function compact(markdown) {
     .replace(/<a id="[^"]*"><\/a> /g, '')
     .replace(/ \(FAILURE-MODES [^)]*\)/g, '')
     .replaceAll('__namedParameters', 'options');
+}
+
+/**
+ * TypeDoc also numbers an anchor that it shares with something other than a heading, and Markdown then has no such anchor.
+ * @param {string} markdown
+ * @returns {string}
+ */
+function withOwnAnchors(markdown) {
+  const anchors = markdown.match(/(?<=^#+ ).*/gm).map((heading) => heading.toLowerCase().replace(/\W/g, ''));
+  return markdown.replace(/\(#(\w+)-\d+\)/g, (link, anchor) =>
+    anchors.filter((each) => each === anchor).length === 1 ? `(#${anchor})` : link,
+  );
 }
 
 /**
