@@ -20,6 +20,7 @@ const PROGRAMS = [
   'openssl',
   'prlimit',
   'promtool',
+  'python3',
   'script',
   'bash',
   'zsh',

@@ -1,0 +1,197 @@
+// @module-tag python3
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect, type Latchkey } from '@latchkey/sdk';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { Program } from '../../support/launcher/program.js';
+import { ROOT } from '../../support/package-install.js';
+import { scratchDirectory } from '../../support/scratch.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
+import { TestCluster } from '../../support/test-cluster.js';
+
+const EXAMPLE = join(ROOT, 'examples/python');
+/** Outlasts an election on a busy machine. */
+const LONG_TTL_SECONDS = 60;
+/** For the tests that wait for a renewal or an expiry. */
+const SHORT_TTL_SECONDS = 4;
+const ROUNDS = 15;
+
+let cluster: TestCluster;
+let node: Latchkey;
+
+beforeAll(async () => {
+  cluster = await TestCluster.start({ storage: 'embedded' });
+  node = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000, requestTimeoutMs: 60_000 });
+});
+
+afterAll(async () => {
+  await node?.close();
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+class Python extends Program {
+  constructor(script: string, args: readonly string[]) {
+    super('python3', ['-B', '-W', 'error', script, ...args], { env: { ...process.env, PYTHONPATH: EXAMPLE } });
+    onTestFinished(async () => {
+      await this.stop();
+      expect(this.stderr).not.toMatch(/Traceback|Warning/);
+    });
+  }
+
+  send(...command: readonly unknown[]): void {
+    this.child.stdin?.write(`${JSON.stringify(command)}\n`);
+  }
+
+  async tokenOf(tag: string): Promise<number> {
+    return Number((await this.printed(new RegExp(`${tag} holds (\\d+)\n`)))[1]);
+  }
+}
+
+const driver = (ttlSeconds: number, endpoints = cluster.endpoints): Python =>
+  new Python(join(import.meta.dirname, 'driver.py'), [String(ttlSeconds), ...endpoints]);
+
+async function proxyTo(id: string): Promise<TcpProxy> {
+  const proxy = await TcpProxy.to(cluster.clientPort(id));
+  onTestFinished(() => proxy[Symbol.asyncDispose]());
+  return proxy;
+}
+
+async function waiters(name: string, count: number): Promise<void> {
+  await expect.poll(async () => (await node.lock(name).inspect()).queue.length).toBe(count);
+}
+
+describe('the Python example, beside a Node client', () => {
+  it('runs example.py', async () => {
+    await node.config('reports').set('steps', 1);
+    const { code, stdout } = await new Python(join(EXAMPLE, 'example.py'), cluster.endpoints).ended;
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/^step 1 of 1 with fencing token \d+\n$/)]);
+  });
+
+  it('refuses a held lock, a nested one and a bad name, and releases its locks when it closes', async () => {
+    const name = 'a/../ä b?&#/release';
+    const python = driver(LONG_TTL_SECONDS);
+    python.send('hold', 'first', name);
+    const fencingToken = await python.tokenOf('first');
+    python.send('hold', 'at once', name, 0);
+    python.send('hold', 'briefly', name, 0.2);
+    python.send('nest', 'nested', 'other');
+    python.send('hold', 'empty', '');
+    for (const line of [
+      /at once failed LOCK_HELD/,
+      /briefly failed LOCK_(WAIT_TIMEOUT|HELD)/,
+      /nested failed DEADLOCK/,
+    ])
+      await python.printed(line);
+    await python.printed(/empty failed INVALID_ARGUMENT/);
+    expect((await node.lock(name).inspect()).holders).toMatchObject([{ fencingToken }]);
+    python.child.stdin?.end();
+    await python.ended;
+    expect((await node.lock(name).inspect()).holders).toEqual([]);
+  });
+
+  it('keeps threads and the Node client apart while responses are lost', async () => {
+    const proxy = await proxyTo(await cluster.follower());
+    let replies = 0;
+    proxy.loseReplies(() => (replies += 1) % 7 === 0);
+    const python = driver(LONG_TTL_SECONDS, [proxy.url]);
+    const path = join(scratchDirectory(), 'total');
+    writeFileSync(path, '0 0');
+    for (const tag of ['a', 'b', 'c']) python.send('count', tag, 'total', path, ROUNDS);
+    await expect.poll(() => readFileSync(path, 'utf8')).not.toBe('0 0');
+    for (let round = 0; round < ROUNDS; round += 1) {
+      await using lock = await node.lock('total').acquire();
+      writeFileSync(path, `${parseInt(readFileSync(path, 'utf8')) + 1} ${lock.fencingToken}`);
+    }
+    for (const tag of ['a', 'b', 'c']) await python.printed(new RegExp(`${tag} (counted|failed)`));
+    expect(python.stdout).not.toContain('failed');
+    expect([parseInt(readFileSync(path, 'utf8')), proxy.lostReplies > 0]).toEqual([4 * ROUNDS, true]);
+  });
+
+  it('learns of a forced release at the next renewal, or else at the end of the block', async () => {
+    const [quick, slow] = [driver(SHORT_TTL_SECONDS), driver(24 * 3_600)];
+    quick.send('hold', 'forced', 'forced');
+    slow.send('hold', 'unnoticed', 'unnoticed');
+    const token = await quick.tokenOf('forced');
+    await slow.tokenOf('unnoticed');
+    const next = node.lock('forced').acquire();
+    await waiters('forced', 1);
+    for (const name of ['forced', 'unnoticed'])
+      await fetch(`${cluster.endpoints[0]}/v1/locks/${name}`, { method: 'DELETE' });
+    slow.send('release', 'unnoticed');
+    await slow.printed(/unnoticed failed LOCK_LOST/);
+    await quick.printed(/forced lost\nforced failed LOCK_LOST/);
+    expect(quick.stderr).toBe('');
+    const { fencingToken } = await next;
+    expect(fencingToken).toBeGreaterThan(token);
+    expect((await node.lock('forced').inspect()).holders).toMatchObject([{ fencingToken }]);
+  });
+
+  it('gives up its lock when its node hangs, and recovers with a new lease', async () => {
+    const proxy = await proxyTo(await cluster.follower());
+    const python = driver(SHORT_TTL_SECONDS, [proxy.url]);
+    python.send('live', 'rate', 'app', 'rate');
+    python.send('hold', 'cut', 'cut');
+    await python.printed(/rate is "none"/);
+    await python.tokenOf('cut');
+    proxy.blackhole();
+    await node.config('app').set('rate', 5);
+    const lock = await node.lock('cut').acquire();
+    await python.printed(/cut lost\n/);
+    python.send('status', 'rate');
+    await python.printed(/rate stale/);
+
+    proxy.pass();
+    python.send('hold', 'again', 'cut');
+    await waiters('cut', 1);
+    await lock.release();
+    expect(await python.tokenOf('again')).toBeGreaterThan(lock.fencingToken);
+    await python.printed(/rate is 5/);
+    python.send('status', 'rate');
+    await python.printed(/rate current/);
+  });
+
+  it('gets the present value if the changes that it missed are compacted', async () => {
+    const proxy = await proxyTo(await cluster.follower());
+    const python = driver(LONG_TTL_SECONDS, [proxy.url]);
+    python.send('live', 'size', 'app', 'size');
+    await python.printed(/size is "none"/);
+    proxy.close();
+    await node.config('app').set('size', 1);
+    await node.config('app').set('size', 2);
+    await cluster.call(await cluster.leader(), '/v1/compact', await node.config('app').set('sized', 3));
+    await cluster.settled();
+    proxy.pass();
+    await python.printed(/size is 2/);
+    expect(python.stdout).toBe('size is "none"\nsize is 2\n');
+  });
+
+  it('keeps its lock, its wait and its setting when the leader that it uses is killed', async () => {
+    const leader = await cluster.leader();
+    const python = driver(LONG_TTL_SECONDS, [...new Set([cluster.url(leader), ...cluster.endpoints])]);
+    const settings = node.config('app');
+    await settings.set('limit', 1);
+    const nodeLock = await node.lock('node first').acquire();
+    python.send('live', 'limit', 'app', 'limit');
+    python.send('hold', 'holder', 'python first');
+    python.send('hold', 'waiter', 'node first');
+    const token = await python.tokenOf('holder');
+    const nodeWait = node.lock('python first').acquire();
+    await Promise.all([waiters('python first', 1), waiters('node first', 1), python.printed(/limit is 1/)]);
+
+    await cluster.kill(leader);
+    await settings.set('limit', 2);
+    await settings.set('limits', 'another key');
+    await settings.set('limit', { text: 'line\n\ndata: x' });
+    await settings.delete('limit');
+    await python.printed(/limit is "none"/);
+    expect(python.stdout.match(/(?<=limit is ).*/g)).toEqual(['1', '2', '{"text": "line\\n\\ndata: x"}', '"none"']);
+    expect((await node.lock('python first').inspect()).holders).toMatchObject([{ fencingToken: token }]);
+    expect(python.stdout).not.toContain('waiter');
+
+    await nodeLock.release();
+    expect(await python.tokenOf('waiter')).toBeGreaterThan(nodeLock.fencingToken);
+    python.send('release', 'holder');
+    await python.printed(/holder released/);
+    expect((await nodeWait).fencingToken).toBeGreaterThan(token);
+  });
+});
