@@ -219,6 +219,7 @@ export default {
           'engine\\.io-client',
           'msgpackr',
           '@nestjs',
+          '@openfeature',
           'croner',
           '@opentelemetry/api',
           'class-validator',
@@ -252,6 +253,12 @@ export default {
       severity: 'error',
       from: { path: '^apps/sdk/', pathNot: '^apps/sdk/src/nest/' },
       to: { path: 'node_modules/@nestjs' },
+    },
+    {
+      name: 'sdk-openfeature-on-demand',
+      severity: 'error',
+      from: { path: '^apps/sdk/', pathNot: '^apps/sdk/src/openfeature/' },
+      to: { path: ['node_modules/@openfeature', '^apps/sdk/src/openfeature/'] },
     },
     {
       name: 'server-never-imports-clients',

@@ -28,6 +28,7 @@ export const DEFAULT_DEPENDENCIES: Dependencies = {
   ...checkoutVersions('@nestjs/common', '@nestjs/core', '@nestjs/platform-express', 'reflect-metadata', 'rxjs'),
   ...checkoutVersions('@nestjs/config', '@nestjs/terminus', '@nestjs/testing', '@nestjs/typeorm'),
   ...checkoutVersions('class-transformer', 'class-validator', 'pg', 'typeorm'),
+  ...checkoutVersions('@openfeature/flagd-core', '@openfeature/server-sdk'),
   ...checkoutVersions('@opentelemetry/api', '@opentelemetry/sdk-trace-node'),
   ...checkoutVersions('@types/node', 'typescript', 'vitest'),
   '@arethetypeswrong/cli': '0.18.5',

@@ -10,6 +10,7 @@ import { systemCommand } from './comparison/system-command.js';
 import { measureConfig } from './config/measure-config.js';
 import { measureDashboard } from './dashboard/measure-dashboard.js';
 import { durabilityCommands } from './durability/durability-commands.js';
+import { measureFlags } from './flags/measure-flags.js';
 import { httpCommand } from './http/http-command.js';
 import { positiveNumber } from './option-parsers.js';
 import { limitsCommand } from './limits/limits-command.js';
@@ -43,6 +44,7 @@ program
   .option('--seconds <count>', 'of each load', positiveNumber, 10)
   .action((options: { readonly seconds: number }) => measureBarePath(options));
 program.command('config').description('imports, and writes under a schema; about half a minute').action(measureConfig);
+program.command('flags').description('a flag evaluation against flagd-core alone; about 20 s').action(measureFlags);
 program
   .command('locks')
   .description('lock kinds, long queues and 100,000 held locks; about a minute')

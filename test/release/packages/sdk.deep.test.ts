@@ -28,6 +28,25 @@ export async function scenario(name: string): Promise<object> {
 }`;
 const EXPECTED = { heartbeat: 'worker', isHeld: true, limits: { max: [100] } };
 
+const flagsProgram = (sdk: string): string => `
+import { connect } from '${sdk}';
+import { flagSchema, LatchkeyProvider } from '${sdk}/openfeature';
+import { OpenFeature, ProviderEvents } from '@openfeature/server-sdk';
+
+async function main(namespace: string): Promise<void> {
+  const latchkey = await connect({ endpoints: [process.env.ENDPOINT!] });
+  const config = latchkey.config(namespace);
+  await config.setSchema('', flagSchema);
+  await OpenFeature.setProviderAndWait(new LatchkeyProvider(latchkey, { namespace }));
+  const changed = new Promise((resolve) => OpenFeature.addHandler(ProviderEvents.ConfigurationChanged, resolve));
+  await config.set('beta', { state: 'ENABLED', variants: { on: true }, targeting: { if: [{ var: 'isStaff' }, 'on'] } });
+  await changed;
+  console.log(String(await OpenFeature.getClient().getBooleanValue('beta', false, { isStaff: true })));
+  await OpenFeature.close();
+  await latchkey.close();
+}
+void main(process.argv[2]);`;
+
 const specFor = (runner: string, module: string): string => `
 import { expect, it } from '${module}';
 import { scenario } from './scenario';
@@ -102,6 +121,30 @@ describe('the installed @latchkey/sdk', () => {
     })()`;
     for (const source of [program('@latchkey/sdk', 'import'), program('latchkey/sdk', 'require')])
       expect((await project.run('node', ['--eval', source], env)).stdout).toBe('false\nlatchkey.lock.wait,latchkey.lock.hold\n');
+  });
+
+  it('serves flags to OpenFeature under both names and formats, with code generation forbidden', async () => {
+    const sources = {
+      'a.mts': '@latchkey/sdk',
+      'b.cts': '@latchkey/sdk',
+      'c.mts': 'latchkey/sdk',
+      'd.cts': 'latchkey/sdk',
+    };
+    for (const [file, sdk] of Object.entries(sources)) await project.write({ [file]: flagsProgram(sdk) });
+    const flags = '--ignoreConfig --strict --module nodenext --lib es2023 --types node'.split(' ');
+    await project.run('tsc', [...flags, ...Object.keys(sources)]);
+    for (const file of Object.keys(sources)) {
+      const args = ['--disallow-code-generation-from-strings', file.replace(/ts$/, 'js'), file];
+      expect(await project.run('node', args, env)).toEqual({ stdout: 'true\n', stderr: '' });
+    }
+  });
+
+  it('loads OpenFeature only for its own entry point', async () => {
+    const program = `for (const name of ['', '/nest', '/testing', '/openfeature']) {
+      require('@latchkey/sdk' + name);
+      console.log(String(Object.keys(require.cache).some((path) => path.includes('@openfeature'))));
+    }`;
+    expect((await project.run('node', ['--eval', program])).stdout).toBe('false\nfalse\nfalse\ntrue\n');
   });
 
   it('works under Jest with ts-jest', async () => {
