@@ -12,6 +12,8 @@ export const DEMO = {
   /** The config key `workers/batchSize` before and after the change. */
   firstBatchSize: 4,
   secondBatchSize: 12,
+  /** It would stop all work. The workers' validator refuses it. */
+  badBatchSize: 0,
   /** Every worker looks at this many open orders per order it takes; the smaller, the more they get in each other's way. */
   overlap: 3,
   /** When what happens, as a part of the orders done. */

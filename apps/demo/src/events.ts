@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Latchkey } from '@latchkey/sdk';
+import { RolloutAbortedError, type Latchkey } from '@latchkey/sdk';
 import type { DemoCluster } from './child-programs.js';
 import { CONFIG_KEY, CONFIG_NAMESPACE, DEMO } from './config.js';
-import type { Expectation } from './check.js';
+import type { Claim, Expectation } from './check.js';
 import type { OrdersStore } from './orders-store.js';
 import type { ProbeWriter } from './probe-writer.js';
 import type { DemoReport } from './report.js';
@@ -35,6 +35,27 @@ export async function waitForProgress({ table, signal }: Stage, part: number, or
 /** As the node answers that this client is connected to; null when it knows none. */
 export async function knownLeader(latchkey: Latchkey): Promise<string | null> {
   return (await latchkey.status()).node?.leaderId ?? null;
+}
+
+/** Rolls out a value that the workers cannot use. */
+export async function rollOutBadValue({ latchkey, report, workers }: Stage): Promise<Claim> {
+  const config = latchkey.config(CONFIG_NAMESPACE);
+  const change = `${CONFIG_NAMESPACE}/${CONFIG_KEY} = ${DEMO.badBatchSize}`;
+  let userCount = 0;
+  for (const worker of workers)
+    worker.on('batchSize', ({ value }) => (userCount += Number(value === DEMO.badBatchSize)));
+  report.step(`rolling out a bad value, ${change}`);
+  const rollout = await config.rollout([{ key: CONFIG_KEY, value: DEMO.badBatchSize }], { stages: [1, '100%'] });
+  const { abort } = await rollout.done().catch((error: unknown) => {
+    if (error instanceof RolloutAbortedError) return error.rollout;
+    throw error;
+  });
+  report.step(abort === null ? 'the roll-out was promoted' : `the roll-out was aborted: ${abort.message}`);
+  const stored = (await config.get(CONFIG_KEY))?.value;
+  return {
+    holds: abort?.cause === 'rejected' && stored === DEMO.firstBatchSize && userCount === 0,
+    text: `${change} was stopped: ${userCount} of ${workers.length} workers used it, and ${JSON.stringify(stored)} stayed stored`,
+  };
 }
 
 /** SIGKILL to the leader's process. Answers how long nobody could write. */

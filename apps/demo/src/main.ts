@@ -9,6 +9,7 @@ import {
   changeBatchSize,
   killLeader,
   knownLeader,
+  rollOutBadValue,
   stopWorkerThatHoldsALock,
   waitForProgress,
   type Stage,
@@ -23,7 +24,11 @@ import { WorkerProcess } from './worker-process.js';
 const OWN_CONNECTIONS = 2;
 const STOPPED_WORKER = 1;
 
-type Outcome = Expectation & { readonly failoverMs: number; readonly summaries: readonly WorkerSummary[] };
+type Outcome = Expectation & {
+  readonly badValue: Claim;
+  readonly failoverMs: number;
+  readonly summaries: readonly WorkerSummary[];
+};
 
 /** Ended in reverse order at the end, whatever the end is. */
 type Ending = () => Promise<void> | void;
@@ -83,6 +88,7 @@ async function play(stage: Stage): Promise<Outcome> {
   const orders = readOrders().length;
   const finished = Promise.all(workers.map((worker) => worker.next('finished')));
   finished.catch(() => undefined);
+  const badValue = await rollOutBadValue(stage);
   await waitForProgress(stage, DEMO.killLeaderAt, orders);
   const { failoverMs } = await killLeader(stage);
   await waitForProgress(stage, DEMO.stopWorkerAt, orders);
@@ -93,7 +99,15 @@ async function play(stage: Stage): Promise<Outcome> {
   const configRevision = await changeBatchSize(stage);
   const summaries = (await finished).map((message) => message.summary);
   report.step('no open orders remain');
-  return { orders, workers: workers.map((worker) => worker.name), stopped, configRevision, failoverMs, summaries };
+  return {
+    orders,
+    workers: workers.map((worker) => worker.name),
+    stopped,
+    configRevision,
+    badValue,
+    failoverMs,
+    summaries,
+  };
 }
 
 async function prove({ table, probe, report }: Stage, outcome: Outcome): Promise<boolean> {
@@ -101,6 +115,7 @@ async function prove({ table, probe, report }: Stage, outcome: Outcome): Promise
   const sum = (name: keyof WorkerSummary): number => summaries.reduce((total, summary) => total + summary[name], 0);
   const claims: readonly Claim[] = [
     ...checkRecord(await table.readRecord(), outcome),
+    outcome.badValue,
     {
       holds: failoverMs > 0 && probe.failedCount === 0,
       text: `failover took ${Math.round(failoverMs)} ms from the kill to the next acknowledged write; ${probe.failedCount} of ${probe.acknowledgedCount + probe.failedCount} probe writes failed`,

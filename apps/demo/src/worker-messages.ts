@@ -16,7 +16,7 @@ export type FromWorker =
       /** Whether the SDK had told the worker by then that the lock is not its own any more. */
       readonly knewLockWasLost: boolean;
     }
-  | { readonly type: 'batchSize'; readonly value: number; readonly revision: number }
+  | { readonly type: 'batchSize'; readonly value: number }
   | { readonly type: 'finished'; readonly summary: WorkerSummary };
 
 export type WorkerSummary = {

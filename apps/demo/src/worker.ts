@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect, LatchkeyError, type Latchkey, type Lock } from '@latchkey/sdk';
-import { LiveBatchSize } from './batch-size.js';
-import { DEMO, ORDERS } from './config.js';
+import { connect, LatchkeyError, type Latchkey, type LiveConfig, type Lock } from '@latchkey/sdk';
+import { z } from 'zod';
+import { CONFIG_NAMESPACE, DEMO, ORDERS } from './config.js';
 import { readOrders } from './order-file.js';
 import { openOrders } from './open-orders.js';
 import type { OrdersStore } from './orders-store.js';
@@ -16,6 +16,9 @@ const INTERRUPTED_PAUSE_MS = 50;
 
 const WAIT_FOR = { goOn: 'goOn', stallNext: 'stallNext' } as const;
 
+const Settings = z.object({ batchSize: z.int().min(1) });
+type Settings = z.infer<typeof Settings>;
+
 type Counts = { -readonly [Name in keyof WorkerSummary]: WorkerSummary[Name] };
 
 /** Works orders off until none is open. Everything here is what a service would do, but for the one marked stop. */
@@ -23,7 +26,6 @@ class Worker {
   readonly #name: string;
   readonly #latchkey: Latchkey;
   readonly #table: OrdersStore;
-  readonly #batchSize = new LiveBatchSize();
   readonly #handlingMs = new Map(readOrders().map((order) => [order.id, order.handlingMs]));
   readonly #random: () => number;
   readonly #counts: Counts = { processed: 0, heldByOthers: 0, doneBefore: 0, refused: 0, interrupted: 0 };
@@ -37,22 +39,21 @@ class Worker {
   }
 
   async run(): Promise<WorkerSummary> {
-    const stop = new AbortController();
     onMessage(WAIT_FOR.stallNext, () => {
       this.#stallNext = true;
     });
-    await this.#batchSize.follow(this.#latchkey, stop.signal, ({ value, revision }) =>
-      tell({ type: 'batchSize', value, revision }),
-    );
+    using settings = await this.#latchkey.config(CONFIG_NAMESPACE).live('', {
+      validate: Settings,
+      apply: ({ batchSize }) => tell({ type: 'batchSize', value: batchSize }),
+    });
     tell({ type: 'ready' });
-    while (await this.#workOnBatch());
-    stop.abort();
+    while (await this.#workOnBatch(settings));
     return this.#counts;
   }
 
   /** False when no order is open any more. */
-  async #workOnBatch(): Promise<boolean> {
-    const { value, revision } = this.#batchSize.current;
+  async #workOnBatch(settings: LiveConfig<Settings>): Promise<boolean> {
+    const [value, revision] = [settings.value.batchSize, settings.revision];
     const open = await this.#table.openOrders(value * DEMO.overlap);
     if (open.length === 0) return false;
     const batch = pick(open, value, this.#random);
@@ -133,7 +134,7 @@ async function main(): Promise<void> {
   const endpoints = (process.env['DEMO_ENDPOINTS'] ?? '').split(',');
   // The demo has gone without saying goodbye.
   process.on('disconnect', () => process.exit(1));
-  const latchkey = await connect({ endpoints, sessionTtlMs: DEMO.sessionTtlMs });
+  const latchkey = await connect({ endpoints, clientName: name, sessionTtlMs: DEMO.sessionTtlMs });
   const table = openOrders(process.env['DEMO_ORDERS_URL'] ?? '', CONNECTIONS);
   const summary = await new Worker(name, latchkey, table).run();
   tell({ type: 'finished', summary });

@@ -18,7 +18,9 @@ async function runDemo(environment: NodeJS.ProcessEnv): Promise<string> {
 
 describe('npm run demo', () => {
   it('passes on Postgres', { tags: ['postgres'] }, async () => {
-    expect(await runDemo({})).toMatch(/the nodes use Postgres.*Every claim holds/s);
+    expect(await runDemo({})).toMatch(
+      /the nodes use Postgres.*✓ workers\/batchSize = 0 was stopped.*Every claim holds/s,
+    );
   });
 
   it('passes on the embedded store on a machine without Postgres', async () => {
