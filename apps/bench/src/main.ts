@@ -15,6 +15,7 @@ import { httpCommand } from './http/http-command.js';
 import { positiveNumber } from './option-parsers.js';
 import { limitsCommand } from './limits/limits-command.js';
 import { measureLocks } from './locks/measure-locks.js';
+import { rolloutsCommand } from './rollouts/rollouts-command.js';
 import { securityCommand } from './security/security-command.js';
 import { tracingCommand } from './tracing/tracing-command.js';
 
@@ -60,6 +61,7 @@ program.addCommand(buildsCommand());
 program.addCommand(storesCommand());
 program.addCommand(httpCommand());
 program.addCommand(limitsCommand());
+program.addCommand(rolloutsCommand());
 program.addCommand(securityCommand());
 program.addCommand(tracingCommand());
 program.addCommand(systemCommand(), { hidden: true });
