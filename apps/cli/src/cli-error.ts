@@ -9,6 +9,7 @@ export class CliError extends Error {
     message: string,
     /** The `code` in `--json` output, if the exit code does not imply it. */
     readonly code?: string,
+    readonly details: Readonly<Record<string, unknown>> = {},
   ) {
     super(message);
   }

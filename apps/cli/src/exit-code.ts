@@ -19,6 +19,10 @@ export const EXIT_CODE = {
   unauthenticated: 8,
   /** No role of the caller permits the request. */
   permissionDenied: 9,
+  /** A check or roll-out was aborted; nothing was stored. */
+  aborted: 10,
+  /** `--wait`: the change is stored, but an instance does not use it. */
+  notAccepted: 11,
   /** `lock`: the command exists but cannot be run. */
   notExecutable: 126,
   /** `lock`: there is no such command. */
@@ -37,4 +41,5 @@ Exit codes:
   2  invalid argument or setting  7  outcome unknown: the write may have happened
   3  cluster unavailable          8  missing or invalid credentials
   4  not found, or lock held      9  permission denied
+  10 check or roll-out aborted    11 stored, but not accepted by every instance
   "lock" exits with the status of its command (128+n after signal n, 126/127 when it cannot be run).`;

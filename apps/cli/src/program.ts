@@ -19,6 +19,7 @@ import { addMemberCommands } from './commands/cluster/member.js';
 import { addNodeCommand } from './commands/setup/node.js';
 import { addPostgresCommand } from './commands/setup/postgres.js';
 import { addRestoreCommand } from './commands/cluster/restore.js';
+import { addRolloutCommands } from './commands/rollouts/rollout.js';
 import { addStatusCommand } from './commands/cluster/status.js';
 import { addTransferLeaderCommand } from './commands/cluster/transfer-leader.js';
 import { addUnlockCommand } from './commands/locks/unlock.js';
@@ -73,6 +74,7 @@ function createProgram(output: Output, json: boolean, argv: readonly string[]): 
   addElectCommand(program, output);
   addElectionsCommand(program, output);
   addConfigCommands(program, output);
+  addRolloutCommands(program, output);
   addSecretsCommands(program, output);
   addKvCommands(program, output);
   addLeaseCommands(program, output);

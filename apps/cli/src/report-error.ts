@@ -45,19 +45,22 @@ const CODE_BY_EXIT: Readonly<Partial<Record<ExitCode, string>>> = {
   [EXIT_CODE.commandNotFound]: 'COMMAND_NOT_FOUND',
 };
 
+function adviceOn({ code, details }: LatchkeyError | ServiceError): string {
+  if (code === 'UNAUTHENTICATED' && details['reason'] === 'missing') return '; set LATCHKEY_TOKEN or pass --token-file';
+  return code === 'INVALID_ARGUMENT' && details['field'] === 'op' ? '; the node is too old for this command' : '';
+}
+
 export function reportOf(error: unknown): FailureReport {
   if (error instanceof CliError)
     return {
       exitCode: error.exitCode,
       message: messageOf(error),
       code: error.code ?? CODE_BY_EXIT[error.exitCode] ?? 'FAILED',
-      details: {},
+      details: error.details,
     };
   if (error instanceof LatchkeyError || error instanceof ServiceError) {
     const exitCode = EXIT_BY_CODE[error.code] ?? EXIT_CODE.failure;
-    const lacksToken = error.code === 'UNAUTHENTICATED' && error.details['reason'] === 'missing';
-    const message = messageOf(error) + (lacksToken ? '; set LATCHKEY_TOKEN or pass --token-file' : '');
-    return { exitCode, message, code: error.code, details: error.details };
+    return { exitCode, message: messageOf(error) + adviceOn(error), code: error.code, details: error.details };
   }
   return { exitCode: EXIT_CODE.failure, message: messageOf(error), code: 'FAILED', details: {} };
 }

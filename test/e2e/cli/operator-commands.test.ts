@@ -103,7 +103,7 @@ describe('config undo', () => {
     expect(await valuesOf('undo')).toEqual(after);
 
     const { stdout } = await latchkey('config undo undo');
-    expect(stdout).toMatch(new RegExp(`^undid revision ${revision} of .* by ci: deploy\\\\x1b\n- added = 2\n`));
+    expect(stdout).toMatch(new RegExp(`^undo of revision ${revision} of .* by ci: deploy\\\\x1b\n- added = 2\n`));
     expect(stdout).not.toContain('-text');
     expect(await valuesOf('undo')).toEqual({ changed: 1, removed: 1, other: 1, password: 'old-text' });
     await latchkey('config undo undo');

@@ -1,12 +1,15 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import type { ConfigChangeOptions } from '@latchkey/sdk';
+import { withDeliveryFlags } from './delivery-flags.js';
 
-/** Adds the flags that every change of settings takes. Their values are `ConfigChangeOptions`. */
+/** Adds the flags that every change of settings takes. Their values are `ConfigChangeOptions` and `DeliveryFlags`. */
 export const withChangeFlags = (command: Command): Command =>
-  command
-    .option('--author <name>', 'who makes the change, kept in the history')
-    .option('-m, --comment <text>', 'why, kept in the history')
-    .option('--if-lock-held <name:token>', 'only while this lock is held with this fencing token', parseLock);
+  withDeliveryFlags(
+    command
+      .option('--author <name>', 'who makes the change, kept in the history')
+      .option('-m, --comment <text>', 'why, kept in the history')
+      .option('--if-lock-held <name:token>', 'only while this lock is held with this fencing token', parseLock),
+  );
 
 function parseLock(text: string): NonNullable<ConfigChangeOptions['ifLockHeld']> {
   const [, name, token] = /^(.+):(\d{1,16})$/s.exec(text) ?? [];

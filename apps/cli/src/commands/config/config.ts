@@ -1,6 +1,14 @@
 import { Option, type Command } from 'commander';
 import { SECRET_MASK } from '@latchkey/contracts';
-import type { ConfigEntry, ConfigSetOptions, ConfigWriteOptions, RevealOptions } from '@latchkey/sdk';
+import type {
+  ConfigClient,
+  ConfigEntry,
+  ConfigSetOptions,
+  ConfigWrite,
+  ConfigWriteOptions,
+  RevealOptions,
+  RolloutPlan,
+} from '@latchkey/sdk';
 import { withClient } from '../../client/with-client.js';
 import { keyNotFound } from '../../cli-error.js';
 import type { Output } from '../../output/output.js';
@@ -17,6 +25,8 @@ import { globalOptions } from '../arguments/global-options.js';
 import { parseValue, showValue } from '../arguments/json-value.js';
 import { parseRevision } from '../arguments/revision.js';
 import { withChangeFlags } from './change-flags.js';
+import { deliver } from './deliver.js';
+import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { addFileCommands } from './files.js';
 import { addHistoryCommands } from './history.js';
 import { addSchemaCommands } from './schema.js';
@@ -24,9 +34,12 @@ import { addExecCommand } from './exec.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
 import { addNamespacesCommand } from './namespaces.js';
 import { revealOption, secretValue } from './secret-flags.js';
+import { addConfigStatusCommand } from './status.js';
+import type { Written } from './written.js';
 
 const KEY_HELP = 'namespace and key: payments/limits/max';
 
+type SetFlags = ConfigSetOptions & DeliveryFlags & { readonly string: boolean };
 type ReadFlags = LayersFlag & RevealOptions & ConsistencyFlag;
 
 const readOptions = (flags: ReadFlags): RevealOptions => ({ reveal: flags.reveal, ...consistencyOf(flags) });
@@ -41,6 +54,7 @@ export function addConfigCommands(program: Command, output: Output): void {
   addDelete(config, output);
   addList(config, output);
   addNamespacesCommand(config, output);
+  addConfigStatusCommand(config, output);
   addHistoryCommands(config, output);
   addFileCommands(config, output);
   addSchemaCommands(config, output);
@@ -79,8 +93,8 @@ function addGet(config: Command, output: Output): void {
     });
 }
 
-function addSet(config: Command, output: Output): void {
-  withChangeFlags(config.command('set'))
+function addSet(parent: Command, output: Output): void {
+  withChangeFlags(parent.command('set'))
     .description('Sets a value. Valid JSON (100, true, {"a":1}) is stored as JSON, anything else as a string.')
     .argument('<key>', KEY_HELP)
     .argument('[value]', 'with --secret, omit it or give - to read standard input')
@@ -88,44 +102,63 @@ function addSet(config: Command, output: Output): void {
     .option('--no-secret', 'replace a secret with plain text')
     .option('--string', 'store the value as text even if it is valid JSON', false)
     .addOption(ifRevisionOption())
-    .action(
-      async (
-        path: string,
-        text: string | undefined,
-        { string, ...flags }: ConfigSetOptions & { string: boolean },
-        command: Command,
-      ) => {
-        const options = globalOptions(command);
-        const { namespace, key } = parseConfigKey(path);
-        const value =
-          flags.secret === true
-            ? await secretValue(text, string)
-            : parseValue(
-                text ??
-                  command.error("error: missing required argument 'value'", { code: 'commander.missingArgument' }),
-                string,
-                output.note,
-              );
-        const { revision } = await withClient(options, (latchkey) => latchkey.config(namespace).set(key, value, flags));
-        if (options.json) output.json({ key, revision });
-        else output.line(`${path} = ${flags.secret === true ? SECRET_MASK : showValue(value)} (revision ${revision})`);
-      },
-    );
+    .action(async (path: string, text: string | undefined, { string, ...given }: SetFlags, command: Command) => {
+      const options = globalOptions(command);
+      const { namespace, key } = parseConfigKey(path);
+      const { delivery, flags } = splitDelivery(given);
+      const value =
+        flags.secret === true
+          ? await secretValue(text, string)
+          : parseValue(
+              text ?? command.error("error: missing required argument 'value'", { code: 'commander.missingArgument' }),
+              string,
+              output.note,
+            );
+      await deliver(options, output, { namespace, delivery }, async (config, { rollout: plan }) => {
+        const { secret, ...context } = flags;
+        const write = { key, value, ...(secret === undefined ? {} : { secret }) };
+        const made =
+          plan === undefined
+            ? await config.set(key, value, flags)
+            : await rollOutOne(config, write, { ...context, ...plan });
+        return {
+          result: { key, ...made },
+          text: (note) => `${path} = ${secret === true ? SECRET_MASK : showValue(value)} (${note})`,
+        };
+      });
+    });
 }
 
-function addDelete(config: Command, output: Output): void {
-  withChangeFlags(config.command('delete'))
+function addDelete(parent: Command, output: Output): void {
+  withChangeFlags(parent.command('delete'))
     .description('Deletes a key. Its history is retained.')
     .argument('<key>', KEY_HELP)
     .addOption(ifRevisionOption())
-    .action(async (path: string, flags: ConfigWriteOptions, command: Command) => {
-      const options = globalOptions(command);
+    .action(async (path: string, given: ConfigWriteOptions & DeliveryFlags, command: Command) => {
       const { namespace, key } = parseConfigKey(path);
-      const result = await withClient(options, (latchkey) => latchkey.config(namespace).delete(key, flags));
-      if (!result.deleted) throw keyNotFound(path);
-      if (options.json) output.json({ key, revision: result.revision });
-      else output.line(`deleted ${path} (revision ${result.revision})`);
+      const { delivery, flags } = splitDelivery(given);
+      const text = (note: string): string => `deleted ${path} (${note})`;
+      await deliver(globalOptions(command), output, { namespace, delivery }, async (config, { rollout: plan }) => {
+        if (plan !== undefined) {
+          if ((await config.get(key)) === null) throw keyNotFound(path);
+          return { result: { key, ...(await rollOutOne(config, { key, delete: true }, { ...flags, ...plan })) }, text };
+        }
+        const { deleted, revision } = await config.delete(key, flags);
+        if (!deleted) throw keyNotFound(path);
+        return { result: { key, revision }, text };
+      });
     });
+}
+
+async function rollOutOne(
+  config: ConfigClient,
+  write: ConfigWrite,
+  { ifRevision, ...options }: ConfigWriteOptions & RolloutPlan,
+): Promise<Written['result']> {
+  return {
+    revision: 0,
+    rollout: await config.rollout([ifRevision === undefined ? write : { ...write, ifRevision }], options),
+  };
 }
 
 function addList(config: Command, output: Output): void {

@@ -1,5 +1,6 @@
 import type { ConfigDiff, ConfigDifference } from '@latchkey/sdk';
 import { printable, printableJson } from '../../output/printable.js';
+import type { Written } from './written.js';
 
 const TYPES = ['added', 'changed', 'removed'] as const;
 
@@ -10,8 +11,12 @@ export function diffText({ changes }: Pick<ConfigDiff, 'changes'>, note: string)
   return [...changes.map(lineOf), `${counts.join(', ')} (${note})`].join('\n');
 }
 
-export const changeText = (diff: ConfigDiff, isDryRun: boolean = false): string =>
-  diffText(diff, isDryRun ? 'dry run, nothing written' : `revision ${diff.revision}`);
+/** The outcome of an import, rollback or undo. */
+export const writtenDiff = (diff: ConfigDiff, isDryRun: boolean = false): Written => ({
+  result: diff,
+  isUnchanged: diff.changes.length === 0,
+  text: (note) => diffText(diff, isDryRun ? 'dry run, nothing written' : note),
+});
 
 function lineOf({ key, type, before, after }: ConfigDifference): string {
   if (type === 'added') return `+ ${printable(key)} = ${printableJson(after)}`;

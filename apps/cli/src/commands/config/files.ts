@@ -6,7 +6,9 @@ import type { Output } from '../../output/output.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { withChangeFlags } from './change-flags.js';
 import { parseConfigPrefix } from './config-path.js';
-import { changeText } from './diff-text.js';
+import { deliver } from './deliver.js';
+import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import { writtenDiff } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { revealOption } from './secret-flags.js';
 
@@ -18,8 +20,8 @@ export function addFileCommands(config: Command, output: Output): void {
   addApply(config, output);
 }
 
-function addImport(config: Command, output: Output): void {
-  withChangeFlags(config.command('import'))
+function addImport(parent: Command, output: Output): void {
+  withChangeFlags(parent.command('import'))
     .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
     .argument('<namespace>', 'with a key prefix (payments/limits/), the file may have only keys under it')
     .argument('<file>', 'a path, or - for standard input')
@@ -28,17 +30,24 @@ function addImport(config: Command, output: Output): void {
     .option('--secret', 'store every setting of the file encrypted')
     .option('--prune', 'delete the settings that the file lacks')
     .option('--dry-run', 'show the changes and write nothing')
-    .action(async (path: string, fileName: string, flags: ConfigImportOptions, command: Command) => {
-      const options = globalOptions(command);
-      const { namespace, ...scope } = parseFileScope(path);
-      const content = await readInput(fileName);
-      const result = await withClient(options, (latchkey) =>
-        latchkey.config(namespace).import(content, { ...flags, ...scope, fileName }),
-      );
-      if (options.json) return output.json(result);
-      output.line(changeText(result, flags.dryRun));
-      for (const warning of result.warnings) output.note(`warning: ${warning}`);
-    });
+    .action(
+      async (
+        path: string,
+        fileName: string,
+        given: Omit<ConfigImportOptions, 'rollout'> & DeliveryFlags,
+        command: Command,
+      ) => {
+        const options = globalOptions(command);
+        const { namespace, ...scope } = parseFileScope(path);
+        const { delivery, flags } = splitDelivery(given);
+        const content = await readInput(fileName);
+        await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+          const result = await config.import(content, { ...flags, ...scope, ...planned, fileName });
+          if (!options.json) for (const warning of result.warnings) output.note(`warning: ${warning}`);
+          return writtenDiff(result, flags.dryRun);
+        });
+      },
+    );
 }
 
 function addExport(config: Command, output: Output): void {
@@ -59,25 +68,29 @@ function addExport(config: Command, output: Output): void {
     );
 }
 
-function addApply(config: Command, output: Output): void {
-  withChangeFlags(config.command('apply'))
+function addApply(parent: Command, output: Output): void {
+  withChangeFlags(parent.command('apply'))
     .description('Sets and deletes many keys under one revision, or none if a condition fails.')
     .argument('<namespace>')
     .argument(
       '<file>',
       'a JSON list of {key, value, secret?, ifRevision?} and {key, delete: true, ifRevision?}; - for standard input',
     )
-    .action(async (namespace: string, path: string, flags: ConfigChangeOptions, command: Command) => {
+    .action(async (namespace: string, path: string, given: ConfigChangeOptions & DeliveryFlags, command: Command) => {
+      const { delivery, flags } = splitDelivery(given);
       const options = globalOptions(command);
       const writes = await readJsonInput(path, output);
       if (!Array.isArray(writes) || writes.some((write) => typeof write !== 'object' || write === null))
         throw usageError(`${path}: expected a list such as [{"key": "limits/max", "value": 100}]`);
       // The SDK and the node check each write.
-      const result = await withClient(options, (latchkey) =>
-        latchkey.config(namespace).apply(writes as ConfigWrite[], flags),
-      );
-      if (options.json) output.json(result);
-      else output.line(`${result.changed} changed (revision ${result.revision})`);
+      const list = writes as ConfigWrite[];
+      await deliver(options, output, { namespace, delivery }, async (config, { rollout: plan }) => {
+        const result =
+          plan === undefined
+            ? await config.apply(list, flags)
+            : { revision: 0, changed: list.length, rollout: await config.rollout(list, { ...flags, ...plan }) };
+        return { result, isUnchanged: result.changed === 0, text: (note) => `${result.changed} changed (${note})` };
+      });
     });
 }
 

@@ -10,11 +10,14 @@ import { showValue } from '../arguments/json-value.js';
 import { parseRevision } from '../arguments/revision.js';
 import { withChangeFlags } from './change-flags.js';
 import { addDiffCommand } from './diff.js';
-import { changeText } from './diff-text.js';
+import { deliver } from './deliver.js';
+import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import { writtenDiff } from './diff-text.js';
 import { addUndoCommand } from './undo.js';
 import { revealOption } from './secret-flags.js';
 
-type RollbackFlags = ConfigChangeOptions & { readonly to: number; readonly prefix?: true; readonly dryRun?: true };
+type RollbackFlags = ConfigChangeOptions &
+  DeliveryFlags & { readonly to: number; readonly prefix?: true; readonly dryRun?: true };
 
 export function addHistoryCommands(config: Command, output: Output): void {
   addHistory(config, output);
@@ -62,31 +65,31 @@ function historyTable(versions: readonly ConfigVersion[]): string {
   );
 }
 
-function addRollback(config: Command, output: Output): void {
-  withChangeFlags(config.command('rollback'))
+function addRollback(parent: Command, output: Output): void {
+  withChangeFlags(parent.command('rollback'))
     .description('Restores a key or a whole namespace to an earlier revision, as one new revision.')
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
     .requiredOption('--to <revision>', 'a revision from "config history"', parseRevision)
     .option('--prefix', 'restore every key that starts with <key>')
     .option('--dry-run', 'show the changes and write nothing')
-    .action(async (path: string, { to, prefix: isPrefix, ...flags }: RollbackFlags, command: Command) => {
+    .action(async (path: string, { to, prefix: isPrefix, ...given }: RollbackFlags, command: Command) => {
       const options = globalOptions(command);
       // `payments/$KEY` with an empty variable must not restore the whole namespace.
       const { namespace, ...scope } =
         isPrefix === true || !path.includes('/') ? parseConfigPrefix(path) : parseConfigKey(path);
-      const target = { ...flags, toRevision: to };
-      if ('key' in scope && flags.dryRun !== true) {
-        const { revision } = await withClient(options, (latchkey) =>
-          latchkey.config(namespace).rollback(scope.key, target),
-        );
-        if (options.json) return output.json({ key: scope.key, revision });
-        return output.line(`${path} is as it was at revision ${to} (now revision ${revision})`);
-      }
-      const diff = await withClient(options, (latchkey) =>
-        latchkey.config(namespace).rollbackAll({ ...target, ...scope }),
-      );
-      if (options.json) output.json(diff);
-      else output.line(changeText(diff, flags.dryRun));
+      const { delivery, flags } = splitDelivery(given);
+      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+        const target = { ...flags, ...planned, toRevision: to };
+        if (!('key' in scope) || flags.dryRun === true)
+          return writtenDiff(await config.rollbackAll({ ...target, ...scope }), flags.dryRun);
+        const result = { key: scope.key, ...(await config.rollback(scope.key, target)) };
+        const isPending = delivery.type === 'rollout' && delivery.isDetached;
+        const text = (note: string): string =>
+          isPending
+            ? `${path} goes back to revision ${to} (${note})`
+            : `${path} is as it was at revision ${to} (now ${note})`;
+        return { result, text };
+      });
     });
 }
 

@@ -1,27 +1,30 @@
 import type { Command } from 'commander';
 import type { ConfigUndoOptions, RecordedChange } from '@latchkey/sdk';
-import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { parseRevision } from '../arguments/revision.js';
 import { withChangeFlags } from './change-flags.js';
 import { parseConfigKey } from './config-path.js';
-import { changeText } from './diff-text.js';
+import { deliver } from './deliver.js';
+import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import { writtenDiff } from './diff-text.js';
 
-export function addUndoCommand(config: Command, output: Output): void {
-  withChangeFlags(config.command('undo'))
+export function addUndoCommand(parent: Command, output: Output): void {
+  withChangeFlags(parent.command('undo'))
     .description('Reverts the last change of a key or a namespace. A second undo reverts the first.')
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
     .option('--revision <revision>', 'revert this change, unless its keys have changed since', parseRevision)
     .option('--dry-run', 'show the changes and write nothing')
-    .action(async (path: string, flags: ConfigUndoOptions, command: Command) => {
+    .action(async (path: string, given: Omit<ConfigUndoOptions, 'rollout'> & DeliveryFlags, command: Command) => {
       const options = globalOptions(command);
       const { namespace, ...scope } = path.includes('/') ? parseConfigKey(path) : { namespace: path };
-      const result = await withClient(options, (latchkey) => latchkey.config(namespace).undo({ ...flags, ...scope }));
-      if (options.json) return output.json(result);
-      output.line(`${flags.dryRun === true ? 'would undo' : 'undid'} ${describe(result.undone)}`);
-      output.line(changeText(result, flags.dryRun));
+      const { delivery, flags } = splitDelivery(given);
+      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+        const result = await config.undo({ ...flags, ...scope, ...planned });
+        const written = writtenDiff(result, flags.dryRun);
+        return { ...written, text: (note) => `undo of ${describe(result.undone)}\n${written.text(note)}` };
+      });
     });
 }
 

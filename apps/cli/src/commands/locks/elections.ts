@@ -1,12 +1,19 @@
+import type { InstanceInfo } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { requestJson, type HttpOptions } from '../../client/http-client.js';
 import { formatDuration } from '../../duration.js';
+import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { showValue } from '../arguments/json-value.js';
 
-type Candidate = { readonly lease: string; readonly fencingToken: number; readonly value: unknown };
+type Candidate = {
+  readonly lease: string;
+  readonly fencingToken: number;
+  readonly value: unknown;
+  readonly instance?: InstanceInfo | null;
+};
 type Election = {
   readonly name: string;
   readonly leader: (Candidate & { readonly sinceMs: number }) | null;
@@ -75,6 +82,7 @@ function electionsTable(lines: readonly Line[]): string {
       { heading: 'FOR', cell: ({ forMs }) => formatDuration(forMs), align: 'right' },
       { heading: 'TOKEN', cell: ({ fencingToken }) => String(fencingToken ?? '-'), align: 'right' },
       { heading: 'LEASE', cell: ({ lease }) => lease },
+      INSTANCE_COLUMN,
       { heading: 'VALUE', cell: ({ value }) => showValue(value) },
     ],
     lines,

@@ -1,4 +1,4 @@
-import type { WireLock } from '@latchkey/contracts';
+import type { InstanceInfo, WireLock } from '@latchkey/contracts';
 import { InvalidArgumentError, type Command } from 'commander';
 import { CliError } from '../../cli-error.js';
 import { requestJson, type HttpOptions } from '../../client/http-client.js';
@@ -6,6 +6,7 @@ import { withOneCluster } from '../../client/one-cluster.js';
 import { ServiceError } from '../../client/service-error.js';
 import { formatDuration } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
+import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { globalOptions } from '../arguments/global-options.js';
@@ -18,6 +19,7 @@ type Holder = {
   readonly fencingToken: number;
   readonly sinceMs: number;
   readonly owner?: unknown;
+  readonly instance?: InstanceInfo | null;
 };
 
 export function addUnlockCommand(program: Command, output: Output): void {
@@ -68,9 +70,10 @@ async function evict(options: HttpOptions, queue: Queue, { fencingToken }: Holde
   }
 }
 
-function describe({ lease, fencingToken, sinceMs, owner = null }: Holder): string {
+function describe({ lease, fencingToken, sinceMs, owner = null, instance = null }: Holder): string {
   const who = owner === null ? `lease ${lease}` : JSON.stringify(owner);
-  return `${who} (token ${fencingToken}, for ${formatDuration(sinceMs)})`;
+  const where = instance === null ? '' : `${instanceText(instance)}, `;
+  return `${who} (${where}token ${fencingToken}, for ${formatDuration(sinceMs)})`;
 }
 
 function stateOf(name: string, [first, ...others]: readonly Holder[]): string {

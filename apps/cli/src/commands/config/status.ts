@@ -1,0 +1,40 @@
+import type { Command } from 'commander';
+import type { ReaderStatus } from '@latchkey/sdk';
+import { withClient } from '../../client/with-client.js';
+import { instanceText } from '../../output/instance-text.js';
+import type { Output } from '../../output/output.js';
+import { printable } from '../../output/printable.js';
+import { formatTable, type Column } from '../../output/table.js';
+import { globalOptions } from '../arguments/global-options.js';
+import { firstOf } from '../rollouts/rollout-text.js';
+
+const COLUMNS: readonly Column<ReaderStatus>[] = [
+  { heading: 'NAME', cell: ({ name }) => name || '-' },
+  { heading: 'HOST', cell: ({ host }) => host || '-' },
+  { heading: 'PID', cell: ({ pid }) => String(pid), align: 'right' },
+  { heading: 'PATH', cell: ({ path }) => path || '(all)' },
+  { heading: 'STATE', cell: ({ state }) => state },
+  { heading: 'REVISION', cell: ({ revision }) => String(revision), align: 'right' },
+];
+
+export function addConfigStatusCommand(config: Command, output: Output): void {
+  config
+    .command('status')
+    .description('Shows which running instances use the present settings, and why others rejected them.')
+    .argument('<namespace>')
+    .action(async (namespace: string, _flags: unknown, command: Command) => {
+      const options = globalOptions(command);
+      const status = await withClient(options, (latchkey) => latchkey.config(namespace).status());
+      if (options.json) return output.json(status);
+      if (status.instances.length === 0) return output.line(`no running instance reads ${namespace} with live()`);
+      output.line([formatTable(COLUMNS, status.instances), ...reasonLines(status.instances)].join('\n'));
+    });
+}
+
+/** Below the table, which would cut them. A fleet mostly gives one reason. */
+function reasonLines(readers: readonly ReaderStatus[]): readonly string[] {
+  const names = new Map<string, Set<string>>();
+  for (const { reason, ...reader } of readers)
+    if (reason !== null) names.set(reason, (names.get(reason) ?? new Set<string>()).add(instanceText(reader)));
+  return Array.from(names, ([reason, who]) => `\n${printable(`rejected by ${firstOf([...who])}: ${reason}`)}`);
+}

@@ -1,0 +1,60 @@
+import type { Rollout, RolloutStatus } from '@latchkey/sdk';
+import { CliError, messageOf } from '../../cli-error.js';
+import type { Interrupt } from '../../client/interrupt.js';
+import { EXIT_CODE } from '../../exit-code.js';
+import type { Output } from '../../output/output.js';
+import { printable } from '../../output/printable.js';
+import { followAdvice, headline, phaseText, positionOf, rolloutCommand, titleOf } from './rollout-text.js';
+import { RolloutView } from './rollout-view.js';
+
+export type Following = { readonly json: boolean; readonly output: Output; readonly interrupt: Interrupt };
+
+/**
+ * Shows the progress of a roll-out on stderr until it is promoted. Null after Ctrl-C, which leaves it running.
+ * @throws CliError (aborted, outcomeUnknown)
+ */
+export async function followRollout(rollout: Rollout, following: Following): Promise<RolloutStatus | null> {
+  const { output, interrupt } = following;
+  try {
+    return throwIfAborted(await lastStatus(rollout, following));
+  } catch (error) {
+    if (error instanceof CliError) throw error;
+    const exitCode = interrupt.exitCode();
+    if (exitCode === null) throw lostSight(rollout, error);
+    output.note(printable(`latchkey: roll-out ${rollout.id} of ${rollout.namespace} goes on in the cluster`));
+    output.note(followAdvice(rollout));
+    output.exitWith(exitCode);
+    return null;
+  }
+}
+
+/** @throws CliError (aborted) */
+function throwIfAborted(status: RolloutStatus): RolloutStatus {
+  const { id, namespace, abort } = status;
+  if (abort === null) return status;
+  const message = `${titleOf(status)} was aborted during ${positionOf(status)}, and stored nothing: ${abort.message}`;
+  throw new CliError(EXIT_CODE.aborted, message, 'ROLLOUT_ABORTED', { id, namespace, ...abort });
+}
+
+async function lastStatus(rollout: Rollout, { json, output, interrupt }: Following): Promise<RolloutStatus> {
+  const view = json ? null : new RolloutView(output);
+  let last: RolloutStatus | null = null;
+  try {
+    for await (const status of rollout.progress({ signal: interrupt.signal })) {
+      if (last === null) view?.note(headline(status));
+      last = status;
+      if (status.phase === 'promoted') view?.note(phaseText(status));
+      else if (status.phase !== 'aborted') view?.show(status);
+    }
+  } finally {
+    view?.close();
+  }
+  return last ?? rollout.status();
+}
+
+/** The cluster may still promote it, so this is not reported as a failure of the change. */
+function lostSight(rollout: Rollout, error: unknown): CliError {
+  const { id, namespace } = rollout;
+  const message = `the outcome of roll-out ${id} is unknown: ${messageOf(error)}; ask later: ${rolloutCommand('status', rollout)}`;
+  return new CliError(EXIT_CODE.outcomeUnknown, message, 'OUTCOME_UNKNOWN', { id, namespace });
+}

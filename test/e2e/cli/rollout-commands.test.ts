@@ -1,0 +1,195 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect, type ConfigClient, type Latchkey } from '@latchkey/sdk';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
+import { callCli, type CliResult } from '../../support/in-process-cli.js';
+import { scratchDirectory } from '../../support/scratch.js';
+import { LATCHKEY, startShell } from '../../support/shell.js';
+import { TestCluster } from '../../support/test-cluster.js';
+
+/** No test waits for these to pass. */
+const PATIENT = '--instance-timeout 1m';
+const LONG_BAKE = `--bake 1h ${PATIENT}`;
+const CONTROLS = '\x1b[2J\x9b';
+
+const Limits = z.object({ max: z.number().positive(`max must be positive${CONTROLS}`) });
+
+type Fleet = { readonly config: ConfigClient; readonly values: () => readonly number[] };
+
+const file = join(scratchDirectory(), 'input.json');
+let cluster: TestCluster;
+let clients: readonly [Latchkey, Latchkey];
+beforeAll(async () => {
+  const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 1).toString('base64')}` };
+  cluster = await TestCluster.start({ storage: 'memory', settings });
+  const instance = (zone: string): Promise<Latchkey> =>
+    connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000, clientName: `app-${zone}`, labels: { zone } });
+  clients = await Promise.all([instance('a'), instance('b')]);
+});
+afterAll(async () => {
+  await Promise.all(clients.map((client) => client.close()));
+  await cluster[Symbol.asyncDispose]();
+});
+
+const latchkey = (words: string): Promise<CliResult> => callCli(cluster.endpoints, words.split(' '));
+const json = async (words: string): Promise<unknown> => JSON.parse((await latchkey(`${words} --json`)).stdout);
+const failure = (code: number, text: string): object => ({ code, stderr: expect.stringContaining(text) });
+
+/** Two instances that read `limits`, whose `max` is 1 and must stay positive. */
+async function fleetOf(namespace: string): Promise<Fleet> {
+  const config = clients[0].config(namespace);
+  await config.set('limits/max', 1);
+  const lives = await Promise.all(
+    clients.map((client) => client.config(namespace).live('limits', { validate: Limits })),
+  );
+  for (const live of lives) live.on('error', () => undefined);
+  await expect.poll(async () => (await config.status()).instances).toHaveLength(2);
+  return { config, values: () => lives.map(({ value }) => value.max) };
+}
+
+const reaches = (config: ConfigClient, phase: string): Promise<void> =>
+  expect.poll(async () => (await config.rollouts())[0]?.phase).toBe(phase);
+
+it('--wait fails while an instance rejects what is stored, and config status says why', async () => {
+  const { values } = await fleetOf('wait');
+  expect((await latchkey(`config set wait/limits/max 2 --wait ${PATIENT}`)).stdout).toMatch(
+    /accepted by 2 instances\n$/,
+  );
+  expect(values()).toEqual([2, 2]);
+  expect((await latchkey('config set wait/unread 1 --wait')).stdout).toContain('no running instance');
+
+  writeFileSync(file, '{"limits": {"max": 0}}');
+  const { code, stderr } = await latchkey(`config import wait ${file} --wait ${PATIENT}`);
+  expect([code, stderr]).toEqual([11, expect.stringContaining(String.raw`max must be positive`)]);
+  const again = await latchkey(`config import wait ${file} --wait ${PATIENT} --json`);
+  expect(JSON.parse(again.stderr)).toMatchObject({ error: { code: 'NOT_ACCEPTED', details: { problem: 'rejected' } } });
+  await expect
+    .poll(() => json('config status wait'))
+    .toMatchObject({ instances: [{ state: 'rejected' }, { state: 'rejected' }] });
+  const { stdout } = await latchkey('config status wait');
+  expect(stdout).toMatch(
+    /\napp-a .* limits +rejected .*\napp-b .*\n\nrejected by app-a@.*, app-b@.*max must be positive/,
+  );
+  expect((stdout + stderr).replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
+
+  const advice = /latchkey (config undo .*)\n/.exec(stderr)?.[1];
+  expect(await json(`${advice} --wait ${PATIENT}`)).toMatchObject({
+    instances: [{ state: 'current' }, { state: 'current' }],
+  });
+});
+
+describe('--check', () => {
+  it('stores a change of every command only if the instances accept it', async () => {
+    const { config } = await fleetOf('check');
+    const stored = async (): Promise<unknown> => (await config.get('limits/max'))?.value;
+    const { revision: first } = await config.set('limits/max', 1);
+    const check = (words: string): Promise<CliResult> => latchkey(`config ${words} --check ${PATIENT}`);
+    writeFileSync(file, '[{"key": "limits/max", "value": -1}]');
+    for (const words of ['set check/limits/max 0', 'delete check/limits/max', `apply check ${file}`, 'undo check']) {
+      const { code, stdout, stderr } = await check(words);
+      expect([code, stdout], words).toEqual([10, '']);
+      expect(stderr).toMatch(/aborted during the check, and stored nothing: app-[ab] .*rejected the change/);
+      expect(stderr.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
+    }
+    expect(await stored()).toBe(1);
+
+    writeFileSync(file, '{"limits": {"max": 3}}');
+    for (const [words, value] of [
+      ['set check/limits/max 2', 2],
+      [`rollback check/limits/max --to ${first}`, 1],
+      [`import check ${file}`, 3],
+      [`rollback check --to ${first}`, 1],
+      ['undo check', 3],
+    ] as const) {
+      const { stdout } = await check(words);
+      expect(await stored(), words).toBe(value);
+      expect(stdout).toContain(`revision ${(await config.get('limits/max'))?.revision})`);
+    }
+    expect(await json(`config import check ${file} --check`)).toMatchObject({ changes: [], rollout: null });
+  });
+
+  it('keeps conditions and secrets, and is refused where no instance can answer', async () => {
+    const { config } = await fleetOf('guard');
+    expect(await latchkey('config set guard/limits/max 2 --check --if-revision 0')).toMatchObject({ code: 5 });
+    expect(await latchkey('config delete guard/limits/absent --check')).toMatchObject(failure(4, 'key not found'));
+    expect(await latchkey('config set guard/unread 1 --check')).toMatchObject(failure(1, 'no running instance'));
+    const result = await latchkey(`config set guard/limits/key plain-text --secret --check ${PATIENT} -m why`);
+    expect(JSON.stringify(result)).not.toContain('plain-text');
+    expect(await config.history('limits/key')).toMatchObject([{ secret: true, comment: 'why' }]);
+  });
+});
+
+it.each([
+  ['--wait --check', 'cannot be used with'],
+  ['--check --rollout 1', 'cannot be used with'],
+  ['--dry-run --check', 'cannot be used with'],
+  ['--check --bake 1m', '--bake needs --rollout'],
+  ['--label a=b', '--label needs --rollout'],
+  ['--wait --detach', '--detach needs'],
+  ['--instance-timeout 5s', '--instance-timeout needs'],
+  ['--rollout 1,,2', 'such as 1,25%,100%'],
+  ['--rollout 50%,25%', '--rollout: must not be smaller'],
+  ['--rollout 1 --bake 5', 'has no unit'],
+  ['--rollout 1 --label a=b --label a=c', 'only one value of a'],
+])('refuses %s', async (flags, reason) => {
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const { code, stderr } = await latchkey(`config rollback refused --to 1 ${flags}`);
+  const told = stderr + write.mock.calls.map(([text]) => String(text)).join();
+  write.mockRestore();
+  expect([code, told]).toEqual([2, expect.stringContaining(reason)]);
+});
+
+describe('--rollout', () => {
+  it('can be detached, inspected and aborted', async () => {
+    const { config, values } = await fleetOf('detach');
+    const started = await latchkey(
+      `config set detach/limits/max 5 --rollout 1,100% --label zone=b --detach ${LONG_BAKE}`,
+    );
+    const id = /roll-out (\d+) has started; not stored yet/.exec(started.stdout)?.[1];
+    await reaches(config, 'bake');
+    expect(values()).toEqual([1, 5]);
+    expect((await latchkey('rollout status detach')).stdout).toMatch(
+      /limits\/max; stages 1,100%, bake 1 h, first on zone=b\n.*\nstage 1 of 2: baking on 1 of 2 .*\n\nINSTANCE.*\napp-b@.* canary\napp-a@.* accepted\n$/,
+    );
+    expect(await latchkey('config set detach/limits/max 6 --check')).toMatchObject(failure(1, `status detach ${id}`));
+    expect((await latchkey(`rollout abort ${id} -m later`)).stdout).toContain('aborted on request: later');
+    await expect.poll(values).toEqual([1, 1]);
+    expect(await latchkey('rollout status detach --follow')).toMatchObject(failure(10, 'aborted during stage 1 of 2'));
+    expect(await latchkey('rollout promote detach')).toMatchObject(failure(1, 'has been aborted'));
+    expect((await latchkey('rollout list detach')).stdout).toMatch(
+      /^ *ID .*\n *\d+ +detach .* aborted +1\/2 .*later\n$/,
+    );
+    expect(await latchkey('rollout status nowhere')).toMatchObject(failure(4, 'no roll-out of nowhere'));
+  });
+
+  it('counts down on a terminal, and goes on after Ctrl-C', { tags: ['linux', 'script'] }, async () => {
+    const { config } = await fleetOf('terminal');
+    const command = `TERM=xterm exec ${LATCHKEY} config set terminal/limits/max 5 --rollout 1 ${LONG_BAKE}`;
+    const shell = startShell(command, { pty: true, endpoints: cluster.endpoints });
+    await shell.shows(/baking on 1 of 2 instances, [^\n]* left.\[Kstage 1 of 1: baking/);
+    shell.type('\x03');
+    const { code, output } = await shell.ended;
+    expect(code).toBe(130);
+    expect(await config.rollouts()).toMatchObject([{ phase: 'bake' }]);
+    const abort = /abort it: +latchkey (.*)\n/.exec(output)?.[1];
+    expect(await json(`${abort}`)).toMatchObject({ phase: 'aborted' });
+  });
+
+  // Last, because the killed node cannot return.
+  it('is followed through the death of the leader', async () => {
+    const { config } = await fleetOf('failover');
+    const leader = await cluster.leader();
+    const words = `config set failover/limits/max 5 --rollout 50%,100% ${LONG_BAKE}`;
+    const endpoints = [...new Set([cluster.url(leader), ...cluster.endpoints])];
+    const shell = startShell(`exec ${LATCHKEY} ${words}`, { pty: false, endpoints });
+    await shell.shows(/\nstage 1 of 2: baking on 1 of 2 instances, .* left\n/);
+    await cluster.kill(leader);
+    await cluster.leader();
+    expect(await json('rollout promote failover')).toMatchObject({ phase: 'promoted' });
+    const revision = (await config.get('limits/max'))?.revision;
+    const { code, output } = await shell.ended;
+    expect(output).toContain(`failover/limits/max = 5 (revision ${revision})\n`);
+    expect([code, output.replaceAll('\n', '')]).toEqual([0, expect.not.stringMatching(/\p{Cc}/u)]);
+  });
+});
