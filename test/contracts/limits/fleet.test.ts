@@ -44,11 +44,11 @@ it('the status of a roll-out lists 20 keys and 200 instances, and counts the oth
   await http('POST', `${path}/abort`);
 });
 
-it('running roll-outs have at most 50,000 keys and instances together', async () => {
-  for (const namespace of 'abcde') await join(namespace);
-  for (const namespace of 'abcd') expect((await start(namespace, 9_999)).status).toBe(202);
-  expect((await start('e', 10_000)).body).toMatchObject({ code: 'CONFLICT', message: expect.stringMatching(/50000/) });
-  expect((await start('e', 9_999)).status).toBe(202);
+it('running roll-outs have at most 20,000 keys and instances together', async () => {
+  for (const namespace of 'abc') await join(namespace);
+  for (const namespace of 'ab') expect((await start(namespace, 4_999)).status).toBe(202);
+  expect((await start('c', 10_000)).body).toMatchObject({ code: 'CONFLICT', message: expect.stringMatching(/20000/) });
+  expect((await start('c', 9_999)).status).toBe(202);
 });
 
 it('config status lists at most 10,000 live settings', async () => {

@@ -18,7 +18,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Roll-outs: Running in one', ROLLOUTS, 'has limits on readers and on running roll-outs'],
   ['Roll-outs: Reporting', ROLLOUTS, 'has limits on readers and on running roll-outs'],
   ['Roll-outs: Kept', ROLLOUTS, 'among the last 20 of its namespace'],
-  ['Roll-outs: Keys and instances', FLEET, 'have at most 50,000 keys and instances'],
+  ['Roll-outs: Keys and instances', FLEET, 'have at most 20,000 keys and instances'],
   ['Roll-outs: `live` settings in one', FLEET, 'lists at most 10,000 live settings'],
   ['Roll-outs: Keys; instances listed', FLEET, 'lists 20 keys and 200 instances'],
   ['Lock: One listing', 'libs/node-service/src/locks/lock-view', 'are listed as far as they fit'],
