@@ -232,6 +232,18 @@ describe('a canary in trouble', () => {
     expect(await fleet.states()).toEqual(['current', 'current']);
   });
 
+  it('leaves the candidate although its validator hangs on a later write', async () => {
+    const fleet = await Fleet.start();
+    const { changes } = await fleet.add({
+      hookTimeoutMs: 500,
+      validate: Limits.refine(({ max }) => max !== 3 || never),
+    });
+    await fleet.roll(2);
+    await fleet.set(3);
+    await fleet.pass(500);
+    expect([changes, await fleet.states()]).toEqual([[2, 1], ['rejected']]);
+  });
+
   it('takes the candidate back from its other readers', async () => {
     const fleet = await Fleet.start();
     const { client, applied } = await fleet.add();

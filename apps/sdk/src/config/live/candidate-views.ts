@@ -69,7 +69,7 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
       return unreadable(error);
     }
     try {
-      for (const state of states) await hooks.validateCandidate(state);
+      for (const state of states) await hooks.validateInTime(state);
       return null;
     } catch (error) {
       return hooks.reasonOf(error);

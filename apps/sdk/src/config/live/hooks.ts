@@ -38,8 +38,8 @@ export class Hooks<Value extends object> {
     return options.validate === undefined ? (input as Value) : validated(options.validate, input, path, secretPaths);
   }
 
-  /** With a time limit, so that a candidate cannot hold up the stored settings. */
-  validateCandidate(state: ConfigState): Promise<Value> {
+  /** With a time limit, so that a candidate can neither hold up the stored settings nor outstay its roll-out. */
+  validateInTime(state: ConfigState): Promise<Value> {
     return this.#inTime('validate', this.validate(state));
   }
 

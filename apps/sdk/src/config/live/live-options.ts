@@ -18,7 +18,7 @@ export type LiveOptions<Value> = RevealOptions & {
   apply?(this: void, value: Value): unknown;
   /** Asked about once a second while this instance is a canary. False or a throw aborts the roll-out. */
   health?(this: void): boolean | void | Promise<boolean | void>;
-  /** A call of `apply` or `health`, or the validation of a candidate, fails after this time. Default: 10 seconds. */
+  /** A call of `apply` or `health`, or of `validate` during a roll-out, fails after this time. Default: 10 seconds. */
   readonly hookTimeoutMs?: number;
   /** False keeps this object out of `status`, checks and roll-outs, as suits a script that reads once. Default: true. */
   readonly report?: boolean;

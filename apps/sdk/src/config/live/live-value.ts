@@ -97,8 +97,10 @@ export class LiveValue<Value extends object> {
       return;
     }
     this.#judged = { state, content, reason: null };
+    const { hooks } = this.parts;
     try {
-      this.#valid = { ...state, content, candidates: [], value: await this.parts.hooks.validate(state) };
+      const value = await (this.current.candidates.length > 0 ? hooks.validateInTime(state) : hooks.validate(state));
+      this.#valid = { ...state, content, candidates: [], value };
     } catch (error) {
       this.#reject(error);
     }
@@ -126,7 +128,7 @@ export class LiveValue<Value extends object> {
     const suspect = candidates.findLast((candidate) => !inUse.includes(candidate)) ?? candidates.at(-1);
     let verdict: 'rejected' | 'applyFailed' = 'rejected';
     try {
-      const next = { ...state, content: contentOf(state), candidates, value: await hooks.validateCandidate(state) };
+      const next = { ...state, content: contentOf(state), candidates, value: await hooks.validateInTime(state) };
       verdict = 'applyFailed';
       if (isActive(next)) await this.#applied.use(next);
     } catch (error) {
