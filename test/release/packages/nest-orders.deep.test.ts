@@ -86,6 +86,13 @@ describe('examples/nest-orders on two replicas and three nodes', () => {
     await configure('maxTotal', 60);
   });
 
+  it('stops a valid setting that makes its canary unhealthy', async () => {
+    const config = admin.config('orders');
+    const rollout = await config.rollout([{ key: 'partnerDelayMs', value: 5_000 }], { stages: [1, '100%'], bakeMs: 0 });
+    await expect(rollout.done()).rejects.toMatchObject({ rollout: { stage: 1, abort: { cause: 'unhealthy' } } });
+    expect(await config.get('partnerDelayMs')).toBeNull();
+  });
+
   it('accepts one of six concurrent payments', async () => {
     const id = await newOrder(replicas[0]);
     const responses = await Promise.all(

@@ -14,5 +14,6 @@ export type { CronContext } from './cron/cron-job.js';
 
 export type { LiveConfigOptions } from './config/config-source.js';
 export { LiveConfig, getLiveConfigToken } from './config/live-config.decorator.js';
+export { ApplyConfig, ConfigHealth } from './config/config-hooks.decorator.js';
 export { OnConfigChange } from './config/on-config-change.decorator.js';
 export { latchkeyConfigLoader } from './config/config-loader.js';

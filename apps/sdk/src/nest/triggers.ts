@@ -18,7 +18,14 @@ export type Trigger =
       readonly namespace: Namespaces;
       readonly prefix: string;
       readonly reveal: boolean;
-    };
+    }
+  | HookTrigger;
+
+export type HookTrigger = {
+  readonly decorator: 'ApplyConfig' | 'ConfigHealth';
+  readonly namespace: Namespaces;
+  readonly path: string;
+};
 
 type BuiltListener = (instance: object, declaration: string) => void;
 /** By application: the instances built so far, until the explorer listens. */

@@ -28,8 +28,8 @@ class LatchkeyClosingModule implements OnApplicationBootstrap, OnModuleDestroy, 
     orderHooks(modules, LatchkeyClosingModule, 'last');
   }
 
-  onApplicationBootstrap(): void {
-    this.explorer.start();
+  onApplicationBootstrap(): Promise<void> {
+    return this.explorer.start();
   }
 
   onModuleDestroy(): Promise<void> {

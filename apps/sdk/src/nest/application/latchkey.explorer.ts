@@ -2,11 +2,12 @@ import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { ChangeHandler } from '../config/change-handler.js';
+import { getLiveConfigToken } from '../config/live-config.decorator.js';
 import { CronJob } from '../cron/cron-job.js';
 import { logFailure, logger } from '../logging.js';
 import { bindRuntime } from '../method-wrapper.js';
 import type { Task } from '../task.js';
-import { EXPLORER, watchBuilt } from '../triggers.js';
+import { EXPLORER, watchBuilt, type HookTrigger } from '../triggers.js';
 import { ClientFactory } from './client-factory.js';
 import { declarationsOf, instancesOf, type Declaration } from './discovery.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
@@ -15,7 +16,7 @@ const SLOW_START_MS = 60_000;
 /** Refusals that only a person can remove. The tasks outlast other errors by themselves. */
 const FATAL_AT_START = ['PERMISSION_DENIED', 'UNAUTHENTICATED', 'INVALID_ARGUMENT', 'TOO_LARGE'] as const;
 
-/** Finds the methods with `@LeaderOnly`, `@CronOnce` and `@OnConfigChange`, and starts them when the application is ready. */
+/** Finds the methods with `@LeaderOnly`, `@CronOnce` or a decorator for settings, and starts them when the application is ready. */
 @Injectable()
 export class LatchkeyExplorer {
   static readonly [EXPLORER]: true = true;
@@ -43,8 +44,10 @@ export class LatchkeyExplorer {
             `${declaration} would never run: it must be in a provider or controller of a module that is not loaded lazily`,
           );
       });
-      for (const declaration of declarations)
-        this.tasks.set(this.taskOf(declaration), `@${declaration.trigger.decorator} on ${declaration.label}`);
+      for (const declaration of declarations) {
+        const task = this.declare(declaration);
+        if (task !== null) this.tasks.set(task, `@${declaration.trigger.decorator} on ${declaration.label}`);
+      }
       if (this.runtime.options.waitForCluster !== false)
         await Promise.all([...this.tasks].map(([task, declaration]) => checkAtStart(task, declaration)));
       if (this.tasks.size === 0) return;
@@ -57,7 +60,10 @@ export class LatchkeyExplorer {
   }
 
   /** Runs after the `onApplicationBootstrap` of all other modules. */
-  start(): void {
+  async start(): Promise<void> {
+    await this.factory.closeIfStartFails(async () => {
+      for (const { hooks } of this.runtime.liveConfigs) await hooks.start();
+    });
     this.factory.hasStarted = true;
     clearTimeout(this.slowStartTimer);
     for (const task of this.tasks.keys())
@@ -67,7 +73,9 @@ export class LatchkeyExplorer {
     this.tasks.clear();
   }
 
-  private taskOf({ trigger, label, call }: Declaration): Task {
+  /** Returns null for a hook, which its settings call. */
+  private declare(declaration: Declaration): Task | null {
+    const { trigger, label, call } = declaration;
     const { runtime } = this;
     switch (trigger.decorator) {
       case 'LeaderOnly': {
@@ -79,7 +87,22 @@ export class LatchkeyExplorer {
         return new CronJob(runtime, { name: trigger.name ?? label, schedule: trigger.schedule, call });
       case 'OnConfigChange':
         return new ChangeHandler(runtime, { ...trigger, label, call });
+      case 'ApplyConfig':
+      case 'ConfigHealth':
+        this.addHook(trigger, declaration);
+        return null;
     }
+  }
+
+  private addHook({ decorator, namespace, path }: HookTrigger, { label, instance, call }: Declaration): void {
+    const token = getLiveConfigToken(namespace, path);
+    const matches = this.runtime.liveConfigs.filter((each) => getLiveConfigToken(each.namespace, each.path) === token);
+    // Several modules may register the same settings, each with its own validator.
+    const chosen = matches.find(({ live }) => Object.values(instance).includes(live)) ?? matches[0];
+    // A test may have replaced the object.
+    if (chosen === undefined && !this.discovery.getProviders().some((provider) => provider.token === token))
+      throw new Error(`@${decorator} on ${label} would never run: import ${token}`);
+    chosen?.hooks.add(decorator, label, call);
   }
 }
 

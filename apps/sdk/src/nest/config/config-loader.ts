@@ -10,7 +10,7 @@ const { setImmediate } = timers;
 /**
  * Returns a factory for `ConfigModule.forRoot({ load })` or `registerAs` that reads the settings once, at start. It uses a connection
  * of its own, so `LatchkeyModule.forRootAsync` can depend on `ConfigService`. In a test, it follows `LatchkeyTestingModule` and an
- * override of `LATCHKEY_OPTIONS`.
+ * override of `LATCHKEY_OPTIONS`. It takes no part in roll-outs, and calls no hook of options that it shares with `forFeature`.
  * @param connection pass a function to read variables that `ConfigModule` loads from a .env file
  */
 export function latchkeyConfigLoader<Value extends object = Record<string, unknown>>(
@@ -22,7 +22,8 @@ export function latchkeyConfigLoader<Value extends object = Record<string, unkno
     // Nest builds the `ClientFactory` in the same turn of the event loop.
     await new Promise((resolve) => setImmediate(resolve));
     const factory = ClientFactory.of(this);
-    const source = factory?.hasTestBackend === true ? withoutFile(options) : options;
+    const { apply: _apply, health: _health, ...readOnce } = options;
+    const source = factory?.hasTestBackend === true ? withoutFile(readOnce) : readOnce;
     const client = await connect({
       waitForCluster: source.lastKnownGoodFile === undefined,
       ...((await factory?.redirection()) ?? (typeof connection === 'function' ? connection() : connection)),

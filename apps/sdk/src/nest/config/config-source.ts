@@ -3,6 +3,7 @@ import type { LayeredConfig } from '../../config/layers/layered-config.js';
 import type { LiveConfig } from '../../config/live-config.js';
 import type { LiveOptions } from '../../config/live/live-options.js';
 import type { Latchkey } from '../../latchkey.js';
+import type { ProviderHooks } from './provider-hooks.js';
 
 /** One namespace, or layers of which later ones override earlier ones. */
 export type Namespaces = string | readonly string[];
@@ -38,4 +39,5 @@ export type OpenLiveConfig = {
   readonly namespace: Namespaces;
   readonly path: string;
   readonly live: LiveConfig<object>;
+  readonly hooks: ProviderHooks;
 };

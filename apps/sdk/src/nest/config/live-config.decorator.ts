@@ -1,11 +1,13 @@
 import { Inject, type FactoryProvider } from '@nestjs/common';
 import { ListenerError, type LiveConfig as LiveObject } from '../../config/live-config.js';
+import { checkLiveOptions } from '../../config/live/live-options.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { ClientFactory } from '../application/client-factory.js';
 import { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { logFailure, logger } from '../logging.js';
 import { NEEDS_MODULE } from '../method-wrapper.js';
 import { openLive, withoutFile, type LiveConfigOptions, type Namespaces } from './config-source.js';
+import { ProviderHooks } from './provider-hooks.js';
 
 /** The injected object. It shares the decorator's name, so one import serves both. */
 export type LiveConfig<Value extends object> = LiveObject<Value>;
@@ -21,15 +23,19 @@ export function getLiveConfigToken(namespace: Namespaces, path: string = ''): st
 }
 
 export function liveConfigProvider(options: LiveConfigOptions): FactoryProvider<LiveConfig<object>> {
-  const { namespace, path = '' } = options;
+  const { namespace, path = '', ...liveOptions } = options;
   return {
     provide: getLiveConfigToken(namespace, path),
     inject: [LatchkeyRuntime, ClientFactory],
     useFactory: async (runtime: LatchkeyRuntime, factory: ClientFactory) => {
       if (!LatchkeyRuntime.isReal(runtime)) throw new Error(`LatchkeyModule.forFeature() ${NEEDS_MODULE}`);
       const source = runtime.isUnitTest ? withoutFile(options) : options;
-      const live = await factory.closeIfStartFails(() => openLive(runtime.client, source));
-      const opened = { label: `${String(namespace)}/${path}`, namespace, path, live };
+      const hooks = new ProviderHooks(options, runtime);
+      const live = await factory.closeIfStartFails(() => {
+        checkLiveOptions(liveOptions);
+        return openLive(runtime.client, { ...source, ...hooks.options });
+      });
+      const opened = { label: `${String(namespace)}/${path}`, namespace, path, live, hooks };
       runtime.liveConfigs.push(opened);
       live.on('change', () => runtime.problems.clear(opened));
       live.on('error', (error) => {
