@@ -172,6 +172,7 @@ describe('the apply hook', () => {
   });
 
   it.each([
+    { validate: () => true },
     { apply: 'resize' },
     { health: true },
     { hookTimeoutMs: 0 },

@@ -38,6 +38,8 @@ export async function validated<Value extends object>(
     if (result.issues === undefined) return result.value;
     throw violation(key, withoutSecrets(result.issues.map(problemOfIssue), secretPaths));
   }
+  if (validator.prototype === undefined)
+    throw invalidOption('must be a Standard Schema or a class, not a plain function');
   if (typeof input !== 'object' || input === null || Array.isArray(input))
     throw violation(key, [{ path: '', rule: 'type', message: 'must be an object' }]);
   const [{ validate }, { plainToInstance }] = classLibraries();
