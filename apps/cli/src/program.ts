@@ -53,7 +53,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   }
 }
 
-function createProgram(output: Output, json: boolean, argv: readonly string[]): Command {
+export function createProgram(output: Output, json: boolean, argv: readonly string[]): Command {
   const program = new Command(NAME);
   program
     .description('Distributed locks and live configuration.')
