@@ -17,6 +17,8 @@ const INSTANCES = { tenfold: 1_000, limit: MAX_PARTS - 1 };
 const HOUR_MS = 3_600_000;
 /** Long enough to make all sessions canaries. */
 const CROWD_TTL_MS = 60_000;
+/** Each replacement looks at all participants, so a full frame of them can take a busy machine longer than a request may. */
+const CLOSING_AT_ONCE = 100;
 const EFFECT_LIMIT_MS = 120_000;
 const APP = 'app';
 const VALUE = Buffer.from(JSON.stringify('x'.repeat(100)));
@@ -180,7 +182,7 @@ export const ROLLOUT_CASES: readonly LimitCase[] = [
       await reach(wire, started, 'stage');
       // Each one that closes is replaced by the next.
       return async () => {
-        await wire.askMany(size, (session) => ({ op: 'leaseRevoke', id: leaseIdOf(session) }));
+        await wire.askMany(size, (session) => ({ op: 'leaseRevoke', id: leaseIdOf(session) }), CLOSING_AT_ONCE);
         await reach(wire, started, 'aborted');
       };
     },
