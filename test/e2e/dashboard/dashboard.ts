@@ -84,6 +84,12 @@ export class Dashboard {
     return this.page.getByRole('tab', { name });
   }
 
+  chooseFile(name: string, text: string): Promise<void> {
+    return this.page
+      .locator('input[type=file]')
+      .setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(text) });
+  }
+
   /** Waits for the browser's warning about unsaved changes. */
   async reloadDespiteWarning(): Promise<void> {
     await Promise.all([this.page.waitForEvent('dialog').then((dialog) => dialog.accept()), this.page.reload()]);

@@ -14,7 +14,11 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 async function client(): Promise<Latchkey> {
-  const latchkey = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 120_000 });
+  const latchkey = await connect({
+    endpoints: cluster.endpoints,
+    sessionTtlMs: 120_000,
+    clientName: `worker ${MARKUP}`,
+  });
   onTestFinished(() => latchkey.close());
   return latchkey;
 }
@@ -32,7 +36,7 @@ it('shows a holder and its queue as they appear, and forces a release by keyboar
   await ui.page.keyboard.press('/');
   await ui.expectFocus(ui.page.getByRole('searchbox'));
   await ui.activateByKeyboard(ui.link(name));
-  await ui.expectRows('Queue', [/^1 \| second \| [\da-f]{16} \| \d+ m?s$/]);
+  await ui.expectRows('Queue', [/^1 \| second worker <img.*> \S+, pid \d+ \| [\da-f]{16} \| \d+ m?s$/]);
   await ui.expectAccessible();
   const confirmation = ui.dialog(`Force release of ${name}?`);
   await ui.activateByKeyboard(ui.button('Force release'));
@@ -62,7 +66,7 @@ it('evicts only the holder that was confirmed, and finds the history of a free l
   const confirmation = ui.dialog('Force release of gpu?');
   await ui.button('Force release').last().click();
   await ui.button('Force release', confirmation).click();
-  await ui.expectRows('Holders', [/^first 1 permit/]);
+  await ui.expectRows('Holders', [/^first worker .* pid \d+ 1 permit/]);
   await expect.poll(() => second.signal.aborted, PATIENT).toBe(true);
 
   await ui.button('Force release').click();
@@ -79,17 +83,21 @@ it('evicts only the holder that was confirmed, and finds the history of a free l
   await ui.page.getByRole('searchbox').fill('gpu');
   await ui.link('Open the history of “gpu”').click();
   await ui.shows('This lock is free.');
-  await ui.expectRows('History', [/^third .* released$/, /^second .* forced$/, /^first .* released$/]);
+  await ui.expectRows('History', [
+    /^third worker .* pid \d+ .* released$/,
+    /^second .* forced$/,
+    /^first .* released$/,
+  ]);
 });
 
 it('shows an election and its sessions, and deposes the leader', async () => {
   const leadership = await (await client()).election('scheduler').campaign({ host: 'a' });
   const next = (await client()).election('scheduler').campaign({ host: 'b' });
   const ui = await Dashboard.open(`${url}#/elections`);
-  await ui.expectRows('Running elections', [/^scheduler \| host: a .* 1 waiting/]);
+  await ui.expectRows('Running elections', [/^scheduler \| host: a worker .* pid \d+ .* 1 waiting/]);
   await ui.link('scheduler').click();
   await ui.group('Queue').getByRole('link').click();
-  await ui.expectRows('Sessions', [/^[\da-f]{16} \| 2 min \| election scheduler$/]);
+  await ui.expectRows('Sessions', [/^[\da-f]{16} \| worker .* pid \d+ \| 2 min \| election scheduler$/]);
   await ui.expectAccessible();
 
   await ui.link('scheduler').click();
@@ -107,7 +115,7 @@ it('pages and searches locks, and fits a narrow window', async () => {
   await ui.button('Next page').click();
   await ui.expectRows('Held locks', [/^orders\/125/, /^orders\/126/]);
   await ui.page.getByRole('searchbox').fill('ORDERS/107');
-  await ui.expectRows('Held locks', [/^orders\/107/]);
+  await ui.expectRows('Held locks', [/^orders\/107 \| worker .* pid \d+ \| /]);
 
   await ui.page.setViewportSize({ width: 375, height: 700 });
   expect(await ui.page.evaluate('document.documentElement.scrollWidth')).toBe(375);

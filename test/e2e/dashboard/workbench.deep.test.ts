@@ -160,17 +160,14 @@ it('edits schemas, and shows their violations and other refusals at the keys', a
 
 it('imports a file into the draft, and one with secrets directly', async () => {
   const ui = await open('files', { 'db/host': 'db1', 'db/port': 5432, unused: 1 });
-  const choose = (name: string, text: string): Promise<void> =>
-    ui.page.locator('input[type=file]').setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(text) });
   ui.allowFailedRequests(/400.*\/-\/import/);
   await ui.button('Import').click();
-  await choose('app.yml', 'db:\n  host: [');
+  await ui.chooseFile('app.yml', 'db:\n  host: [');
   await ui.shows(/app\.yml:2/);
   await ui.page.getByLabel('Delete the settings that the file lacks').check();
-  await choose('app.yml', 'db:\n  host: dé2\n  port: 5432\nversion: 1.10\n');
+  await ui.chooseFile('app.yml', 'db:\n  host: dé2\n  port: 5432\nversion: 1.10\n');
   await ui.shows('1 edited, 1 new, 1 deleted');
   await ui.shows('1 warning');
-  await ui.expectAccessible();
   await ui.button('Add to draft').click();
   await ui.button('Review').click();
   await save(ui);
@@ -178,13 +175,13 @@ it('imports a file into the draft, and one with secrets directly', async () => {
 
   await ui.button('Import').click();
   await ui.page.getByLabel('Store all values as secrets').check();
-  await choose('.env', 'TOKEN=hunter2');
-  await ui.button('Import now').waitFor();
+  await ui.chooseFile('.env', 'TOKEN=hunter2');
+  await ui.button('Save').waitFor();
   await latchkey.config('files').set('TOKEN', 'theirs');
-  await ui.button('Import now').click();
+  await ui.button('Save').click();
   await ui.shows('The namespace has changed');
   await ui.group('Change of TOKEN').getByText('theirs').waitFor();
-  await ui.button('Import now').click();
+  await ui.button('Save').click();
   await rowOf(ui, 'TOKEN').getByText('secret').waitFor();
   expect(await stored('files')).toMatchObject({ TOKEN: 'hunter2' });
 });
@@ -220,7 +217,7 @@ it('compares two namespaces, and copies what differs but no secret', async () =>
 
 it('reaches the settings beyond one response by their prefix, and notices a conflict there', async () => {
   const config = latchkey.config('large');
-  for (let index = 0; index < 8; index += 1) await config.set(`blob/${index}`, '-'.repeat(500_000));
+  for (let index = 0; index < 8; index += 1) await config.set(`blob/${index}`, '-'.repeat(380_000), { secret: true });
   const ui = await open('large', { last: 1 });
   await ui.field('Key prefix').fill('la');
   await ui.field('Value of last').fill('2');

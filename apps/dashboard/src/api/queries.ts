@@ -11,6 +11,7 @@ import { hasCode, request, type Query } from './request.js';
 
 /** Polling costs the same however busy the cluster is, which a stream of every lock event would not. */
 export const POLL_MS = 2_000;
+const ITEMS_PER_POLL = 1_000;
 const AUTH_POLL_MS = 30_000;
 /** Starts the key of each query that is read again after a change. */
 export const LIVE = 'live';
@@ -30,12 +31,23 @@ export const queryClient: QueryClient = new QueryClient({
   mutationCache: new MutationCache({ onSettled: () => void queryClient.invalidateQueries({ queryKey: [LIVE] }) }),
 });
 
+/** A long list is polled less often, in proportion. */
+export const pollMsOfList = (items: readonly unknown[] = []): number =>
+  POLL_MS * Math.max(1, Math.ceil(items.length / ITEMS_PER_POLL));
+
+type LiveOptions<Result> = { readonly enabled?: boolean; readonly pollMs?: (data: Result | undefined) => number };
+
 /** Polls a route while the tab is visible. */
-export function useLive<Result>(path: string, query: Query = {}): UseQueryResult<Result> {
+export function useLive<Result>(
+  path: string,
+  query: Query = {},
+  { enabled = true, pollMs = () => POLL_MS }: LiveOptions<Result> = {},
+): UseQueryResult<Result> {
   return useQuery({
     queryKey: [LIVE, path, query],
     queryFn: () => request<Result>(path, { query }),
-    refetchInterval: POLL_MS,
+    enabled,
+    refetchInterval: ({ state }) => pollMs(state.data),
     staleTime: POLL_MS / 2,
     placeholderData: keepPreviousData,
   });

@@ -19,13 +19,15 @@ type Props = {
  */
 export function useFocusRestore(): () => void {
   const target = useRef(document.activeElement);
+  // Found now, because the action may detach the opener.
+  const panel = useRef(target.current?.closest('section') ?? null);
   useEffect(
     () => () => {
       if (target.current instanceof HTMLElement) target.current.focus({ preventScroll: true });
     },
     [],
   );
-  return () => (target.current = target.current?.closest('section') ?? null);
+  return () => (target.current = panel.current);
 }
 
 /** Cancel has the focus, so that a repeated Enter changes nothing. */

@@ -2,16 +2,23 @@ import type { QueueEntrySummary } from '@latchkey/contracts';
 import { Group, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { Tag } from '../components/tones.js';
+import { InstanceName } from '../instances/instance-name.js';
 
-type Props = Pick<QueueEntrySummary, 'owner' | 'lease'> & Partial<QueueEntrySummary>;
+type Props = Pick<QueueEntrySummary, 'owner' | 'lease' | 'instance'> & Partial<QueueEntrySummary>;
 
-/** The owner is what the client says it is; the identity is authenticated. */
-export function Owner({ owner, lease, identity, mode, weight, delayed }: Props): ReactNode {
+/** The instance and the owner are what the client says they are; the identity is authenticated. */
+export function Owner({ owner, lease, instance, identity, mode, weight, delayed }: Props): ReactNode {
+  const text = readable(owner ?? '');
   return (
     <Group gap={6} maw={360}>
-      <Text className="wrap" lineClamp={2} title={owner ?? undefined}>
-        {readable(owner ?? '') || `session ${lease}`}
-      </Text>
+      <div>
+        {(text !== '' || instance === null) && (
+          <Text className="wrap" lineClamp={2} title={owner ?? undefined}>
+            {text || `session ${lease}`}
+          </Text>
+        )}
+        {instance !== null && <InstanceName {...instance} lease={lease} />}
+      </div>
       {typeof identity === 'string' && <Tag tone="accent">{identity}</Tag>}
       {mode === 'shared' && <Tag tone="plain">shared</Tag>}
       {mode === 'semaphore' && <Tag tone="plain">{weight === 1 ? '1 permit' : `${weight} permits`}</Tag>}

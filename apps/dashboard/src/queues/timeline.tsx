@@ -56,7 +56,7 @@ export function Timeline({ space, queue }: { readonly space: WireQueueSpace; rea
           rows={holds}
           keyOf={({ lease, fencingToken }) => `${lease} ${fencingToken}`}
           columns={{
-            [WORDING[space].holder]: ({ owner, lease }: Hold) => <Owner owner={owner} lease={lease} />,
+            [WORDING[space].holder]: ({ owner, lease, instance }: Hold) => <Owner {...{ owner, lease, instance }} />,
             Token: ({ fencingToken }) => fencingToken,
             From: ({ acquiredAtMs }) => formatTime(acquiredAtMs),
             Timeline: ({ acquiredAtMs, endedAtMs, endReason }) => (

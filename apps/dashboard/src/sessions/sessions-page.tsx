@@ -9,6 +9,7 @@ import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
 import { Tag } from '../components/tones.js';
 import { formatCount, formatDuration } from '../format.js';
+import { InstanceName } from '../instances/instance-name.js';
 import { useRoute } from '../shell/route.js';
 
 export function SessionsPage(): ReactNode {
@@ -27,7 +28,7 @@ function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactN
   return (
     <Panel
       title="Sessions and leases"
-      actions={<SearchBox label="Search by id or identity" initial={initialSearch} onSearch={setSearch} />}
+      actions={<SearchBox label="Search sessions" initial={initialSearch} onSearch={setSearch} />}
     >
       <Listing<SessionSummary> path="sessions" search={search} empty={empty}>
         {(sessions) => (
@@ -37,6 +38,7 @@ function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactN
             keyOf={({ id }) => id}
             columns={{
               Id: ({ id }) => <span className="mono">{id}</span>,
+              Instance: ({ id, instance }) => instance && <InstanceName {...instance} lease={id} />,
               ...(enabled === true
                 ? { Identity: ({ identity }: SessionSummary) => identity && <span className="wrap">{identity}</span> }
                 : {}),

@@ -11,15 +11,28 @@ import {
   useMantineColorScheme,
 } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
-import { Crown, Lock, Moon, Plug, ScrollText, Server, SlidersHorizontal, Sun, TableProperties } from 'lucide-react';
+import {
+  Boxes,
+  Crown,
+  Lock,
+  Moon,
+  Plug,
+  ScrollText,
+  Server,
+  SlidersHorizontal,
+  Sun,
+  TableProperties,
+} from 'lucide-react';
 import { useLayoutEffect, useRef, type ReactNode } from 'react';
 import { storedToken } from '../api/request.js';
 import { AuditPage } from '../audit/audit-page.js';
 import { ClusterPage } from '../cluster/cluster-page.js';
 import { ConfigPage } from '../config/config-page.js';
+import { InstancesPage } from '../instances/instances-page.js';
 import { QueuesPage } from '../queues/queues-page.js';
 import { SessionsPage } from '../sessions/sessions-page.js';
 import { restoreDrafts, useUnsavedDrafts } from '../workbench/drafts.js';
+import { SentDrafts } from '../workbench/sent-drafts.js';
 import { WorkbenchPage } from '../workbench/workbench-page.js';
 import { Brand } from './brand.js';
 import { FreshnessBadge, FreshnessNotice } from './freshness.js';
@@ -32,6 +45,7 @@ const PAGES = [
   { id: 'elections', title: 'Elections', icon: <Crown />, content: <QueuesPage key="elections" space="elections" /> },
   { id: 'config', title: 'Configuration', icon: <SlidersHorizontal />, content: <ConfigPage /> },
   { id: 'workbench', title: 'Workbench', icon: <TableProperties />, content: <WorkbenchPage /> },
+  { id: 'instances', title: 'Instances', icon: <Boxes />, content: <InstancesPage /> },
   { id: 'sessions', title: 'Sessions', icon: <Plug />, content: <SessionsPage /> },
   { id: 'audit', title: 'Audit log', icon: <ScrollText />, content: <AuditPage /> },
 ] as const;
@@ -81,6 +95,7 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
         </Group>
         <FreshnessNotice />
         {page.content}
+        <SentDrafts />
       </Stack>
     </div>
   );

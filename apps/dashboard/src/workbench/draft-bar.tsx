@@ -1,6 +1,8 @@
+import type { RolloutSummary } from '@latchkey/contracts';
 import { Button, CloseButton, Group, Paper, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { isRunning, nameOf } from '../rollouts/rollouts-api.js';
 import { summaryOf } from './change-list.js';
 import { changesOf, discardDraft, useDrafts } from './drafts.js';
 import { ReviewDialog } from './review-dialog.js';
@@ -15,6 +17,7 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
   const [dialog, setDialog] = useState<'review' | 'discard' | null>(null);
   const [savedRevision, setSavedRevision] = useState<number | null>(null);
   const changes = changesOf(draft);
+  const sent = workspace.rollouts.data?.rollouts.find(({ id }) => changes.some(({ rolloutId }) => rolloutId === id));
   const close = (): void => setDialog(null);
   if (savedRevision !== null && changes.length > 0) setSavedRevision(null);
   return (
@@ -23,7 +26,7 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
         <Paper withBorder shadow="md" px="md" py="xs">
           <Group gap="xs">
             <Text mr="auto">
-              <b>Draft:</b> {summaryOf(changes)}. Nothing is saved yet.
+              <b>Draft:</b> {summaryOf(changes)}. {stateOf(sent)}
               {!areKept && <span className="problem"> It is too large to survive a reload.</span>}
             </Text>
             <Button variant="default" onClick={() => setDialog('discard')}>
@@ -42,15 +45,7 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
         </Paper>
       )}
       {dialog === 'review' && (
-        <ReviewDialog
-          workspace={workspace}
-          onRefusals={onRefusals}
-          onSaved={(revision) => {
-            setSavedRevision(revision);
-            close();
-          }}
-          onClose={close}
-        />
+        <ReviewDialog workspace={workspace} onRefusals={onRefusals} onSaved={setSavedRevision} onClose={close} />
       )}
       {dialog === 'discard' && (
         <ConfirmDialog
@@ -60,8 +55,16 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
           onClose={close}
         >
           <Text>You lose these changes: {summaryOf(changes)}.</Text>
+          {sent && isRunning(sent) && <Text>{nameOf(sent)} continues. To stop it, abort it.</Text>}
         </ConfirmDialog>
       )}
     </section>
   );
+}
+
+function stateOf(sent: RolloutSummary | undefined): string {
+  if (sent === undefined) return 'Nothing is saved yet.';
+  return sent.phase === 'aborted'
+    ? `${nameOf(sent)} was aborted, so the draft is kept.`
+    : `It is kept until ${nameOf(sent).toLowerCase()} has saved it.`;
 }

@@ -25,6 +25,8 @@ export type Edit = {
   /** Null deletes the setting. */
   readonly input: Input | null;
   readonly secret: boolean;
+  /** The check or roll-out with which it was last sent. */
+  readonly rolloutId?: number;
 };
 
 export const shownText = ({ json, secret }: Stored): string => (secret ? MASK : (json ?? ''));
@@ -34,7 +36,7 @@ export function editedText({ input, secret }: Edit): string {
   if (input === null) return '';
   if (secret) return `${MASK} (new secret)`;
   const json = jsonOf(input);
-  if (input.type !== 'json' || json.length > MAX_FORMATTED_CHARACTERS) return json;
+  if (input.type !== 'json' || json.length > MAX_FORMATTED_CHARACTERS || parsed(json) === undefined) return json;
   return applyEdits(json, format(json, undefined, { insertSpaces: true, tabSize: 2, eol: '\n' }));
 }
 
@@ -53,7 +55,12 @@ export const isOutdated = ({ base }: Edit, current: Stored | undefined): current
   current !== undefined && current.asOf > base.asOf && current.revision !== base.revision;
 
 /** A setting that has become secret stays so. */
-export const rebased = (edit: Edit, base: Stored): Edit => ({ ...edit, base, secret: edit.secret || base.secret });
+export const rebased = ({ key, input, secret }: Edit, base: Stored): Edit => ({
+  key,
+  base,
+  input,
+  secret: secret || base.secret,
+});
 
 /** A request body with the edits as `changes`. None of them may have a problem. */
 export function changesBody(edits: readonly Edit[], fields: object): string {

@@ -1,3 +1,4 @@
+import type { RolloutPlan } from '@latchkey/contracts';
 import { Button, Checkbox, FileInput, Group, Loader, Modal, NativeSelect, Stack, Text, TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useMutation, useQuery } from '@tanstack/react-query';
@@ -6,10 +7,12 @@ import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Notice } from '../components/tones.js';
 import { useNote } from '../config/settings-api.js';
 import { counted } from '../format.js';
+import { navigate } from '../shell/route.js';
 import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
 import { putEdits, updateDraft } from './drafts.js';
 import { typeChangesOf } from './edit.js';
 import { importDirectly, planImport, type ImportOptions, type ImportPlan } from './import-plan.js';
+import { SendButtons } from './send-buttons.js';
 import { Refusal } from './violations.js';
 import type { Workspace } from './workspace.js';
 
@@ -81,13 +84,17 @@ export function ImportDialog({ workspace, onClose }: Props): ReactNode {
 
 type PreviewProps = Props & { readonly plan: ImportPlan; readonly comment: string; readonly onOutdated: () => void };
 
-function Preview({ workspace: { namespace, draft }, plan, comment, onOutdated, onClose }: PreviewProps): ReactNode {
+function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps): ReactNode {
+  const { namespace, draft } = workspace;
   const { edits, warnings } = plan;
   const [hasConsent, setConsent] = useState(false);
   const note = useNote(comment);
   const direct = useMutation({
-    mutationFn: () => importDirectly(namespace, plan, note),
-    onSuccess: onClose,
+    mutationFn: (rollout: RolloutPlan | undefined) => importDirectly(namespace, plan, { ...note, rollout }),
+    onSuccess: ({ rolloutId }) => {
+      if (rolloutId !== undefined) navigate('workbench', namespace, { tab: 'rollouts' });
+      onClose();
+    },
     onError: onOutdated,
   });
   const hasSecrets = edits.some(({ secret, input }) => secret && input !== null);
@@ -112,26 +119,27 @@ function Preview({ workspace: { namespace, draft }, plan, comment, onOutdated, o
       <Stack gap="sm" className="dialog-footer">
         <Refusal title="The import failed" error={direct.error} />
         <TypeConsent count={retypedCount} checked={hasConsent} onChange={setConsent} />
-        <Group gap="sm" justify="end">
-          <Text c="dimmed" flex="1 1 14rem">
-            {hasSecrets
-              ? 'The file sets secrets, which the node does not send back. It is saved at once, without a draft.'
-              : replacedCount > 0 && `This replaces ${counted(replacedCount, 'edit')} of your draft.`}
-          </Text>
-          {hasSecrets ? (
-            <Button
-              disabled={retypedCount > 0 && !hasConsent}
-              loading={direct.isPending}
-              onClick={() => direct.mutate()}
-            >
-              Import now
-            </Button>
-          ) : (
+        {hasSecrets ? (
+          <>
+            <Text c="dimmed">
+              The file sets secrets, which the node does not send back, so it cannot become a draft.
+            </Text>
+            <SendButtons
+              workspace={workspace}
+              edits={edits}
+              isBlocked={retypedCount > 0 && !hasConsent}
+              isPending={direct.isPending}
+              onSend={direct.mutate}
+            />
+          </>
+        ) : (
+          <Group gap="sm" justify="end">
+            {replacedCount > 0 && <Text c="dimmed">This replaces {counted(replacedCount, 'edit')} of your draft.</Text>}
             <Button disabled={edits.length === 0} onClick={addToDraft}>
               Add to draft
             </Button>
-          )}
-        </Group>
+          </Group>
+        )}
       </Stack>
     </>
   );

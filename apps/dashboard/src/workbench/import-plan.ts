@@ -82,9 +82,9 @@ async function revisionsOf(namespace: string): Promise<{ asOf: number; revisions
 }
 
 /** For a file with secrets, which cannot become a draft. An import takes no precondition, so the plan is compared once more. */
-export async function importDirectly(namespace: string, plan: ImportPlan, note: object): Promise<Imported> {
+export async function importDirectly(namespace: string, plan: ImportPlan, options: object): Promise<Imported> {
   const outline = ({ edits }: ImportPlan): string => JSON.stringify(edits.map(({ key, base }) => [key, base.revision]));
   if (outline(await planOf(namespace, plan.fields)) !== outline(plan))
     throw new Error('The namespace has changed, so nothing was done. Review the updated list and import again.');
-  return postImport(namespace, { ...plan.fields, ...note });
+  return postImport(namespace, { ...plan.fields, ...options });
 }

@@ -27,11 +27,13 @@ export function NamespaceForm({ label, verb, initial = '', onSubmit }: Props): R
     onSubmit(name.trim());
   };
   return (
-    <Group component="form" gap="xs" align="start" wrap="nowrap" onSubmit={submit}>
+    <Group component="form" gap="xs" align="start" wrap="nowrap" w="22rem" maw="100%" onSubmit={submit}>
       <TextInput
         aria-label={label}
         placeholder={label}
         list={listId}
+        flex={1}
+        miw={0}
         value={name}
         error={hasSlash && 'A namespace has no slash.'}
         onChange={(event) => setName(event.target.value)}

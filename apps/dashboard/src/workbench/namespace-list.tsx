@@ -6,6 +6,8 @@ import { Listing } from '../components/listing.js';
 import { NameLink } from '../components/name-link.js';
 import { Empty, Panel } from '../components/panel.js';
 import { formatCount } from '../format.js';
+import { RolloutTable } from '../rollouts/rollout-table.js';
+import { useRollouts } from '../rollouts/rollouts-api.js';
 import { navigate } from '../shell/route.js';
 import { summaryOf } from './change-list.js';
 import { changesOf, useUnsavedDrafts } from './drafts.js';
@@ -13,6 +15,7 @@ import { NamespaceForm } from './namespace-form.js';
 
 export function NamespaceList(): ReactNode {
   const unsaved = useUnsavedDrafts();
+  const rollouts = useRollouts().data?.rollouts ?? [];
   const open = (name: string): void => navigate('workbench', name);
   return (
     <>
@@ -48,6 +51,11 @@ export function NamespaceList(): ReactNode {
           )}
         </Listing>
       </Panel>
+      {rollouts.length > 0 && (
+        <Panel title="Roll-outs">
+          <RolloutTable rollouts={rollouts} showsNamespace />
+        </Panel>
+      )}
     </>
   );
 }

@@ -1,14 +1,17 @@
-import { Button, Group, Modal, Stack, Text, TextInput } from '@mantine/core';
+import type { RolloutPlan } from '@latchkey/contracts';
+import { Modal, Stack, Text, TextInput } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
-import { hasCode, request } from '../api/request.js';
+import { hasCode } from '../api/request.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Notice } from '../components/tones.js';
-import { namespaceRoute, useNote } from '../config/settings-api.js';
+import { useNote } from '../config/settings-api.js';
 import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
 import { Conflict } from './conflict.js';
-import { discardDraft, updateDraft } from './drafts.js';
-import { changesBody, editProblem } from './edit.js';
+import { updateDraft } from './drafts.js';
+import { editProblem } from './edit.js';
+import { SendButtons } from './send-buttons.js';
+import { sendDraft } from './send-draft.js';
 import { useReview } from './use-review.js';
 import type { Workspace } from './workspace.js';
 
@@ -20,22 +23,17 @@ type Props = {
 };
 
 export function ReviewDialog({ workspace, onRefusals, onSaved, onClose }: Props): ReactNode {
-  const { namespace, draft, refusals, settings } = workspace;
+  const { namespace, draft, refusals } = workspace;
   const review = useReview(workspace, onRefusals);
   const note = useNote(draft.comment);
   const [consentedCount, setConsentedCount] = useState(0);
   const returnToPanel = useFocusRestore();
   const save = useMutation({
-    mutationFn: async () => {
-      const route = `${namespaceRoute(namespace)}/-/changes`;
-      const { revision } = await review.send((edits) =>
-        request<{ revision: number }>(route, { method: 'POST', body: changesBody(edits, note) }),
-      );
-      // Otherwise the table would show the old values for a moment.
-      await settings.refetch();
+    mutationFn: (plan: RolloutPlan | undefined) => review.send((edits) => sendDraft(workspace, edits, note, plan)),
+    onSuccess: (revision) => {
       returnToPanel();
-      discardDraft(namespace);
-      onSaved(revision);
+      if (revision !== null) onSaved(revision);
+      onClose();
     },
   });
   const hasConsent = consentedCount >= review.retypedCount;
@@ -66,18 +64,19 @@ export function ReviewDialog({ workspace, onRefusals, onSaved, onClose }: Props)
             checked={hasConsent}
             onChange={(checked) => setConsentedCount(checked ? review.retypedCount : 0)}
           />
-          <Group gap="xs" justify="end">
-            <TextInput
-              aria-label="Comment"
-              placeholder="Comment (optional)"
-              flex="1 1 12rem"
-              value={draft.comment}
-              onChange={({ target }) => updateDraft(namespace, () => ({ comment: target.value }))}
-            />
-            <Button disabled={review.isBlocked || !hasConsent} loading={save.isPending} onClick={() => save.mutate()}>
-              Save
-            </Button>
-          </Group>
+          <TextInput
+            aria-label="Comment"
+            placeholder="Comment (optional)"
+            value={draft.comment}
+            onChange={({ target }) => updateDraft(namespace, () => ({ comment: target.value }))}
+          />
+          <SendButtons
+            workspace={workspace}
+            edits={review.edits}
+            isBlocked={review.isBlocked || !hasConsent}
+            isPending={save.isPending}
+            onSend={save.mutate}
+          />
         </Stack>
       </Stack>
     </Modal>

@@ -8,6 +8,7 @@ import { hrefOf } from '../shell/route.js';
 import { ChangeTag, EditWarning, ValuePreview } from './change-list.js';
 import { dropEdits, putEdits } from './drafts.js';
 import { changesNothing, editProblem, isOutdated, shownText, type Edit, type Stored } from './edit.js';
+import { KeyReaders } from './key-readers.js';
 import { lookUp, type Entry, type Settings } from './namespace-api.js';
 import { hintsOf } from './schema-hints.js';
 import { inputOf, type Input } from './typed-input.js';
@@ -49,6 +50,7 @@ export function SettingRow({ workspace, settings, name: key }: Props): ReactNode
         <Text size="xs" c="dimmed" className="wrap" lineClamp={2}>
           {hints.description}
         </Text>
+        <KeyReaders readers={workspace.readers.data} name={key} />
       </Table.Td>
       <Table.Td data-heading="Value">
         <Stack gap={2}>

@@ -30,8 +30,20 @@ export function converted(input: Input, type: FieldType): Input {
 /** Null if the input can be sent. The node has the last word on which numbers it stores exactly. */
 export function inputProblem(input: Input): string | null {
   const json = jsonOf(input);
-  if (input.type !== 'number') return parsed(json) === undefined ? 'Not valid JSON. Text needs double quotes.' : null;
+  if (input.type !== 'number') return syntaxProblem(json);
   if (!NUMBER.test(json)) return 'Not a number. Write it like 42, -0.5 or 1e6.';
   const isExact = /^-?\d{16,}$/.test(json) ? String(Number(json)) === json : Number.isFinite(Number(json));
   return isExact ? null : 'This number cannot be stored exactly. Choose the type Text.';
+}
+
+/** Takes only the line from the browser's message, because that may quote a secret. */
+function syntaxProblem(json: string): string | null {
+  try {
+    JSON.parse(json);
+    return null;
+  } catch (error) {
+    if (!/^[[{"]/.test(json)) return 'Not valid JSON. Text needs double quotes.';
+    const line = /line (\d+) column/.exec(String(error))?.[1];
+    return line === undefined ? 'Not valid JSON.' : `Not valid JSON, in line ${line}.`;
+  }
 }

@@ -4,6 +4,8 @@ import { MASK } from './edit.js';
 import { converted, FIELD_TYPES, type FieldType, type Input } from './typed-input.js';
 
 const MAX_ROWS = 8;
+/** Roughly; the field's width varies. */
+const ROW_CHARACTERS = 46;
 const TYPE_OPTIONS = Object.entries(FIELD_TYPES).map(([value, label]) => ({ value, label }));
 
 type Props = { readonly label: string; readonly input: Input; readonly onChange: (input: Input) => void };
@@ -42,7 +44,11 @@ export function ValueField({ label, input, isSecret, choices, problem, onChange 
         onChange={(event) => onChange({ type, text: event.target.value })}
       />
     );
-  const rows = text.split('\n', MAX_ROWS).length;
+  const lines = text.split('\n', MAX_ROWS);
+  const rows = Math.min(
+    MAX_ROWS,
+    lines.reduce((sum, line) => sum + 1 + Math.floor(line.length / ROW_CHARACTERS), 0),
+  );
   // Not an <input>, which would silently drop the line ends of pasted text.
   return (
     <Textarea
@@ -50,12 +56,12 @@ export function ValueField({ label, input, isSecret, choices, problem, onChange 
       rows={rows}
       value={text}
       placeholder={isSecret ? MASK : type === 'text' ? '(empty text)' : undefined}
-      resize={rows > 1 || text.length > 40 ? 'vertical' : 'none'}
+      resize={rows > 1 ? 'vertical' : 'none'}
       spellCheck={false}
       autoComplete="off"
       onKeyDown={(event) => {
         const isPlainEnter = event.key === 'Enter' && !event.shiftKey && !event.nativeEvent.isComposing;
-        if (!isPlainEnter || type === 'json' || rows > 1) return;
+        if (!isPlainEnter || type === 'json' || lines.length > 1) return;
         event.preventDefault();
         event.currentTarget.form?.requestSubmit();
       }}

@@ -2,12 +2,16 @@ import { Anchor, Group, Tabs, Text, Title } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
 import { Notice, Tag } from '../components/tones.js';
 import { namespaceProblem } from '../config/settings-api.js';
+import { formatCount } from '../format.js';
+import { instanceCountOf, isRunning, useReaders, useRollouts } from '../rollouts/rollouts-api.js';
 import { hrefOf, navigate, useRoute } from '../shell/route.js';
 import { CompareTab } from './compare-tab.js';
 import { DraftBar } from './draft-bar.js';
 import { useDraft } from './drafts.js';
 import { useMay, useSchemas, useSettings } from './namespace-api.js';
 import { NamespaceList } from './namespace-list.js';
+import { ReadersTab } from './readers-tab.js';
+import { RolloutsTab } from './rollouts-tab.js';
 import { SchemasTab } from './schemas-tab.js';
 import { ValuesTab } from './values-tab.js';
 import type { Workspace } from './workspace.js';
@@ -16,6 +20,8 @@ const TABS = [
   { id: 'values', title: 'Values', Content: ValuesTab },
   { id: 'compare', title: 'Compare', Content: CompareTab },
   { id: 'schemas', title: 'Schemas', Content: SchemasTab },
+  { id: 'instances', title: 'Instances', Content: ReadersTab },
+  { id: 'rollouts', title: 'Roll-outs', Content: RolloutsTab },
 ] as const;
 
 export function WorkbenchPage(): ReactNode {
@@ -35,6 +41,8 @@ function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
     canWrite: useMay('write', namespace),
     settings: useSettings(namespace, prefix),
     schemas: useSchemas(namespace),
+    readers: useReaders(namespace),
+    rollouts: useRollouts(namespace),
     draft: useDraft(namespace),
     refusals,
     prefix,
@@ -57,7 +65,7 @@ function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
       <Tabs value={tab.id} onChange={open}>
         <Tabs.List mb="md">
           {TABS.map(({ id, title }) => (
-            <Tabs.Tab key={id} value={id}>
+            <Tabs.Tab key={id} value={id} h={42} rightSection={badgeOf(id, workspace)}>
               {title}
             </Tabs.Tab>
           ))}
@@ -71,4 +79,11 @@ function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
       <DraftBar workspace={workspace} onRefusals={setRefusals} />
     </>
   );
+}
+
+function badgeOf(id: (typeof TABS)[number]['id'], { readers, rollouts }: Workspace): ReactNode {
+  if (id === 'rollouts') return rollouts.data?.rollouts.some(isRunning) === true && <Tag tone="accent">running</Tag>;
+  if (id !== 'instances') return null;
+  const rejectedCount = instanceCountOf(readers.data?.instances.filter(({ state }) => state === 'rejected') ?? []);
+  return rejectedCount > 0 && <Tag tone="bad">{formatCount(rejectedCount)} rejected</Tag>;
 }

@@ -1,4 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
+import type { Readers, Rollouts } from '../rollouts/rollouts-api.js';
 import type { Draft } from './drafts.js';
 import type { Edit } from './edit.js';
 import type { Schemas, Settings } from './namespace-api.js';
@@ -9,6 +10,9 @@ export type Workspace = {
   readonly canWrite: boolean;
   readonly settings: UseQueryResult<Settings>;
   readonly schemas: UseQueryResult<Schemas>;
+  /** These two stay without data on a cluster that is too old. */
+  readonly readers: UseQueryResult<Readers>;
+  readonly rollouts: UseQueryResult<Rollouts>;
   readonly draft: Draft;
   /** Why the node refused these edits. Changing an edit replaces it, and so clears its refusal. */
   readonly refusals: ReadonlyMap<Edit, string>;

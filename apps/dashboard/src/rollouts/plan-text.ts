@@ -1,0 +1,46 @@
+import type { RolloutPlan, RolloutStage } from '@latchkey/contracts';
+
+/** The fields of a plan, written as for the command line. */
+export type PlanText = Readonly<Record<'stages' | 'bake' | 'labels' | 'timeout', string>>;
+
+export const DEFAULT_PLAN: PlanText = { stages: '1, 25%, 100%', bake: '1m', labels: '', timeout: '10s' };
+
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, min: 60_000, h: 3_600_000 };
+
+const itemsOf = (text: string): readonly string[] =>
+  text.trim() === '' ? [] : text.split(',').map((item) => item.trim());
+
+/** NaN unless the text is a number with a unit. */
+function durationMs(text: string): number {
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|min|m|h)$/.exec(text.trim()) ?? [];
+  return Math.round(Number(amount) * (UNIT_MS[unit] ?? Number.NaN));
+}
+
+/** Only the syntax. The node checks the limits. */
+export function planProblems({ stages, bake, labels, timeout }: PlanText): Partial<PlanText> {
+  const names = itemsOf(labels).map((label) => /^([^=\s]+)\s*=/.exec(label)?.[1]);
+  const areStages = stages.trim() !== '' && itemsOf(stages).every((stage) => /^\d+%?$/.test(stage));
+  return {
+    ...(areStages ? {} : { stages: 'Give counts or percentages, such as 1, 25%, 100%.' }),
+    ...(Number.isNaN(durationMs(bake)) ? { bake: 'Write it like 30s or 2m.' } : {}),
+    ...(names.includes(undefined) || new Set(names).size < names.length
+      ? { labels: 'Give each label once, like zone=eu, tier=web.' }
+      : {}),
+    ...(Number.isNaN(durationMs(timeout)) ? { timeout: 'Write it like 10s or 1m.' } : {}),
+  };
+}
+
+/** The text must have no problems. */
+export function planOf({ stages, bake, labels, timeout }: PlanText): RolloutPlan {
+  const stageOf = (text: string): RolloutStage => (text.endsWith('%') ? `${Number.parseInt(text, 10)}%` : Number(text));
+  const labelOf = (text: string): readonly [string, string] => [
+    text.slice(0, text.indexOf('=')).trim(),
+    text.slice(text.indexOf('=') + 1).trim(),
+  ];
+  return {
+    stages: itemsOf(stages).map(stageOf),
+    bakeMs: durationMs(bake),
+    labels: Object.fromEntries(itemsOf(labels).map(labelOf)),
+    timeoutMs: durationMs(timeout),
+  };
+}
