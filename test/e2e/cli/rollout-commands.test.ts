@@ -61,7 +61,7 @@ it('--wait fails while an instance rejects what is stored, and config status say
 
   writeFileSync(file, '{"limits": {"max": 0}}');
   const { code, stderr } = await latchkey(`config import wait ${file} --wait ${PATIENT}`);
-  expect([code, stderr]).toEqual([11, expect.stringContaining(String.raw`max must be positive`)]);
+  expect([code, stderr]).toEqual([11, expect.stringMatching(/is stored, but app-.* rejected it: .*must be positive/)]);
   const again = await latchkey(`config import wait ${file} --wait ${PATIENT} --json`);
   expect(JSON.parse(again.stderr)).toMatchObject({ error: { code: 'NOT_ACCEPTED', details: { problem: 'rejected' } } });
   await expect
@@ -89,7 +89,7 @@ describe('--check', () => {
     for (const words of ['set check/limits/max 0', 'delete check/limits/max', `apply check ${file}`, 'undo check']) {
       const { code, stdout, stderr } = await check(words);
       expect([code, stdout], words).toEqual([10, '']);
-      expect(stderr).toMatch(/aborted during the check, and stored nothing: app-[ab] .*rejected the change/);
+      expect(stderr).toMatch(/was aborted and stored nothing: app-[ab] .*rejected the change/);
       expect(stderr.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
     }
     expect(await stored()).toBe(1);

@@ -3,11 +3,12 @@ import { DEFAULT_ROLLOUT_TIMEOUT_MS } from '@latchkey/contracts';
 import { NotAcceptedError, type ConfigClient, type ConfigStatus } from '@latchkey/sdk';
 import { CliError, messageOf } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
+import { instanceText } from '../../output/instance-text.js';
 import { printable } from '../../output/printable.js';
 import { withProgress } from '../../output/progress.js';
 import { shellWord } from '../../output/shell-word.js';
 import type { Following } from '../rollouts/follow-rollout.js';
-import { counted } from '../rollouts/rollout-text.js';
+import { counted, firstOf } from '../rollouts/rollout-text.js';
 import type { Written } from './written.js';
 
 const POLL_MS = 250;
@@ -51,8 +52,15 @@ export async function awaitAcceptance(
     }
     const advice = isUnchanged ? '' : `; to revert it: latchkey config undo ${namespace} --revision ${revision}`;
     const details = { ...error.details, instances: error.instances };
-    throw new CliError(EXIT_CODE.notAccepted, error.message + advice, error.code, details);
+    throw new CliError(EXIT_CODE.notAccepted, problemText(error) + advice, error.code, details);
   }
+}
+
+/** A fleet mostly gives one reason, which the SDK's message repeats for each instance. */
+function problemText({ message, problem, revision, instances }: NotAcceptedError): string {
+  const [reason, ...others] = new Set(instances.map((each) => each.reason));
+  if (problem !== 'rejected' || others.length > 0) return message;
+  return `revision ${revision} is stored, but ${firstOf([...new Set(instances.map(instanceText))])} rejected it: ${reason}`;
 }
 
 /** A pipeline that is run again writes nothing, and must still fail while instances reject what it wrote before. */

@@ -39,7 +39,9 @@ export async function deliver(
     try {
       if (delivery.type === 'wait')
         return await awaitAcceptance(config, await write(config, {}), delivery.timeoutMs, following);
-      const written = await write(config, { rollout: delivery.plan }).catch((error) => advise(error, namespace));
+      const written = await write(config, { rollout: delivery.plan }).catch((error) =>
+        advise(error, namespace, delivery.plan),
+      );
       return await (delivery.isDetached ? detach(written, following) : follow(written, following));
     } finally {
       interrupt.stopListening();
@@ -73,11 +75,12 @@ function detach(written: Written, following: Following): void {
   output.note(followAdvice(rollout));
 }
 
-function advise(error: unknown, namespace: string): never {
+function advise(error: unknown, namespace: string, { labels }: RolloutPlan): never {
   if (!(error instanceof LatchkeyError)) throw error;
   const { rolloutId: id } = error.details;
   error.message = error.message.replace(/^rollout\.(\w+)[^:]*/, (field, name: string) => FLAGS.get(name) ?? field);
-  if (error.code === 'NO_INSTANCES') error.message += '. To write it unchecked, omit --check or --rollout';
-  if (typeof id === 'number') error.message += `: ${rolloutCommand('status', { namespace, id })}`;
+  if (error.code === 'NO_INSTANCES' && labels === undefined)
+    error.message += '. To write it unchecked, omit --check or --rollout';
+  if (typeof id === 'number') error.message += `. To see it: ${rolloutCommand('status', { namespace, id })}`;
   throw error;
 }

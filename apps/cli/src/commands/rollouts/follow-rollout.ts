@@ -32,7 +32,8 @@ export async function followRollout(rollout: Rollout, following: Following): Pro
 function throwIfAborted(status: RolloutStatus): RolloutStatus {
   const { id, namespace, abort } = status;
   if (abort === null) return status;
-  const message = `${titleOf(status)} was aborted during ${positionOf(status)}, and stored nothing: ${abort.message}`;
+  const when = status.stages.length === 0 ? '' : ` during ${positionOf(status)},`;
+  const message = `${titleOf(status)} was aborted${when} and stored nothing: ${abort.message}`;
   throw new CliError(EXIT_CODE.aborted, message, 'ROLLOUT_ABORTED', { id, namespace, ...abort });
 }
 
