@@ -4,7 +4,6 @@ import { rowValue } from '../config/config-rows.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import { decodeLeaseKey, decodeWhole, leaseKey } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
-import type { Leases } from '../sessions/leases.js';
 import { INSTANCE, instanceBytes, type StoredInstance } from './instance.js';
 
 export type InstancesReader = {
@@ -92,7 +91,7 @@ export class Instances {
   }
 
   /** @throws CorruptStateRows or MalformedCommandBatch */
-  restore({ key, value }: StateRow, leases: Leases): void {
+  restore({ key, value }: StateRow, leases: Record<'has' | 'isTaken', (leaseId: LeaseId) => boolean>): void {
     const leaseId = decodeLeaseKey(key);
     checkRows(leases.isTaken(leaseId), `instance ${leaseId} has no lease`);
     const instance = decodeWhole(value, INSTANCE.decode);
