@@ -17,8 +17,8 @@ export type Leader<Value = unknown> = {
   readonly fencingToken: number;
   /** The leader's lease. */
   readonly lease: string;
-  /** The leader's process. Null if it has not registered one, or led too briefly to be looked up. */
-  readonly instance: InstanceInfo | null;
+  /** The leader's process. Null if it has not registered one, or led too briefly to be looked up. The SDK always sets it. */
+  readonly instance?: InstanceInfo | null;
   /** Of the last proclamation. */
   readonly revision: number;
 };
