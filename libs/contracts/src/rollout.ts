@@ -20,7 +20,7 @@ export type RolloutPhase = 'check' | 'stage' | 'bake' | 'promoted' | 'aborted';
  * - `rejected`, `applyFailed`, `unhealthy`: an instance said so.
  * - `silent`: an instance did not answer in time.
  * - `sessionExpired`: an instance crashed or lost the cluster while it was asked, or while it was a canary.
- * - `instancesLeft`: no canary is left, or too many had to be replaced.
+ * - `instancesLeft`: no canary is left, or too many have shut down.
  * - `overwritten`, `schemaChanged`, `lockLost`: what the change was based on no longer holds.
  * - `operator`: somebody called `abort`.
  */

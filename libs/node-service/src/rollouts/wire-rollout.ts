@@ -91,9 +91,10 @@ function abortMessage(
     case 'sessionExpired':
       return `${who} crashed or lost the cluster: its session expired`;
     case 'instancesLeft':
-      return detail === ''
-        ? 'the instances that took part have shut down'
-        : `${detail} canaries of one stage shut down`;
+      if (detail === '') return 'the instances that could try the change have shut down';
+      return detail === '1'
+        ? `the canary ${who} shut down, and no instance could replace it`
+        : `${detail} canaries of one stage shut down, the last being ${who}; the change may be the cause`;
     case 'overwritten':
       return `${detail} was changed by another write`;
     case 'schemaChanged':

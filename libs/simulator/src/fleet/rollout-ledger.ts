@@ -62,7 +62,8 @@ export class RolloutLedger {
       const entry = this.byId.get(rollout.id) ?? this.add(rollout, term, nowMs);
       if (entry?.endRevision !== null) continue;
       entries.push(entry);
-      if (rollout.replacedCount > entry.rollout.replacedCount) this.count('replacedCanary');
+      if (rollout.closedCount > entry.rollout.closedCount && rollout.step > entry.rollout.step)
+        this.count('replacedCanary');
       entry.rollout = rollout;
       const running = rollouts.running.get(rollout.prefix);
       if (running?.rollout.id !== rollout.id) this.end(entry, revision, term);

@@ -1,6 +1,6 @@
 import type { SettingsChange } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
-import type { ReaderReport } from './readers.js';
+import type { ReaderReport } from './reader-view.js';
 import type { RolloutPlan } from './rollout.js';
 
 /** The positions stand in logs: never reordered. */

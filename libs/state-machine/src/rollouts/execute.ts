@@ -88,7 +88,7 @@ function recordOf(
     phaseSinceMs: nowMs,
     step: 0,
     stage: 0,
-    replacedCount: 0,
+    closedCount: 0,
     instanceCount: 0,
     acceptedCount: 0,
     canaryCount: 0,

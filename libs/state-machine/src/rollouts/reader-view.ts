@@ -66,3 +66,13 @@ export class ChangedNames {
     return low;
   }
 }
+
+export type ReaderReport = ReaderView & {
+  /** `config/<namespace>/` for each layer. */
+  readonly prefixes: readonly string[];
+  /** At which it last accepted the stored settings. */
+  readonly revision: number;
+  /** A later revision that it rejected, or 0. */
+  readonly rejectedRevision: number;
+  readonly reason: string;
+};

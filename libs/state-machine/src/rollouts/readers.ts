@@ -5,20 +5,10 @@ import { decodeFlag, decodeNames, encodeNames, NAME_LENGTH, TEXT_LENGTH } from '
 import type { LeaseId } from '../ids.js';
 import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
-import type { ReaderView } from './reader-view.js';
+import type { ReaderReport } from './reader-view.js';
 
 export const MAX_READERS = 200_000;
 export const MAX_READERS_PER_SESSION = 1_000;
-
-export type ReaderReport = ReaderView & {
-  /** `config/<namespace>/` for each layer. */
-  readonly prefixes: readonly string[];
-  /** At which it last accepted the stored settings. */
-  readonly revision: number;
-  /** A later revision that it rejected, or 0. */
-  readonly rejectedRevision: number;
-  readonly reason: string;
-};
 
 /** One `live` of a session. */
 export type Reader = ReaderReport & { readonly leaseId: LeaseId; readonly readerId: number };

@@ -33,9 +33,9 @@ export const decodePlan = (source: ByteSource): RolloutPlan => ({
 });
 
 export function encodeRollout(sink: ByteSink, rollout: Rollout): void {
-  const { id, keyCount, startRevision, startedAtMs, phaseSinceMs, step, stage, replacedCount } = rollout;
+  const { id, keyCount, startRevision, startedAtMs, phaseSinceMs, step, stage, closedCount } = rollout;
   const { instanceCount, acceptedCount, canaryCount, appliedCount, revision, abort } = rollout;
-  for (const number of [id, keyCount, startRevision, startedAtMs, phaseSinceMs, step, stage, replacedCount])
+  for (const number of [id, keyCount, startRevision, startedAtMs, phaseSinceMs, step, stage, closedCount])
     sink.varint(number);
   for (const count of [instanceCount, acceptedCount, canaryCount, appliedCount]) sink.varint(count);
   for (const text of [rollout.prefix, rollout.author, rollout.comment]) sink.text(text);
@@ -55,7 +55,7 @@ export const decodeRollout = (source: ByteSource): Rollout => ({
   phaseSinceMs: source.varint(),
   step: source.varint(),
   stage: source.varint(),
-  replacedCount: source.varint(),
+  closedCount: source.varint(),
   instanceCount: source.varint(),
   acceptedCount: source.varint(),
   canaryCount: source.varint(),

@@ -68,8 +68,8 @@ export type Rollout = ChangeNote &
     readonly step: number;
     /** From 1; 0 during the check. */
     readonly stage: number;
-    /** Canaries of this stage that closed and were replaced. */
-    readonly replacedCount: number;
+    /** Canaries of this stage that have shut down cleanly. */
+    readonly closedCount: number;
     /** Of the promotion. */
     readonly revision: number | null;
     readonly abort: RolloutAbort | null;

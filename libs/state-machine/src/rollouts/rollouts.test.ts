@@ -154,10 +154,16 @@ describe('a roll-out', () => {
     const fleet = baking(6);
     fleet.do(reading(1, null));
     expect([fleet.rollout?.phase, fleet.inState('applying')]).toEqual(['stage', [2]]);
-    fleet.run(revoke(2), revoke(3));
-    expect(fleet.inState('applying')).toEqual([4]);
-    fleet.do(revoke(4));
-    expect(fleet.rollout?.abort).toMatchObject({ cause: 'instancesLeft', detail: '4' });
+    fleet.do(revoke(2));
+    expect(fleet.rollout?.abort).toMatchObject({ cause: 'instancesLeft', detail: '2', instance: { name: 'app-2' } });
+  });
+
+  it('is not promoted by the survivors when half of its canaries have shut down', () => {
+    const fleet = baking(6, ['100%']);
+    fleet.run(revoke(1), revoke(2));
+    expect(fleet.rollout?.phase).toBe('bake');
+    fleet.run(revoke(3), fleet.advancing());
+    expect([fleet.rollout?.abort?.cause, valueOf(fleet)]).toEqual(['instancesLeft', null]);
   });
 
   it('is promoted by an operator only after the check, and withdraws a schema that never saw its values', () => {

@@ -8,8 +8,11 @@ import type { LeaseId } from '../ids.js';
 import { isCanary, type Participant, type Rollout, type RolloutAbort, type RolloutPlan } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
 
-/** A value can make instances shut down cleanly, and must not then take the whole fleet one by one. A larger stage may replace its size. */
-const MIN_REPLACEMENTS_PER_STAGE = 3;
+/**
+ * A value can make instances shut down cleanly. It must then neither take the fleet one by one, nor be promoted by the survivors. So a stage
+ * fails once as many of its canaries have closed as are left, but not for fewer than these.
+ */
+const MIN_SUSPECT_CLOSES = 2;
 
 /** The roll-out's own decisions are audited as the cluster's, whichever request caused them. */
 export const asCluster = (context: ApplyContext): ApplyContext => ({
@@ -37,7 +40,7 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
   if (phase === 'stage') return enter(context, running, { phase: 'bake' });
   const next = plan.stages[stage];
   if (next === undefined) return yield* promote(asCluster(context), running);
-  enter(context, running, { phase: 'stage', stage: stage + 1, replacedCount: 0 });
+  enter(context, running, { phase: 'stage', stage: stage + 1, closedCount: 0 });
   const eligible = eligibleOf(context.state, running);
   const size = next.isPercentage ? Math.ceil((next.size * eligible.length) / 100) : next.size;
   addCanaries(context, running, eligible, size - running.rollout.canaryCount);
@@ -90,19 +93,24 @@ export function leave(context: ApplyContext, running: RunningRollout, leaseId: L
   // The candidate may be what killed it.
   if (!isClean && participant.state !== 'accepted')
     return abort(asCluster(context), running, { cause: 'sessionExpired', leaseId });
-  const { canaryCount: stageSize, replacedCount } = running.rollout;
   context.state.rollouts.setParticipants(running, [[leaseId, null]]);
-  if (isCanary(participant) && running.rollout.instanceCount > running.rollout.canaryCount) {
-    if (replacedCount >= Math.max(MIN_REPLACEMENTS_PER_STAGE, stageSize))
-      return abort(asCluster(context), running, { cause: 'instancesLeft', detail: `${replacedCount + 1}` });
-    addCanaries(context, running, nextInLine(context.state, running), 1);
-    // The new canary gets a whole bake.
-    if (running.rollout.canaryCount === stageSize)
-      enter(context, running, { phase: 'stage', replacedCount: replacedCount + 1 });
-  }
-  const { phase, instanceCount, canaryCount } = running.rollout;
-  if ((phase === 'check' ? instanceCount : canaryCount) === 0)
-    abort(asCluster(context), running, { cause: 'instancesLeft' });
+  if (isCanary(participant)) replaceCanary(context, running, leaseId);
+  else if (running.rollout.instanceCount === 0) abort(asCluster(context), running, { cause: 'instancesLeft' });
+}
+
+function replaceCanary(context: ApplyContext, running: RunningRollout, leaseId: LeaseId): void {
+  const { state } = context;
+  const { canaryCount } = running.rollout;
+  const closedCount = running.rollout.closedCount + 1;
+  const isSuspect = closedCount >= Math.max(MIN_SUSPECT_CLOSES, canaryCount);
+  const next = isSuspect ? [] : nextInLine(state, running);
+  if (isSuspect || canaryCount + next.length === 0)
+    return abort(asCluster(context), running, { cause: 'instancesLeft', detail: `${closedCount}`, leaseId });
+  state.rollouts.update(running, { closedCount });
+  if (next.length === 0) return;
+  addCanaries(context, running, next, 1);
+  // The new canary gets a whole bake.
+  enter(context, running, { phase: 'stage' });
 }
 
 type Entry = readonly [LeaseId, Participant];

@@ -1,6 +1,6 @@
 import type { Command, CommandOf } from '../commands.js';
 import type { RolloutStartCommand } from '../rollouts/command-types.js';
-import type { ReaderReport } from '../rollouts/readers.js';
+import type { ReaderReport } from '../rollouts/reader-view.js';
 import type { Rollout, RolloutPlan } from '../rollouts/rollout.js';
 import { bytes, grant, lease } from './commands.js';
 import { TestMachine } from './test-machine.js';
