@@ -92,7 +92,8 @@ class Client:
     def lock(self, name: str, *, wait: float = 30.0) -> Iterator[Lock]:
         """Holds an exclusive lock for a `with` block, whose end raises LockLost if the lock did not last.
 
-        Raises LatchkeyError with LOCK_WAIT_TIMEOUT or LOCK_HELD if it is not free within `wait`. Not re-entrant.
+        Raises LatchkeyError with LOCK_WAIT_TIMEOUT or LOCK_HELD if it is not free within `wait`, which may be
+        `math.inf`. Not re-entrant.
         """
         entered = (threading.get_ident(), name)
         if entered in self._entered:
@@ -187,7 +188,8 @@ class _Lease:
     def acquire(self, name: str, caller: str, wait_until: float, until: float) -> Lock:
         while self.is_alive():
             wait = min(max(wait_until - now(), 0), MAX_WAIT)
-            body: dict[str, object] = {"lease": self._id, "caller": caller}
+            owner = f"{threading.current_thread().name}@{socket.gethostname()}[{os.getpid()}]"  # shown to operators
+            body: dict[str, object] = {"lease": self._id, "caller": caller, "owner": owner}
             if wait > 0:
                 body["waitMs"] = max(1, round(wait * 1000))
             try:

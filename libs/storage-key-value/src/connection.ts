@@ -101,8 +101,14 @@ export function misbehaviour(rule: string): LogStoreError {
 
 function failure(method: string, error: unknown): LogStoreError {
   if (error instanceof LogStoreError) return error;
-  const message = `${method}() of the key-value store failed: ${error instanceof Error ? error.message : String(error)}`;
+  const message = `${method}() of the key-value store failed: ${reasonOf(error)}`;
   return new LogStoreError(method === 'write' ? 'outcomeUnknown' : 'unavailable', message, { cause: error });
+}
+
+/** Libraries such as LevelDB give the reason only as the cause. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }
 
 /** A store may reuse its buffers. */

@@ -82,6 +82,16 @@ it('elections lists leaders and candidates, and unlock --election removes a lead
   expect(await json('elections team/lead')).toMatchObject({ leader: { fencingToken: (await next).fencingToken } });
 });
 
+it('an import with a prefix does not prune the siblings of its folder, and an export of a wrong prefix fails', async () => {
+  const config = first.config('siblings');
+  await config.apply(['db/host', 'db/old', 'dbx'].map((key) => ({ key, value: 1 })));
+  const importing = (prefix: string) => config.import('{"db":{"host":2}}', { format: 'json', prefix, prune: true });
+  await expect(importing('db')).rejects.toThrow('would also delete "dbx"');
+  await importing('db/');
+  expect(await valuesOf('siblings')).toEqual({ 'db/host': 2, dbx: 1 });
+  expect(await latchkey('config export siblings/bd/')).toMatchObject(failure(4, 'no key of siblings starts with'));
+});
+
 describe('config undo', () => {
   it('reverts every key of the last change, and shows no secret', async () => {
     const config = first.config('undo');
@@ -106,6 +116,8 @@ describe('config undo', () => {
     expect(stdout).toMatch(new RegExp(`^undo of revision ${revision} of .* by ci: deploy\\\\x1b\n- added = 2\n`));
     expect(stdout).not.toContain('-text');
     expect(await valuesOf('undo')).toEqual({ changed: 1, removed: 1, other: 1, password: 'old-text' });
+    expect((await config.history('changed')).at(-1)?.comment).toBe(`undo of revision ${revision}`);
+    expect(await latchkey('config undo undo/folder/')).toMatchObject(failure(4, 'not a prefix'));
     await latchkey('config undo undo');
     expect(await valuesOf('undo')).toEqual(after);
     await latchkey('config undo undo/changed');

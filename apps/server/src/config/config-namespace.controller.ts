@@ -105,7 +105,12 @@ export class ConfigNamespaceController {
   }
 
   @Get('-/export')
-  @ApiRoute({ id: 'exportNamespace', summary: 'Export the settings as a file', response: 'ExportNamespaceResponse' })
+  @ApiRoute({
+    id: 'exportNamespace',
+    summary: 'Export the settings as a file',
+    response: 'ExportNamespaceResponse',
+    errors: ['NOT_FOUND'],
+  })
   export(
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,

@@ -70,6 +70,7 @@ export async function importFile(
   });
   if ('tooLarge' in imported) throw wireError('TOO_LARGE', `changes: ${imported.tooLarge}`, { field: 'changes' });
   refuseKeysOutside(request, imported.keys);
+  if (prune) refusePrunedSiblings(request, imported.keys, stored);
   // An empty file is more often a failed export than a wish to delete everything.
   if (prune && imported.settingCount === 0 && stored.size > 0)
     throw wireError('INVALID_ARGUMENT', `${name}: the file has no settings; refusing to prune the whole namespace`, {
@@ -104,6 +105,20 @@ function refuseKeysOutside(
       `${fileName}: the key ${JSON.stringify(outside)} does not start with the prefix ${JSON.stringify(prefix)}; a file has whole keys`,
       { field: 'content' },
     );
+}
+
+/** The prefix `db` also covers `dbx`. A file that has nothing but the folder was hardly meant to delete that. */
+function refusePrunedSiblings(
+  { prefix = '' }: RequestOf<'configImport'>,
+  keys: readonly string[],
+  stored: Snapshot,
+): void {
+  const isInFolder = (key: string): boolean => key.length === prefix.length || key[prefix.length] === '/';
+  if (prefix === '' || prefix.endsWith('/') || !keys.every(isInFolder)) return;
+  const sibling = [...stored.keys()].find((key) => !isInFolder(key))?.slice(0, SHOWN_KEY_CHARACTERS);
+  if (sibling === undefined || keys.length === 0) return;
+  const message = `prefix: pruning would also delete ${JSON.stringify(sibling)}; for the folder alone, use the prefix ${prefix}/`;
+  throw wireError('INVALID_ARGUMENT', message, { field: 'prefix' });
 }
 
 function* importTarget(parts: ConfigParts, from: Import, current: Snapshot): Steps<Snapshot> {
@@ -150,6 +165,9 @@ export async function exportFile(
   const { namespace, format, reveal } = request;
   const { revision } = parts.reader;
   const stored = await snapshotAt(parts, request, revision);
+  // A misspelt prefix must not pass for a backup.
+  if (stored.size === 0 && (request.prefix ?? '') !== '')
+    throw wireError('NOT_FOUND', `no key of ${namespace} starts with ${JSON.stringify(request.prefix)}`);
   const secretOf = (key: string, value: Uint8Array): Uint8Array => {
     const plain = reveal === true ? parts.sealer.open(settingKey(namespace, key), value) : PLACEHOLDER_JSON;
     if (plain instanceof WireError) throw plain;

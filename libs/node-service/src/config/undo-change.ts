@@ -43,7 +43,11 @@ export async function undoChange(
     steps.find(({ version, ifRevision }) => (reader.get(version.key)?.modRevision ?? 0) !== ifRevision);
   if (request.dryRun === true && changedSince() !== undefined) throw overtaken(undone, changedSince());
   try {
-    const planned = { ...request, keys: [...ifRevisions.keys()] };
+    const planned = {
+      ...request,
+      comment: request.comment ?? `undo of revision ${undone.revision}`,
+      keys: [...ifRevisions.keys()],
+    };
     const plan = { request: planned, origin, isExact: false, targetOf: () => target, ifRevisions };
     return { ...(await applyPlan(parts, plan)), undone };
   } catch (error) {
@@ -95,7 +99,8 @@ function recordedChange(reader: StateReader, request: Request, [step]: readonly 
   if (step === undefined) {
     const subject = key === undefined ? `namespace ${namespace}` : `${namespace}/${key}`;
     const when = revision === undefined ? '' : ` at revision ${revision}`;
-    throw wireError('NOT_FOUND', `the history has no change of ${subject}${when}`);
+    const hint = key?.endsWith('/') === true ? '; undo takes one key or a whole namespace, not a prefix' : '';
+    throw wireError('NOT_FOUND', `the history has no change of ${subject}${when}${hint}`);
   }
   const { modRevision, updatedAtMs, author, comment } = step.version;
   // A purge leaves no trace of a deleted setting.

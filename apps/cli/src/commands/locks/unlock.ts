@@ -34,7 +34,8 @@ export function addUnlockCommand(program: Command, output: Output): void {
       const options = withOneCluster(globalOptions(command), output);
       const queue: Queue = { kind: election === true ? 'election' : 'lock', name };
       const found = await holdersOf(options, queue);
-      if (found.length === 0) throw new CliError(EXIT_CODE.notFoundOrHeld, `${queue.kind} ${name} is not held`);
+      const hint = election === true ? '' : '; for an election, add --election';
+      if (found.length === 0) throw new CliError(EXIT_CODE.notFoundOrHeld, `${queue.kind} ${name} is not held${hint}`);
       const evicted: Holder[] = [];
       for (const holder of found.filter((each) => (fencingToken ?? each.fencingToken) === each.fencingToken)) {
         if (!(await evict(options, queue, holder))) continue;
