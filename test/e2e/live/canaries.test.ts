@@ -186,6 +186,14 @@ describe('a canary', () => {
     ]);
   });
 
+  it('is not an instance whose later layer overrides the change, while there is another', async () => {
+    const fleet = await Fleet.start();
+    await fleet.set(9, 'limits/max', 'local');
+    const instances = [await fleet.add({ layers: ['app', 'local'] }), await fleet.add()];
+    await fleet.roll(5);
+    expect(instances.map(({ applied }) => applied)).toEqual([[9], [1, 5]]);
+  });
+
   it('takes part in roll-outs of two layers, which end separately', async () => {
     const fleet = await Fleet.start();
     const { live, client } = await fleet.add({

@@ -23,7 +23,8 @@ import {
   type NoFields,
 } from './operation.js';
 
-const ROLLOUT_VERDICTS = ['accepted', 'applied', 'rejected', 'applyFailed', 'unhealthy'] as const;
+/** `unaffected` accepts a change that leaves the instance's values as they are. */
+const ROLLOUT_VERDICTS = ['accepted', 'unaffected', 'applied', 'rejected', 'applyFailed', 'unhealthy'] as const;
 
 type OfLease = { readonly lease: string };
 type OfReader = OfLease & { readonly reader: number };

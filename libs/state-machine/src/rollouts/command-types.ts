@@ -4,7 +4,7 @@ import type { ReaderReport } from './reader-view.js';
 import type { RolloutPlan } from './rollout.js';
 
 /** The positions stand in logs: never reordered. */
-export const ROLLOUT_VERDICTS = ['accepted', 'applied', 'rejected', 'applyFailed', 'unhealthy'] as const;
+export const ROLLOUT_VERDICTS = ['accepted', 'applied', 'rejected', 'applyFailed', 'unhealthy', 'unaffected'] as const;
 
 /** A change that becomes a candidate. It is validated, and refused, as the change itself would be. */
 export type RolloutStartCommand = SettingsChange & {

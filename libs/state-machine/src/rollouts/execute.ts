@@ -6,12 +6,13 @@ import { refuseChange } from '../config/config-change.js';
 import { revision, type LeaseId } from '../ids.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
+import { hasLabels } from './canary-choice.js';
 import type { RolloutStartCommand } from './command-types.js';
 import { ChangedNames } from './reader-view.js';
 import { MAX_READERS, MAX_READERS_PER_SESSION } from './readers.js';
 import { AWAITED_STATES, hasAllAnswers, isCanary, type Participant, type Rollout } from './rollout.js';
 import { MAX_ROLLOUT_PARTS, MAX_RUNNING_ROLLOUTS } from './rollouts.js';
-import { abort, advance, asCluster, auditRollout, hasLabels, leave, listedWrites, promote } from './transitions.js';
+import { abort, advance, asCluster, auditRollout, leave, listedWrites, promote } from './transitions.js';
 
 const KEPT_KEYS = 20;
 const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
@@ -64,7 +65,10 @@ function* participantsOf(
     touched.set(reader.leaseId, readerIds);
   }
   // Sorted, because a node that has restored a checkpoint meets the readers in another order.
-  return Array.from(touched, ([leaseId, ids]) => [leaseId, { state: 'asked', readerIds: ids.sort((a, b) => a - b) }]);
+  return Array.from(touched, ([leaseId, ids]) => [
+    leaseId,
+    { state: 'asked', isAffected: true, readerIds: ids.sort((a, b) => a - b) },
+  ]);
 }
 
 function recordOf(
@@ -133,9 +137,12 @@ export function executeRolloutReport(context: ApplyContext, command: CommandOf<'
   if (running === undefined || participant === undefined) return done(state, id);
   state.hash.mixText(leaseId);
   state.hash.mixText(verdict);
-  if (verdict === 'accepted' || verdict === 'applied') {
-    const [from, to] = verdict === 'accepted' ? (['asked', 'accepted'] as const) : (['applying', 'canary'] as const);
-    if (participant.state === from) state.rollouts.setParticipants(running, [[leaseId, { ...participant, state: to }]]);
+  const change = (changed: Partial<Participant>): void =>
+    state.rollouts.setParticipants(running, [[leaseId, { ...participant, ...changed }]]);
+  if (verdict === 'accepted' || verdict === 'unaffected') {
+    if (participant.state === 'asked') change({ state: 'accepted', isAffected: verdict === 'accepted' });
+  } else if (verdict === 'applied') {
+    if (participant.state === 'applying') change({ state: 'canary' });
   } else if (verdict === 'rejected' || isCanary(participant))
     abort(asCluster(context), running, { cause: verdict, detail: reason, leaseId });
   return done(state, id);

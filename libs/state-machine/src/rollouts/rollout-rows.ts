@@ -33,10 +33,11 @@ export const rolloutTables = (): RolloutTables => ({
     }),
   }),
   participants: new RowTable<ParticipantRow>(SECTIONS.rolloutParticipants, {
-    encode: (sink, { id, leaseId, state, readerIds }) => {
+    encode: (sink, { id, leaseId, state, readerIds, isAffected }) => {
       sink.varint(id);
       sink.leaseId(leaseId);
       sink.byte(PARTICIPANT_STATES.indexOf(state));
+      sink.byte(Number(isAffected));
       sink.varint(readerIds.length);
       for (const readerId of readerIds) sink.varint(readerId);
     },
@@ -44,6 +45,7 @@ export const rolloutTables = (): RolloutTables => ({
       id: source.varint(),
       leaseId: source.leaseId(),
       state: decodeChoice(source, PARTICIPANT_STATES),
+      isAffected: decodeFlag(source),
       readerIds: decodeList(source, () => source.varint()),
     }),
   }),

@@ -78,7 +78,12 @@ export type Rollout = ChangeNote &
 export type ParticipantState = (typeof PARTICIPANT_STATES)[number];
 
 /** A session that had a reader of the changed settings when the roll-out started. */
-export type Participant = { readonly state: ParticipantState; readonly readerIds: readonly number[] };
+export type Participant = {
+  readonly state: ParticipantState;
+  readonly readerIds: readonly number[];
+  /** False if the check has shown that the candidate leaves its values as they are, as when a later layer overrides it. */
+  readonly isAffected: boolean;
+};
 
 export const isCanary = ({ state }: Participant): boolean => state === 'applying' || state === 'canary';
 

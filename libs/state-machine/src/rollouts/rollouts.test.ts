@@ -103,6 +103,20 @@ describe('a roll-out', () => {
     expect(fleet.inState('applying')).toEqual([1]);
   });
 
+  it('takes canaries that the change affects first, from each service in turn', () => {
+    const fleet = new Fleet();
+    for (const [index, name] of ['cron', 'api', 'api', 'api', 'worker', 'worker'].entries())
+      fleet.run(...joining(index + 1, [], name));
+    fleet.do(starting(CHANGE, [1, 2, 5]));
+    fleet.do(fleet.reporting(1, 'unaffected'));
+    fleet.pass(3);
+    expect([fleet.inState('canary'), fleet.inState('applying')]).toEqual([[2], [5]]);
+    fleet.do(revoke(5));
+    expect(fleet.inState('applying')).toEqual([6]);
+    fleet.pass(2);
+    expect(fleet.inState('applying')).toEqual([1, 3, 4]);
+  });
+
   it('ignores a leader that is early, late or deposed', () => {
     const fleet = new Fleet().join(2);
     fleet.run(starting(CHANGE, [1]), fleet.reporting(1, 'accepted'), fleet.advancing());

@@ -1,11 +1,12 @@
-import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
+import type { ApplyContext } from '../apply/apply-context.js';
 import type { Steps } from '../apply/steps.js';
 import { audit, listed, SETTING_KEY } from '../auth/audit-trail.js';
 import { CLUSTER_IDENTITY } from '../auth/command-types.js';
 import { isHeld, writeSettings } from '../config/config-change.js';
 import { withdrawCandidateSchemas } from '../config/schema-guard.js';
 import type { LeaseId } from '../ids.js';
-import { isCanary, type Participant, type Rollout, type RolloutAbort, type RolloutPlan } from './rollout.js';
+import { canariesOfStage, replacementOf, type Entry } from './canary-choice.js';
+import { isCanary, type Rollout, type RolloutAbort } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
 
 /**
@@ -29,11 +30,6 @@ export function auditRollout(context: ApplyContext, { prefix }: Rollout, action:
 export const listedWrites = ({ candidate }: RunningRollout): string =>
   listed(Array.from(candidate, ([name, value]) => `${value === null ? 'delete' : 'set'} ${name}`));
 
-export function hasLabels({ instances }: ReplicatedState, leaseId: LeaseId, { labels }: RolloutPlan): boolean {
-  const own = instances.get(leaseId)?.labels ?? [];
-  return labels.every(([name, value]) => own.some((label) => label[0] === name && label[1] === value));
-}
-
 /** Ends a check, stage or bake that has succeeded. */
 export function* advance(context: ApplyContext, running: RunningRollout): Steps<undefined> {
   const { phase, stage, plan } = running.rollout;
@@ -41,9 +37,7 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
   const next = plan.stages[stage];
   if (next === undefined) return yield* promote(asCluster(context), running);
   enter(context, running, { phase: 'stage', stage: stage + 1, closedCount: 0 });
-  const eligible = eligibleOf(context.state, running);
-  const size = next.isPercentage ? Math.ceil((next.size * eligible.length) / 100) : next.size;
-  addCanaries(context, running, eligible, size - running.rollout.canaryCount);
+  addCanaries(context, running, canariesOfStage(context.state, running, next));
   if (running.rollout.canaryCount === 0) abort(asCluster(context), running, { cause: 'instancesLeft' });
   return undefined;
 }
@@ -103,45 +97,17 @@ function replaceCanary(context: ApplyContext, running: RunningRollout, leaseId: 
   const { canaryCount } = running.rollout;
   const closedCount = running.rollout.closedCount + 1;
   const isSuspect = closedCount >= Math.max(MIN_SUSPECT_CLOSES, canaryCount);
-  const next = isSuspect ? [] : nextInLine(state, running);
+  const next = isSuspect ? [] : replacementOf(state, running, leaseId);
   if (isSuspect || canaryCount + next.length === 0)
     return abort(asCluster(context), running, { cause: 'instancesLeft', detail: `${closedCount}`, leaseId });
   state.rollouts.update(running, { closedCount });
   if (next.length === 0) return;
-  addCanaries(context, running, next, 1);
+  addCanaries(context, running, next);
   // The new canary gets a whole bake.
   enter(context, running, { phase: 'stage' });
 }
 
-type Entry = readonly [LeaseId, Participant];
-
-/** The participants from which the present stage takes its canaries. */
-function eligibleOf(state: ReplicatedState, { rollout, participants }: RunningRollout): readonly Entry[] {
-  const all = [...participants];
-  return rollout.stage === 1 ? all.filter(([leaseId]) => hasLabels(state, leaseId, rollout.plan)) : all;
-}
-
-/** The one that `addCanaries` would take first, if any. Without a sort, because thousands of canaries may close at once. */
-function nextInLine(state: ReplicatedState, { rollout, participants }: RunningRollout): readonly Entry[] {
-  let next: Entry | null = null;
-  participants.forEach((participant, leaseId) => {
-    if (isCanary(participant) || (next !== null && next[0] < leaseId)) return;
-    if (rollout.stage !== 1 || hasLabels(state, leaseId, rollout.plan)) next = [leaseId, participant];
-  });
-  return next === null ? [] : [next];
-}
-
-/** By lease id, which is random and the same on every node. */
-function addCanaries(
-  { state }: ApplyContext,
-  running: RunningRollout,
-  eligible: readonly Entry[],
-  count: number,
-): void {
-  const chosen = eligible
-    .filter(([, participant]) => !isCanary(participant))
-    .sort(([left], [right]) => (left < right ? -1 : 1))
-    .slice(0, Math.max(0, count));
+function addCanaries({ state }: ApplyContext, running: RunningRollout, chosen: readonly Entry[]): void {
   for (const [leaseId] of chosen) state.hash.mixText(leaseId);
   state.rollouts.setParticipants(
     running,

@@ -22,12 +22,12 @@ export const reading = (number: number, report: Partial<ReaderReport> | null = {
   },
 });
 
-export const joining = (number: number, labels: RolloutPlan['labels'] = []): Command[] => [
+export const joining = (number: number, labels: RolloutPlan['labels'] = [], name = `app-${number}`): Command[] => [
   grant(number),
   {
     type: 'instanceRegister',
     leaseId: lease(number),
-    instance: { name: `app-${number}`, host: 'host', pid: number, version: '1', labels },
+    instance: { name, host: 'host', pid: number, version: '1', labels },
   },
   reading(number),
 ];

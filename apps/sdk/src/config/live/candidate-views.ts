@@ -2,7 +2,7 @@ import { CoalescedTask } from '../coalesced-task.js';
 import type { CanaryCandidate, Candidate, RolloutParticipant } from '../readers/reader.js';
 import { isOutage, OUTAGE_PAUSE_MS } from '../readers/retries.js';
 import type { Sleeps } from '../sleeps.js';
-import { isLater, type FeedState, type Position } from './config-feed.js';
+import { contentOf, isLater, type FeedState, type Position } from './config-feed.js';
 import { asReason, type Hooks } from './hooks.js';
 import type { LiveSource } from './live-source.js';
 import type { LiveValue } from './live-value.js';
@@ -56,14 +56,17 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
     await this.parts.value.idle;
   }
 
-  async check(candidate: Candidate): Promise<string | null> {
+  async check(candidate: Candidate, onAffected: () => void): Promise<string | null> {
     const { source, hooks } = this.parts;
     // A roll-out in another layer may end either way.
     const others = this.#candidates;
     const combinations = others.length === 0 ? [[candidate]] : [[candidate], [...others, candidate]];
     let states: readonly FeedState[];
     try {
-      states = await Promise.all(combinations.map(await source.read()));
+      const views = await source.read();
+      const stored = contentOf(await views([]));
+      states = await Promise.all(combinations.map(views));
+      if (states.some((state) => contentOf(state) !== stored)) onAffected();
     } catch (error) {
       if (isOutage(error)) throw error;
       return unreadable(error);

@@ -71,9 +71,10 @@ export class AssignmentTask implements CanaryCandidate {
   async #check(): Promise<void> {
     while (this.isActive) {
       try {
-        const reason = await this.#firstReason((participant) => participant.check(this));
+        let verdict: Verdict['verdict'] = 'unaffected';
+        const reason = await this.#firstReason((participant) => participant.check(this, () => (verdict = 'accepted')));
         if (reason !== null) await this.#report({ verdict: 'rejected', reason });
-        else if (this.#mayVouch()) await this.#report({ verdict: 'accepted' });
+        else if (this.#mayVouch()) await this.#report({ verdict });
         return;
       } catch {
         await this.parts.sleeps.sleep(OUTAGE_PAUSE_MS, this.#ended.signal);

@@ -17,8 +17,12 @@ export interface CanaryCandidate extends Candidate {
 
 /** How a reader takes part in roll-outs. A reason is free of secrets, and within the limit. */
 export interface RolloutParticipant {
-  /** Validates the candidate without using it. Returns the reason for a rejection, or null. @throws the errors of an outage */
-  check(candidate: Candidate): Promise<string | null>;
+  /**
+   * Validates the candidate without using it. Returns the reason for a rejection, or null.
+   * @param onAffected called if the candidate changes the reader's settings
+   * @throws the errors of an outage
+   */
+  check(candidate: Candidate, onAffected: () => void): Promise<string | null>;
   /** Resolves when the candidate is in use, or never will be. */
   adopt(candidate: CanaryCandidate): Promise<void>;
   /** The roll-out has ended. The reader catches up before it leaves the candidate, which may have been promoted. */
