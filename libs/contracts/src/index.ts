@@ -82,6 +82,7 @@ export type {
   LockHold,
   LockKindFields,
   LOCK_OPERATIONS,
+  WireBlocker,
   WireQueueSpace,
 } from './operations/locks.js';
 export type { WatchMessage, WatchRequest, WireEvent } from './watch.js';

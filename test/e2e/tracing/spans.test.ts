@@ -3,12 +3,13 @@ import { SpanStatusCode, trace } from '@opentelemetry/api';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace-node';
 import type { Latchkey, LockWaitEvent } from '@latchkey/sdk';
 import { createTestCluster, type TestCluster } from '@latchkey/testing';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { instrument } from '../../../apps/sdk/src/otel/index.js';
 import { recordTelemetry, type Telemetry } from '../../support/telemetry.js';
 
 const WAIT = 'latchkey.lock.wait';
 const HOLD = 'latchkey.lock.hold';
+const HOUR_MS = 3_600_000;
 
 let cluster: TestCluster;
 let telemetry: Telemetry;
@@ -27,6 +28,9 @@ const idOf = (span: ReadableSpan | undefined): unknown => span?.spanContext().sp
 const linksOf = (span: ReadableSpan | undefined): unknown => span?.links.map(({ context }) => context.spanId);
 const outcomes = (name: string): unknown[] =>
   telemetry.spans(name).map(({ attributes, status }) => [attributes['latchkey.lock.outcome'], status.code]);
+const holderOf = (span: ReadableSpan): unknown => span.attributes['latchkey.holder.fencing_token'];
+/** Resolves with the error of a call that fails. */
+const start = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
 const settle = (): Promise<void> => cluster.advanceTime(100);
 
 describe('the span of a wait', () => {
@@ -99,6 +103,132 @@ describe('the span of a wait', () => {
     await a.lock('x').acquire({ owner });
     expect((await b.lock('x').inspect()).holders).toMatchObject([{ owner }]);
   });
+});
+
+describe('the holder on the span of a wait', () => {
+  it.each([
+    ['readers', () => [a.rwLock('x').read(), a.rwLock('x').read()] as const],
+    ['lockAll', () => [a.lock('y'), a.lock('x')] as const],
+  ])('is the one that released last, of %s', async (_, locks) => {
+    const [long, short] = [await locks()[0].acquire(), await locks()[1].acquire()];
+    const waits = [start(b.lockAll(['x', 'y']).acquire({ waitMs: 500 })), start(b.lockAll(['x', 'y']).acquire())];
+    await settle();
+    await short.release();
+    await cluster.advanceTime(1_000);
+    await long.release();
+    await Promise.all(waits);
+    const [ofLong, ofShort, ...waiters] = telemetry.spans(WAIT);
+    expect(waiters.map(holderOf)).toEqual([long.fencingToken, long.fencingToken]);
+    expect(waiters.map(linksOf)).toEqual([1, 2].map(() => [idOf(ofShort), idOf(ofLong)]));
+  });
+});
+
+describe('a wait behind another caller of its client', () => {
+  it('links to the holder that both waited for, however it ends', async () => {
+    const held = await a.lock('x').acquire();
+    const gaveUp = new AbortController();
+    const calls = [{}, {}, { waitMs: 500 }, { waitMs: 0 }, { signal: gaveUp.signal }].map((options) =>
+      start(b.lock('x').run(() => undefined, options)),
+    );
+    await cluster.advanceTime(1_000);
+    gaveUp.abort();
+    await settle();
+    await held.release();
+    await Promise.all(calls);
+    const [ofA, ...waiters] = telemetry.spans(WAIT);
+    expect(outcomes(WAIT).slice(1).map(String)).toEqual([
+      'held,0',
+      'timeout,2',
+      'cancelled,0',
+      'acquired,0',
+      'acquired,0',
+    ]);
+    expect(waiters.map(linksOf)).toEqual([...[1, 2, 3, 4].map(() => [idOf(ofA)]), [idOf(ofA), idOf(waiters[3])]]);
+    expect(waiters.slice(0, 4).map(holderOf)).toEqual([1, 2, 3, 4].map(() => held.fencingToken));
+  });
+
+  it('does not link to a holder that had released before the call', async () => {
+    const early = await a.rwLock('x').write().acquire();
+    const late = a.rwLock('x').write().acquire();
+    await settle();
+    const calls = [b.lock('x').run(() => undefined)];
+    await settle();
+    await early.release();
+    await settle();
+    calls.push(b.lock('x').run(() => undefined));
+    expect(await b.lock('x').tryAcquire()).toBeNull();
+    await settle();
+    await (await late).release();
+    await Promise.all(calls);
+    const [ofEarly, ofLate, ofTry, ofFirst, ofSecond] = telemetry.spans(WAIT);
+    expect([ofTry, ofFirst, ofSecond].map(linksOf)).toEqual([
+      [idOf(ofLate)],
+      [idOf(ofEarly), idOf(ofLate)],
+      [idOf(ofLate), idOf(ofFirst)],
+    ]);
+  });
+
+  it('keeps the holder of another client among its 16 links', async () => {
+    const held = await a.lock('x').acquire();
+    const calls = Array.from({ length: 20 }, () => b.lock('x').run(() => undefined));
+    await settle();
+    await held.release();
+    await Promise.all(calls);
+    const spans = telemetry.spans(WAIT);
+    expect(linksOf(spans[20])).toEqual([spans[0], ...spans.slice(5, 20)].map(idOf));
+  });
+});
+
+describe('a wait that its signal aborts', () => {
+  it.each([
+    ['no reason', undefined, 'cancelled', SpanStatusCode.UNSET],
+    ['an error', new Error('shutting down'), 'cancelled', SpanStatusCode.UNSET],
+    ['a text', 'shutting down', 'cancelled', SpanStatusCode.UNSET],
+    ['the reason of AbortSignal.timeout', new DOMException('late', 'TimeoutError'), 'timeout', SpanStatusCode.ERROR],
+  ])('with %s names the holder', async (_, reason, outcome, status) => {
+    const { fencingToken } = await a.lock('x').acquire();
+    const gaveUp = new AbortController();
+    const calls = [b.lock('x'), b.rwLock('x').read()].map((lock) => start(lock.acquire({ signal: gaveUp.signal })));
+    await settle();
+    gaveUp.abort(reason);
+    expect(await Promise.all(calls)).toEqual([gaveUp.signal.reason, gaveUp.signal.reason]);
+    await settle();
+    const [ofA, ...waiters] = telemetry.spans(WAIT);
+    expect(waiters.map((span) => [linksOf(span), holderOf(span)])).toEqual(
+      [1, 2].map(() => [[idOf(ofA)], fencingToken]),
+    );
+    expect(outcomes(WAIT).slice(1)).toEqual([1, 2].map(() => [outcome, status]));
+  });
+
+  it('is rejected at once and ends there, although no node responds', async () => {
+    await a.lock('x').acquire();
+    const gaveUp = new AbortController();
+    const calls = [1, 2].map(() => start(b.lock('x').acquire({ signal: gaveUp.signal })));
+    await settle();
+    await cluster.partition(b);
+    gaveUp.abort();
+    await Promise.all(calls);
+    const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + HOUR_MS);
+    await cluster.advanceTime(1_100);
+    now.mockRestore();
+    expect(outcomes(WAIT).slice(1)).toEqual([1, 2].map(() => ['cancelled', SpanStatusCode.UNSET]));
+    expect(telemetry.spans(WAIT).filter(({ duration: [seconds] }) => seconds * 1_000 >= HOUR_MS)).toEqual([]);
+    await cluster.heal();
+  });
+});
+
+it('records once if two copies of the module instrument, until both have ended', async () => {
+  vi.resetModules();
+  const copy = await import('../../../apps/sdk/src/otel/index.js');
+  expect(copy.instrument).not.toBe(instrument);
+  const stopCopy = copy.instrument();
+  onTestFinished(stopCopy);
+  for (const stop of [telemetry.stop, stopCopy, () => undefined]) {
+    await a.lock('x').run(() => undefined);
+    stop();
+  }
+  expect(telemetry.spans(WAIT)).toHaveLength(2);
+  expect(await telemetry.points(`${WAIT}.duration`)).toMatchObject([{ value: { count: 2 } }]);
 });
 
 describe('the span of a hold', () => {

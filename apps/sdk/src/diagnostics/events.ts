@@ -10,12 +10,16 @@ export type LockWaitEvent = {
   readonly mode: LockMode;
   /** A subscriber may set this W3C trace context at the start. It is stored with the queue entry, and given to those that wait for it. */
   traceparent?: string;
-  /** At the end: the last 16 holders that it waited for, oldest first. Those of other clients need a `traceparent`. */
+  /** At the end: the last 16 holders that it waited for, in the order in which they released. Those of other clients need a `traceparent`. */
   waitedFor: readonly Blocker[];
   /** At the end, if the lock was granted. */
   fencingToken?: number;
   /** At the end, if it was not. */
   error?: unknown;
+  /** With `error`: whether it is the reason of the call's signal. */
+  isAborted?: boolean;
+  /** With `error`: `performance.now()` when the call failed. The end is published up to 1 s later, when a node has named the holders. */
+  failedAtMs?: number;
 };
 
 /** From the grant of a lock until its release begins or it is lost. */

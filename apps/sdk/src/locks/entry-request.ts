@@ -1,8 +1,8 @@
 import {
   MAX_WAIT_MS,
-  type Blocker,
   type ClientRequest,
   type LockKindFields,
+  type WireBlocker,
   type WireQueueSpace,
 } from '@latchkey/contracts';
 import type { KeptLease } from '../session/kept-lease.js';
@@ -10,7 +10,9 @@ import type { KeptLease } from '../session/kept-lease.js';
 /** The trace context of a call, and what the cluster says about the holders that it waited for. */
 export type EntryTrace = {
   traceparent: string | undefined;
-  readonly granted: (waitedFor: readonly Blocker[] | undefined) => void;
+  /** A request is sent. `granted` or `failed` follows, also if the caller has given up by then. */
+  readonly asked: () => void;
+  readonly granted: (waitedFor: readonly WireBlocker[] | undefined) => void;
   /** Returns true if the node refused the trace context, which is then unset so that the request can be repeated. */
   readonly failed: (error: unknown) => boolean;
 };

@@ -1,28 +1,59 @@
-import { isTraceparent, MAX_BLOCKERS, type Blocker, type InstanceInfo } from '@latchkey/contracts';
+import { isTraceparent, type Blocker, type InstanceInfo, type WireBlocker } from '@latchkey/contracts';
 import { LOCK_HOLD, LOCK_WAIT } from '../diagnostics/channels.js';
 import type { LockHoldEvent, LockWaitEvent } from '../diagnostics/events.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { warnOnce } from '../option-warnings.js';
 import type { Clock } from '../ports/clock.js';
+import type { RequestPort } from '../requests/request-port.js';
+import type { SessionKeeper } from '../session/session-keeper.js';
+import { appendBlockers, lastBlockers, type SeenBlocker } from './blocker-list.js';
 import { namesOf, type EntryRequest, type EntryTrace } from './entry-request.js';
 import type { HeldEntry } from './held-entry.js';
 
 /** How long no trace context is sent after a node before 0.3 has refused one. */
 const REFUSAL_MS = 60_000;
+/** How long the end of a failed wait is held back for a node to name the holders. The caller does not wait for it. */
+const LATE_BLOCKERS_MS = 1_000;
 const NONE: readonly Blocker[] = [];
 
-/** A plain lock that callers of this client wait for or hold. They take turns in the client, so no node sees them wait. */
-type LocalLock = { userCount: number; holdCount: number; isHeld: boolean; readonly lastHolds: Blocker[] };
+type Parts = {
+  readonly clock: Clock;
+  readonly instance: InstanceInfo | null;
+  readonly requests: RequestPort;
+  readonly sessions: Pick<SessionKeeper, 'live'>;
+};
+
+/**
+ * A plain lock that callers of this client wait for or hold. They take turns in the client, and a node sees only the first of them,
+ * so what it tells that one is kept for the others.
+ */
+type LocalLock = {
+  userCount: number;
+  holder: Blocker | null;
+  readonly released: SeenBlocker[];
+  readonly reported: SeenBlocker[];
+  /** In flight, and shared by the callers that give up meanwhile. */
+  lookUp: Promise<readonly SeenBlocker[]> | null;
+};
+
+type Call = {
+  readonly wait: LockWaitEvent;
+  readonly local: LocalLock | null;
+  readonly startMs: number;
+  readonly startSerial: number;
+  readonly seen: SeenBlocker[];
+  /** Of its last request to a node. */
+  phase: 'unsent' | 'sent' | 'responded';
+  onResponse: (() => void) | null;
+};
 
 /** Publishes the waits and holds of one client. */
 export class LockDiagnostics {
   readonly #locals = new Map<string, LocalLock>();
   #refusedUntilMs = Number.NEGATIVE_INFINITY;
+  #serial = 0;
 
-  constructor(
-    private readonly clock: Clock,
-    private readonly instance: InstanceInfo | null,
-  ) {}
+  constructor(private readonly parts: Parts) {}
 
   get hasSubscribers(): boolean {
     return LOCK_WAIT.hasSubscribers || LOCK_HOLD.hasSubscribers;
@@ -33,36 +64,48 @@ export class LockDiagnostics {
     LOCK_WAIT.start(wait);
     const { space, name, waitMs, signal, owner, kind } = request;
     const local = kind === undefined ? this.#join(name) : null;
-    const holdsBefore = local === null ? 0 : local.holdCount - Number(local.isHeld);
-    const end = (): void => {
-      if (local !== null && local.holdCount > holdsBefore)
-        addBlockers(wait, local.lastHolds.slice(holdsBefore - local.holdCount));
-      LOCK_WAIT.end(wait);
-    };
+    const isBehind = local !== null && local.userCount > 1 && signal?.aborted !== true;
+    const startMs = this.parts.clock.nowMs();
+    const call: Call = { wait, local, startMs, startSerial: this.#serial, seen: [], phase: 'unsent', onResponse: null };
+    const trace = this.#traceOf(call);
     try {
-      const entry = await acquire({ space, name, waitMs, signal, owner, kind, trace: this.#traceOf(wait) });
+      const entry = await acquire({ space, name, waitMs, signal, owner, kind, trace });
       wait.fencingToken = entry.fencingToken;
-      end();
+      this.#addFromLocal(call);
+      endWait(call);
       this.#hold(entry, wait, local);
       return entry;
     } catch (error) {
       wait.error = error;
-      end();
+      wait.isAborted = signal?.aborted === true && error === signal.reason;
+      wait.failedAtMs = performance.now();
+      this.#addFromLocal(call);
+      if (call.phase === 'sent') this.#endAtResponse(call);
+      else if (call.phase === 'unsent' && isBehind && local.holder === null && trace !== undefined)
+        void this.#endAfterLookUp(call, name, local);
+      else endWait(call);
       if (local !== null) this.#leave(name, local);
       throw error;
     }
   }
 
-  #traceOf(wait: LockWaitEvent): EntryTrace | undefined {
-    const traceparent = checkedTraceparent(wait);
-    if (traceparent === null || this.clock.nowMs() < this.#refusedUntilMs) return undefined;
+  #traceOf(call: Call): EntryTrace | undefined {
+    const { clock } = this.parts;
+    const traceparent = checkedTraceparent(call.wait);
+    if (traceparent === null || clock.nowMs() < this.#refusedUntilMs) return undefined;
+    const responded = (waitedFor: unknown): void => {
+      call.phase = 'responded';
+      if (Array.isArray(waitedFor)) call.seen.push(...this.#reported(waitedFor, call.local));
+      call.onResponse?.();
+    };
     const trace: EntryTrace = {
       traceparent,
-      granted: (waitedFor) => addBlockers(wait, waitedFor),
+      asked: () => void (call.phase = 'sent'),
+      granted: responded,
       failed: (error) => {
-        if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) addBlockers(wait, error.details['waitedFor']);
+        responded(hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'CANCELLED') ? error.details['waitedFor'] : null);
         if (!hasCode(error, 'INVALID_ARGUMENT') || error.details['field'] !== 'traceparent') return false;
-        this.#refusedUntilMs = this.clock.nowMs() + REFUSAL_MS;
+        this.#refusedUntilMs = clock.nowMs() + REFUSAL_MS;
         trace.traceparent = undefined;
         return true;
       },
@@ -70,21 +113,71 @@ export class LockDiagnostics {
     return trace;
   }
 
-  #hold(entry: HeldEntry, wait: LockWaitEvent, local: LocalLock | null): void {
-    const { fencingToken, lease, name } = entry.parts;
-    if (local !== null) {
-      const traceparent = wait.traceparent ?? null;
-      local.lastHolds.push({ lease: lease.id, fencingToken, instance: this.instance, traceparent });
-      if (local.lastHolds.length > MAX_BLOCKERS) local.lastHolds.shift();
-      local.holdCount += 1;
-      local.isHeld = true;
+  #reported(waitedFor: readonly WireBlocker[], local: LocalLock | null): readonly SeenBlocker[] {
+    // The last one was in the way until now. Counting from it cancels any difference between the clocks of the nodes.
+    const zeroMs = this.parts.clock.nowMs() + (waitedFor.at(-1)?.endedAgoMs ?? 0);
+    const seen = waitedFor.map(({ endedAgoMs, ...blocker }) => this.#see(blocker, zeroMs - endedAgoMs, false));
+    if (local !== null) appendBlockers(local.reported, seen);
+    return seen;
+  }
+
+  #see(blocker: Blocker, heldUntilMs: number, isLocal: boolean): SeenBlocker {
+    this.#serial += 1;
+    return { blocker, heldUntilMs, serial: this.#serial, isLocal };
+  }
+
+  #addFromLocal(call: Call): void {
+    const { local } = call;
+    if (local === null) return;
+    addConcurrent(call, local.reported);
+    addConcurrent(call, local.released);
+    if (local.holder !== null) call.seen.push(this.#see(local.holder, this.parts.clock.nowMs(), true));
+  }
+
+  /** An abort rejects the call at once. The node's response to the cancellation names the holders. */
+  #endAtResponse(call: Call): void {
+    const end = (): void => {
+      call.onResponse = null;
+      timer.cancel();
+      endWait(call);
+    };
+    const timer = this.parts.clock.setTimer(LATE_BLOCKERS_MS, end);
+    call.onResponse = end;
+  }
+
+  /** The call gave up behind a caller that still waits at a node, so nothing has named the holders yet. */
+  async #endAfterLookUp(call: Call, name: string, local: LocalLock): Promise<void> {
+    local.lookUp ??= this.#lookUp(name).finally(() => (local.lookUp = null));
+    addConcurrent(call, await local.lookUp);
+    endWait(call);
+  }
+
+  async #lookUp(name: string): Promise<readonly SeenBlocker[]> {
+    const { clock, requests, sessions } = this.parts;
+    const blockersOf = sessions.live?.id;
+    if (blockersOf === undefined) return [];
+    try {
+      const options = { deadlineMs: clock.nowMs() + LATE_BLOCKERS_MS };
+      const { waitedFor = [] } = await requests.call({ op: 'lockInspect', space: 'locks', name, blockersOf }, options);
+      return this.#reported(waitedFor, null);
+    } catch {
+      // The caller already has its error. The event ends with the holders that are known.
+      return [];
     }
+  }
+
+  #hold(entry: HeldEntry, wait: LockWaitEvent, local: LocalLock | null): void {
+    const { clock, instance } = this.parts;
+    const { fencingToken, lease, name } = entry.parts;
+    const holder = { lease: lease.id, fencingToken, instance, traceparent: wait.traceparent ?? null };
+    if (local !== null) local.holder = holder;
     const hold: LockHoldEvent = { wait, fencingToken };
     LOCK_HOLD.start(hold);
     entry.around = hold.around;
     entry.whenEnded((loss) => {
       if (local !== null) {
-        local.isHeld = false;
+        if (local.holder === holder) local.holder = null;
+        if (local.userCount > 1) appendBlockers(local.released, [this.#see(holder, clock.nowMs(), true)]);
         this.#leave(name, local);
       }
       if (loss !== null) hold.error = loss;
@@ -93,7 +186,7 @@ export class LockDiagnostics {
   }
 
   #join(name: string): LocalLock {
-    const local = this.#locals.get(name) ?? { userCount: 0, holdCount: 0, isHeld: false, lastHolds: [] };
+    const local = this.#locals.get(name) ?? { userCount: 0, holder: null, released: [], reported: [], lookUp: null };
     if (local.userCount === 0) this.#locals.set(name, local);
     local.userCount += 1;
     return local;
@@ -105,6 +198,16 @@ export class LockDiagnostics {
   }
 }
 
+/** Adds the holders that had not released when the call began. */
+function addConcurrent({ seen, startMs, startSerial }: Call, blockers: readonly SeenBlocker[]): void {
+  for (const each of blockers) if (each.serial > startSerial && each.heldUntilMs >= startMs) seen.push(each);
+}
+
+function endWait({ wait, seen }: Call): void {
+  if (seen.length > 0) wait.waitedFor = lastBlockers(seen);
+  LOCK_WAIT.end(wait);
+}
+
 /** A subscriber's mistake must not fail the lock. */
 function checkedTraceparent({ traceparent }: LockWaitEvent): string | null {
   if (isTraceparent(traceparent)) return traceparent;
@@ -114,12 +217,4 @@ function checkedTraceparent({ traceparent }: LockWaitEvent): string | null {
       'a subscriber has set a traceparent that is not of W3C version 00; it is not sent',
     );
   return null;
-}
-
-/** A call may ask the cluster several times, and hear of the same holder again. */
-function addBlockers(wait: LockWaitEvent, blockers: unknown): void {
-  if (!Array.isArray(blockers)) return;
-  const all: readonly Blocker[] = [...wait.waitedFor, ...blockers];
-  const distinct = [...new Map(all.map((each) => [each.fencingToken, each])).values()];
-  wait.waitedFor = distinct.sort((one, other) => one.fencingToken - other.fencingToken).slice(-MAX_BLOCKERS);
 }

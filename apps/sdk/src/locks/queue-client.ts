@@ -66,7 +66,7 @@ export class QueueClient {
   readonly #entryWatches: EntryWatches;
 
   constructor(private readonly parts: QueueClientParts) {
-    this.diagnostics = new LockDiagnostics(parts.clock, parts.instance);
+    this.diagnostics = new LockDiagnostics(parts);
     this.#entryWatches = new EntryWatches({ ...parts, held: () => (this.evictions.isRefused ? this.#held : []) });
     this.evictions = new EvictionWatch({
       requests: parts.requests,
@@ -237,6 +237,7 @@ export class QueueClient {
       deadlineMs,
       refresh: wire,
     });
+    request.trace?.asked();
     signal?.addEventListener('abort', call.cancel, { once: true });
     try {
       if (signal?.aborted === true) call.cancel();

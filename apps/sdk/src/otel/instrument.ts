@@ -5,8 +5,10 @@ import { followLocks } from './lock-spans.js';
 import { Meters } from './meters.js';
 import { endSpan, SCOPE } from './spans.js';
 
-const users = new Set<object>();
-let stopAll: (() => void) | null = null;
+/** On `globalThis`, because all copies of the SDK (ESM and CommonJS, under either package name) publish on the same channels. */
+const SHARED = Symbol.for('latchkey.otel.instrumentation');
+/** Other releases of the SDK read this too, so its fields must stay. */
+type Instrumentation = { readonly users: Set<object>; stop: (() => void) | null };
 
 /**
  * Records the lock waits and holds, cron runs and configuration writes of all clients in this process, with OpenTelemetry's global
@@ -17,13 +19,15 @@ export function instrument(): () => void {
   // The peer range is wider, so that an older API in an application does not keep the SDK from installing.
   if (typeof trace.wrapSpanContext(INVALID_SPAN_CONTEXT).addLink !== 'function')
     throw new Error('@latchkey/sdk/otel needs @opentelemetry/api 1.9 or later');
+  const global: typeof globalThis & { [SHARED]?: Instrumentation } = globalThis;
+  const shared = (global[SHARED] ??= { users: new Set(), stop: null });
   const user = {};
-  users.add(user);
-  stopAll ??= start();
+  shared.users.add(user);
+  shared.stop ??= start();
   return () => {
-    if (!users.delete(user) || users.size > 0) return;
-    stopAll?.();
-    stopAll = null;
+    if (!shared.users.delete(user) || shared.users.size > 0) return;
+    shared.stop?.();
+    shared.stop = null;
   };
 }
 

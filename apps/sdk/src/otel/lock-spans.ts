@@ -17,7 +17,6 @@ const WAIT_OUTCOMES: Readonly<Record<string, string>> = {
   LOCK_HELD: 'held',
   LOCK_WAIT_TIMEOUT: 'timeout',
   DEADLOCK: 'deadlock',
-  AbortError: 'cancelled',
   CLIENT_CLOSED: 'cancelled',
 };
 /** What the caller asked for, as with `tryAcquire` on a busy lock. */
@@ -36,8 +35,8 @@ export function followLocks(tracer: Tracer, meters: Meters): readonly (() => voi
     if (isSpanContextValid(ids)) wait.traceparent = `00-${ids.traceId}-${ids.spanId}-0${ids.traceFlags & 1}`;
     const startMs = performance.now();
     return () => {
-      const outcome = 'error' in wait ? (WAIT_OUTCOMES[errorType(wait.error)] ?? 'error') : 'acquired';
-      meters.waited(performance.now() - startMs, wait.mode, outcome);
+      const outcome = outcomeOfWait(wait);
+      meters.waited((wait.failedAtMs ?? performance.now()) - startMs, wait.mode, outcome);
       endWait(span, wait, outcome);
     };
   });
@@ -63,6 +62,14 @@ function lockAttributes({ names, mode }: LockWaitEvent): Attributes {
   return attributes;
 }
 
+function outcomeOfWait(wait: LockWaitEvent): string {
+  if (!('error' in wait)) return 'acquired';
+  const type = errorType(wait.error);
+  // `AbortSignal.timeout` gives a TimeoutError. Any other reason is the caller's own, even if it is an error of Latchkey.
+  if (wait.isAborted === true) return type === 'TimeoutError' ? 'timeout' : 'cancelled';
+  return WAIT_OUTCOMES[type] ?? 'error';
+}
+
 function outcomeOfHold(hold: LockHoldEvent): string {
   if (!('error' in hold)) return 'released';
   return errorType(hold.error) === 'CLIENT_CLOSED' ? 'closed' : 'lost';
@@ -80,7 +87,7 @@ function endWait(span: Span, wait: LockWaitEvent, outcome: string): void {
   // On the span too, because the holder may have no trace, or one that is not sampled.
   const last = wait.waitedFor.at(-1);
   if (last !== undefined) span.setAttributes(holderAttributes(last));
-  endSpan(span, EXPECTED_OUTCOMES.has(outcome) ? NO_ERROR : wait);
+  endSpan(span, EXPECTED_OUTCOMES.has(outcome) ? NO_ERROR : wait, wait.failedAtMs);
 }
 
 const holderAttributes = ({ lease, fencingToken, instance }: Blocker): Attributes => ({

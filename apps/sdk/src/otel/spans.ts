@@ -9,10 +9,10 @@ export function errorType(error: unknown): string {
 }
 
 /** Only the type of an error is recorded. Its message may quote a setting's value or a lock's owner. */
-export function endSpan(span: Span, outcome: { readonly error?: unknown }): void {
+export function endSpan(span: Span, outcome: { readonly error?: unknown }, endMs?: number): void {
   if ('error' in outcome) {
     const type = errorType(outcome.error);
     span.setAttribute('error.type', type).setStatus({ code: SpanStatusCode.ERROR, message: type });
   }
-  span.end();
+  span.end(endMs);
 }

@@ -1,7 +1,7 @@
 import { Controller, Delete, Get, Inject, Post, Res } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
-import type { AcquireResult, ResultOf } from '@latchkey/contracts';
+import type { AcquireResult, ResultOf, WireLock } from '@latchkey/contracts';
 import { Unthrottled } from '../auth/auth.guard.js';
 import { ApiRoute } from '../docs/api-route.js';
 import type { ApiRequests } from '../transport/api-requests.js';
@@ -31,7 +31,7 @@ export class LocksController {
   @Get(':name')
   @EntityTag(({ holders }: ResultOf<'lockInspect'>) => holders[0]?.fencingToken ?? ABSENT)
   @ApiRoute({ id: 'getLock', summary: 'Show holders and waiters', response: 'Lock' })
-  inspect(@Requests() requests: ApiRequests, @NameParam() name: string): Promise<ResultOf<'lockInspect'>> {
+  inspect(@Requests() requests: ApiRequests, @NameParam() name: string): Promise<WireLock> {
     return requests.execute('lockInspect', { space: SPACE, name });
   }
 

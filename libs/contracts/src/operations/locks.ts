@@ -41,6 +41,11 @@ export type Blocker = {
   readonly traceparent: string | null;
 };
 
+/** `endedAgoMs`: since its hold ended, by the node's wall clock; 0 while it holds. */
+export type WireBlocker = Blocker & { readonly endedAgoMs: number };
+/** In the order in which their holds ended; current holders come last. */
+type WaitedFor = { readonly waitedFor?: readonly WireBlocker[] };
+
 export type AcquireRequest = LockKindFields & {
   readonly space: WireQueueSpace;
   readonly name: string;
@@ -61,9 +66,9 @@ export type AcquireResult = { readonly revision: number; readonly fencingToken: 
 export const LOCK_OPERATIONS = {
   /**
    * Answered when granted, refused, timed out or cancelled. Repeating it for the same lease finds the same queue entry.
-   * `waitedFor` is also in the details of LOCK_HELD and LOCK_WAIT_TIMEOUT.
+   * `waitedFor` is also in the details of LOCK_HELD, LOCK_WAIT_TIMEOUT and CANCELLED.
    */
-  acquire: leaseWrite<AcquireRequest, AcquireResult & { readonly waitedFor?: readonly Blocker[] }>(checkAcquire),
+  acquire: leaseWrite<AcquireRequest, AcquireResult & WaitedFor>(checkAcquire),
   release: leaseWrite<InQueue & { readonly lease: string; readonly caller?: string }, { readonly revision: number }>(
     checkRelease,
   ),
@@ -71,7 +76,12 @@ export const LOCK_OPERATIONS = {
     space: checkSpace,
     name: checkQueueName,
   }),
-  lockInspect: read<InQueue & { readonly consistency?: Consistency }, WireLock>({
+  /** `blockersOf`: a lease. It asks for `waitedFor`: the holders that its plain entry has waited for, and the current ones. Nodes before 0.3 refuse it. */
+  lockInspect: read<
+    InQueue & { readonly consistency?: Consistency; readonly blockersOf?: string },
+    WireLock & WaitedFor
+  >({
+    blockersOf: optional(checkLeaseId),
     space: checkSpace,
     name: checkQueueName,
     consistency: checkConsistency,

@@ -1,4 +1,4 @@
-import { errorBody, type AcquireRequest, type Blocker, type ErrorBody, type ResultOf } from '@latchkey/contracts';
+import { errorBody, type AcquireRequest, type ErrorBody, type ResultOf, type WireBlocker } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
 import {
   queueNeed,
@@ -47,7 +47,7 @@ const MIN_PATIENT_WAIT_MS = 100;
 const HIDDEN_LOCK = '(hidden)';
 const MAY_BE_GRANTED = 'the queue entry may still exist and be granted the lock; release it or acquire again';
 
-type Traced = { readonly waitedFor: readonly Blocker[] };
+type Traced = { readonly waitedFor: readonly WireBlocker[] };
 type CancelReason = 'CANCELLED' | 'UNAVAILABLE';
 type LeaveReason = 'LOCK_WAIT_TIMEOUT' | CancelReason;
 
@@ -224,10 +224,11 @@ export class Acquisition implements Waiter {
 
   /** A timeout names the holder of the first requested lock that has one. */
   private detailsOf(reason: LeaveReason): ErrorBody['details'] {
-    if (reason !== 'LOCK_WAIT_TIMEOUT') return {};
+    if (reason === 'UNAVAILABLE') return {};
     const { space, name: first, leaseId: lease, caller } = this.entryId;
     const own = this.parts.reader.queueEntry(space, first, lease, caller);
     const traced = own === null ? null : this.waitedFor(own.record, true);
+    if (reason === 'CANCELLED') return { ...traced };
     for (const name of this.names) {
       const [front] = this.parts.reader.queue(space, name, 1);
       if (front?.holding === true) return { holder: this.parts.view.holder(space, name, front), ...traced };
@@ -245,14 +246,13 @@ export class Acquisition implements Waiter {
     const { reader } = this.parts;
     // A plain lock that was granted at once has no time of its grant, which saves the search.
     if (!isWaiting && (reader.queueKeyDetails(own.key)?.grantedAtMs ?? null) === null) return null;
-    const waitedFor = blockersOf(reader, this.names, own.createRevision, isWaiting);
+    const waitedFor = blockersOf(this.parts, this.names, own.createRevision, isWaiting);
     return waitedFor.length === 0 ? null : { waitedFor };
   }
 
-  private blockedBy({ leaseId, record }: Pick<QueueEntryInfo, 'leaseId' | 'record'>): Traced | null {
+  private blockedBy(holder: Pick<QueueEntryInfo, 'leaseId' | 'record'>): Traced | null {
     if (this.request.traceparent === undefined) return null;
-    const found = { leaseId, fencingToken: record.createRevision, value: () => record.value };
-    return { waitedFor: [blockerOf(this.parts.reader, found)] };
+    return { waitedFor: [blockerOf(this.parts, holder)] };
   }
 
   private grant(record: KeyRecord): void {

@@ -26,7 +26,8 @@ export const LOCK_HANDLERS = {
   },
   lockInspect: {
     needs: ({ space, name }) => [queueNeed('read', space, bytesOfText(name))],
-    read: ({ locks }, { space, name }) => locks.inspect(space, name),
+    read: ({ locks }, { space, name, blockersOf }) =>
+      locks.inspect(space, name, blockersOf === undefined ? null : leaseId(blockersOf)),
   },
   lockList: {
     needs: anyIdentity,

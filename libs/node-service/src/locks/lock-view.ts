@@ -23,6 +23,7 @@ import { queueNames } from '../pacing/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { MAX_LOCK_VALUE_BYTES } from './lock-command.js';
 import type { QueueTimes } from './queue-times.js';
+import { blockersBehind } from './trace-context.js';
 
 /** Locks in one answer to a listing. */
 const MAX_LISTED_LOCKS = 10_000;
@@ -46,8 +47,12 @@ export class LockView {
     private readonly clock: Clock,
   ) {}
 
-  *inspect(space: WireQueueSpace, name: string): Steps<WireLock> {
-    return yield* withOwners(space, this.lockOf(space, bytesOfText(name), this.newRoom()));
+  *inspect(space: WireQueueSpace, name: string, waiter: LeaseId | null = null): Steps<ResultOf<'lockInspect'>> {
+    const bytes = bytesOfText(name);
+    const lock = this.lockOf(space, bytes, this.newRoom());
+    if (waiter === null || space !== 'locks') return yield* withOwners(space, lock);
+    const waitedFor = blockersBehind({ reader: this.reader, clock: this.clock }, bytes, waiter);
+    return { ...(yield* withOwners(space, lock)), waitedFor };
   }
 
   /** The locks are read at one moment. Only the search for their names is interrupted, and only where many are hidden. */
