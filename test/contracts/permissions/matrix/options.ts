@@ -62,6 +62,8 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     namespace: [{ value: name, needs: also('read config') }],
     otherNames: [{ value: [`${name}/other`] }, { value: ['other'], needs: also('lock lock *') }],
     owner: plain('someone'),
+    traceparent: plain(`00-${'1'.repeat(32)}-${'1'.repeat(16)}-01`),
+    blockersOf: plain(lease),
     permits: [ofCaller(2, { mode: 'semaphore' })],
     precondition: reading({ type: 'oneOf', revisions: [revision] }, { type: 'noneOf', revisions: [0] }),
     prefix: plain(/config|layers/.test(id) ? 'x' : ''),
