@@ -120,7 +120,9 @@ describe('the installed @latchkey/sdk', () => {
       console.log(exporter.getFinishedSpans().map(({ name }) => name).join());
     })()`;
     for (const source of [program('@latchkey/sdk', 'import'), program('latchkey/sdk', 'require')])
-      expect((await project.run('node', ['--eval', source], env)).stdout).toBe('false\nlatchkey.lock.wait,latchkey.lock.hold\n');
+      expect((await project.run('node', ['--eval', source], env)).stdout).toBe(
+        'false\nlatchkey.lock.wait,latchkey.lock.hold\n',
+      );
   });
 
   it('serves flags to OpenFeature under both names and formats, with code generation forbidden', async () => {
