@@ -29,13 +29,21 @@ function batchWeight(command: Command): number {
     case 'rolloutStart':
       return command.writes.reduce(
         (sum, { name, value }) => sum + OVERHEAD_BYTES + name.length + (value?.byteLength ?? 0),
-        OVERHEAD_BYTES + command.prefix.length + command.comment.length,
+        OVERHEAD_BYTES + command.prefix.length + command.comment.length + labelBytes(command),
       );
     case 'readerReport':
       return [...(command.report?.prefixes ?? []), command.report?.path ?? '', command.report?.reason ?? ''].reduce(
         (sum, text) => sum + text.length,
         OVERHEAD_BYTES,
       );
+    case 'instanceRegister': {
+      const { name, host, version, labels } = command.instance;
+      return [name, host, version, ...labels.flat()].reduce((sum, text) => sum + 2 + text.length, OVERHEAD_BYTES);
+    }
+    case 'rolloutReport':
+      return OVERHEAD_BYTES + command.reason.length;
+    case 'rolloutEnd':
+      return OVERHEAD_BYTES + command.prefix.length + command.comment.length;
     case 'lockEnter':
       return command.names.reduce(
         (sum, name) => sum + OVERHEAD_BYTES + name.length + command.value.byteLength,
@@ -62,6 +70,9 @@ function batchWeight(command: Command): number {
       return OVERHEAD_BYTES;
   }
 }
+
+const labelBytes = (command: Command): number =>
+  command.type === 'rolloutStart' ? command.plan.labels.flat().join().length : 0;
 
 /** Of an operation on a range, whose bounds are in the entry. */
 function rangeWeight(range: KeyRange, limit: number): number {

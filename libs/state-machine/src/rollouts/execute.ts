@@ -15,6 +15,7 @@ import { MAX_ROLLOUT_PARTS, MAX_RUNNING_ROLLOUTS } from './rollouts.js';
 import { abort, advance, asCluster, auditRollout, leave, listedWrites, promote } from './transitions.js';
 
 const KEPT_KEYS = 20;
+const PARTICIPANTS_AT_ONCE = 1_024;
 const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
 
 const done = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
@@ -43,8 +44,14 @@ export function* executeStart(context: ApplyContext, command: RolloutStartComman
     return refusal('NO_LABELLED_INSTANCES');
   const partCount = rollouts.partCount + candidate.size + participants.length;
   if (rollouts.running.size >= MAX_RUNNING_ROLLOUTS || partCount > MAX_ROLLOUT_PARTS) return refusal('ROLLOUTS_FULL');
+  if (context.pace.isDue(candidate.size + participants.length)) yield;
   const running = rollouts.start(recordOf(context, { ...command, prefix }, [...candidate.keys()]), candidate);
-  rollouts.setParticipants(running, participants);
+  if (context.pace.isDue(candidate.size)) yield;
+  for (let first = 0; first < participants.length; first += PARTICIPANTS_AT_ONCE) {
+    const some = participants.slice(first, first + PARTICIPANTS_AT_ONCE);
+    rollouts.setParticipants(running, some);
+    if (context.pace.isDue(some.length)) yield;
+  }
   const { id } = running.rollout;
   for (const number of [id, candidate.size, participants.length]) hash.mixNumber(number);
   auditRollout(context, running.rollout, 'rollout.start', `${id}: ${listedWrites(running)}`);
