@@ -8,6 +8,11 @@ import type { EncodedMessage } from '../codec/peer-codec.js';
 import { assembleFrame, decodeFrame, encodeMessage, maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { MutablePeerCounters } from '../peer-transport-observer.js';
 
+/** A socket that keeps up would otherwise take the whole queue in one turn, and copying and masking that blocks for 300 ms. */
+const LARGE_BYTES_PER_TURN = 2 * 1024 * 1024;
+/** Smaller frames are not counted, so that ordinary traffic pays nothing. */
+const LARGE_FRAME_BYTES = 64 * 1024;
+
 /** What a dialled and an accepted Socket.IO connection have in common. */
 export type PeerWire = {
   readonly tcp: TcpSocket;
@@ -53,6 +58,8 @@ export class PeerConnection {
   #isFlushScheduled = false;
   #isLateFlushScheduled = false;
   #isFlushing = false;
+  /** Of the large frames that were sent in this turn. */
+  #largeBytes = 0;
   #isClosed = false;
 
   constructor(options: PeerConnectionOptions) {
@@ -195,14 +202,26 @@ export class PeerConnection {
     this.#isFlushing = true;
     const { wire, counters } = this.#options;
     while (this.#queue.length > 0 && !wire.tcp.writableNeedDrain && wire.waitingPacketCount() === 0) {
+      if (this.#largeBytes >= LARGE_BYTES_PER_TURN) break;
       const messages = this.#takeForOneFrame();
       const frame = assembleFrame(messages);
       counters.sentFrames += 1;
       counters.sentMessages += messages.length;
       counters.sentBytes += frame.length;
+      if (frame.length >= LARGE_FRAME_BYTES) this.#countLarge(frame.length);
       wire.emitFrame(frame);
     }
     this.#isFlushing = false;
+  };
+
+  #countLarge(byteCount: number): void {
+    if (this.#largeBytes === 0) setImmediate(this.#nextTurn);
+    this.#largeBytes += byteCount;
+  }
+
+  readonly #nextTurn = (): void => {
+    this.#largeBytes = 0;
+    this.#onDrain();
   };
 
   #takeForOneFrame(): readonly EncodedMessage[] {
