@@ -12,10 +12,9 @@ import { ChangedNames } from './reader-view.js';
 import { MAX_READERS, MAX_READERS_PER_SESSION } from './readers.js';
 import { AWAITED_STATES, hasAllAnswers, isCanary, type Participant, type Rollout } from './rollout.js';
 import { MAX_ROLLOUT_PARTS, MAX_RUNNING_ROLLOUTS } from './rollouts.js';
-import { abort, advance, asCluster, auditRollout, leave, listedWrites, promote } from './transitions.js';
+import { abort, advance, asCluster, auditRollout, inParts, leave, listedWrites, promote } from './transitions.js';
 
 const KEPT_KEYS = 20;
-const PARTICIPANTS_AT_ONCE = 1_024;
 const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
 
 const done = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
@@ -46,12 +45,7 @@ export function* executeStart(context: ApplyContext, command: RolloutStartComman
   if (rollouts.running.size >= MAX_RUNNING_ROLLOUTS || partCount > MAX_ROLLOUT_PARTS) return refusal('ROLLOUTS_FULL');
   if (context.pace.isDue(candidate.size + participants.length)) yield;
   const running = rollouts.start(recordOf(context, { ...command, prefix }, [...candidate.keys()]), candidate);
-  if (context.pace.isDue(candidate.size)) yield;
-  for (let first = 0; first < participants.length; first += PARTICIPANTS_AT_ONCE) {
-    const some = participants.slice(first, first + PARTICIPANTS_AT_ONCE);
-    rollouts.setParticipants(running, some);
-    if (context.pace.isDue(some.length)) yield;
-  }
+  yield* inParts(context, participants, (some) => rollouts.setParticipants(running, some));
   const { id } = running.rollout;
   for (const number of [id, candidate.size, participants.length]) hash.mixNumber(number);
   auditRollout(context, running.rollout, 'rollout.start', `${id}: ${listedWrites(running)}`);

@@ -14,6 +14,7 @@ import type { RunningRollout } from './rollouts.js';
  * fails once as many of its canaries have closed as are left, but not for fewer than these.
  */
 const MIN_SUSPECT_CLOSES = 2;
+const PARTICIPANTS_AT_ONCE = 1_024;
 
 /** The roll-out's own decisions are audited as the cluster's, whichever request caused them. */
 export const asCluster = (context: ApplyContext): ApplyContext => ({
@@ -30,6 +31,20 @@ export function auditRollout(context: ApplyContext, { prefix }: Rollout, action:
 export const listedWrites = ({ candidate }: RunningRollout): string =>
   listed(Array.from(candidate, ([name, value]) => `${value === null ? 'delete' : 'set'} ${name}`));
 
+/** Changes many participants, with pauses. */
+export function* inParts(
+  { pace }: ApplyContext,
+  entries: readonly Entry[],
+  change: (some: readonly Entry[]) => void,
+): Steps<undefined> {
+  for (let first = 0; first < entries.length; first += PARTICIPANTS_AT_ONCE) {
+    const some = entries.slice(first, first + PARTICIPANTS_AT_ONCE);
+    if (pace.isDue(first === 0 ? entries.length : some.length)) yield;
+    change(some);
+  }
+  return undefined;
+}
+
 /** Ends a check, stage or bake that has succeeded. */
 export function* advance(context: ApplyContext, running: RunningRollout): Steps<undefined> {
   const { phase, stage, plan } = running.rollout;
@@ -37,7 +52,8 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
   const next = plan.stages[stage];
   if (next === undefined) return yield* promote(asCluster(context), running);
   enter(context, running, { phase: 'stage', stage: stage + 1, closedCount: 0 });
-  addCanaries(context, running, canariesOfStage(context.state, running, next));
+  const canaries = canariesOfStage(context.state, running, next);
+  yield* inParts(context, canaries, (some) => addCanaries(context, running, some));
   if (running.rollout.canaryCount === 0) abort(asCluster(context), running, { cause: 'instancesLeft' });
   return undefined;
 }

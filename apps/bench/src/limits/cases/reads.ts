@@ -149,10 +149,11 @@ export const READ_CASES: readonly LimitCase[] = [
       const labels = Object.fromEntries(Array.from({ length: 16 }, (_, index) => [`label-${index}`, 'v'.repeat(128)]));
       const instance = { name: 'orders', host: 'web-1', pid: 1, version: '0.3.0', labels };
       await wire.askMany(size, (index) => ({ op: 'leaseGrant', id: leaseOf(index), ttlMs: LONG_TTL_MS }));
-      await wire.askMany(size, (index) => ({ op: 'instanceRegister', lease: leaseOf(index), instance }));
       const paths = ['/v1/instances', '/v1/leases', '/v1/browse/sessions?search=none'];
-      return () =>
-        Promise.all([wire.ask({ op: 'instanceList' }), wire.ask({ op: 'leaseList' }), getEach(caller, paths)]);
+      return async () => {
+        await wire.askMany(size, (index) => ({ op: 'instanceRegister', lease: leaseOf(index), instance }));
+        await Promise.all([wire.ask({ op: 'instanceList' }), wire.ask({ op: 'leaseList' }), getEach(caller, paths)]);
+      };
     },
   },
   {
