@@ -156,7 +156,7 @@ export class RaftNode {
 
   private persisted(persistId: PersistId): void {
     const { state } = this;
-    state.durability.completed(persistId);
+    state.durability.completed(persistId, state.nowMs);
     handOutCommitted(state);
     countOwnVoteIfDurable(state);
     const { leader } = state;

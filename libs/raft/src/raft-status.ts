@@ -28,7 +28,7 @@ export type RaftStatus = {
   readonly membership: Membership;
   /** The target of the leadership transfer in progress. */
   readonly transferTarget: NodeId | null;
-  /** A write has been pending for at least `RaftConfig.diskStallTimeoutMs`. */
+  /** Writes are pending, and none has completed for `RaftConfig.diskStallTimeoutMs`. */
   readonly isDiskStalled: boolean;
   /** Empty unless this node leads. */
   readonly progress: readonly PeerProgress[];

@@ -75,6 +75,19 @@ describe('a leader whose own write does not end (FAILURE-MODES 30)', () => {
     expect(node.status.role).toBe('leader');
   });
 
+  it('stays while its disk works through a backlog, and gives way once that stops', () => {
+    const node = leaderOf();
+    for (let count = 0; count < 10; count += 1) node.propose(new Uint8Array(1));
+    for (let count = 0; count < 5; count += 1) {
+      passTime(node, STALL_TIMEOUT_MS - 1);
+      node.completeWrites(1);
+    }
+    passTime(node, STALL_TIMEOUT_MS - 1);
+    expect(node.status).toMatchObject({ role: 'leader', isDiskStalled: false });
+    passTime(node, 1);
+    expect(node.status).toMatchObject({ role: 'follower', isDiskStalled: true });
+  });
+
   it('stays when it has no write under way', () => {
     const node = leaderOf();
     passTime(node, 10 * STALL_TIMEOUT_MS);

@@ -10,7 +10,7 @@ import { becomeFollower } from './roles.js';
 /** Minimum interval between two step-downs of one node. If every disk is this slow, changing leaders does not help. */
 const ELECTION_TIMEOUTS_BETWEEN_STALLS = 10;
 
-/** Whether a write has been pending for so long that this node should not lead. */
+/** Whether the disk has made no progress for so long that this node should not lead. */
 export function isDiskStalled(state: RaftState): boolean {
   return state.nowMs >= state.durability.waitingSinceMs + state.config.diskStallTimeoutMs;
 }

@@ -30,7 +30,7 @@ class Disk {
   }
 
   completed(id: number): number {
-    this.durability.completed(persistId(id));
+    this.durability.completed(persistId(id), 50);
     return this.durability.durableIndex;
   }
 }
@@ -114,7 +114,7 @@ describe('durability', () => {
       keepsTail: false,
     });
     expect([durability.durableIndex, durability.hardStateWrite]).toEqual([1, 1]);
-    durability.completed(persistId(1));
+    durability.completed(persistId(1), 50);
     expect(durability.durableIndex).toBe(9);
     expect(durability.takeWrite(hardState(4), log, 0)).toBeNull();
   });
@@ -131,7 +131,7 @@ describe('durability', () => {
     }
   });
 
-  it('knows since when the oldest write waits', () => {
+  it('knows since when no write has completed', () => {
     const { log, durability } = new Disk();
     expect(durability.waitingSinceMs).toBe(Infinity);
     for (const nowMs of [10, 20]) {
@@ -139,9 +139,11 @@ describe('durability', () => {
       durability.takeWrite(hardState(nowMs), log, nowMs);
     }
     expect(durability.waitingSinceMs).toBe(10);
-    durability.completed(persistId(1));
-    expect(durability.waitingSinceMs).toBe(20);
-    durability.completed(persistId(2));
+    durability.completed(persistId(1), 30);
+    expect(durability.waitingSinceMs).toBe(30);
+    durability.completed(persistId(1), 40);
+    expect(durability.waitingSinceMs).toBe(30);
+    durability.completed(persistId(2), 50);
     expect(durability.waitingSinceMs).toBe(Infinity);
   });
 
@@ -155,9 +157,9 @@ describe('durability', () => {
     durability.noteAppended(logIndex(3));
     expect([durability.hardStateWrite, durability.latestWrite]).toEqual([1, 2]);
     durability.takeWrite(hardState(2), log, 0);
-    durability.completed(persistId(1));
+    durability.completed(persistId(1), 50);
     expect([durability.hardStateWrite, durability.latestWrite]).toEqual([null, 2]);
-    durability.completed(persistId(2));
+    durability.completed(persistId(2), 50);
     expect(durability.latestWrite).toBeNull();
   });
 });

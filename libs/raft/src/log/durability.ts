@@ -14,7 +14,8 @@ type SnapshotInstallation = { readonly snapshot: SnapshotMeta; readonly keepsTai
 type PendingPersist = {
   readonly persistId: PersistId;
   readonly isInstallation: boolean;
-  readonly handedOutAtMs: number;
+  /** When it was handed out, or when the write before it completed if that was later. */
+  dueSinceMs: number;
   /** The last entry of this write that has not been truncated since; 0 if the write has no entries. */
   lastIndex: LogIndex;
 };
@@ -84,9 +85,12 @@ export class Durability {
     return this.pending.at(-1)?.persistId ?? null;
   }
 
-  /** When the oldest pending write was handed to the driver; Infinity if none is pending. */
+  /**
+   * Since when the disk has owed a write without completing one; Infinity if none is pending. Time spent behind earlier
+   * writes does not count, or a burst of large requests would make a working disk look stalled.
+   */
   get waitingSinceMs(): number {
-    return this.pending[0]?.handedOutAtMs ?? Infinity;
+    return this.pending[0]?.dueSinceMs ?? Infinity;
   }
 
   /** Whether the oldest pending write installs a snapshot, which is slow even on a healthy disk. */
@@ -103,7 +107,7 @@ export class Durability {
     this.pending.push({
       persistId: effect.persistId,
       isInstallation: this.installation !== null,
-      handedOutAtMs: nowMs,
+      dueSinceMs: nowMs,
       lastIndex: this.installation?.snapshot.index ?? (this.appendedFrom === null ? logIndex(0) : log.lastIndex),
     });
     this.hardStateChanged = false;
@@ -117,12 +121,14 @@ export class Durability {
    * The write `id` and all before it are durable. Reports that come twice or late do no harm.
    * @throws InvariantViolation for a write that was never handed out
    */
-  completed(id: PersistId): void {
+  completed(id: PersistId, nowMs: number): void {
     invariant(id <= this.lastPersistId, 'a write was reported durable that was never handed out');
     while (this.pending[0] !== undefined && this.pending[0].persistId <= id) {
       const { lastIndex } = this.pending[0];
       if (lastIndex > this.durableIndex) this.durableIndex = lastIndex;
       this.pending.shift();
+      const [next] = this.pending;
+      if (next !== undefined) next.dueSinceMs = nowMs;
     }
   }
 
