@@ -5,13 +5,23 @@ import { UploadPool } from './upload-pool.js';
 
 /** A body or message of up to this size needs no reservation, so large ones cannot delay it. */
 export const SMALL_UPLOAD_BYTES = 32 * 1024;
+/** A few milliseconds of reading and unmasking. */
+const BYTES_PER_TURN = 2 * 1024 * 1024;
 
 /** Bounds the memory of the large bodies and messages that a node is receiving or has yet to parse, on all fronts together. */
 @Injectable()
 export class UploadLimit {
-  private readonly authenticated = new UploadPool({ maxBytes: 32 * 1024 * 1024, maxWaiting: 1_024 });
+  private readonly authenticated = new UploadPool({
+    maxBytes: 32 * 1024 * 1024,
+    maxWaiting: 1_024,
+    bytesPerTurn: BYTES_PER_TURN,
+  });
   /** Not refused outright, because this node may not have applied the sender's new token yet. */
-  private readonly provisional = new UploadPool({ maxBytes: MAX_FRAME_BYTES, maxWaiting: 64 });
+  private readonly provisional = new UploadPool({
+    maxBytes: MAX_FRAME_BYTES,
+    maxWaiting: 64,
+    bytesPerTurn: BYTES_PER_TURN,
+  });
 
   poolOf(slot: ConnectionSlot | undefined): UploadPool {
     return slot?.isProvisional === false ? this.authenticated : this.provisional;

@@ -4,7 +4,7 @@ import { MAX_WAIT_MS, MIN_PROGRESS_BYTES, PROGRESS_INTERVAL_MS, UploadPool } fro
 let pool: UploadPool;
 beforeEach(() => {
   vi.useFakeTimers();
-  pool = new UploadPool({ maxBytes: 10, maxWaiting: 2 });
+  pool = new UploadPool({ maxBytes: 10, maxWaiting: 2, bytesPerTurn: Infinity });
   return () => vi.useRealTimers();
 });
 
@@ -33,6 +33,18 @@ describe('a pool of uploads', () => {
     second.release();
     expect(paused()).toEqual([false, false, false, false]);
     expect([upload(1).isPaused, upload(1).isPaused]).toEqual([false, true]);
+  });
+
+  it('starts a burst of uploads over several turns, although all of them fit', () => {
+    pool = new UploadPool({ maxBytes: 100, maxWaiting: 10, bytesPerTurn: 4 });
+    const uploads = [upload(3), upload(3), upload(9), upload(1), upload(1)];
+    const pausedCount = () => uploads.filter(({ isPaused }) => isPaused).length;
+    uploads[0]?.release();
+    expect(pausedCount()).toBe(3);
+    vi.advanceTimersToNextTimer();
+    expect(pausedCount()).toBe(2);
+    vi.advanceTimersToNextTimer();
+    expect(pausedCount()).toBe(0);
   });
 
   it('refuses at once when too many wait, and forgets a sender that has left', () => {

@@ -6,7 +6,12 @@ export const MAX_WAIT_MS = 8_000;
 export const MIN_PROGRESS_BYTES = 128 * 1024;
 export const PROGRESS_INTERVAL_MS = 2_000;
 
-export type PoolLimits = { readonly maxBytes: number; readonly maxWaiting: number };
+export type PoolLimits = {
+  readonly maxBytes: number;
+  readonly maxWaiting: number;
+  /** Uploads that start together are read in one turn of the event loop. Once this much has started, the rest wait for the next turn. */
+  readonly bytesPerTurn: number;
+};
 
 /** The source of one large body or message. */
 export type Sender = {
@@ -40,6 +45,7 @@ export class UploadPool {
   private readonly admitted = new Set<Upload>();
   private readonly waiting = new Set<Upload>();
   private reservedBytes = 0;
+  private startedBytes = 0;
 
   constructor(private readonly limits: PoolLimits) {}
 
@@ -53,7 +59,8 @@ export class UploadPool {
   }
 
   private fits({ byteCount }: Upload): boolean {
-    return this.reservedBytes + byteCount <= this.limits.maxBytes;
+    const { maxBytes, bytesPerTurn } = this.limits;
+    return this.startedBytes < bytesPerTurn && this.reservedBytes + byteCount <= maxBytes;
   }
 
   private enqueue(upload: Upload): void {
@@ -65,6 +72,8 @@ export class UploadPool {
   private admit(upload: Upload): void {
     this.admitted.add(upload);
     this.reservedBytes += upload.byteCount;
+    if (this.startedBytes === 0) setImmediate(() => this.endTurn());
+    this.startedBytes += upload.byteCount;
     const { socket } = upload.sender;
     let { bytesRead } = socket;
     upload.timer = setInterval(() => {
@@ -86,6 +95,15 @@ export class UploadPool {
     clearTimeout(upload.timer);
     if (this.admitted.delete(upload)) this.reservedBytes -= upload.byteCount;
     else if (this.waiting.delete(upload)) upload.resume?.();
+    this.admitWaiting();
+  }
+
+  private endTurn(): void {
+    this.startedBytes = 0;
+    this.admitWaiting();
+  }
+
+  private admitWaiting(): void {
     for (const next of this.waiting) {
       if (!this.fits(next)) return;
       this.waiting.delete(next);
