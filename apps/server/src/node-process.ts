@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { IoAdapter } from '@nestjs/platform-socket.io';
 import {
   ClusterNode,
   NodeEvents,
@@ -19,6 +18,7 @@ import { ApiDocs } from './docs/api-docs.js';
 import { ClientGateway } from './transport/sdk-wire/client.gateway.js';
 import { HttpAdapter } from './transport/http/http-adapter.js';
 import { HttpGate } from './transport/http/http-gate.js';
+import { SocketAdapter } from './transport/socket-io/socket-adapter.js';
 import { WaitingAcquires } from './locks/waiting-acquires.js';
 import { logWarnings } from './logging/log-warnings.js';
 import { NestLogger } from './logging/nest-logger.js';
@@ -94,7 +94,7 @@ async function createApp(settings: NodeSettings, loggers: Loggers): Promise<Nest
     abortOnError: false,
   });
   app.get(HttpGate).attach(adapter.getInstance());
-  app.useWebSocketAdapter(new IoAdapter(app));
+  app.useWebSocketAdapter(new SocketAdapter(app));
   return app;
 }
 
