@@ -31,7 +31,8 @@ async function measureLimits({ only = NAMES, sizes, store }: Options): Promise<v
 async function outcomeOf(limitCase: LimitCase, size: number, store: StorageKind): Promise<string> {
   try {
     const { blockMs, peakMib, anonymousMib, elapsedMs, elections } = await measureCase(limitCase, size, store);
-    const isMissed = blockMs >= MAX_BLOCK_MS || peakMib > MAX_MEMORY_MIB;
+    const isDeposed = elections > 0 && !limitCase.drives.includes('POST /v1/leadership/transfer');
+    const isMissed = isDeposed || blockMs >= MAX_BLOCK_MS || peakMib > MAX_MEMORY_MIB;
     if (isMissed) process.exitCode = 1;
     const memory = `${peakMib.toFixed(0)} MiB (${anonymousMib.toFixed(0)} without mapped files)`;
     const figures = `block ${blockMs.toFixed(0)} ms, peak ${memory}, took ${elapsedMs.toFixed(0)} ms`;

@@ -2,6 +2,7 @@ import type { LimitCase } from '../limit-case.js';
 import { ACCESS_CASES } from './access.js';
 import { CLUSTER_CASES } from './cluster.js';
 import { CONFIG_WRITE_CASES } from './config-writes.js';
+import { CONNECTION_CASES } from './connections.js';
 import { FILE_CASES } from './files.js';
 import { FRONT_WRITE_CASES } from './front-writes.js';
 import { FRONT_CASES } from './fronts.js';
@@ -17,6 +18,7 @@ import { WATCH_CASES } from './watches.js';
 export const LIMIT_CASES: readonly LimitCase[] = [
   ...FRONT_CASES,
   ...FRONT_WRITE_CASES,
+  ...CONNECTION_CASES,
   ...UPLOAD_CASES,
   ...READ_CASES,
   ...KV_WRITE_CASES,

@@ -5,6 +5,7 @@ import type { FastifyInstance } from 'fastify';
 import { eventLoopPacer, WireError } from '@latchkey/node-service';
 import { ClientAdmission } from '../../auth/client-admission.js';
 import { OriginPolicy } from '../../origins/origin-policy.js';
+import { paceUpgrades } from '../paced-connections.js';
 import { UploadLimit } from '../uploads/upload-limit.js';
 import { ErrorFilter, sendError } from './error.filter.js';
 import { ConnectionLimit } from './limits/connection-limit.js';
@@ -57,6 +58,7 @@ export class HttpGate {
       if (!isTooLarge(request)) response.writeContinue();
       server.emit('request', request, response);
     });
+    server.once('listening', () => paceUpgrades(server));
     // Socket.IO hides its polling requests from listeners that were added before it.
     server.once('listening', () =>
       server.prependListener('request', (request, response) => {

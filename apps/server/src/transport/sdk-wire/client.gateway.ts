@@ -12,6 +12,7 @@ import {
 } from '@latchkey/contracts';
 import {
   ClusterNode,
+  eventLoopPacer,
   type ClientConnection,
   type Loggers,
   type NodeService,
@@ -21,6 +22,7 @@ import {
 import { ClientAdmission } from '../../auth/client-admission.js';
 import { NODE_SERVICE } from '../../node/tokens.js';
 import { ConnectionLimit } from '../http/limits/connection-limit.js';
+import { paceSessions } from '../paced-connections.js';
 import { limitMessageUploads } from '../uploads/message-uploads.js';
 import { UploadLimit } from '../uploads/upload-limit.js';
 import { LOGGERS } from '../../logging/part-logger.js';
@@ -66,6 +68,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   private readonly connections = new Map<ClientConnection, SocketLink>();
   private readonly logger: PartLogger;
   private server: Server | null = null;
+  private latestAnnouncement: NodeAnnouncement | null = null;
 
   constructor(
     @Inject(NODE_SERVICE) private readonly service: NodeService,
@@ -77,7 +80,8 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   ) {
     this.logger = loggers.part('gateway');
     const announce = (leaderId: string | null): void => {
-      for (const link of this.connections.values()) link.announce(this.announcement(leaderId));
+      this.latestAnnouncement = this.announcement(leaderId);
+      void eventLoopPacer.share(this.announceToAll(this.latestAnnouncement));
     };
     node.onServingLeaderChanged(announce);
     onHistoryAssigned(node.state, () => announce(node.servingLeaderId));
@@ -96,6 +100,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
 
   afterInit(server: Server): void {
     this.server = server;
+    paceSessions(server);
     limitMessageUploads(server.engine, this.uploads, ({ socket }) => this.admission.slotOf(socket));
     server.use((socket, next) => {
       const refusal = this.limit.admit(socket.request.socket) ?? refusalOfHandshake(socket.handshake.auth);
@@ -129,6 +134,15 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   disconnectAll(): void {
     this.server?.disconnectSockets(true);
     this.connections.clear();
+  }
+
+  /** In steps, because a new leader has heartbeats to send. A later announcement takes over. */
+  private *announceToAll(announcement: NodeAnnouncement): Steps {
+    for (const link of [...this.connections.values()]) {
+      if (announcement !== this.latestAnnouncement) return;
+      link.announce(announcement);
+      yield;
+    }
   }
 
   private announcement(leaderId: string | null): NodeAnnouncement {

@@ -8,6 +8,7 @@ import {
 import type { Server } from 'socket.io';
 import { errorBody } from '@latchkey/contracts';
 import { Unthrottled } from '../../auth/auth.guard.js';
+import { paceSessions } from '../paced-connections.js';
 import { limitMessageUploads } from '../uploads/message-uploads.js';
 import { UploadLimit } from '../uploads/upload-limit.js';
 import { CancelWatchMessage } from './connection.dto.js';
@@ -41,6 +42,7 @@ export class ConnectionGateway implements OnGatewayInit, OnGatewayConnection, On
   }
 
   afterInit(server: Server): void {
+    paceSessions(server);
     this.gate.attach(server);
     this.admission.attach(server);
     paceInput(server, (connection) => this.uploads.poolOf(this.admission.slotOf(connection)));
