@@ -4,7 +4,7 @@ import { ClusterNode, instanceOf, WireError, wireError } from '@latchkey/node-se
 import { leaseId, leaseNeed, queueNeed, type KeyRecord } from '@latchkey/state-machine';
 import { configBytes, configValue, type ConfigValue } from '../config/config-key.js';
 import type { Json } from '../docs/api-schemas.js';
-import { jsonChunks, JsonText, LazyList } from '../json/json-chunks.js';
+import { JsonText, LazyList } from '../json/json-chunks.js';
 import type { ApiRequests, RequestFields } from '../transport/api-requests.js';
 import type { CampaignBody, ProclaimBody } from './elections.dto.js';
 
@@ -91,14 +91,9 @@ export class ElectionsService {
     const known = this.leaderTexts.get(record);
     if (known !== undefined) return known;
     const instance = record.leaseId === null ? null : instanceOf(this.node.state.reader, record.leaseId);
-    const text = new JsonText([
-      ...jsonChunks({
-        lease: record.leaseId,
-        instance,
-        fencingToken: record.createRevision,
-        ...configValue(record.value),
-      }),
-    ]);
+    const leader = { lease: record.leaseId, instance, fencingToken: record.createRevision };
+    // This is one step anyway, and `jsonChunks` would take several times as long over it.
+    const text = new JsonText([JSON.stringify({ ...leader, ...configValue(record.value) })]);
     this.leaderTexts.set(record, text);
     return text;
   }
