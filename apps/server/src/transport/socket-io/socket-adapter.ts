@@ -1,7 +1,6 @@
 import { IoAdapter } from '@nestjs/platform-socket.io';
 import type { MessageMappingProperties } from '@nestjs/websockets';
 import { defer, type Observable } from 'rxjs';
-import type { Socket } from 'socket.io';
 
 /**
  * Nest's adapter keeps a chain of observables for every event of every connection, which fills the heap before the node reaches its
@@ -9,7 +8,7 @@ import type { Socket } from 'socket.io';
  */
 export class SocketAdapter extends IoAdapter {
   override bindMessageHandlers(
-    socket: Socket,
+    socket: { on(event: string, listener: (...args: unknown[]) => void): unknown },
     handlers: MessageMappingProperties[],
     transform: (result: unknown) => Observable<unknown>,
   ): void {
