@@ -145,6 +145,7 @@ async function openFiles(directory: string): Promise<StoreFiles> {
       commit: (head) => log.commit([headRecord(head)]),
       assertOwner: () => log.assertOwner(),
     });
+    state.releaseAfterUse();
     return { state, log, segments };
   } catch (error) {
     await state.close();

@@ -4,9 +4,11 @@ import { LogStoreError } from '@latchkey/replica';
 import type { Transaction } from 'lmdb';
 import { openEnvironment, type Environment, type OpenOptions } from './environment.js';
 import { FileGuard } from './file-guard.js';
+import { findStructureDamage } from './file-structure.js';
 import { commitOnThread, pack, type PackedChanges } from './large-commit.js';
 import { record, type Change, type KeyRange, type StoredRecord } from './records.js';
 import { corruption, messageOf, panic, rollback } from './store-errors.js';
+import { UseMeter } from './use-meter.js';
 
 /** The version of this record is the token of the process that may write. */
 const OWNER_KEY = Buffer.from('owner');
@@ -15,6 +17,8 @@ const TOKEN_COUNT = 2 ** 48 - 1;
 const MAX_DELETES_PER_COMMIT = 4_096;
 /** lmdb-js takes so many in about 15 ms. */
 export const MAX_CHANGES_PER_TURN = 32_768;
+/** Enough that the allocator maps a pack by itself, and so returns its memory. */
+const CHANGES_PER_PACK = 4_096;
 const SHOWN_KEY_BYTES = 32;
 /** MDB_PAGE_NOTFOUND and MDB_CORRUPTED. */
 const CORRUPTION_CODES: ReadonlySet<unknown> = new Set([-30797, -30796]);
@@ -24,24 +28,30 @@ const CORRUPTION_CODES: ReadonlySet<unknown> = new Set([-30797, -30796]);
  */
 const PANIC = 'MDB_PANIC';
 
+const bytesOf = (changes: readonly Change[]): number =>
+  changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+
 /** A handle per reader: lmdb-js gives readers of the same commit one reference-counted transaction. */
 export type Snapshot = { readonly transaction: Transaction };
 
 /** One LMDB file of checksummed records, writable only by the process that claimed it last. */
 export class RecordFile {
-  private readonly environment: Environment;
+  /** Null while the file is released. */
+  private opened: Environment | null;
+  private meter: UseMeter | null = null;
   private readonly guard: FileGuard;
   private readonly token = randomInt(1, TOKEN_COUNT);
   private readonly snapshots = new Set<Snapshot>();
   private queue: Promise<unknown> = Promise.resolve();
+  private queuedCount = 0;
   private hasClaimed = false;
   private isClosed = false;
 
   constructor(
     readonly path: string,
-    options?: OpenOptions,
+    private readonly options?: OpenOptions,
   ) {
-    this.environment = openEnvironment(path, options);
+    this.opened = openEnvironment(path, options);
     this.guard = new FileGuard(path);
   }
 
@@ -57,6 +67,20 @@ export class RecordFile {
   otherProcesses(): number[] {
     const pids = [...this.environment.readerList().matchAll(/^ *(\d+) /gm)].map(([, pid]) => Number(pid));
     return pids.filter((pid) => pid !== process.pid);
+  }
+
+  /**
+   * LMDB keeps the pages that were read mapped, and the buffers of its largest transaction allocated, for as long as the file is open. From
+   * now on the file is closed after heavy use, until its next use. Other processes do not see a reader meanwhile.
+   */
+  releaseAfterUse(): void {
+    this.meter = new UseMeter(() => {
+      if (this.queuedCount > 0 || this.snapshots.size > 0) return false;
+      const closing = this.opened?.close();
+      this.opened = null;
+      this.queue = Promise.allSettled([closing]);
+      return true;
+    });
   }
 
   /** Fences the previous owner. A process that was fenced cannot take the file back. */
@@ -121,17 +145,19 @@ export class RecordFile {
 
   /** Runs read-modify-write sequences one at a time. Every `commit` belongs inside one. */
   exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.queuedCount += 1;
     const result = this.queue.then(() => {
       this.assertOpen();
       return work();
     });
-    this.queue = result.catch(() => undefined);
+    this.queue = result.catch(() => undefined).then(() => (this.queuedCount -= 1));
     return result;
   }
 
   /** One durable transaction on LMDB's writer thread, which checks the owner inside the transaction. */
   async commit(changes: readonly Change[]): Promise<void> {
     const { environment } = this;
+    this.meter?.add(bytesOf(changes));
     const writing = environment.ifVersion(OWNER_KEY, this.token, () => {
       for (const change of changes) {
         if (change.value === null) void environment.remove(change.key);
@@ -143,16 +169,19 @@ export class RecordFile {
 
   /** As `commit`, for any number of changes. Takes one page per turn of the event loop. */
   async commitPages(pages: Iterable<readonly Change[]>): Promise<void> {
-    const plain: (readonly Change[])[] = [];
+    const plain: Change[] = [];
     const packed: PackedChanges[] = [];
     let count = 0;
     for (const page of pages) {
-      plain.push(page);
+      for (const change of page) plain.push(change);
       count += page.length;
-      if (count <= MAX_CHANGES_PER_TURN) await setImmediate();
-      else for (const each of plain.splice(0)) packed.push(await setImmediate(pack(each)));
+      await setImmediate();
+      if (count <= MAX_CHANGES_PER_TURN) continue;
+      while (plain.length >= CHANGES_PER_PACK) packed.push(await setImmediate(pack(plain.splice(0, CHANGES_PER_PACK))));
     }
-    if (packed.length === 0) return this.commit(plain.flat());
+    if (packed.length === 0) return this.commit(plain);
+    packed.push(pack(plain));
+    for (const { byteLength } of packed) this.meter?.add(byteLength);
     // The thread opens the file by its path.
     this.assertInPlace();
     const isWritten = await this.committed(commitOnThread(this.path, { key: OWNER_KEY, token: this.token }, packed));
@@ -177,10 +206,26 @@ export class RecordFile {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.meter?.cancel();
     await this.queue;
     this.guard.close();
     for (const snapshot of this.snapshots) this.releaseSnapshot(snapshot);
-    await this.environment.close();
+    await this.opened?.close();
+  }
+
+  private get environment(): Environment {
+    if (this.opened !== null) return this.opened;
+    // LMDB would create a missing file, and crash on a damaged one.
+    this.assertInPlace();
+    try {
+      const damage = findStructureDamage(this.path);
+      if (damage !== null) throw corruption(this.path, damage);
+      this.opened = openEnvironment(this.path, this.options);
+      return this.opened;
+    } catch (error) {
+      if (error instanceof LogStoreError) throw error;
+      throw new LogStoreError('unavailable', `cannot open ${this.path}: ${messageOf(error)}`, { cause: error });
+    }
   }
 
   private owner(): number | undefined {
@@ -193,6 +238,7 @@ export class RecordFile {
 
   private verified(key: Buffer, entry: { readonly value: Buffer; readonly version?: number }): StoredRecord {
     const found = record(key, entry.value);
+    this.meter?.add(key.length + entry.value.length);
     if (found.checksum === entry.version) return found;
     throw corruption(this.path, `checksum mismatch in record 0x${key.toString('hex', 0, SHOWN_KEY_BYTES)}`);
   }
