@@ -62,3 +62,4 @@ export {
 export { createReplica } from './create-replica.js';
 export type { ReplicaErrorCode, RetryClass } from './replica-error.js';
 export { ReplicaError } from './replica-error.js';
+export { ByteSlab } from './proposals/byte-slab.js';

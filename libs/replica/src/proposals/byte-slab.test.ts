@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { ByteSlab } from './byte-slab.js';
 
 const SMALL_BYTES = 100;
-const COUNT = 2_000;
-const LARGE_BYTES = 50_000;
+const COUNT = 6_000;
+const LARGE_BYTES = 150_000;
 
 describe('byte slab', () => {
   it('never gives the same byte out twice, over many slabs', () => {

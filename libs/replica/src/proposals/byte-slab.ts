@@ -1,6 +1,9 @@
-/** Bytes of one slab. Larger requests, above a quarter of it, get memory of their own. */
-const SLAB_BYTES = 64 * 1024;
-const LARGEST_SHARED_BYTES = SLAB_BYTES / 4;
+/**
+ * Bytes of one slab. An allocator maps memory of this size by itself, and returns it when it is freed; smaller blocks leave holes in its heap.
+ * Larger requests, above half of it, get memory of their own.
+ */
+const SLAB_BYTES = 256 * 1024;
+const LARGEST_SHARED_BYTES = SLAB_BYTES / 2;
 
 /**
  * Allocates small byte arrays as views of a larger slab: a separate ArrayBuffer costs microseconds, a view a fraction
@@ -21,5 +24,13 @@ export class ByteSlab {
     const part = this.slab.subarray(this.used, this.used + byteCount);
     this.used += byteCount;
     return part;
+  }
+
+  /** For bytes that will stay: a copy in the slab, or the same bytes if they are large. */
+  keep(bytes: Uint8Array): Uint8Array {
+    if (bytes.byteLength > LARGEST_SHARED_BYTES) return bytes;
+    const copy = this.allocate(bytes.byteLength);
+    copy.set(bytes);
+    return copy;
   }
 }

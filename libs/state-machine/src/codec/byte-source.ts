@@ -8,7 +8,7 @@ export const SMALL_VALUE_BYTES = 64;
 /** Values up to this size share memory with what stands around them, and keep that alive. */
 export const SHARED_VALUE_BYTES = 4_096;
 /** A buffer up to this size is kept as it is, for as long as a value in it; of a larger one windows are copied. */
-export const KEPT_BUFFER_BYTES = 128 * 1_024;
+export const KEPT_BUFFER_BYTES = 256 * 1_024;
 export const WINDOW_BYTES = 16_384;
 const NO_BYTES = new Uint8Array(0);
 

@@ -2,11 +2,15 @@ import { varintSize } from '@latchkey/bytes';
 import type { LogEntry } from '@latchkey/raft';
 import { assertNever, logIndex, term } from '@latchkey/raft';
 import type { FrameReader } from './frame-reader.js';
+import { ByteSlab } from '@latchkey/replica';
 import { ByteWriter } from './byte-writer.js';
 import { CodecError } from './codec-error.js';
 import { membershipByteLength, readMembership, writeMembership } from './membership-codec.js';
 
 const entryTag = { noop: 0, command: 1, membership: 2 } as const;
+
+/** An entry that was a view of its frame would keep one small buffer per frame alive for as long as it is in the log. */
+const slab = new ByteSlab();
 
 const encodedEntries = new WeakMap<readonly LogEntry[], Buffer>();
 
@@ -27,7 +31,7 @@ export function encodeLogEntries(entries: readonly LogEntry[]): Buffer {
   return encoded;
 }
 
-/** `data` of each command is a view of the frame. @throws CodecError */
+/** @throws CodecError */
 export function readLogEntries(reader: FrameReader): LogEntry[] {
   const entries: LogEntry[] = [];
   for (let left = reader.varint(); left > 0; left -= 1) entries.push(readEntry(reader));
@@ -74,7 +78,7 @@ function readEntry(reader: FrameReader): LogEntry {
     case entryTag.noop:
       return { type: 'noop', index, term: entryTerm };
     case entryTag.command:
-      return { type: 'command', index, term: entryTerm, data: reader.view() };
+      return { type: 'command', index, term: entryTerm, data: slab.keep(reader.view()) };
     case entryTag.membership:
       return { type: 'membership', index, term: entryTerm, membership: readMembership(reader) };
     default:

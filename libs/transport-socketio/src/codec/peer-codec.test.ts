@@ -60,10 +60,14 @@ describe('peer codec', () => {
     expect(encodeMessage(append([...entries])).tail).not.toBe(encodeMessage(append(entries)).tail);
   });
 
-  it('gives views of the received bytes instead of copies', () => {
-    const frame = new Uint8Array(encodeFrame([append([command(1, Buffer.from('data'))])]));
+  it.each([
+    ['copies a small entry out of its frame', 4, false],
+    ['leaves a large entry in its frame', 200_000, true],
+  ])('%s', (_, byteCount, isView) => {
+    const frame = new Uint8Array(encodeFrame([append([command(1, Buffer.alloc(byteCount, 1))])]));
     const [message] = decodeFrame(frame);
-    expect(message).toMatchObject({ message: { entries: [{ data: { buffer: frame.buffer } }] } });
+    frame.fill(2);
+    expect(message).toMatchObject({ message: { entries: [{ data: { 0: isView ? 2 : 1, length: byteCount } }] } });
   });
 
   it('hands the data of a chunk on as it is, on both sides', () => {
