@@ -1,7 +1,15 @@
+import { setTimeout } from 'node:timers/promises';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 const LARGE_HEAP_BYTES = 256 * 1024 * 1024;
 const CHECK_INTERVAL_MS = 1_000;
+/** The engine starts an incremental collection when array buffers have grown by 64 MiB. Pages that are never touched cost nothing. */
+const TRIGGER_BYTES = 65 * 1024 * 1024;
+/** The first collection finds the sparse pages, and the second empties them. */
+const COLLECTIONS = 2;
+const COLLECTION_MS = 2_000;
+
+const isHeapLarge = (): boolean => getHeapStatistics().used_heap_size >= LARGE_HEAP_BYTES;
 
 /**
  * The engine lets garbage fill the heap up to its limit, which leaves a full node no memory for its child processes. A small heap keeps
@@ -9,8 +17,19 @@ const CHECK_INTERVAL_MS = 1_000;
  */
 export function restrainLargeHeap(): void {
   const timer = setInterval(() => {
-    if (getHeapStatistics().used_heap_size < LARGE_HEAP_BYTES) return;
+    if (!isHeapLarge()) return;
     setFlagsFromString('--heap-growing-percent=25');
     clearInterval(timer);
   }, CHECK_INTERVAL_MS).unref();
+}
+
+/**
+ * An idle process allocates too little to start a collection, and would keep its garbage. `gc()` is no alternative: it marks the whole heap
+ * in one pause. A large heap is collected but not compacted, which would take too long as well.
+ */
+export async function shrinkHeap(): Promise<void> {
+  if (!isHeapLarge()) setFlagsFromString('--optimize-for-size');
+  for (let count = 0; count < COLLECTIONS; count += 1)
+    await setTimeout(COLLECTION_MS, new ArrayBuffer(TRIGGER_BYTES).byteLength, { ref: false });
+  setFlagsFromString('--no-optimize-for-size');
 }

@@ -1,5 +1,6 @@
 import type { PartLogger } from '@latchkey/node-service';
 import { HistoryLostError, LogStoreError } from '@latchkey/replica';
+import { shrinkHeap } from './heap-growth.js';
 import { createLoggers } from './logging/part-logger.js';
 import { startNode, type RunningNode } from './node-process.js';
 import { readSettings } from './settings/read-settings.js';
@@ -77,6 +78,7 @@ export async function runNode(): Promise<void> {
     onRemoved: () => void starting.then((node) => leave(node, logger), exitForStart),
   });
   const node = await starting.catch(exitForStart);
+  node.clusterNode.rest.onRested(() => void shrinkHeap());
   // A plug-in's options may hold secrets.
   const storage = typeof settings.storage === 'string' ? settings.storage : String(settings.storage.source);
   logger.info('started', { url: node.url, cluster: settings.clusterId, storage });

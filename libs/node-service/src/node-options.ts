@@ -1,6 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import type { NodeId } from '@latchkey/raft';
 import type { IdentityLimitOptions } from './limits/limit-options.js';
+import type { RestOptions } from './cluster/rest.js';
 
 /** Fits a node with 1 GiB of memory (docs/operate/quota.md). */
 export const DEFAULT_QUOTA_BYTES = 256 * 1024 * 1024;
@@ -32,6 +33,8 @@ export type NodeOptions = {
   readonly maxValueBytes: number;
   /** For simulations: see `StateMachineOptions.workPerStep`. */
   readonly applyWorkPerStep?: number | undefined;
+  /** For simulations. Default: `DEFAULT_REST`. */
+  readonly rest?: RestOptions | undefined;
   /** Default: `DEFAULT_IDENTITY_LIMITS`. */
   readonly identityLimits?: IdentityLimitOptions;
   /** Other machines can reach the client port. Default: false. */

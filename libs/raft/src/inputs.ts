@@ -30,6 +30,8 @@ export type Input =
    * compacted up to there, except for the trailing entries, and lagging peers may be sent the checkpoint.
    */
   | { readonly type: 'checkpointed'; readonly index: LogIndex }
+  /** Compact the log up to the latest checkpoint, without trailing entries, unless a peer is known to need them. */
+  | { readonly type: 'trimLog' }
   /**
    * The driver received and verified a complete snapshot from the leader of `term`, and holds it for `installSnapshot`.
    */

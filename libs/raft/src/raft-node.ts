@@ -1,6 +1,6 @@
 import { sendHeartbeats } from './replication/append-sender.js';
 import { advanceLeaderCommit, announceCommit, handOutCommitted } from './replication/commit.js';
-import { handleCheckpointed } from './snapshots/compaction.js';
+import { handleCheckpointed, handleTrimLog } from './snapshots/compaction.js';
 import { diskStallDeadlineMs, stepDownIfDiskStalled } from './election/disk-stall.js';
 import { countOwnVoteIfDurable, handleElectionTimeout } from './election/election.js';
 import { resetElectionTimer } from './election/election-timer.js';
@@ -123,6 +123,8 @@ export class RaftNode {
         return handlePeerUp(state, input.peer);
       case 'checkpointed':
         return handleCheckpointed(state, input);
+      case 'trimLog':
+        return handleTrimLog(state);
       case 'snapshotReceived':
         return handleSnapshotReceived(state, input);
       case 'peerStoreReplaced':

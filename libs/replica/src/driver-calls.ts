@@ -6,7 +6,10 @@ import type { SnapshotStaging } from './ports/checkpoint-store.js';
 /** Inputs of the core that come from a part of the driver, not from peers, disk or time. */
 export type RequestedInput = Extract<
   Input,
-  { readonly type: 'snapshotTransferBegun' | 'snapshotTransferEnded' | 'changeMembership' | 'transferLeadership' }
+  {
+    readonly type:
+      'snapshotTransferBegun' | 'snapshotTransferEnded' | 'changeMembership' | 'transferLeadership' | 'trimLog';
+  }
 >;
 
 /** A complete, verified snapshot from a leader, staged in the checkpoint store. */

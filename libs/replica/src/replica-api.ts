@@ -128,6 +128,8 @@ export interface Replica<Outcome> {
    * @throws ReplicaError NO_LEADER, OVERLOADED, SHUTTING_DOWN
    */
   checkpoint(urgency?: CheckpointUrgency): Promise<LogIndex>;
+  /** Drops the entries that trail the latest checkpoint, except those that a leader knows a peer to lack. */
+  trimLog(): void;
   /**
    * Transfers leadership to `to`, or if null to the most up-to-date voter (Raft thesis §3.10). Resolves with the new
    * leader.

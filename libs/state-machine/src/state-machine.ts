@@ -203,6 +203,11 @@ export class StateMachine implements StateReader {
     return this.#unfinished === null && this.#state.keySpace.reclaim();
   }
 
+  /** One step of evicting every old value that a checkpoint holds, whatever the limit. Returns whether more steps are needed. */
+  evictHistory(): boolean {
+    return this.#unfinished !== null || this.#state.keySpace.evictHistory();
+  }
+
   /** Whether the next checkpoint would delete rows of compacted history. */
   get hasObsoleteRows(): boolean {
     return this.#state.keySpace.hasObsoleteRows;

@@ -31,6 +31,7 @@ import {
   randomIncarnation,
   REPLICA_LIMITS,
 } from './replica-options.js';
+import { Rest } from './rest.js';
 import { VERSION } from './version.js';
 import { ClusterUpdater } from '../upgrade/cluster-updater.js';
 import { ClusterVersion } from '../upgrade/cluster-version.js';
@@ -80,6 +81,7 @@ export class ClusterNode {
   readonly writeTest: WriteTest;
   readonly stateMismatches: StateMismatches;
   readonly unreadableSecrets: UnreadableSecrets;
+  readonly rest: Rest;
   private readonly followerCheck: FollowerCheck;
   private readonly reclaimer: HistoryReclaimer;
   private readonly updater: ClusterUpdater;
@@ -141,6 +143,8 @@ export class ClusterNode {
     this.state.onApply(() => quotaAlarm.check());
     this.state.onReplaced(() => quotaAlarm.check());
     this.reclaimer = new HistoryReclaimer({ clock, machine, replica: this.replica });
+    this.rest = new Rest({ clock, machine, replica: this.replica }, settings.rest);
+    events.onPersisted(({ byteCount }) => this.rest.logGrew(byteCount));
     this.periodicCheckpoints = new PeriodicCheckpoints({
       clock,
       replica: this.replica,
@@ -235,6 +239,7 @@ export class ClusterNode {
     this.periodicCheckpoints.start();
     this.scrubber?.start();
     this.reclaimer.start();
+    this.rest.start();
     this.followerCheck.start();
     void this.catchUp();
     this.parts.events.onRoleChanged(({ leaderId }) => {
@@ -266,6 +271,7 @@ export class ClusterNode {
     this.periodicCheckpoints.stop();
     this.scrubber?.stop();
     this.reclaimer.stop();
+    this.rest.stop();
     this.followerCheck.stop();
     await this.handOverLeadership();
     await this.replica.stop();

@@ -37,6 +37,34 @@ function follower(trailingEntries = TRAILING): LoneNode {
 
 const checkpoint = (node: LoneNode, index: number) => node.step({ type: 'checkpointed', index: logIndex(index) });
 
+describe('trimming the log', () => {
+  it('drops the entries that trail the checkpoint, and nothing without one', () => {
+    const node = follower();
+    node.step({ type: 'trimLog' });
+    expect(node.status.firstLogIndex).toBe(1);
+    checkpoint(node, 8);
+    node.step({ type: 'trimLog' });
+    expect(node.outcomes.at(-1)).toEqual({ type: 'compactLog', base: position(8, 2) });
+    expect(node.status).toMatchObject({ firstLogIndex: 9, lastLogIndex: 12 });
+  });
+
+  it('keeps on a leader what an absent peer lacks', () => {
+    const node = new LoneNode({ config: { trailingEntries: 20 } });
+    node.becomeLeader();
+    node.propose(...Array.from({ length: 9 }, () => new Uint8Array(1)));
+    node.receive(N3, appendAccepted(1, 4));
+    node.advance(ELECTION_TIMEOUT_MS - 1);
+    node.receive(N2, appendAccepted(1, 10));
+    node.advance(ELECTION_TIMEOUT_MS - 1);
+    checkpoint(node, 10);
+    node.step({ type: 'trimLog' });
+    expect(node.status).toMatchObject({ role: 'leader', firstLogIndex: 5 });
+    node.receive(N3, appendAccepted(1, 10));
+    node.step({ type: 'trimLog' });
+    expect(node.status.firstLogIndex).toBe(11);
+  });
+});
+
 describe('a durable checkpoint, Raft §7', () => {
   it('lets the log forget what came before it, but for some trailing entries', () => {
     const node = follower();

@@ -43,6 +43,15 @@ export function handleCheckpointed(state: RaftState, { index }: Checkpointed): v
   compact(state, byCount > bySize ? byCount : bySize);
 }
 
+/** A leader keeps what a peer lacks, even one that is away: the trailing entries are there to spare it a snapshot. */
+export function handleTrimLog(state: RaftState): void {
+  let index = state.snapshot?.index ?? logIndex(0);
+  for (const { matchIndex } of state.leader?.progress.values() ?? []) {
+    if (matchIndex >= state.log.baseIndex && matchIndex < index) index = matchIndex;
+  }
+  compact(state, index);
+}
+
 function compact(state: RaftState, wantedIndex: LogIndex): void {
   const { log } = state;
   const index = lastIndexNotNeeded(state, wantedIndex);

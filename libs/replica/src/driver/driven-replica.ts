@@ -114,6 +114,10 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
     return checkpoints.request(urgency);
   }
 
+  trimLog(): void {
+    this.driver.trimLog();
+  }
+
   transferLeadership(to: NodeId | null): Promise<NodeId> {
     const refusal = this.refusalWhenNotLeading();
     if (refusal !== null) return Promise.reject(refusal);

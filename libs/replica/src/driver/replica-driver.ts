@@ -198,6 +198,10 @@ export class ReplicaDriver<Outcome> {
     this.schedule();
   }
 
+  trimLog(): void {
+    this.enqueue({ type: 'requested', input: { type: 'trimLog' } });
+  }
+
   coreStatus(): RaftStatus | null {
     return this.run?.core.status() ?? this.lastStatus;
   }

@@ -29,6 +29,8 @@ export function nodeOptions({ id, joins, configuredPeers }: Machine, settings: N
     ...settings.history,
     // Old values leave memory as early as possible, so that reading them needs the disk.
     historyMemoryBytes: 0,
+    // A long run trims its log in the midst of writes and faults.
+    rest: { intervalMs: 12_000, quietIntervals: 1, quietBytes: Infinity, minBytes: 0 },
     verifyIntervalMs: 0,
     applyWorkPerStep: settings.hasTinySteps ? 0 : undefined,
     bootstrapToken: settings.bootstrapToken,

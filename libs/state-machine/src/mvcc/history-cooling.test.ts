@@ -33,6 +33,22 @@ function hotEvents(machine: TestMachine, from: number): readonly boolean[] {
   return found.flatMap(({ events }) => events.map((event) => event.type === 'put' && event.record.value !== null));
 }
 
+describe('evicting the history', () => {
+  it('takes every saved old value out of memory in steps, below the limit too, and changes no hash', () => {
+    const machine = new TestMachine();
+    for (let count = 0; count < 3_000; count += 1) machine.run(put('a', LONG));
+    checkpoint(machine);
+    machine.run(put('a', LONG));
+    const { stateHash } = machine.state;
+    expect(machine.state.hotHistoryBytes).toBe(3_000 * LONG.length);
+    let stepCount = 1;
+    while (machine.state.evictHistory()) stepCount += 1;
+    expect(stepCount).toBeGreaterThan(2);
+    expect(hotVersions(machine).filter(([, isHot]) => isHot)).toHaveLength(2);
+    expect([machine.state.hotHistoryBytes, machine.state.stateHash]).toEqual([LONG.length, stateHash]);
+  });
+});
+
 describe('compacted versions', () => {
   it('leave memory when the machine is tidied, or else with the next entry', () => {
     const compacted = () => {

@@ -70,7 +70,15 @@ export class HistoryCooling {
 
   /** Looks at no more than `budget` versions; to be called with every entry. */
   cool(compactRevision: Revision, budget: number): void {
-    if (this.#hotBytes <= this.maxHotBytes) return;
+    if (this.#hotBytes > this.maxHotBytes) this.#coolTo(this.maxHotBytes, compactRevision, budget);
+  }
+
+  /** As `cool`, but for every saved version, which also packs the current ones. Returns whether any are left. */
+  coolAll(compactRevision: Revision, budget: number): boolean {
+    return this.#coolTo(-Infinity, compactRevision, budget);
+  }
+
+  #coolTo(maxHotBytes: number, compactRevision: Revision, budget: number): boolean {
     if (compactRevision > this.#coldRevision) {
       // The sweep frees what was superseded up to there.
       this.#coldRevision = compactRevision;
@@ -78,15 +86,16 @@ export class HistoryCooling {
     }
     const last = Math.min(this.#savedRevision, this.#log.nextRevision - 1);
     let left = budget;
-    while (left > 0 && this.#hotBytes > this.maxHotBytes && this.#coldRevision < last) {
+    while (left > 0 && this.#hotBytes > maxHotBytes && this.#coldRevision < last) {
       const versions = this.#log.versionsOf(this.#coldRevision + 1);
       const end = Math.min(versions.length, this.#done + left);
       left -= end - this.#done;
       for (; this.#done < end; this.#done += 1) this.#passed(at(versions, this.#done));
-      if (end < versions.length) return;
+      if (end < versions.length) break;
       this.#coldRevision += 1;
       this.#done = 0;
     }
+    return this.#coldRevision < last;
   }
 
   #passed(version: KeyVersion): void {

@@ -332,6 +332,11 @@ export class KeySpace {
     return true;
   }
 
+  /** One step of evicting every old value that a checkpoint holds. Returns whether more steps are needed. */
+  evictHistory(): boolean {
+    return this.#cooling.coolAll(this.#readableFrom, COOLED_VERSIONS_PER_ENTRY);
+  }
+
   /** What has changed since the last call, or the beginning, at the cost of that. */
   takeChanges(): CapturedVersions {
     return this.#changes.capture();

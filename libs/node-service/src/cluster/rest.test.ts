@@ -1,0 +1,55 @@
+import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../test/support/virtual-clock.js';
+import { DEFAULT_REST, Rest } from './rest.js';
+
+const { intervalMs, quietIntervals, quietBytes, minBytes } = DEFAULT_REST;
+
+function world(hotHistoryBytes = 0) {
+  const clock = new VirtualClock();
+  const machine = { hotHistoryBytes, evictHistory: vi.fn<() => boolean>(() => false) };
+  const replica = { trimLog: vi.fn<() => void>() };
+  const rest = new Rest({ clock, machine, replica });
+  const rested = vi.fn<() => void>();
+  rest.onRested(rested);
+  rest.start();
+  const intervals = async (count: number, bytesEach: number) => {
+    for (let at = 0; at < count; at += 1) {
+      rest.logGrew(bytesEach);
+      await clock.advance(intervalMs);
+    }
+  };
+  return { clock, machine, replica, rest, rested, intervals };
+}
+
+describe('a node at rest', () => {
+  it('gives memory back once after heavy writes, although a few writes go on', async () => {
+    const { intervals, replica, rested } = world();
+    await intervals(10, minBytes);
+    await intervals(quietIntervals - 1, quietBytes);
+    expect(rested).not.toHaveBeenCalled();
+    await intervals(1, quietBytes);
+    expect([replica.trimLog.mock.calls.length, rested.mock.calls.length]).toEqual([1, 1]);
+    await intervals(10, 0);
+    expect(rested).toHaveBeenCalledOnce();
+  });
+
+  it('keeps a little history and log in memory', async () => {
+    const { intervals, machine } = world(minBytes / 2);
+    await intervals(1, minBytes / 2 - 1);
+    await intervals(10, 0);
+    expect(machine.evictHistory).not.toHaveBeenCalled();
+  });
+
+  it('evicts the history that it started with, in steps that end with the node', async () => {
+    const { intervals, clock, machine, rest, rested } = world(minBytes);
+    machine.evictHistory.mockReturnValue(true);
+    await intervals(quietIntervals, 0);
+    expect(machine.evictHistory).toHaveBeenCalledOnce();
+    await clock.advance(100);
+    const stepCount = machine.evictHistory.mock.calls.length;
+    expect(stepCount).toBeGreaterThan(1);
+    rest.stop();
+    await intervals(10, 0);
+    expect([machine.evictHistory.mock.calls.length, rested.mock.calls.length]).toEqual([stepCount, 0]);
+  });
+});

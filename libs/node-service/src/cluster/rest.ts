@@ -1,0 +1,80 @@
+import type { Clock, Replica, Timer } from '@latchkey/replica';
+import type { StateMachine } from '@latchkey/state-machine';
+import { Listeners } from './listeners.js';
+
+export type RestOptions = {
+  readonly intervalMs: number;
+  /** The node rests after this many intervals in a row in which its log grew by no more than `quietBytes`. */
+  readonly quietIntervals: number;
+  readonly quietBytes: number;
+  /** Less than this in new entries and old values is left in memory. */
+  readonly minBytes: number;
+};
+
+/** Half a minute leaves the log and the history to peers and watchers that were away for a restart. */
+export const DEFAULT_REST: RestOptions = {
+  intervalMs: 10_000,
+  quietIntervals: 3,
+  quietBytes: 256 * 1024,
+  minBytes: 8 * 1024 * 1024,
+};
+
+/** Between two steps of a few milliseconds each. */
+const STEP_PAUSE_MS = 5;
+
+export type RestParts = {
+  readonly clock: Clock;
+  readonly machine: Pick<StateMachine, 'evictHistory' | 'hotHistoryBytes'>;
+  readonly replica: Pick<Replica<unknown>, 'trimLog'>;
+};
+
+/** Once writes have calmed down, drops from memory what the latest checkpoint holds: old values, and the log before it. */
+export class Rest {
+  private readonly listeners = new Listeners<null>();
+  /** Much may have become garbage. */
+  readonly onRested = this.listeners.add;
+  private timer: Timer | null = null;
+  private bytesSinceRest = 0;
+  private bytesInInterval = 0;
+  private quietCount = 0;
+
+  constructor(
+    private readonly parts: RestParts,
+    private readonly options: RestOptions = DEFAULT_REST,
+  ) {}
+
+  start(): void {
+    this.timer = this.parts.clock.setTimer(this.options.intervalMs, () => this.intervalEnded());
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+  }
+
+  logGrew(byteCount: number): void {
+    this.bytesInInterval += byteCount;
+  }
+
+  private intervalEnded(): void {
+    const { quietBytes, quietIntervals, minBytes } = this.options;
+    this.quietCount = this.bytesInInterval <= quietBytes ? this.quietCount + 1 : 0;
+    this.bytesSinceRest += this.bytesInInterval;
+    this.bytesInInterval = 0;
+    const isWorthIt = this.bytesSinceRest + this.parts.machine.hotHistoryBytes >= minBytes;
+    if (this.quietCount >= quietIntervals && isWorthIt) this.step();
+    else this.start();
+  }
+
+  private step(): void {
+    const { clock, machine, replica } = this.parts;
+    if (machine.evictHistory()) {
+      this.timer = clock.setTimer(STEP_PAUSE_MS, () => this.step());
+      return;
+    }
+    replica.trimLog();
+    this.bytesSinceRest = 0;
+    this.quietCount = 0;
+    this.start();
+    this.listeners.tell(null);
+  }
+}
