@@ -161,5 +161,5 @@ export type {
   RolloutStatus,
   RolloutSummary,
 } from './rollout.js';
-export type { ROLLOUT_OPERATIONS } from './operations/rollouts.js';
+export type { CandidateDiff, ROLLOUT_OPERATIONS } from './operations/rollouts.js';
 export { DEFAULT_BAKE_MS, DEFAULT_ROLLOUT_TIMEOUT_MS, MAX_REASON_BYTES } from './limits.js';

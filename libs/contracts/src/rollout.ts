@@ -68,6 +68,8 @@ export type RolloutSummary = Required<RolloutPlan> & {
   /** Of the promotion. */
   readonly revision: number | null;
   readonly abort: RolloutAbort | null;
+  /** The identity that called `promote` or `abort`; empty without authentication. Null unless such a call ended it. */
+  readonly endedBy: string | null;
 };
 
 /** `asked` and `accepted` instances use the stored settings. An `applying` one has been told to use the candidate, and a `canary` does. */

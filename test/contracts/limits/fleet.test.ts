@@ -44,6 +44,23 @@ it('the status of a roll-out lists 20 keys and 200 instances, and counts the oth
   await http('POST', `${path}/abort`);
 });
 
+it('a candidate has 2 MiB of values, names its other keys, and is shown only on request while it runs', async () => {
+  await join('large');
+  const value = 'x'.repeat(500_000);
+  for (const key of times(5, (index) => `k${index}`)) await http('PUT', `/v1/config/large/${key}`, { value });
+  const path = `/v1/config/large/-/rollouts/${String((await start('large', 6)).body['id'])}`;
+  expect((await http('GET', `${path}?candidate=true`)).body['candidate']).toEqual({
+    changes: [
+      ...times(4, (index) => ({ key: `k${index}`, type: 'changed', before: value, after: 1 })),
+      { key: 'k5', type: 'added', after: 1 },
+    ],
+    omittedKeys: ['k4'],
+  });
+  expect((await http('GET', path)).body).not.toHaveProperty('candidate');
+  await http('POST', `${path}/abort`);
+  expect((await http('GET', `${path}?candidate=true`)).body).not.toHaveProperty('candidate');
+});
+
 it('running roll-outs have at most 20,000 keys and instances together', async () => {
   for (const namespace of 'abc') await join(namespace);
   for (const namespace of 'ab') expect((await start(namespace, 4_999)).status).toBe(202);

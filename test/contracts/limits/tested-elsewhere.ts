@@ -21,6 +21,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Roll-outs: Keys and instances', FLEET, 'have at most 20,000 keys and instances'],
   ['Roll-outs: `live` settings in one', FLEET, 'lists at most 10,000 live settings'],
   ['Roll-outs: Keys; instances listed', FLEET, 'lists 20 keys and 200 instances'],
+  ['Roll-outs: Old and new values', FLEET, 'a candidate has 2 MiB of values'],
   ['Lock: One listing', 'libs/node-service/src/locks/lock-view', 'are listed as far as they fit'],
   ['Lock: Deadlock search', LOCKS, 'too many steps'],
   ['Lock: Names in a reported cycle', LOCKS, 'the first 15 locks'],

@@ -130,6 +130,7 @@ it.each([
   ['--instance-timeout 5s', '--instance-timeout needs'],
   ['--rollout 1,,2', 'such as 1,25%,100%'],
   ['--rollout 50%,25%', '--rollout: must not be smaller'],
+  ['--rollout 100%,1', '--rollout: must not follow a stage of 100%'],
   ['--rollout 1 --bake 5', 'has no unit'],
   ['--rollout 1 --label a=b --label a=c', 'only one value of a'],
 ])('refuses %s', async (flags, reason) => {
@@ -161,6 +162,16 @@ describe('--rollout', () => {
       /^ *ID .*\n *\d+ +detach .* aborted +1\/2 .*later\n$/,
     );
     expect(await latchkey('rollout status nowhere')).toMatchObject(failure(4, 'no roll-out of nowhere'));
+  });
+
+  it('says what a promotion by hand has skipped', async () => {
+    const { config } = await fleetOf('hand');
+    // With a label, the first 100% are not all instances.
+    await latchkey(`config set hand/limits/max 5 --rollout 100%,2 --label zone=b --detach ${LONG_BAKE}`);
+    await reaches(config, 'bake');
+    expect((await latchkey('rollout promote hand')).stdout).toMatch(
+      /promoted by hand before stage 1 of 2 had finished, when 1 of 2 instances had applied it; stored as revision \d+/,
+    );
   });
 
   it('counts down on a terminal, and goes on after Ctrl-C', { tags: ['linux', 'script'] }, async () => {

@@ -100,6 +100,20 @@ describe('a canary', () => {
     },
   );
 
+  it('bakes for as long as the status says, also after a leader change', async () => {
+    const fleet = await Fleet.start({ nodes: 3 });
+    await fleet.add();
+    const rollout = await fleet.roll(2, { bakeMs: 8_000 });
+    await fleet.pass(5_000);
+    await fleet.cluster.killLeader();
+    await fleet.pass(1_000);
+    const { phaseSinceMs, bakeMs } = await fleet.finish(rollout.status());
+    const ended = await fleet.ended(rollout);
+    expect(ended).toMatchObject({ phase: 'promoted', endedBy: null });
+    // The last health report follows within about a second.
+    expect(ended.phaseSinceMs - phaseSinceMs).toSatisfy((ms: number) => ms >= bakeMs && ms < bakeMs + 2_000);
+  });
+
   it('does not return to the old value when it hears of the promotion before its watch has the write', async () => {
     const fleet = await Fleet.start();
     const { client, live, applied } = await fleet.add();

@@ -1,8 +1,7 @@
 import { Controller, Get, Post, Put } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
-import type { ConfigDiffResult, ResultOf } from '@latchkey/contracts';
+import type { ResultOf } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
-import { isSecretValue } from '@latchkey/state-machine';
 import { ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
 import { LazyList } from '../json/json-chunks.js';
@@ -10,7 +9,7 @@ import type { ApiRequests } from '../transport/api-requests.js';
 import { optionalNumber } from '../transport/http/optional-number.js';
 import { IdempotencyKey, NamespaceParam, Requests } from '../transport/http/parameters.js';
 import { JsonBody, QueryFields } from '../transport/http/route-parameters.js';
-import { configBytes, configPrefix, configValue, shownValue, type Revealable } from './config-key.js';
+import { configBytes, configPrefix, configValue } from './config-key.js';
 import {
   ConfigChangeBody,
   ConfigDiffQuery,
@@ -22,6 +21,7 @@ import {
   NamespaceRollbackBody,
 } from './config-namespace.dto.js';
 import { CHANGE_ERRORS, ROLLOUT_ERRORS } from './config.controller.js';
+import { diffBody, isSecret } from './diff-body.js';
 import { revealRecords } from './secrets/reveal.js';
 import { wireWrites } from './wire-writes.js';
 
@@ -176,20 +176,3 @@ export class ConfigNamespaceController {
     return requests.execute('configRetention', { namespace, versions }, { idempotencyKey });
   }
 }
-
-function diffBody(
-  { revision, changes, rolloutId }: ConfigDiffResult,
-  revealed: readonly Revealable[] = [],
-): Json<'Diff'> {
-  const sides = new Map(revealed.map((side) => [side.value, side]));
-  const shown = (value: Uint8Array | null): unknown =>
-    value === null ? undefined : shownValue(sides.get(value) ?? { value });
-  const differences = new LazyList(changes, ({ key, before, after }): Json<'Difference'> => {
-    const type = before === null ? 'added' : after === null ? 'removed' : 'changed';
-    const secret = isSecret(before) || isSecret(after) ? true : undefined;
-    return { key, type, before: shown(before), after: shown(after), secret };
-  });
-  return { revision, changes: differences, rolloutId };
-}
-
-const isSecret = (value: Uint8Array | null): value is Uint8Array => value !== null && isSecretValue(value);

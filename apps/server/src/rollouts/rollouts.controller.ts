@@ -1,8 +1,9 @@
 import { Controller, Get, Post } from '@nestjs/common';
 import { ApiBody, ApiTags } from '@nestjs/swagger';
-import type { ResultOf, RolloutStatus } from '@latchkey/contracts';
+import type { ResultOf } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import { CHANGE_ERRORS, ROLLOUT_ERRORS } from '../config/config.controller.js';
+import { diffBody } from '../config/diff-body.js';
 import { wireWrites } from '../config/wire-writes.js';
 import { ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
@@ -11,7 +12,13 @@ import type { ApiRequests } from '../transport/api-requests.js';
 import { optionalNumber } from '../transport/http/optional-number.js';
 import { IdempotencyKey, IdParam, NamespaceParam, Requests } from '../transport/http/parameters.js';
 import { EMPTY_AS_OBJECT, JsonBody, QueryFields } from '../transport/http/route-parameters.js';
-import { AbortRolloutBody, ListRolloutsQuery, NamespaceStatusQuery, StartRolloutBody } from './rollouts.dto.js';
+import {
+  AbortRolloutBody,
+  GetRolloutQuery,
+  ListRolloutsQuery,
+  NamespaceStatusQuery,
+  StartRolloutBody,
+} from './rollouts.dto.js';
 
 const ROLLOUTS = 'config/:namespace/-/rollouts';
 
@@ -72,16 +79,20 @@ export class RolloutsController {
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
     @IdParam() id: string,
-  ): Promise<RolloutStatus> {
-    const { rollout } = await requests.execute('rolloutStatus', { namespace, id: idOf(id) });
+    @QueryFields() query: GetRolloutQuery,
+  ): Promise<Json<'RolloutStatus'>> {
+    const request = { namespace, id: idOf(id), candidate: query.candidate === 'true' };
+    const { revision, rollout, candidate } = await requests.execute('rolloutStatus', request);
     if (rollout === null) throw wireError('NOT_FOUND', 'this namespace has no such roll-out');
-    return rollout;
+    if (candidate === undefined) return rollout;
+    const { changes } = diffBody({ revision, changes: candidate.changes });
+    return { ...rollout, candidate: { changes, omittedKeys: new LazyList(candidate.omittedKeys, (key) => key) } };
   }
 
   @Post(`${ROLLOUTS}/:id/promote`)
   @ApiRoute({
     id: 'promoteRollout',
-    summary: 'Skip the remaining stages, and store the change',
+    summary: 'Skip the unfinished stages, and store the change',
     response: 'Written',
     errors: ['NOT_FOUND', 'CONFLICT'],
   })

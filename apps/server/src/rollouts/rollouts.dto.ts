@@ -1,6 +1,6 @@
 import { ConfigChangeBody } from '../config/config-namespace.dto.js';
 import { IsRolloutPlan } from '../config/config.dto.js';
-import { IsNaturalText, IsText, OptionalField } from '../transport/field-rules.js';
+import { IsFlagText, IsNaturalText, IsText, OptionalField } from '../transport/field-rules.js';
 
 export class StartRolloutBody extends ConfigChangeBody {
   @IsRolloutPlan() rollout!: object;
@@ -14,6 +14,10 @@ export class NamespaceStatusQuery {
   @OptionalField()
   @IsNaturalText('Only the instances that the write with this revision concerns, and whether they have accepted it.')
   revision?: string;
+}
+
+export class GetRolloutQuery {
+  @OptionalField() @IsFlagText('Adds what a running roll-out would change. Secrets are masked.') candidate?: string;
 }
 
 export class ListRolloutsQuery {

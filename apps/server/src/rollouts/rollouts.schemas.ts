@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { Difference } from '../config/config.schemas.js';
 import { INSTANCE_FIELDS, leaseId, revision } from '../docs/shared-schemas.js';
 
 const id = z.int().describe('Unique in the cluster, and growing.');
@@ -57,6 +58,10 @@ export const RolloutSummary = z.object({
   appliedCount: z.int(),
   revision: z.int().nullable().describe('Of the promotion.'),
   abort: RolloutAbort.nullable(),
+  endedBy: z
+    .string()
+    .nullable()
+    .describe('The identity that promoted or aborted it by hand; empty without authentication.'),
 });
 
 export const RolloutStatus = RolloutSummary.extend({
@@ -64,6 +69,13 @@ export const RolloutStatus = RolloutSummary.extend({
   instances: z
     .array(z.object({ ...OF_SESSION, state: z.enum(['asked', 'accepted', 'applying', 'canary']) }))
     .describe('The first of them, starting with those that it waits for. Empty once it has ended.'),
+  candidate: z
+    .object({
+      changes: z.array(Difference),
+      omittedKeys: z.array(z.string()).describe('These change too, but their values exceed the size limit.'),
+    })
+    .optional()
+    .describe('Only on request, and while it runs.'),
 });
 
 export const ReaderStatus = z

@@ -11,7 +11,7 @@ import {
   checkText,
 } from '../validation/field-checks.js';
 import { refuse } from '../validation/invalid-request.js';
-import { CHANGE_CONTEXT, type ChangeContext, type WireSettingWrite } from './config.js';
+import { CHANGE_CONTEXT, type ChangeContext, type WireDifference, type WireSettingWrite } from './config.js';
 import {
   idempotentWrite,
   leaseWrite,
@@ -30,6 +30,9 @@ type OfLease = { readonly lease: string };
 type OfReader = OfLease & { readonly reader: number };
 type OfRollout = { readonly namespace: string; readonly id: number };
 type AtRevision = { readonly revision: number };
+
+/** What a running roll-out would change. `omittedKeys` change too, but their values exceed the size limit. */
+export type CandidateDiff = { readonly changes: readonly WireDifference[]; readonly omittedKeys: readonly string[] };
 
 type ReportRequest = OfReader & {
   readonly namespaces: readonly string[];
@@ -90,9 +93,9 @@ export const ROLLOUT_OPERATIONS = {
   }),
   /** Without `id`: the newest of the namespace. Null if there is no such roll-out, or it is no longer kept. */
   rolloutStatus: read<
-    { readonly namespace: string; readonly id?: number },
-    AtRevision & { readonly rollout: RolloutStatus | null }
-  >({ namespace: checkNamespace, id: optional(checkPositive) }),
+    { readonly namespace: string; readonly id?: number; readonly candidate?: boolean },
+    AtRevision & { readonly rollout: RolloutStatus | null; readonly candidate?: CandidateDiff }
+  >({ namespace: checkNamespace, id: optional(checkPositive), candidate: optional(checkBoolean) }),
   /** Running and recent roll-outs of the namespaces that the caller may read, newest first. */
   rolloutList: read<{ readonly namespace?: string }, AtRevision & { readonly rollouts: readonly RolloutSummary[] }>({
     namespace: optional(checkNamespace),

@@ -26,6 +26,10 @@ export const checkPlan: FieldCheck = (value, field, request) => {
   }
   if (bakeMs !== undefined) checkInteger(bakeMs, `${field}.bakeMs`, { min: 0, max: MAX_BAKE_MS });
   if (labels !== undefined) checkLabels(labels, `${field}.labels`);
+  // With labels, the percentage of the first stage counts only the instances that have them.
+  const full = stages.indexOf('100%', Object.keys(labels ?? {}).length > 0 ? 1 : 0);
+  if (full >= 0 && full < stages.length - 1)
+    refuse(`${field}.stages[${full + 1}]`, 'must not follow a stage of 100%, which already has every instance');
   if (timeoutMs !== undefined)
     checkInteger(timeoutMs, `${field}.timeoutMs`, { min: MIN_ROLLOUT_TIMEOUT_MS, max: MAX_ROLLOUT_TIMEOUT_MS });
 };

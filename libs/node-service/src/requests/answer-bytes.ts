@@ -1,6 +1,8 @@
 import type {
   ClientResult,
   ErrorBody,
+  InstanceInfo,
+  ReaderStatus,
   WireLock,
   WireOperationResult,
   WireQueueEntry,
@@ -24,7 +26,7 @@ export function answerBytes(result: ClientResult): number {
   if ('fencingTokens' in result) return 8 * (result.fencingTokens?.length ?? 0);
   if ('locks' in result) return sum(result.locks, lockBytes);
   if ('leases' in result) return sum(result.leases, ({ instance }) => RECORD_OVERHEAD_BYTES + instanceBytes(instance));
-  if ('instances' in result) return sum(result.instances, instanceBytes);
+  if ('instances' in result) return sum(result.instances, listedBytes);
   if ('keys' in result) return keysBytes(result.keys);
   if ('changes' in result)
     return sum(result.changes, ({ key, before, after }) => key.length + (before?.length ?? 0) + (after?.length ?? 0));
@@ -36,8 +38,7 @@ export function answerBytes(result: ClientResult): number {
       sum(changes, ({ key, value }) => key.length + (value?.length ?? 0)),
     );
   if ('rollouts' in result) return sum(result.rollouts, ownerBytes);
-  if ('rollout' in result) return ownerBytes(result.rollout);
-  if ('instances' in result) return ownerBytes(result.instances);
+  if ('rollout' in result) return ownerBytes([result.rollout, result.candidate]);
   if ('text' in result) return result.text.length;
   return 0;
 }
@@ -56,6 +57,9 @@ const lockBytes = ({ holders, queue }: WireLock): number => sum([...holders, ...
 
 const entryBytes = ({ owner, instance }: WireQueueEntry): number =>
   RECORD_OVERHEAD_BYTES + ownerBytes(owner) + instanceBytes(instance);
+
+const listedBytes = (listed: InstanceInfo | ReaderStatus): number =>
+  instanceBytes(listed) + ('path' in listed ? ownerBytes([listed.path, listed.namespaces, listed.reason]) : 0);
 
 /** From a sample, because a look at each of a million keys takes longer than a turn. */
 function keysBytes(keys: readonly string[]): number {

@@ -4,11 +4,12 @@ import type { Guard } from '../auth/principal.js';
 import { changeCommandOf, settingKey } from '../config/config-command.js';
 import { isConditionalChange } from '../config/set-setting.js';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { mapInSteps, oneStep } from '../pacing/steps.js';
+import { mapInSteps } from '../pacing/steps.js';
 import type { HandlerParts, Handlers, ReadHandler } from '../requests/handler.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { assignmentsOf } from './assignments.js';
 import { healthReport } from './attach-rollouts.js';
+import { candidateDiff } from './candidate-diff.js';
 import { configStatus } from './reader-status.js';
 import { rolloutCommandOf } from './start-rollout.js';
 import { rolloutStatus, rolloutSummary } from './wire-rollout.js';
@@ -81,7 +82,7 @@ export const ROLLOUT_HANDLERS = {
   },
   rolloutStatus: {
     needs: readsNamespace,
-    read: upgraded<'rolloutStatus'>((parts, request) => oneStep(() => statusOf(parts, request))),
+    read: upgraded<'rolloutStatus'>(statusOf),
   },
   rolloutList: { needs: readsNamespace, read: upgraded<'rolloutList'>(list) },
   watchRollouts: { needs: ownsLease },
@@ -120,15 +121,18 @@ function upgraded<Name extends OperationName>(
   };
 }
 
-function statusOf(
+function* statusOf(
   { reader, clock }: HandlerParts,
-  { namespace, id }: RequestOf<'rolloutStatus'>,
-): ResultOf<'rolloutStatus'> {
+  { namespace, id, candidate }: RequestOf<'rolloutStatus'>,
+): Steps<ResultOf<'rolloutStatus'>> {
   const prefix = settingKey(namespace);
+  const { revision } = reader;
   const { all } = reader.rollouts;
   const found = id === undefined ? [...all.values()].findLast((each) => each.prefix === prefix) : all.get(id);
   const rollout = found?.prefix === prefix ? rolloutStatus(reader, found, clock.wallTimeMs()) : null;
-  return { revision: reader.revision, rollout };
+  const running = reader.rollouts.running.get(prefix);
+  if (candidate !== true || running === undefined || running.rollout.id !== rollout?.id) return { revision, rollout };
+  return { revision, rollout, candidate: yield* candidateDiff(reader, running) };
 }
 
 function* list(

@@ -23,6 +23,8 @@ type Phase = {
   readonly sinceMs: number;
   readonly healthyAtMs: Map<LeaseId, number>;
   isProposing: boolean;
+  /** A bake that began under an earlier leader. */
+  isInherited: boolean;
 };
 
 /** The leader's task: ends each phase of a roll-out by a log entry. A new leader starts the time of the present phase again. */
@@ -36,6 +38,8 @@ export class RolloutDriver {
   start(term: number): void {
     this.stop();
     this.term = term;
+    for (const each of this.parts.reader.rollouts.running.values())
+      this.phaseOf(each).isInherited = each.rollout.phase === 'bake';
     this.applied();
   }
 
@@ -52,7 +56,7 @@ export class RolloutDriver {
     if (this.term === null || running.size === 0) return;
     for (const each of running.values()) {
       const phase = this.phaseOf(each);
-      if (each.rollout.phase !== 'bake' && hasAllAnswers(each.rollout)) this.end(each, phase, null);
+      if (each.rollout.phase === 'bake' ? phase.isInherited : hasAllAnswers(each.rollout)) this.end(each, phase, null);
     }
     this.timer ??= this.parts.clock.setTimer(TICK_MS, () => this.tick());
   }
@@ -90,7 +94,13 @@ export class RolloutDriver {
   private phaseOf({ rollout: { id, step } }: RunningRollout): Phase {
     const known = this.phases.get(id);
     if (known?.step === step) return known;
-    const phase = { step, sinceMs: this.parts.clock.nowMs(), healthyAtMs: new Map(), isProposing: false };
+    const phase = {
+      step,
+      sinceMs: this.parts.clock.nowMs(),
+      healthyAtMs: new Map(),
+      isProposing: false,
+      isInherited: false,
+    };
     this.phases.set(id, phase);
     return phase;
   }
@@ -99,9 +109,17 @@ export class RolloutDriver {
     const { term: leaderTerm } = this;
     if (phase.isProposing || leaderTerm === null) return;
     phase.isProposing = true;
+    const { step, isInherited: restartsBake } = phase;
     // Not from within the apply of an entry.
     this.parts.clock.defer(() => {
-      void this.propose(phase, { type: 'rolloutAdvance', id: rollout.id, step: phase.step, leaderTerm, silentLeaseId });
+      void this.propose(phase, {
+        type: 'rolloutAdvance',
+        id: rollout.id,
+        step,
+        leaderTerm,
+        silentLeaseId,
+        restartsBake,
+      });
     });
   }
 

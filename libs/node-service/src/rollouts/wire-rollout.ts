@@ -26,6 +26,7 @@ export const describedSession = (reader: StateReader, lease: LeaseId): InstanceI
 export function rolloutSummary(rollout: Rollout): RolloutSummary {
   const { id, phase, stage, keyCount, startedAtMs, phaseSinceMs, revision, plan, abort } = rollout;
   const { instanceCount, acceptedCount, canaryCount, appliedCount } = rollout;
+  const endedBy = rollout.endedBy === null ? null : textOfBytes(rollout.endedBy);
   return {
     id,
     namespace: namespaceOfPrefix(rollout.prefix),
@@ -46,7 +47,8 @@ export function rolloutSummary(rollout: Rollout): RolloutSummary {
     canaryCount,
     appliedCount,
     revision,
-    abort: abort === null ? null : wireAbort(abort, plan.timeoutMs),
+    abort: abort === null ? null : wireAbort(abort, plan.timeoutMs, endedBy),
+    endedBy,
   };
 }
 
@@ -60,7 +62,11 @@ export function rolloutStatus(reader: StateReader, rollout: Rollout, nowMs: numb
   return { ...rolloutSummary(rollout), nowMs, instances };
 }
 
-function wireAbort({ cause, detail, instance: stored }: RolloutAbort, timeoutMs: number): WireAbort {
+function wireAbort(
+  { cause, detail, instance: stored }: RolloutAbort,
+  timeoutMs: number,
+  endedBy: string | null,
+): WireAbort {
   const instance =
     stored === null
       ? null
@@ -68,7 +74,15 @@ function wireAbort({ cause, detail, instance: stored }: RolloutAbort, timeoutMs:
   const who = instance?.name
     ? `${instance.name} (${instance.host}, pid ${instance.pid})`
     : `session ${instance?.lease}`;
-  return { cause, message: abortMessage(cause, { who, detail: textOfBytes(detail), timeoutMs }), instance };
+  return {
+    cause,
+    message: abortMessage(cause, {
+      who: cause === 'operator' ? (endedBy ?? '') : who,
+      detail: textOfBytes(detail),
+      timeoutMs,
+    }),
+    instance,
+  };
 }
 
 function abortMessage(
@@ -102,6 +116,6 @@ function abortMessage(
     case 'lockLost':
       return `lock ${detail} was no longer held at the promotion`;
     case 'operator':
-      return `aborted on request${because}`;
+      return `aborted on request${who && ` of ${who}`}${because}`;
   }
 }

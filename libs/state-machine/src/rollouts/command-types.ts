@@ -38,6 +38,8 @@ export type RolloutCommand =
       readonly step: number;
       readonly leaderTerm: number;
       readonly silentLeaseId: LeaseId | null;
+      /** The next phase is the same bake again, so that its status shows from when a new leader counts. */
+      readonly restartsBake: boolean;
     }
   /** An operator's decision. */
   | {

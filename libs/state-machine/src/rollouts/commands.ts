@@ -76,9 +76,10 @@ export const ROLLOUT_COMMANDS: CommandTable<RolloutCommand['type']> = {
     since: BEHAVIOURS.fleet,
     needs: () => ADMIN_ONLY,
     audit: null,
-    encode: (sink, { id, step, leaderTerm, silentLeaseId }) => {
+    encode: (sink, { id, step, leaderTerm, silentLeaseId, restartsBake }) => {
       for (const number of [id, step, leaderTerm]) sink.varint(number);
       if (encodePresence(sink, silentLeaseId)) sink.leaseId(silentLeaseId);
+      sink.byte(Number(restartsBake));
     },
     decode: (source) => ({
       type: 'rolloutAdvance',
@@ -86,6 +87,7 @@ export const ROLLOUT_COMMANDS: CommandTable<RolloutCommand['type']> = {
       step: source.varint(),
       leaderTerm: source.varint(),
       silentLeaseId: decodeFlag(source) ? source.leaseId() : null,
+      restartsBake: decodeFlag(source),
     }),
     execute: (context, command) => new Unfinished(executeAdvance(context, command)),
     work: (_command, { rollouts }) => 1 + rollouts.partCount,

@@ -12,7 +12,17 @@ import { ChangedNames } from './reader-view.js';
 import { MAX_READERS, MAX_READERS_PER_SESSION } from './readers.js';
 import { AWAITED_STATES, hasAllAnswers, isCanary, type Participant, type Rollout } from './rollout.js';
 import { MAX_ROLLOUT_PARTS, MAX_RUNNING_ROLLOUTS } from './rollouts.js';
-import { abort, advance, asCluster, auditRollout, inParts, leave, listedWrites, promote } from './transitions.js';
+import {
+  abort,
+  advance,
+  asCluster,
+  auditRollout,
+  enter,
+  inParts,
+  leave,
+  listedWrites,
+  promote,
+} from './transitions.js';
 
 const KEPT_KEYS = 20;
 const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
@@ -100,6 +110,7 @@ function recordOf(
     appliedCount: 0,
     revision: null,
     abort: null,
+    endedBy: null,
   };
 }
 
@@ -153,7 +164,9 @@ export function* executeAdvance(context: ApplyContext, command: CommandOf<'rollo
   const { id, step, leaderTerm, silentLeaseId: leaseId } = command;
   const running = context.state.rollouts.runningWithId(id);
   if (running?.rollout.step !== step || leaderTerm !== context.term) return done(context.state, id);
-  if (leaseId === null) {
+  if (command.restartsBake) {
+    if (running.rollout.phase === 'bake') enter(context, running, { phase: 'bake' });
+  } else if (leaseId === null) {
     if (hasAllAnswers(running.rollout)) yield* advance(context, running);
   } else if (running.participants.get(leaseId)?.state === AWAITED_STATES[running.rollout.phase])
     abort(asCluster(context), running, { cause: 'silent', detail: running.rollout.phase, leaseId });
@@ -166,9 +179,10 @@ export function* executeEnd(context: ApplyContext, command: CommandOf<'rolloutEn
   if (rollouts.all.get(id)?.prefix !== prefix) return refusal('ROLLOUT_NOT_FOUND');
   const running = rollouts.runningWithId(id);
   if (running !== undefined) {
-    if (!promotes) abort(context, running, { cause: 'operator', detail: comment });
-    else if (running.rollout.phase === 'check') return refusal('ROLLOUT_UNCHECKED');
-    else yield* promote(context, running);
+    if (promotes && running.rollout.phase === 'check') return refusal('ROLLOUT_UNCHECKED');
+    rollouts.update(running, { endedBy: context.actor?.identity ?? '' });
+    if (promotes) yield* promote(context, running);
+    else abort(context, running, { cause: 'operator', detail: comment });
   }
   const isPromoted = rollouts.all.get(id)?.phase === 'promoted';
   if (isPromoted !== promotes) return refusal(isPromoted ? 'ROLLOUT_PROMOTED' : 'ROLLOUT_ABORTED');

@@ -34,7 +34,7 @@ export const decodePlan = (source: ByteSource): RolloutPlan => ({
 
 export function encodeRollout(sink: ByteSink, rollout: Rollout): void {
   const { id, keyCount, startRevision, startedAtMs, phaseSinceMs, step, stage, closedCount } = rollout;
-  const { instanceCount, acceptedCount, canaryCount, appliedCount, revision, abort } = rollout;
+  const { instanceCount, acceptedCount, canaryCount, appliedCount, revision, abort, endedBy } = rollout;
   for (const number of [id, keyCount, startRevision, startedAtMs, phaseSinceMs, step, stage, closedCount])
     sink.varint(number);
   for (const count of [instanceCount, acceptedCount, canaryCount, appliedCount]) sink.varint(count);
@@ -45,6 +45,7 @@ export function encodeRollout(sink: ByteSink, rollout: Rollout): void {
   sink.byte(ROLLOUT_PHASES.indexOf(rollout.phase));
   if (encodePresence(sink, revision)) sink.varint(revision);
   if (encodePresence(sink, abort)) encodeAbort(sink, abort);
+  if (encodePresence(sink, endedBy)) sink.text(endedBy);
 }
 
 export const decodeRollout = (source: ByteSource): Rollout => ({
@@ -69,6 +70,7 @@ export const decodeRollout = (source: ByteSource): Rollout => ({
   phase: decodeChoice(source, ROLLOUT_PHASES),
   revision: decodeFlag(source) ? source.varint() : null,
   abort: decodeFlag(source) ? decodeAbort(source) : null,
+  endedBy: decodeFlag(source) ? source.text(TEXT_LENGTH) : null,
 });
 
 function encodeAbort(sink: ByteSink, { cause, detail, instance }: RolloutAbort): void {

@@ -73,6 +73,8 @@ export type Rollout = ChangeNote &
     /** Of the promotion. */
     readonly revision: number | null;
     readonly abort: RolloutAbort | null;
+    /** The identity that promoted or aborted it by hand; empty without authentication. */
+    readonly endedBy: string | null;
   };
 
 export type ParticipantState = (typeof PARTICIPANT_STATES)[number];

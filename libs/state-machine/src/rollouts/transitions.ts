@@ -131,7 +131,7 @@ function addCanaries({ state }: ApplyContext, running: RunningRollout, chosen: r
   );
 }
 
-function enter(
+export function enter(
   context: ApplyContext,
   running: RunningRollout,
   change: Partial<Rollout> & Pick<Rollout, 'phase'>,

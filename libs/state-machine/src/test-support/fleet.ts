@@ -82,7 +82,15 @@ export class Fleet extends TestMachine {
 
   advancing(more: Partial<CommandOf<'rolloutAdvance'>> = {}): Command {
     const { id = 1, step = 0 } = this.rollout ?? {};
-    return { type: 'rolloutAdvance', id, step, leaderTerm: this.term, silentLeaseId: null, ...more };
+    return {
+      type: 'rolloutAdvance',
+      id,
+      step,
+      leaderTerm: this.term,
+      silentLeaseId: null,
+      restartsBake: false,
+      ...more,
+    };
   }
 
   ending(promotes: boolean): Command {

@@ -38,6 +38,9 @@ export async function tourRollouts(api: CheckedApi): Promise<void> {
   await expect
     .poll(() => api.ok('getRollout', { namespace, id }))
     .toMatchObject({ phase: 'stage', instances: [{ state: 'applying' }] });
+  expect(await api.ok('getRollout', { namespace, id, candidate: true })).toMatchObject({
+    candidate: { changes: [{ key: 'max', before: 1, after: 2 }] },
+  });
   await api.ok('promoteRollout', { namespace, id });
   await api.fails('CONFLICT', 'abortRollout', { namespace, id });
 
@@ -48,7 +51,7 @@ export async function tourRollouts(api: CheckedApi): Promise<void> {
   const { rolloutId } = await api.ok('rollBackSetting', { ...back, key: 'max' });
   await api.ok('abortRollout', { namespace, id: rolloutId, body: { comment: 'not now' } });
   expect((await api.ok('listRollouts', { namespace }))['rollouts']).toMatchObject([
-    { abort: { message: 'aborted on request: not now' } },
+    { abort: { message: expect.stringMatching(/^aborted on request of \S+: not now$/) } },
     { abort: { cause: 'operator' } },
     { abort: { cause: 'rejected', instance: {} } },
     { id, phase: 'promoted' },

@@ -42,7 +42,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     dryRun: [{ value: true, needs: (requires) => requires.filter((each) => each !== 'write config') }],
     fileName: plain('app.json'),
     folder: plain('foreign-config/'),
-    'force keysOnly layered mustExist prune reveal snapshot': plain(true),
+    'candidate force keysOnly layered mustExist prune reveal snapshot': plain(true),
     format: plain('yaml'),
     'compare failure grants success': plain([]),
     historyId: plain('1'),

@@ -50,7 +50,11 @@ export function phaseText(status: RolloutStatus, ageMs: number = 0): string {
     case 'bake':
       return `${positionOf(status)}: baking on ${canaryCount} of ${fleet}, ${bakeLeft(status, ageMs)}`;
     case 'promoted':
-      return `accepted by ${fleet}, and stored as revision ${status.revision}`;
+      if (status.endedBy === null) return `accepted by ${fleet}, and stored as revision ${status.revision}`;
+      return printable(
+        `promoted by hand${status.endedBy && ` (${status.endedBy})`} before ${positionOf(status)} had finished, ` +
+          `when ${appliedCount} of ${fleet} had applied it; stored as revision ${status.revision}`,
+      );
     case 'aborted':
       return printable(`aborted during ${positionOf(status)}: ${status.abort?.message}`);
   }
@@ -67,9 +71,8 @@ function awaited({ instances }: RolloutStatus, state: 'asked' | 'applying', coun
   return names.length === 0 ? '' : printable(`; waiting for ${firstOf(names, count)}`);
 }
 
-/** A new leader starts the bake again, and the status does not show when. */
-function bakeLeft({ phaseSinceMs, bakeMs, nowMs, timeoutMs }: RolloutStatus, ageMs: number): string {
+function bakeLeft({ phaseSinceMs, bakeMs, nowMs }: RolloutStatus, ageMs: number): string {
   const leftMs = phaseSinceMs + bakeMs - nowMs - ageMs;
   if (leftMs > 0) return `${formatDuration(Math.ceil(leftMs / SECOND_MS) * SECOND_MS).replace('.0', '')} left`;
-  return leftMs > -timeoutMs ? 'waiting for health reports' : 'longer than planned; a new leader starts it again';
+  return 'waiting for health reports';
 }

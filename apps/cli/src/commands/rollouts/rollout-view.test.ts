@@ -12,6 +12,7 @@ const CHECK: RolloutStatus = {
   comment: '',
   revision: null,
   abort: null,
+  endedBy: null,
   stages: [1, '100%'],
   bakeMs: 70_000,
   timeoutMs: 10_000,
@@ -40,7 +41,7 @@ it('gives a log a line for each phase, and repeats it every 30 s', () => {
   view.close();
   expect(lines).toEqual([
     String.raw`check: accepted by 2 of 4 instances; waiting for app\x1b@web[7] and 1 more`,
-    ...['1 m 10 s left', '40 s left', '10 s left', 'longer than planned; a new leader starts it again'].map(
+    ...['1 m 10 s left', '40 s left', '10 s left', 'waiting for health reports'].map(
       (end) => `stage 1 of 2: baking on 1 of 4 instances, ${end}`,
     ),
   ]);

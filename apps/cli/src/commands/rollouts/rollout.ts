@@ -25,7 +25,8 @@ const COLUMNS: readonly Column<RolloutSummary>[] = [
   { heading: 'KEYS', cell: ({ keys, keyCount }) => firstOf(keys, keyCount) },
   {
     heading: 'OUTCOME',
-    cell: ({ revision, abort }) => abort?.message ?? (revision === null ? '-' : `revision ${revision}`),
+    cell: ({ revision, abort, endedBy }) =>
+      abort?.message ?? (revision === null ? '-' : `revision ${revision}${endedBy === null ? '' : ', by hand'}`),
   },
 ];
 
@@ -43,7 +44,7 @@ export function addRolloutCommands(program: Command, output: Output): void {
   addAction(parent.command('promote'), output, async (rollout) => {
     await rollout.promote();
     return rollout.status();
-  }).description('Skips the remaining stages, and stores the change.');
+  }).description('Stores the change now, even if no canary has applied it or proved healthy.');
   addAction(parent.command('abort'), output, async (rollout, { comment }) => {
     await rollout.abort(comment);
     return rollout.status();

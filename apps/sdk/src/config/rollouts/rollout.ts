@@ -80,7 +80,7 @@ export class Rollout {
   }
 
   /**
-   * Skips the remaining stages and stores the change.
+   * Skips the rest of the present stage and all later ones, and stores the change, even if no canary has applied it.
    * @throws LatchkeyError with the code CONFLICT during the check, or after an abort
    */
   async promote(): Promise<{ readonly revision: number }> {

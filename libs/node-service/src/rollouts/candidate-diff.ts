@@ -1,0 +1,25 @@
+import type { CandidateDiff, WireDifference } from '@latchkey/contracts';
+import { key, type RunningRollout, type StateReader } from '@latchkey/state-machine';
+import type { Steps } from '../pacing/pacer.js';
+import { eachInSteps } from '../pacing/steps.js';
+import { textOfBytes } from '../wire/key-text.js';
+
+/** A candidate fits in one log entry, but the values that it replaces can be far larger. */
+const MAX_DIFF_VALUE_BYTES = 2 * 1024 * 1024;
+
+/** Secrets stay encrypted, as in any other read. */
+export function* candidateDiff(reader: StateReader, { rollout, candidate }: RunningRollout): Steps<CandidateDiff> {
+  const changes: WireDifference[] = [];
+  const omittedKeys: string[] = [];
+  let room = MAX_DIFF_VALUE_BYTES;
+  yield* eachInSteps(candidate, ([name, after]) => {
+    const before = reader.get(key(rollout.prefix + name))?.value ?? null;
+    const byteCount = (before?.length ?? 0) + (after?.length ?? 0);
+    if (byteCount > room) omittedKeys.push(textOfBytes(name));
+    else {
+      room -= byteCount;
+      changes.push({ key: textOfBytes(name), before, after });
+    }
+  });
+  return { changes, omittedKeys };
+}
