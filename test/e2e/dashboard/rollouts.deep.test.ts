@@ -1,12 +1,15 @@
 // @module-tag chromium
 import { hostname } from 'node:os';
+import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as z from 'zod';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { TestCluster } from '../../support/test-cluster.js';
+import { gate } from '../live/fleet.js';
 import { Dashboard, MARKUP, PATIENT, useChromium } from './dashboard.js';
 
 const Limits = z.object({ max: z.number().min(1, `must be at least 1 ${MARKUP}`) });
+const HOUR_MS = 3_600_000;
 const PLACE = `${hostname()}, pid ${process.pid}`;
 
 let cluster: TestCluster;
@@ -20,7 +23,7 @@ beforeAll(async () => {
   const options = { endpoints: cluster.endpoints, sessionTtlMs: 120_000 };
   operator = await connect({ ...options, clientName: 'operator' });
   await operator.config('payments').set('limits/max', 100);
-  for (const [clientName, zone] of Object.entries({ billing: 'us', orders: 'eu' })) {
+  for (const [clientName, zone] of Object.entries({ billing: 'us', orders: 'eu, a=b' })) {
     const instance = await connect({ ...options, clientName, labels: { zone } });
     instances.push(instance);
     const live = await instance.config('payments').live('limits', { validate: Limits });
@@ -48,7 +51,12 @@ async function review(ui: Dashboard, max: string): Promise<void> {
 
 it('lists instances, and shows which of them rejected a saved value', async () => {
   const ui = await open('instances');
-  await ui.page.getByRole('searchbox').fill('ZONE=');
+  const search = ui.page.getByRole('searchbox');
+  await search.fill('nothing');
+  await ui.shows('No matches');
+  await search.fill('payments/limits/max');
+  await ui.expectRows('Instances', [/^billing /, /^orders /]);
+  await search.fill('ZONE=');
   await ui.expectRows('Instances', [new RegExp(`^billing ${PLACE} \\| zone=us \\| \\d+\\.\\d+`), /^orders .* zone=eu/]);
   await ui.page.getByRole('row', { name: 'orders' }).getByRole('link').click();
   await ui.expectRows('Sessions', [new RegExp(` \\| orders ${PLACE} \\| `)]);
@@ -62,6 +70,12 @@ it('lists instances, and shows which of them rejected a saved value', async () =
     /^billing .* \| limits \| \d+ \| rejected \| .*at least 1 <img/,
     /^orders .* rejected/,
   ]);
+  for (const text of ['Rejected', 'payments', 'limits/max']) {
+    await search.fill('nothing');
+    await ui.shows('No matches');
+    await search.fill(text);
+    await ui.expectRows('Readers', [/^billing /, /^orders /]);
+  }
   await operator.config('payments').set('limits/max', 100);
 });
 
@@ -96,8 +110,6 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
   await operator.config('payments').set('limits/max', 50);
   const ui = await open('workbench?name=payments');
   const start = async (): Promise<void> => {
-    await ui.field('Bake time').fill('1h');
-    await ui.field('Labels').fill('zone=eu');
     await ui.button('Start the roll-out').click();
     await ui.expectRows('Participants', [
       /^orders .* canary \| the change$/,
@@ -110,6 +122,13 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
   await ui.field('Bake time').fill('soon');
   await ui.shows('Write it like 30s');
   expect(await ui.button('Start the roll-out').isDisabled()).toBe(true);
+  ui.allowFailedRequests(/400.*\/-\/rollouts/);
+  await ui.field('Bake time').fill('25h');
+  await ui.button('Start the roll-out').click();
+  await ui.shows('Bake time: must be between 0 ms and 1 d');
+  await ui.field('Bake time').fill('1h');
+  await ui.page.getByText('must be between').waitFor({ state: 'detached' });
+  await ui.field('Labels').fill('zone=eu, a=b');
   await start();
   await ui.shows('In use on 1 of 2 instances');
   await ui.expectAccessible();
@@ -122,14 +141,82 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
 
   await ui.button('Review').click();
   await ui.button('Roll out…').click();
+  expect(await ui.field('Bake time').inputValue()).toBe('1h');
   await start();
   await ui.button('Promote').click();
+  await ui.shows('not yet known to be healthy');
   await ui.button('Promote', ui.page.getByRole('dialog')).click();
   await ui.button('Review').waitFor({ state: 'detached' });
   await expectInUse([70, 70]);
   expect(await storedMax()).toBe(70);
   await ui.link('Namespaces').click();
-  await ui.shows('aborted on request: too slow');
+  await ui.page.getByRole('row', { name: 'too slow' }).getByRole('link', { name: 'Roll-out' }).click();
+  await ui.shows('Aborted, so the change was not saved');
+});
+
+it('says that a roll-out outlives its draft, and takes neither it nor an equal write for a conflict', async () => {
+  const config = operator.config('payments');
+  await config.set('limits/max', 100);
+  const ui = await open('workbench?name=payments');
+  await review(ui, '200');
+  await ui.button('Roll out…').click();
+  await ui.button('Start the roll-out').click();
+  await ui.shows('In use on 1 of 2 instances');
+  await ui.tab('Values').click();
+  await ui.button('Revert limits/max').click();
+  await ui.shows('continues whatever happens to the draft');
+  await ui.expectRows('Values', [/^limits\/max in roll-out \d+ /, /^limits\/token secret Read/]);
+
+  await ui.field('Value of limits/max').fill('250');
+  await (await config.getRollout())?.promote();
+  await ui.button('Review').click();
+  await expect.poll(() => ui.group('Change of limits/max').innerText(), PATIENT).toBe('- 200\n+ 250');
+  expect(await ui.button('Keep my edit').count()).toBe(0);
+
+  await ui.page.route(/\/-\/changes/, (route) => config.set('limits/max', 250).then(() => route.continue()));
+  ui.allowFailedRequests(/(409|412).*\/-\/changes/);
+  await ui.button('Save').click();
+  await ui.shows('The draft changes nothing');
+});
+
+it('shows another operator the change, and warns before a write aborts it or it is promoted untried', async () => {
+  const config = operator.config('stuck');
+  await config.set('max', 1);
+  await config.set('max', 2);
+  const applying = gate();
+  const validate = z.object({ max: z.number() });
+  const apply = ({ max }: z.output<typeof validate>): unknown => max === 3 && applying.passed;
+  await config.live('', { validate, apply, hookTimeoutMs: HOUR_MS });
+  // The summary of a roll-out names only its first 20 keys.
+  const others = Array.from({ length: 20 }, (_, index) => ({ key: `k${index}`, value: 'hunter2', secret: true }));
+  await config.rollout([...others, { key: 'max', value: 3 }], { stages: [1, '100%'], timeoutMs: HOUR_MS });
+
+  const ui = await open('config');
+  const dialog = ui.page.getByRole('dialog');
+  const expectWarning = async (opener: Locator): Promise<void> => {
+    await opener.first().click();
+    await dialog.getByText('Changing max aborts it').waitFor();
+    await ui.button('Cancel').click();
+  };
+  await expectWarning(ui.button(/^Undo.*stuck\/max/));
+  await ui.link('stuck/max').first().click();
+  await ui.shows('Changing max aborts it');
+  await expectWarning(ui.button('Delete'));
+  await expectWarning(ui.button(/^Roll back/));
+
+  await ui.page.getByRole('link', { name: /^Open roll-out/ }).click();
+  await ui.shows('Applied by 0 of 1');
+  expect(await ui.group('Change of k0').innerText()).toBe('+ ******** (new secret)');
+  await ui.button('Promote').click();
+  await dialog.getByText('No canary has applied the change').waitFor();
+  for (let page = 1; page < 5; page += 1) await ui.button('Next page', dialog).click();
+  expect(await dialog.getByRole('group', { name: 'Change of max' }).innerText()).toBe('- 2\n+ 3');
+  await ui.button('Promote anyway').click();
+  await ui.shows('Promoted by hand');
+  const icons = await ui.page.getByRole('list', { name: 'Steps' }).getByRole('img').all();
+  const states = await Promise.all(icons.map((icon) => icon.getAttribute('aria-label')));
+  expect(states).toEqual(['done', 'unfinished', 'skipped', 'done']);
+  applying.open();
 });
 
 it('explains that an old cluster has no instances or roll-outs, and still saves a draft', async () => {

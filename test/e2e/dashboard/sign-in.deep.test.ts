@@ -113,6 +113,8 @@ it('offers a reader only what its role allows, and signs it out when its token i
   await ui.shows('needs the admin permission');
   await ui.goTo('Sessions');
   await ui.shows('No sessions of this identity');
+  await ui.goTo('Instances');
+  await ui.shows('Those of other identities need the admin permission');
   await ui.goTo('Locks');
   await ui.expectRows('Held locks', [/^jobs\/open/]);
   await ui.link('jobs/open').click();

@@ -8,8 +8,18 @@ import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { Pager } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
 import { formatCount } from '../format.js';
+import { AbortWarning } from '../rollouts/running-notice.js';
 import { Diff } from './diff.js';
-import { namespaceOf, restoreSetting, routeOf, textOf, useHistory, useNote, type Version } from './settings-api.js';
+import {
+  keyOf,
+  namespaceOf,
+  restoreSetting,
+  routeOf,
+  textOf,
+  useHistory,
+  useNote,
+  type Version,
+} from './settings-api.js';
 
 const PLAN_PAGE_SIZE = 5;
 
@@ -57,6 +67,10 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
         checked={isWhole}
         onChange={(event) => setWhole(event.target.checked)}
       />
+      <AbortWarning
+        namespace={namespaceOf(path)}
+        keys={isWhole ? (shown ?? []).map(({ key }) => key) : [keyOf(path)]}
+      />
       {isWhole && <Loaded query={plan}>{({ changes }) => <PlanPreview changes={changes} />}</Loaded>}
       {!isWhole && (
         <Loaded query={history}>
@@ -83,6 +97,7 @@ export function RestoreDialog({ path, current, target, onClose }: DialogProps & 
       action={() => restoreSetting({ path, current, note }, target)}
       onClose={onClose}
     >
+      <AbortWarning namespace={namespaceOf(path)} keys={[keyOf(path)]} />
       <Preview current={current} target={target} />
     </ConfirmDialog>
   );

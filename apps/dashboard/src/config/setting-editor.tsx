@@ -2,9 +2,10 @@ import { Button, Checkbox, Group, Stack, Text, TextInput } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { Notice } from '../components/tones.js';
+import { AbortWarning } from '../rollouts/running-notice.js';
 import { Diff } from './diff.js';
 import { JsonField } from './json-field.js';
-import { saveSetting, textOf, useNote, type Version } from './settings-api.js';
+import { keyOf, namespaceOf, saveSetting, textOf, useNote, type Version } from './settings-api.js';
 import { TypeWarning } from './type-warning.js';
 import { parsed, typeChanges } from './value-types.js';
 
@@ -25,7 +26,9 @@ export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraf
   const [wantsSecret, setWantsSecret] = useState(false);
   const note = useNote(comment);
   const stored = isMasked ? '' : textOf(current);
-  const { text, base } = draft ?? { text: stored, base: current };
+  // A concurrent write of the very same text is no conflict.
+  const { text, base } =
+    draft === null || (draft.text === stored && stored !== '') ? { text: stored, base: current } : draft;
   const isSecret = wantsSecret || current?.secret === true;
   const save = useMutation({
     mutationFn: async () => saveSetting({ path, current: base, note }, checkedJson(text), isSecret),
@@ -59,6 +62,7 @@ export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraf
       />
       {text !== stored && stored !== '' && <Diff label="Your change" before={stored} after={text} />}
       <TypeWarning changes={retyped} />
+      {canWrite && <AbortWarning namespace={namespaceOf(path)} keys={[keyOf(path)]} />}
       {canWrite && (
         <Group gap="sm">
           <TextInput

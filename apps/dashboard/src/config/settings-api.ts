@@ -18,7 +18,7 @@ type Note = Pick<ChangeContext, 'author' | 'comment'>;
 type Change = { readonly path: string; readonly current: Version | undefined; readonly note: Note };
 
 export const namespaceOf = (path: string): string => path.slice(0, path.indexOf('/'));
-const keyOf = (path: string): string => path.slice(path.indexOf('/') + 1);
+export const keyOf = (path: string): string => path.slice(path.indexOf('/') + 1);
 const tagOf = (version: Version | undefined): number => (version?.type === 'set' ? version.revision : 0);
 
 /** Null if the namespace can be part of a URL. A browser would resolve `.` and `..` to another route. */

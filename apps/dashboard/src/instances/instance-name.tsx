@@ -36,6 +36,9 @@ export function LabelList({ labels }: { readonly labels: Labels }): ReactNode {
   );
 }
 
-/** `search` is in lower case. */
-export const matchesInstance = ({ name, host, pid, labels }: InstanceInfo, search: string): boolean =>
-  [name, host, pid, ...labelTexts(labels)].join('\n').toLowerCase().includes(search);
+/** `search` is in lower case. `cells` are the other things that its row shows. */
+export const matchesInstance = (
+  { name, host, pid, labels }: InstanceInfo,
+  search: string,
+  cells: readonly (string | number | null)[],
+): boolean => [name, host, pid, ...labelTexts(labels), ...cells].join('\n').toLowerCase().includes(search);

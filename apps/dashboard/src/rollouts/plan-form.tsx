@@ -1,11 +1,11 @@
-import { Group, TextInput } from '@mantine/core';
-import type { ReactNode } from 'react';
+import { Group, Textarea, TextInput } from '@mantine/core';
+import type { ChangeEvent, ReactNode } from 'react';
 import { planProblems, type PlanText } from './plan-text.js';
 
 const FIELDS = [
   { name: 'stages', label: 'Stages', description: 'Instances that use it, in total', flex: '2 1 12rem' },
   { name: 'bake', label: 'Bake time', description: 'Of each stage', flex: '1 1 6rem' },
-  { name: 'labels', label: 'Labels', description: 'Of the first stage, like zone=eu', flex: '2 1 12rem' },
+  { name: 'labels', label: 'Labels', description: 'Of stage 1; one per line, like zone=eu', flex: '2 1 14rem' },
   { name: 'timeout', label: 'Timeout', description: 'Of each answer', flex: '1 1 6rem' },
 ] as const;
 
@@ -15,16 +15,20 @@ export function PlanForm({ plan, onChange }: Props): ReactNode {
   const problems = planProblems(plan);
   return (
     <Group gap="xs" align="start" role="group" aria-label="Plan">
-      {FIELDS.map(({ name, ...field }) => (
-        <TextInput
-          key={name}
-          {...field}
-          autoFocus={name === 'stages'}
-          value={plan[name]}
-          error={problems[name]}
-          onChange={({ target }) => onChange({ ...plan, [name]: target.value })}
-        />
-      ))}
+      {FIELDS.map(({ name, ...field }) => {
+        const props = {
+          ...field,
+          value: plan[name],
+          error: problems[name],
+          onChange: ({ target }: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) =>
+            onChange({ ...plan, [name]: target.value }),
+        };
+        return name === 'labels' ? (
+          <Textarea key={name} {...props} rows={plan.labels.split('\n').length} />
+        ) : (
+          <TextInput key={name} {...props} autoFocus={name === 'stages'} />
+        );
+      })}
     </Group>
   );
 }

@@ -1,4 +1,5 @@
 import type { RolloutPlan, RolloutStage } from '@latchkey/contracts';
+import { formatDuration } from '../format.js';
 
 /** The fields of a plan, written as for the command line. */
 export type PlanText = Readonly<Record<'stages' | 'bake' | 'labels' | 'timeout', string>>;
@@ -10,6 +11,13 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, 
 const itemsOf = (text: string): readonly string[] =>
   text.trim() === '' ? [] : text.split(',').map((item) => item.trim());
 
+/** One on each line, because a value may contain commas. */
+const labelsOf = (text: string): readonly string[] =>
+  text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter(Boolean);
+
 /** NaN unless the text is a number with a unit. */
 function durationMs(text: string): number {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|min|m|h)$/.exec(text.trim()) ?? [];
@@ -18,13 +26,13 @@ function durationMs(text: string): number {
 
 /** Only the syntax. The node checks the limits. */
 export function planProblems({ stages, bake, labels, timeout }: PlanText): Partial<PlanText> {
-  const names = itemsOf(labels).map((label) => /^([^=\s]+)\s*=/.exec(label)?.[1]);
+  const names = labelsOf(labels).map((label) => /^([^=\s]+)\s*=/.exec(label)?.[1]);
   const areStages = stages.trim() !== '' && itemsOf(stages).every((stage) => /^\d+%?$/.test(stage));
   return {
     ...(areStages ? {} : { stages: 'Give counts or percentages, such as 1, 25%, 100%.' }),
     ...(Number.isNaN(durationMs(bake)) ? { bake: 'Write it like 30s or 2m.' } : {}),
     ...(names.includes(undefined) || new Set(names).size < names.length
-      ? { labels: 'Give each label once, like zone=eu, tier=web.' }
+      ? { labels: 'Give each label once, on its own line, like zone=eu.' }
       : {}),
     ...(Number.isNaN(durationMs(timeout)) ? { timeout: 'Write it like 10s or 1m.' } : {}),
   };
@@ -40,7 +48,22 @@ export function planOf({ stages, bake, labels, timeout }: PlanText): RolloutPlan
   return {
     stages: itemsOf(stages).map(stageOf),
     bakeMs: durationMs(bake),
-    labels: Object.fromEntries(itemsOf(labels).map(labelOf)),
+    labels: Object.fromEntries(labelsOf(labels).map(labelOf)),
     timeoutMs: durationMs(timeout),
   };
+}
+
+const FORM_NAMES: Readonly<Record<string, string>> = {
+  stages: 'Stages',
+  bakeMs: 'Bake time',
+  labels: 'Labels',
+  timeoutMs: 'Timeout',
+};
+
+/** The node's refusal of a plan, with the names and units of the form. Any other message stays as it is. */
+export function inFormTerms(message: string): string {
+  const [, field = '', index, cause = ''] = /^rollout\.(\w+)(?:\[(\d+)\])?\S*: (.*)/s.exec(message) ?? [];
+  const name = index === undefined ? FORM_NAMES[field] : `Stage ${Number(index) + 1}`;
+  if (name === undefined) return message;
+  return `${name}: ${field.endsWith('Ms') ? cause.replaceAll(/\d+/g, (ms) => formatDuration(Number(ms))) : cause}`;
 }

@@ -1,5 +1,5 @@
 import type { RolloutSummary } from '@latchkey/contracts';
-import { Check, Circle, CircleDot, X } from 'lucide-react';
+import { Check, Circle, CircleDot, SkipForward, TriangleAlert, X } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Tag } from '../components/tones.js';
 import { counted } from '../format.js';
@@ -16,6 +16,8 @@ const STEPS = {
   done: ['good', Check],
   running: ['accent', CircleDot],
   failed: ['bad', X],
+  unfinished: ['warn', TriangleAlert],
+  skipped: ['plain', SkipForward],
   'not reached': ['plain', Circle],
 } as const;
 
@@ -23,14 +25,21 @@ export function PhaseTag({ phase }: Pick<RolloutSummary, 'phase'>): ReactNode {
   return <Tag tone={PHASES[phase][0]}>{PHASES[phase][1]}</Tag>;
 }
 
-export function RolloutSteps({ rollout: { stages, stage, phase } }: { readonly rollout: RolloutSummary }): ReactNode {
+export function RolloutSteps({
+  rollout: { stages, stage, phase, endedBy },
+}: {
+  readonly rollout: RolloutSummary;
+}): ReactNode {
   const titles = [
     'Check',
     ...stages.map((size) => (typeof size === 'number' ? counted(size, 'instance') : size)),
     'Save',
   ];
   const stateOf = (index: number): keyof typeof STEPS => {
-    if (phase === 'promoted') return index <= stage || index > stages.length ? 'done' : 'not reached';
+    if (phase === 'promoted') {
+      if (endedBy === null || index < stage || index > stages.length) return 'done';
+      return index === stage ? 'unfinished' : 'skipped';
+    }
     if (index !== stage) return index < stage ? 'done' : 'not reached';
     return phase === 'aborted' ? 'failed' : 'running';
   };
@@ -43,6 +52,7 @@ export function RolloutSteps({ rollout: { stages, stage, phase } }: { readonly r
           <li key={index} className="tinted" data-tone={tone} aria-current={state === 'running' ? 'step' : undefined}>
             <Icon role="img" aria-hidden={false} aria-label={state} />
             {title}
+            {(state === 'unfinished' || state === 'skipped') && `, ${state}`}
           </li>
         );
       })}

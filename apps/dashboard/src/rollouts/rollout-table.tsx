@@ -7,7 +7,7 @@ import { formatTime } from '../format.js';
 import { hrefOf } from '../shell/route.js';
 import { keysOf } from './rollout-panel.js';
 import { PhaseTag } from './rollout-steps.js';
-import { isRunning, nameOf } from './rollouts-api.js';
+import { isRunning, nameOf, rolloutHref } from './rollouts-api.js';
 
 const PAGE_SIZE = 10;
 
@@ -19,9 +19,9 @@ const namespaceLink = ({ namespace }: RolloutSummary): ReactNode => (
   </Anchor>
 );
 
-function outcomeOf({ abort, revision, stage, stages }: RolloutSummary): string {
+function outcomeOf({ abort, revision, stage, stages, endedBy }: RolloutSummary): string {
   if (abort !== null) return abort.message;
-  if (revision !== null) return `saved as revision ${revision}`;
+  if (revision !== null) return `${endedBy === null ? '' : 'promoted by hand, and '}saved as revision ${revision}`;
   return stage === 0 ? '' : `stage ${stage} of ${stages.length}`;
 }
 
@@ -36,7 +36,11 @@ export function RolloutTable({ rollouts, showsNamespace }: Props): ReactNode {
           keyOf={({ id }) => id}
           columns={{
             ...(showsNamespace ? { Namespace: namespaceLink } : {}),
-            Name: nameOf,
+            Name: (rollout) => (
+              <Anchor href={rolloutHref(rollout)} className="name">
+                {nameOf(rollout)}
+              </Anchor>
+            ),
             Started: ({ startedAtMs }) => formatTime(startedAtMs),
             Change: (rollout) => (
               <>

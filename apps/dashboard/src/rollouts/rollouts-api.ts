@@ -1,8 +1,12 @@
 import type { ReaderStatus, ResultOf, RolloutSummary } from '@latchkey/contracts';
-import type { UseQueryResult } from '@tanstack/react-query';
+import { useQuery, type UseQueryResult } from '@tanstack/react-query';
+import type * as z from 'zod';
+import type { RolloutStatus } from '../../../server/src/rollouts/rollouts.schemas.js';
 import { POLL_MS, pollMsOfList, useLive } from '../api/queries.js';
+import { request } from '../api/request.js';
 import { namespaceRoute } from '../config/settings-api.js';
 import { useHasFleet } from '../instances/fleet-gate.js';
+import { hrefOf } from '../shell/route.js';
 
 export const RUNNING_POLL_MS = 500;
 
@@ -17,11 +21,41 @@ export const nameOf = ({ id, stages }: RolloutSummary): string => `${stages.leng
 export const rolloutRoute = ({ namespace, id }: RolloutSummary): string =>
   `${namespaceRoute(namespace)}/-/rollouts/${id}`;
 
+export const rolloutHref = ({ namespace, id }: RolloutSummary): string =>
+  hrefOf('workbench', namespace, { tab: 'rollouts', rollout: String(id) });
+
 /** Newest first; of all namespaces if none is given. */
 export function useRollouts(namespace?: string): UseQueryResult<Rollouts> {
   const pollMs = (data: Rollouts | undefined): number =>
     namespace !== undefined && data?.rollouts.some(isRunning) === true ? RUNNING_POLL_MS : POLL_MS;
   return useLive('rollouts', { namespace }, { enabled: useHasFleet(), pollMs });
+}
+
+type Status = z.output<typeof RolloutStatus>;
+
+/** Read once: a write to one of its keys would end the roll-out. Null if it has ended. */
+export function useCandidate(
+  rollout: RolloutSummary | undefined,
+): UseQueryResult<NonNullable<Status['candidate']> | null> {
+  return useQuery({
+    queryKey: ['candidate', rollout?.id, rollout?.startedAtMs],
+    queryFn: async () =>
+      (rollout && (await request<Status>(rolloutRoute(rollout), { query: { candidate: true } })).candidate) ?? null,
+    enabled: rollout !== undefined,
+    staleTime: Infinity,
+    refetchInterval: ({ state }) => state.status === 'error' && POLL_MS,
+  });
+}
+
+export type Running = { readonly rollout: RolloutSummary; readonly keys: ReadonlySet<string> };
+
+/** The running roll-out of a namespace, with all of its keys. */
+export function useRunning(namespace: string): Running | null {
+  const rollout = useRollouts(namespace).data?.rollouts.find(isRunning);
+  const candidate = useCandidate(rollout && rollout.keyCount > rollout.keys.length ? rollout : undefined).data;
+  if (rollout === undefined) return null;
+  const keys = candidate ? [...candidate.changes.map(({ key }) => key), ...candidate.omittedKeys] : rollout.keys;
+  return { rollout, keys: new Set(keys) };
 }
 
 export function useReaders(namespace: string): UseQueryResult<Readers> {
@@ -33,6 +67,20 @@ export function useReaders(namespace: string): UseQueryResult<Readers> {
 export function readsKey({ path, namespaces }: ReaderStatus, key: string): boolean {
   const folder = path === '' || path.endsWith('/') ? path : `${path}/`;
   return key === path || key.startsWith(folder) || (namespaces.length > 1 && folder.startsWith(`${key}/`));
+}
+
+export function readersOfKeys(readers: readonly ReaderStatus[], keys: readonly string[]): readonly ReaderStatus[] {
+  // Many instances share few paths.
+  const isTouched = new Map<string, boolean>();
+  return readers.filter((reader) => {
+    const view = `${reader.namespaces.length}/${reader.path}`;
+    if (!isTouched.has(view))
+      isTouched.set(
+        view,
+        keys.some((key) => readsKey(reader, key)),
+      );
+    return isTouched.get(view);
+  });
 }
 
 /** One instance may have several readers. */

@@ -1,12 +1,19 @@
 import { useSyncExternalStore } from 'react';
 import { API_ROOT } from '../api/request.js';
 import { parsed } from '../config/value-types.js';
+import type { PlanText } from '../rollouts/plan-text.js';
 import { changesNothing, type Edit } from './edit.js';
 
 /** The number is the format, so that a newer page does not misread the drafts of an older one. */
 const STORAGE_ITEM = `latchkey-drafts-1:${API_ROOT.pathname}`;
 
-export type Draft = { readonly edits: ReadonlyMap<string, Edit>; readonly comment: string };
+export type Draft = {
+  readonly edits: ReadonlyMap<string, Edit>;
+  readonly comment: string;
+  /** The plan that this tab last typed, and the roll-out that it last started. Both outlive the edits. */
+  readonly plan?: PlanText;
+  readonly rolloutId?: number;
+};
 type Drafts = {
   readonly byNamespace: ReadonlyMap<string, Draft>;
   /** False if the tab's storage is too small for them. */
@@ -56,7 +63,10 @@ export function updateDraft(namespace: string, change: (draft: Draft) => Partial
   const old = drafts.byNamespace.get(namespace) ?? EMPTY;
   const draft = { ...old, ...change(old) };
   const byNamespace = new Map(drafts.byNamespace).set(namespace, draft);
-  if (draft.edits.size === 0) byNamespace.delete(namespace);
+  if (draft.edits.size === 0) {
+    if ((draft.plan ?? draft.rolloutId) === undefined) byNamespace.delete(namespace);
+    else byNamespace.set(namespace, { ...draft, ...EMPTY });
+  }
   publish(byNamespace);
 }
 

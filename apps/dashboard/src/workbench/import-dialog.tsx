@@ -130,6 +130,7 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
               isBlocked={retypedCount > 0 && !hasConsent}
               isPending={direct.isPending}
               onSend={direct.mutate}
+              onPlanChange={direct.reset}
             />
           </>
         ) : (

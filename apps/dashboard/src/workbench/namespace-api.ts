@@ -78,7 +78,7 @@ export const useSchemas = (namespace: string): UseQueryResult<Schemas> =>
   useLive(`${namespaceRoute(namespace)}/-/schemas`);
 
 /** Decides what the page offers. The node decides what is allowed. */
-export function useMay(permission: 'write' | 'reveal', namespace: string): boolean {
+export function useMay(permission: 'read' | 'write' | 'reveal', namespace: string): boolean {
   const { admin = true, grants = [] } = useAuth().data ?? {};
   return (
     admin ||

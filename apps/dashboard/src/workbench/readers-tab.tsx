@@ -10,6 +10,7 @@ import { Tag } from '../components/tones.js';
 import { formatCount } from '../format.js';
 import { FleetGate } from '../instances/fleet-gate.js';
 import { InstanceName, LabelList, matchesInstance } from '../instances/instance-name.js';
+import { readersOfKeys } from '../rollouts/rollouts-api.js';
 import type { Workspace } from './workspace.js';
 
 const PAGE_SIZE = 25;
@@ -17,12 +18,20 @@ const PAGE_SIZE = 25;
 const STATES = ['rejected', 'behind', 'canary', 'current'] as const;
 const TONES = { rejected: 'bad', behind: 'warn', canary: 'accent', current: 'good' } as const;
 
-export function ReadersTab({ workspace: { readers, namespace } }: { readonly workspace: Workspace }): ReactNode {
+export function ReadersTab({
+  workspace: { readers, namespace, settings },
+}: {
+  readonly workspace: Workspace;
+}): ReactNode {
   const [search, setSearch] = useState('');
+  const sought = search.toLowerCase();
+  const keys = [...(settings.data?.entries.keys() ?? [])].filter(
+    (key) => sought !== '' && `${namespace}/${key}`.toLowerCase().includes(sought),
+  );
   return (
     <Panel
       title="Who runs which setting"
-      actions={<SearchBox label="Search instances and paths" onSearch={setSearch} />}
+      actions={<SearchBox label="Search instances, keys, states" onSearch={setSearch} />}
     >
       <FleetGate>
         <Loaded query={readers}>
@@ -32,7 +41,7 @@ export function ReadersTab({ workspace: { readers, namespace } }: { readonly wor
                 An SDK client appears here while it has a live value of this namespace.
               </Empty>
             ) : (
-              <ReaderTable readers={instances} search={search.toLowerCase()} />
+              <ReaderTable readers={instances} search={sought} keys={keys} />
             )
           }
         </Loaded>
@@ -44,13 +53,18 @@ export function ReadersTab({ workspace: { readers, namespace } }: { readonly wor
 function ReaderTable({
   readers,
   search,
+  keys,
 }: {
   readonly readers: readonly ReaderStatus[];
   readonly search: string;
+  /** Those that match the search. */
+  readonly keys: readonly string[];
 }): ReactNode {
-  const found = readers.filter(
-    (reader) => matchesInstance(reader, search) || reader.path.toLowerCase().includes(search),
-  );
+  const ofKeys = new Set(readersOfKeys(readers, keys));
+  const found = readers.filter((reader) => {
+    const { path, namespaces, revision, state, reason } = reader;
+    return ofKeys.has(reader) || matchesInstance(reader, search, [path, ...namespaces, revision, state, reason]);
+  });
   const groups = STATES.map((state) => ({ state, members: found.filter((reader) => reader.state === state) }));
   if (found.length === 0) return <Empty title="No matches" />;
   return (

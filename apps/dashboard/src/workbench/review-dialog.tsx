@@ -6,6 +6,7 @@ import { hasCode } from '../api/request.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Notice } from '../components/tones.js';
 import { useNote } from '../config/settings-api.js';
+import { inFormTerms } from '../rollouts/plan-text.js';
 import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
 import { Conflict } from './conflict.js';
 import { updateDraft } from './drafts.js';
@@ -76,6 +77,7 @@ export function ReviewDialog({ workspace, onRefusals, onSaved, onClose }: Props)
             isBlocked={review.isBlocked || !hasConsent}
             isPending={save.isPending}
             onSend={save.mutate}
+            onPlanChange={save.reset}
           />
         </Stack>
       </Stack>
@@ -89,7 +91,7 @@ function Failure({ error, hasConflicts }: { readonly error: Error | null; readon
   if (error === null || hasCode(error, 'REVISION_MISMATCH')) return null;
   return (
     <Notice tone="bad" title="The request failed, and the draft is kept">
-      <Text lineClamp={3}>{error.message}</Text>
+      <Text lineClamp={3}>{inFormTerms(error.message)}</Text>
     </Notice>
   );
 }

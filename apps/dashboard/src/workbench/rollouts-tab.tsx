@@ -5,31 +5,41 @@ import { Empty, Panel } from '../components/panel.js';
 import { FleetGate } from '../instances/fleet-gate.js';
 import { RolloutPanel } from '../rollouts/rollout-panel.js';
 import { RolloutTable } from '../rollouts/rollout-table.js';
+import { useRoute } from '../shell/route.js';
 import type { Workspace } from './workspace.js';
 
 export function RolloutsTab({ workspace: { rollouts, canWrite } }: { readonly workspace: Workspace }): ReactNode {
+  const wanted = useRoute().options.get('rollout');
   return (
     <FleetGate>
       <Stack>
         <Loaded query={rollouts}>
-          {({ rollouts: [newest, ...earlier] }) =>
-            newest === undefined ? (
-              <Panel title="Roll-outs">
-                <Empty title="No roll-outs yet">
-                  Edit values, review the draft, and choose Check and save, or Roll out.
-                </Empty>
-              </Panel>
-            ) : (
+          {({ rollouts: all }) => {
+            const shown = wanted === null ? all[0] : all.find(({ id }) => String(id) === wanted);
+            const others = all.filter((rollout) => rollout !== shown);
+            return (
               <>
-                <RolloutPanel rollout={newest} canWrite={canWrite} />
-                {earlier.length > 0 && (
-                  <Panel title="Earlier">
-                    <RolloutTable rollouts={earlier} showsNamespace={false} />
+                {shown === undefined ? (
+                  <Panel title="Roll-outs">
+                    {wanted === null ? (
+                      <Empty title="No roll-outs yet">
+                        Edit values, review the draft, and choose Check and save, or Roll out.
+                      </Empty>
+                    ) : (
+                      <Empty title={`Roll-out ${wanted} is not among the recent ones of this namespace`} />
+                    )}
+                  </Panel>
+                ) : (
+                  <RolloutPanel key={shown.id} rollout={shown} canWrite={canWrite} />
+                )}
+                {others.length > 0 && (
+                  <Panel title={shown === all[0] ? 'Earlier' : 'Others'}>
+                    <RolloutTable rollouts={others} showsNamespace={false} />
                   </Panel>
                 )}
               </>
-            )
-          }
+            );
+          }}
         </Loaded>
       </Stack>
     </FleetGate>

@@ -4,8 +4,9 @@ import { useMemo, useState, type ReactNode } from 'react';
 import { counted } from '../format.js';
 import { FLEET_VERSION, useHasFleet } from '../instances/fleet-gate.js';
 import { PlanForm } from '../rollouts/plan-form.js';
-import { DEFAULT_PLAN, planOf, planProblems } from '../rollouts/plan-text.js';
-import { instanceCountOf, isRunning, nameOf, readsKey } from '../rollouts/rollouts-api.js';
+import { DEFAULT_PLAN, planOf, planProblems, type PlanText } from '../rollouts/plan-text.js';
+import { instanceCountOf, isRunning, nameOf, readersOfKeys } from '../rollouts/rollouts-api.js';
+import { updateDraft } from './drafts.js';
 import type { Edit } from './edit.js';
 import type { Workspace } from './workspace.js';
 
@@ -16,6 +17,8 @@ type Props = {
   readonly isPending: boolean;
   /** Without a plan, the change is saved at once. */
   readonly onSend: (plan: RolloutPlan | undefined) => void;
+  /** The last failure may no longer apply. */
+  readonly onPlanChange: () => void;
 };
 
 /** Whether instances can be asked about the edits, and a sentence that says so. */
@@ -24,20 +27,16 @@ function useAudience(
   edits: readonly Edit[],
 ): readonly [canAsk: boolean, text: string] {
   const all = readers.data?.instances;
-  const count = useMemo(() => {
-    // Many instances share few paths.
-    const isTouched = new Map<string, boolean>();
-    const touched = (all ?? []).filter((reader) => {
-      const view = `${reader.namespaces.length}/${reader.path}`;
-      if (!isTouched.has(view))
-        isTouched.set(
-          view,
-          edits.some(({ key }) => readsKey(reader, key)),
-        );
-      return isTouched.get(view);
-    });
-    return instanceCountOf(touched);
-  }, [all, edits]);
+  const count = useMemo(
+    () =>
+      instanceCountOf(
+        readersOfKeys(
+          all ?? [],
+          edits.map(({ key }) => key),
+        ),
+      ),
+    [all, edits],
+  );
   const running = rollouts.data?.rollouts.find(isRunning);
   if (!useHasFleet()) return [false, `Checks and roll-outs need cluster version ${FLEET_VERSION}.`];
   if (running !== undefined) return [false, `${nameOf(running)} is running. Saving one of its keys aborts it.`];
@@ -46,9 +45,13 @@ function useAudience(
   return [true, count === 0 ? '' : `${counted(count, 'instance')} can check the change first.`];
 }
 
-export function SendButtons({ workspace, edits, isBlocked, isPending, onSend }: Props): ReactNode {
+export function SendButtons({ workspace, edits, isBlocked, isPending, onSend, onPlanChange }: Props): ReactNode {
   const [canAsk, audience] = useAudience(workspace, edits);
-  const [plan, setPlan] = useState(DEFAULT_PLAN);
+  const { plan = DEFAULT_PLAN } = workspace.draft;
+  const setPlan = (next: PlanText): void => {
+    updateDraft(workspace.namespace, () => ({ plan: next }));
+    if (!isPending) onPlanChange();
+  };
   const [isPlanning, setPlanning] = useState(false);
   const [pressed, setPressed] = useState('');
   const send = (label: string, isPossible: boolean, planToSend: () => RolloutPlan | undefined): ReactNode => (

@@ -23,7 +23,10 @@ export async function sendDraft(
     return revision;
   }
   const { id } = await request<{ id: number }>(`${route}/rollouts`, options);
-  updateDraft(namespace, () => ({ edits: new Map(edits.map((edit) => [edit.key, { ...edit, rolloutId: id }])) }));
+  updateDraft(namespace, () => ({
+    rolloutId: id,
+    edits: new Map(edits.map((edit) => [edit.key, { ...edit, rolloutId: id }])),
+  }));
   await rollouts.refetch();
   navigate('workbench', namespace, { tab: 'rollouts' });
   return null;

@@ -4,6 +4,7 @@ import type { ReactNode } from 'react';
 import { Tag } from '../components/tones.js';
 import { parsed, typeOf } from '../config/value-types.js';
 import { formatTime } from '../format.js';
+import { nameOf, type Running } from '../rollouts/rollouts-api.js';
 import { hrefOf } from '../shell/route.js';
 import { ChangeTag, EditWarning, ValuePreview } from './change-list.js';
 import { dropEdits, putEdits } from './drafts.js';
@@ -15,9 +16,14 @@ import { inputOf, type Input } from './typed-input.js';
 import { TypeSelect, ValueField } from './value-field.js';
 import type { Workspace } from './workspace.js';
 
-type Props = { readonly workspace: Workspace; readonly settings: Settings; readonly name: string };
+type Props = {
+  readonly workspace: Workspace;
+  readonly settings: Settings;
+  readonly running: Running | null;
+  readonly name: string;
+};
 
-export function SettingRow({ workspace, settings, name: key }: Props): ReactNode {
+export function SettingRow({ workspace, settings, running, name: key }: Props): ReactNode {
   const { namespace, canWrite, draft, schemas, refusals } = workspace;
   const edit = draft.edits.get(key);
   const current = lookUp(settings, key);
@@ -46,6 +52,7 @@ export function SettingRow({ workspace, settings, name: key }: Props): ReactNode
             {key || '(empty name)'}
           </Anchor>
           <Tags {...{ entry, edit, current, secret }} />
+          {running?.keys.has(key) === true && <Tag tone="warn">in {nameOf(running.rollout).toLowerCase()}</Tag>}
         </Group>
         <Text size="xs" c="dimmed" className="wrap" lineClamp={2}>
           {hints.description}

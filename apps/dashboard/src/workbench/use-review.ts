@@ -1,7 +1,7 @@
 import { useMemo, useState } from 'react';
 import { hasCode } from '../api/request.js';
-import { changesOf } from './drafts.js';
-import { editProblem, isOutdated, typeChangesOf, type Edit, type Stored } from './edit.js';
+import { changesOf, dropEdits } from './drafts.js';
+import { changesNothing, editProblem, isOutdated, rebased, typeChangesOf, type Edit, type Stored } from './edit.js';
 import { fetchStored, lookUp } from './namespace-api.js';
 import { refusalsOf } from './refusals.js';
 import type { Workspace } from './workspace.js';
@@ -41,16 +41,25 @@ export function useReview(workspace: Workspace, onRefusals: (refusals: Workspace
   }, [changes, settings, fetched]);
   const rank = (edit: Edit): number =>
     invalid.has(edit) || conflicts.has(edit) || refusals.has(edit) ? 0 : retyped.has(edit) ? 1 : 2;
-  const send: Review['send'] = async (request) => {
+  const send = async <Result>(
+    request: (edits: readonly Edit[]) => Promise<Result>,
+    edits = changes,
+  ): Promise<Result> => {
     onRefusals(new Map());
     try {
-      return await request(changes);
+      return await request(edits);
     } catch (error) {
-      if (error instanceof Error) onRefusals(refusalsOf(error, changes));
+      if (error instanceof Error) onRefusals(refusalsOf(error, edits));
       const key = hasCode(error, 'REVISION_MISMATCH') ? error.body.details['key'] : null;
       if (typeof key === 'string') {
         const current = await fetchStored(namespace, key);
         setFetched((known) => new Map(known).set(key, current));
+        // An edit whose value another client has just stored needs no choice.
+        const rest = edits.filter((edit) => edit.key !== key || !changesNothing(rebased(edit, current)));
+        if (rest.length < edits.length) {
+          dropEdits(namespace, [key]);
+          if (rest.length > 0) return send(request, rest);
+        }
       }
       throw error;
     }

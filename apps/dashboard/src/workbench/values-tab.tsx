@@ -5,6 +5,9 @@ import { Paged } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
 import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
+import { keysOf } from '../rollouts/rollout-panel.js';
+import { useRunning, type Running } from '../rollouts/rollouts-api.js';
+import { RunningNotice } from '../rollouts/running-notice.js';
 import { AddDialog } from './add-dialog.js';
 import { ImportDialog } from './import-dialog.js';
 import type { Settings } from './namespace-api.js';
@@ -16,6 +19,7 @@ const PAGE_SIZE = 25;
 
 export function ValuesTab({ workspace }: { readonly workspace: Workspace }): ReactNode {
   const { canWrite, settings, draft } = workspace;
+  const running = useRunning(workspace.namespace);
   const [search, setSearch] = useState('');
   const [wantsDraftOnly, setDraftOnly] = useState(false);
   const [dialog, setDialog] = useState<'add' | 'import' | null>(null);
@@ -45,9 +49,22 @@ export function ValuesTab({ workspace }: { readonly workspace: Workspace }): Rea
   );
   return (
     <Panel title="Values" actions={actions}>
+      {running && (
+        <RunningNotice rollout={running.rollout}>
+          It changes {keysOf(running.rollout)}, and continues whatever happens to the draft. To stop it, abort it.
+        </RunningNotice>
+      )}
       <PrefixFilter workspace={workspace} isCut={settings.data?.more === true} />
       <Loaded query={settings}>
-        {(data) => <ValuesTable workspace={workspace} settings={data} search={search} isDraftOnly={wantsDraftOnly} />}
+        {(data) => (
+          <ValuesTable
+            workspace={workspace}
+            settings={data}
+            running={running}
+            search={search}
+            isDraftOnly={wantsDraftOnly}
+          />
+        )}
       </Loaded>
       {dialog === 'add' && <AddDialog workspace={workspace} onClose={close} />}
       {dialog === 'import' && <ImportDialog workspace={workspace} onClose={close} />}
@@ -58,11 +75,12 @@ export function ValuesTab({ workspace }: { readonly workspace: Workspace }): Rea
 type TableProps = {
   readonly workspace: Workspace;
   readonly settings: Settings;
+  readonly running: Running | null;
   readonly search: string;
   readonly isDraftOnly: boolean;
 };
 
-function ValuesTable({ workspace, settings, search, isDraftOnly }: TableProps): ReactNode {
+function ValuesTable({ workspace, settings, running, search, isDraftOnly }: TableProps): ReactNode {
   const { draft, canWrite, namespace } = workspace;
   const sought = search.toLowerCase();
   // By the stored value, so that a row does not vanish while it is edited.
@@ -97,7 +115,7 @@ function ValuesTable({ workspace, settings, search, isDraftOnly }: TableProps): 
           </Table.Thead>
           <Table.Tbody>
             {page.map((key) => (
-              <SettingRow key={key} workspace={workspace} settings={settings} name={key} />
+              <SettingRow key={key} workspace={workspace} settings={settings} running={running} name={key} />
             ))}
           </Table.Tbody>
         </Table>

@@ -5,6 +5,7 @@ import { DataTable } from '../components/data-table.js';
 import { Paged } from '../components/listing.js';
 import { Notice } from '../components/tones.js';
 import { counted } from '../format.js';
+import { inFormTerms } from '../rollouts/plan-text.js';
 import { describeViolation, violationsOf } from './namespace-api.js';
 
 const PAGE_SIZE = 10;
@@ -18,7 +19,9 @@ export function Refusal({ title, error }: { readonly title: string; readonly err
   return (
     <Stack gap="xs">
       <Notice tone="bad" title={title}>
-        {total === 0 ? error.message : `${counted(total, 'value')} ${total === 1 ? 'breaks' : 'break'} a schema.${cut}`}
+        {total === 0
+          ? inFormTerms(error.message)
+          : `${counted(total, 'value')} ${total === 1 ? 'breaks' : 'break'} a schema.${cut}`}
       </Notice>
       {total > 0 && (
         <Paged items={violations} size={PAGE_SIZE}>

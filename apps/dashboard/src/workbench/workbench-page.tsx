@@ -13,6 +13,7 @@ import { NamespaceList } from './namespace-list.js';
 import { ReadersTab } from './readers-tab.js';
 import { RolloutsTab } from './rollouts-tab.js';
 import { SchemasTab } from './schemas-tab.js';
+import { useCatchUp } from './use-catch-up.js';
 import { ValuesTab } from './values-tab.js';
 import type { Workspace } from './workspace.js';
 
@@ -48,8 +49,10 @@ function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
     prefix,
     setPrefix,
   };
+  useCatchUp(workspace);
+  const kept = [...options].filter(([name]) => name !== 'rollout');
   const open = (id: string | null): void =>
-    navigate('workbench', namespace, { ...Object.fromEntries(options), tab: id ?? '' });
+    navigate('workbench', namespace, { ...Object.fromEntries(kept), tab: id ?? '' });
   return (
     <>
       <Group gap="xs">

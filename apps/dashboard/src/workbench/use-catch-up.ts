@@ -1,0 +1,24 @@
+import { useEffect } from 'react';
+import { dropEdits, putEdits } from './drafts.js';
+import { changesNothing, isOutdated, rebased, type Edit } from './edit.js';
+import { lookUp } from './namespace-api.js';
+import type { Workspace } from './workspace.js';
+
+/** Settles the outdated edits that leave nothing to choose: their value is now stored, or this tab's own roll-out wrote the key. */
+export function useCatchUp({ namespace, draft, settings: { data: settings }, rollouts }: Workspace): void {
+  const own = rollouts.data?.rollouts.find(({ id }) => id === draft.rolloutId);
+  useEffect(() => {
+    const stored: string[] = [];
+    const followers: Edit[] = [];
+    for (const edit of draft.edits.values()) {
+      const current = settings && lookUp(settings, edit.key);
+      if (!isOutdated(edit, current)) continue;
+      const next = rebased(edit, current);
+      if (changesNothing(next)) stored.push(edit.key);
+      // `SentDrafts` ends an edit that is still as it was sent.
+      else if (current.revision === own?.revision && edit.rolloutId !== own.id) followers.push(next);
+    }
+    if (stored.length > 0) dropEdits(namespace, stored);
+    if (followers.length > 0) putEdits(namespace, followers);
+  }, [namespace, draft, settings, own]);
+}
