@@ -88,7 +88,7 @@ function UnfinishedStage({ rollout }: Pick<Props, 'rollout'>): ReactNode {
       {appliedCount === 0
         ? 'No canary has'
         : `Only ${formatCount(appliedCount)} of ${formatCount(canaryCount)} canaries have`}{' '}
-      applied the change. It may have crashed those that are missing, and would then crash every instance.
+      applied the change. The change may have crashed the missing ones, and could crash every instance.
     </Notice>
   );
 }

@@ -1,6 +1,7 @@
+import type { RolloutSummary } from '@latchkey/contracts';
 import { useEffect } from 'react';
 import { dropEdits, putEdits } from './drafts.js';
-import { changesNothing, isOutdated, rebased, type Edit } from './edit.js';
+import { changesNothing, isOutdated, rebased, type Edit, type Stored } from './edit.js';
 import { lookUp } from './namespace-api.js';
 import type { Workspace } from './workspace.js';
 
@@ -16,9 +17,13 @@ export function useCatchUp({ namespace, draft, settings: { data: settings }, rol
       const next = rebased(edit, current);
       if (changesNothing(next)) stored.push(edit.key);
       // `SentDrafts` ends an edit that is still as it was sent.
-      else if (current.revision === own?.revision && edit.rolloutId !== own.id) followers.push(next);
+      else if (own && edit.rolloutId !== own.id && isWrittenBy(own, edit, current)) followers.push(next);
     }
     if (stored.length > 0) dropEdits(namespace, stored);
     if (followers.length > 0) putEdits(namespace, followers);
   }, [namespace, draft, settings, own]);
 }
+
+/** A deleted setting has no revision to compare. */
+const isWrittenBy = ({ revision, keys }: RolloutSummary, { key, base }: Edit, current: Stored): boolean =>
+  current.revision === 0 ? base.asOf < (revision ?? 0) && keys.includes(key) : current.revision === revision;
