@@ -26,9 +26,7 @@ export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraf
   const [wantsSecret, setWantsSecret] = useState(false);
   const note = useNote(comment);
   const stored = isMasked ? '' : textOf(current);
-  // A concurrent write of the very same text is no conflict.
-  const { text, base } =
-    draft === null || (draft.text === stored && stored !== '') ? { text: stored, base: current } : draft;
+  const { text, base } = editedOver(draft, { text: stored, base: current });
   const isSecret = wantsSecret || current?.secret === true;
   const save = useMutation({
     mutationFn: async () => saveSetting({ path, current: base, note }, checkedJson(text), isSecret),
@@ -92,6 +90,10 @@ export function SettingEditor({ path, current, isMasked, canWrite, draft, onDraf
     </Stack>
   );
 }
+
+/** A concurrent write of the very same text is no conflict. */
+const editedOver = (draft: Draft | null, stored: Draft): Draft =>
+  draft === null || (draft.text === stored.text && stored.text !== '') ? stored : draft;
 
 function Conflict({
   base,
