@@ -1,6 +1,4 @@
 import { Command } from 'commander';
-import { serveBareMember } from './bare-path/bare-member.js';
-import { measureBarePath } from './bare-path/measure-bare-path.js';
 import { serveEcho } from './budget/floor.js';
 import { measureBudget } from './budget/measure-budget.js';
 import { buildsCommand } from './builds/builds-command.js';
@@ -15,6 +13,7 @@ import { httpCommand } from './http/http-command.js';
 import { positiveNumber } from './option-parsers.js';
 import { limitsCommand } from './limits/limits-command.js';
 import { measureLocks } from './locks/measure-locks.js';
+import { BARE_MEMBER_COMMAND, serveBareMember, type BareMemberPlace } from './peers/bare/bare-member.js';
 import { rolloutsCommand } from './rollouts/rollouts-command.js';
 import { securityCommand } from './security/security-command.js';
 import { tracingCommand } from './tracing/tracing-command.js';
@@ -24,7 +23,7 @@ const program = new Command('bench')
   .addHelpText(
     'after',
     `
-Without a command it compares, for about 20 minutes; \`--quick\` is a smoke test, \`help compare\` has all options.
+Without a command it compares, for about 40 minutes; \`--quick\` is a smoke test, \`help compare\` has all options.
 
 rounds, sizes, catch-up and sustained are the measurements of docs/internals/durability.md. They take from several minutes to half
 an hour, print what they find on the way, and end with 1 when a goal is missed; \`help <command>\` names a short form.`,
@@ -37,13 +36,6 @@ program
   .description('CPU of client, leader, followers and databases for one put, get and lock; about 4 minutes')
   .option('--seconds <count>', 'of each load', positiveNumber, 15)
   .action((options: { readonly seconds: number }) => measureBudget(options));
-program
-  .command('bare-path')
-  .description(
-    'what a write path can do on this machine that does nothing but make puts durable on a majority; about half a minute',
-  )
-  .option('--seconds <count>', 'of each load', positiveNumber, 10)
-  .action((options: { readonly seconds: number }) => measureBarePath(options));
 program.command('config').description('imports, and writes under a schema; about half a minute').action(measureConfig);
 program.command('flags').description('a flag evaluation against flagd-core alone; about 20 s').action(measureFlags);
 program
@@ -56,7 +48,9 @@ program
   .option('--rounds <count>', 'of 8 s each', positiveNumber, 10)
   .action((options: { readonly rounds: number }) => measureDashboard(options));
 program.command('echo', { hidden: true }).action(serveEcho);
-program.command('bare-member', { hidden: true }).action(serveBareMember);
+program
+  .command(`${BARE_MEMBER_COMMAND} <place>`, { hidden: true })
+  .action((place: string) => serveBareMember(JSON.parse(place) as BareMemberPlace));
 program.addCommand(buildsCommand());
 program.addCommand(storesCommand());
 program.addCommand(httpCommand());

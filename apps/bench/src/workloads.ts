@@ -12,16 +12,16 @@ export type Throughput = { readonly perSecond: number; readonly latencyMs: Summa
 /** Repeats `operation` for `durationMs` with so many in flight at every moment. */
 export async function loop(
   options: { readonly inFlight: number; readonly durationMs: number },
-  operation: (position: number) => Promise<unknown>,
+  operation: (position: number, worker: number) => Promise<unknown>,
 ): Promise<Throughput> {
   const latencies: number[] = [];
   const startMs = performance.now();
   const endMs = startMs + options.durationMs;
   let position = 0;
-  const worker = async () => {
+  const worker = async (_: unknown, index: number) => {
     while (performance.now() < endMs) {
       const sentMs = performance.now();
-      await operation(position++);
+      await operation(position++, index);
       latencies.push(performance.now() - sentMs);
     }
   };

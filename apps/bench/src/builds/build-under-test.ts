@@ -2,6 +2,7 @@ import type { Latchkey } from '@latchkey/sdk';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { UpCluster, BUILT_CLI } from '../../../../test/support/launcher/up-cluster.js';
+import { connectOneOfMany } from '../peers/latchkey-crowd.js';
 import { issueWorkloadToken } from '../security/workload-token.js';
 
 /** `folder` is a checkout in which `npm run build` has run. */
@@ -14,6 +15,8 @@ export type Build = {
 
 /** A cluster of the nodes in a checkout's `dist`, and a client with the SDK that was built there. */
 export class BuildUnderTest implements AsyncDisposable {
+  private readonly others: Latchkey[] = [];
+
   private constructor(
     readonly name: string,
     readonly client: Latchkey,
@@ -37,7 +40,15 @@ export class BuildUnderTest implements AsyncDisposable {
     }
   }
 
+  /** More clients of the leader. They use this checkout's SDK, so only the servers differ. */
+  async fleet(size: number): Promise<readonly Latchkey[]> {
+    const { clientUrl } = await this.cluster.settledLeader();
+    while (this.others.length < size) this.others.push(await connectOneOfMany([clientUrl]));
+    return this.others;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.others.map((client) => client.close()));
     await this.client.close();
     await this.cluster[Symbol.asyncDispose]();
   }

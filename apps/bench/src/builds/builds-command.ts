@@ -1,4 +1,5 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
+import { STORAGE_KINDS } from '../cluster/process-cluster.js';
 import { listOf, positiveInteger, positiveIntegers, positiveNumber } from '../option-parsers.js';
 import { LOAD_NAMES, measureBuilds, type BuildsOptions } from './measure-builds.js';
 
@@ -7,6 +8,8 @@ export function turnsCommand(name: string, defaults: Pick<BuildsOptions, 'only' 
   return new Command(name)
     .option('--only <names>', LOAD_NAMES.join(', '), listOf(LOAD_NAMES), defaults.only)
     .option('--in-flight <counts>', 'comma separated', positiveIntegers, defaults.inFlight)
+    .option('--fleet', 'a client of its own for each call in flight')
+    .option('--warm-up-ms <count>', 'of each build before each load; default 10,000', positiveInteger)
     .option('--seconds <count>', 'of each turn', positiveNumber, 2)
     .option('--rounds <count>', 'turns of each build', positiveInteger, 10);
 }
@@ -15,9 +18,10 @@ export function buildsCommand(): Command {
   return turnsCommand('builds', { only: ['put', 'get', 'lock', 'run'], inFlight: [1, 64, 512] })
     .description('Runs the same load against several builds of Latchkey in turns, to tell whether a change pays.')
     .argument('<folders...>', 'checkouts in which `npm run build` has run; the others are compared with the first')
-    .action((folders: readonly string[], options: BuildsOptions) =>
+    .addOption(new Option('--store <kind>').choices(STORAGE_KINDS).default('postgres'))
+    .action((folders: readonly string[], options: BuildsOptions & { readonly store: string }) =>
       measureBuilds(
-        folders.map((folder) => ({ name: folder, folder, storage: 'postgres' })),
+        folders.map((folder) => ({ name: folder, folder, storage: options.store })),
         options,
       ),
     );

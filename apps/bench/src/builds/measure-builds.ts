@@ -1,5 +1,5 @@
 import { summarize } from '../statistics.js';
-import { linearizableGet, lockedRun, lockPair, loop, put, watchFanOut } from '../workloads.js';
+import { linearizableGet, lockedRun, lockPair, loop, put, watchFanOut, type Throughput } from '../workloads.js';
 import { BuildUnderTest, type Build } from './build-under-test.js';
 
 const LOADS = { put, get: linearizableGet, lock: lockPair, run: lockedRun, watch: watchFanOut };
@@ -16,6 +16,8 @@ export type BuildsOptions = {
   readonly seconds: number;
   readonly rounds: number;
   readonly warmUpMs?: number;
+  /** Each call in flight has a client of its own. */
+  readonly fleet?: boolean;
 };
 
 /**
@@ -46,8 +48,13 @@ async function ratesInTurns(
   builds: readonly BuildUnderTest[],
   load: Omit<BuildsOptions, 'inFlight'> & { readonly name: LoadName; readonly inFlight: number },
 ): Promise<readonly (readonly number[])[]> {
-  const turn = (build: BuildUnderTest, durationMs: number) =>
-    loop({ inFlight: load.inFlight, durationMs }, LOADS[load.name](build.client));
+  const turn = async (build: BuildUnderTest, durationMs: number): Promise<Throughput> => {
+    const clients = load.fleet === true ? await build.fleet(load.inFlight) : [build.client];
+    const calls = clients.map((client) => LOADS[load.name](client));
+    return loop({ inFlight: load.inFlight, durationMs }, async (position, worker) =>
+      calls[worker % calls.length]?.(position),
+    );
+  };
   for (const build of builds) await turn(build, load.warmUpMs ?? WARM_UP_MS);
   return inTurns(builds, load.rounds, async (build) => (await turn(build, load.seconds * 1_000)).perSecond);
 }

@@ -13,9 +13,9 @@ export type ComparisonSettings = {
 };
 
 export const FULL_SETTINGS: ComparisonSettings = {
-  rounds: 5,
+  rounds: 9,
   timeScale: 1,
-  maxWarmUpWindows: 7,
+  maxWarmUpWindows: 9,
   keys: 10_000,
   largeKeys: 1_000_000,
   sessions: 10_000,

@@ -5,6 +5,8 @@ import { OURS } from './verdict.js';
 
 /** A limit on one of Latchkey's figures: a minimum where higher is better, else a maximum. */
 export type Goal = {
+  /** Default: Latchkey on Postgres. */
+  readonly system?: SystemName;
   readonly workload: string;
   readonly quantity: Quantity;
   readonly limit: number;
@@ -36,14 +38,15 @@ function measure(goal: Goal, rows: readonly ResultRow[]): number {
     const row = rows.find(({ workload, quantity }) => workload === name && quantity === goal.quantity);
     return row?.bySystem.get(system)?.[goal.isWorstRound === true ? worst : 'median'] ?? Number.NaN;
   };
-  if (goal.ofWorkload !== undefined) return figure(OURS) / figure(OURS, goal.ofWorkload);
-  if (goal.peers === undefined) return figure(OURS);
+  const ours = goal.system ?? OURS;
+  if (goal.ofWorkload !== undefined) return figure(ours) / figure(ours, goal.ofWorkload);
+  if (goal.peers === undefined) return figure(ours);
   const theirs = goal.peers.map((peer) => figure(peer));
-  return figure(OURS) / (isMinimum(goal) ? Math.max(...theirs) : Math.min(...theirs));
+  return figure(ours) / (isMinimum(goal) ? Math.max(...theirs) : Math.min(...theirs));
 }
 
-export function describeSubject({ workload, quantity, isWorstRound }: Goal): string {
-  return `${workload}: ${QUANTITIES[quantity].label}${isWorstRound === true ? ', worst round' : ''}`;
+export function describeSubject({ system = OURS, workload, quantity, isWorstRound }: Goal): string {
+  return `${workload}${system === OURS ? '' : `, ${system}`}: ${QUANTITIES[quantity].label}${isWorstRound === true ? ', worst round' : ''}`;
 }
 
 export function describeLimit(goal: Goal): string {

@@ -1,6 +1,7 @@
 import { FULL_SETTINGS } from './comparison-settings.js';
 import type { Goal } from './goal-outcomes.js';
-import { LOAD_OPERATIONS, WORKLOAD_NAMES as NAMES } from './workload-names.js';
+import { LATCHKEY_SYSTEMS } from './workload.js';
+import { WORKLOAD_NAMES as NAMES } from './workload-names.js';
 
 /** NATS acknowledges before fsync and redlock does not replicate, so no goal refers to them. */
 const DURABLE_PEERS = ['etcd', 'zookeeper'] as const;
@@ -12,25 +13,32 @@ const rate = (workload: string, limit: number): Goal => ({
   limit,
   peers: DURABLE_PEERS,
 });
+const embedded = (goal: Goal): Goal => ({ ...goal, system: 'embedded' });
+const onBothStores = (goal: Goal): readonly Goal[] => LATCHKEY_SYSTEMS.map((system) => ({ ...goal, system }));
 
 export const TARGETS: readonly Goal[] = [
-  rate(NAMES.fleet('lock and unlock', 64), 2.5),
-  rate(NAMES.fleet('put', 64), 2.5),
-  ...LOAD_OPERATIONS.map((operation): Goal => ({
-    workload: NAMES.fleet(operation, 640),
-    quantity: 'perSecond',
-    limit: 0.8,
-    ofWorkload: NAMES.fleet(operation, 64),
-  })),
-  { workload: SESSIONS, quantity: 'lostSessions', limit: 0, isWorstRound: true },
-  { workload: SESSIONS, quantity: 'cpuPercent', limit: 50 },
+  embedded(rate(NAMES.load('lock and unlock', 1), 1.1)),
+  embedded(rate(NAMES.load('put', 1), 1)),
+  rate(NAMES.load('lock and unlock', 1), 0.71),
+  rate(NAMES.load('put', 1), 0.62),
+  ...(['lock and unlock', 'put'] as const).flatMap((operation) => [
+    rate(NAMES.fleet(operation, 64), 1.25),
+    embedded(rate(NAMES.fleet(operation, 64), 1.4)),
+  ]),
+  embedded(rate(NAMES.contended, 1.4)),
+  ...onBothStores({ workload: NAMES.contended, quantity: 'oldestPercent', limit: 100, isWorstRound: true }),
+  { workload: NAMES.rested, quantity: 'memoryMiB', limit: 1.7, peers: ['etcd'] },
+  embedded({ workload: NAMES.rested, quantity: 'memoryMiB', limit: 1.3, peers: ['etcd'] }),
+  ...onBothStores({ workload: SESSIONS, quantity: 'lostSessions', limit: 0, isWorstRound: true }),
+  ...onBothStores({ workload: SESSIONS, quantity: 'cpuPercent', limit: 40 }),
+  ...onBothStores({
+    workload: NAMES.restart(FULL_SETTINGS.largeKeys),
+    quantity: 'restartMs',
+    limit: 1,
+    peers: ['etcd'],
+  }),
   { workload: NAMES.reader, quantity: 'clientMiB', limit: 3 },
   { workload: NAMES.reader, quantity: 'connectMs', limit: 0.3, ofWorkload: NAMES.baselineReader },
-  { workload: NAMES.contended, quantity: 'perSecond', limit: 1.1, peers: ['zookeeper'] },
-  { workload: NAMES.contended, quantity: 'oldestPercent', limit: 100, isWorstRound: true },
-  { workload: NAMES.contended, quantity: 'longestWaitMs', limit: 1.5, peers: ['zookeeper'], isWorstRound: true },
-  { workload: NAMES.memory, quantity: 'memoryMiB', limit: 1.5, peers: ['etcd'] },
-  { workload: NAMES.restart(FULL_SETTINGS.largeKeys), quantity: 'restartMs', limit: 1, peers: ['etcd'] },
 ];
 
 /** The ratios that 0.1.0 reached. They are to be kept within noise, for which the limits make no allowance. */

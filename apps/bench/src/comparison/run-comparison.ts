@@ -6,7 +6,12 @@ import { warmUp, type WarmUp } from './warm-up.js';
 import { STAGES, type Stage, type Workload } from './workload.js';
 
 /** How long a step may overrun before its system counts as hung. */
-const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = { load: 90_000, sessions: 120_000, large: 400_000 };
+const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = {
+  load: 90_000,
+  rest: 400_000,
+  sessions: 120_000,
+  large: 400_000,
+};
 
 /** A workload and the systems that run it. */
 export type Contest = { readonly workload: Workload; readonly systems: readonly SystemName[] };
@@ -67,7 +72,8 @@ class ContestRun {
     this.listener.began(workload.title);
     await Promise.all(systems.map((system) => this.#step(system, { type: 'start', title: workload.title })));
     for (const system of systems) await this.#warmUp(system);
-    const rounds = workload.isWarmUpOnly === true ? 0 : this.plan.settings.rounds;
+    const rounds =
+      workload.isWarmUpOnly === true ? 0 : Math.min(this.plan.settings.rounds, workload.maxRounds ?? Infinity);
     for (let round = 0; round < rounds; round += 1) {
       // No system always follows the same other one, whose background work may still be running.
       for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
@@ -79,11 +85,14 @@ class ContestRun {
   }
 
   async #warmUp(system: SystemName): Promise<void> {
-    const { warmUpWindowMs, title } = this.contest.workload;
+    const { warmUpWindowMs, title, isWarmUpOnly } = this.contest.workload;
     if (warmUpWindowMs === undefined) return;
     const rateOfWindow = async (): Promise<number> =>
       (await this.#turn(system, warmUpWindowMs)).find(({ quantity }) => quantity === 'perSecond')?.value ?? 0;
-    const result = await warmUp(rateOfWindow, this.plan.settings.maxWarmUpWindows);
+    const { maxWarmUpWindows } = this.plan.settings;
+    // The JVM goes on compiling after its rate has seemed steady.
+    const minWindows = isWarmUpOnly === true && system === 'zookeeper' ? maxWarmUpWindows : 0;
+    const result = await warmUp(rateOfWindow, maxWarmUpWindows, minWindows);
     if (!this.#failed.has(system)) this.listener.warmedUp({ system, workload: title, ...result });
   }
 

@@ -5,6 +5,8 @@ import { overlaps } from './spread.js';
 
 export const OURS: SystemName = 'latchkey';
 
+const RIVALS = SYSTEM_NAMES.filter((name) => name !== 'embedded' && name !== 'bare');
+
 /** Closer than this, no one is called the loser. */
 const TIE = 1.03;
 
@@ -32,7 +34,7 @@ export type Loss = {
 
 /** Where another system is ahead of Latchkey, the worst first. */
 export function lossesIn(rows: readonly ResultRow[]): readonly Loss[] {
-  const losses = rows.flatMap((row) => SYSTEM_NAMES.flatMap((system) => lossTo(system, row)));
+  const losses = rows.flatMap((row) => RIVALS.flatMap((system) => lossTo(system, row)));
   return losses.toSorted((one, other) => other.factor - one.factor);
 }
 

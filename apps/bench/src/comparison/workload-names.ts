@@ -16,8 +16,10 @@ export const WORKLOAD_NAMES = {
   restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
   memory: 'after load',
+  rested: 'at rest, after 15 puts on each key',
 } as const;
 
 export const LOAD_OPERATIONS = ['put', 'get', 'lock and unlock'] as const;
 export type LoadOperation = (typeof LOAD_OPERATIONS)[number];
+export const ABILITY_OF = { put: 'put', get: 'kv', 'lock and unlock': 'lock' } as const;
 export type WatchConnections = 'own' | 'shared';

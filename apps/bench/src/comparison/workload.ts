@@ -4,11 +4,12 @@ import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
 
 /** The workloads of a stage share one cluster per system. */
-export const STAGES = ['load', 'sessions', 'large'] as const;
+export const STAGES = ['load', 'rest', 'sessions', 'large'] as const;
 export type Stage = (typeof STAGES)[number];
 
+export const LATCHKEY_SYSTEMS: readonly SystemName[] = ['latchkey', 'embedded'];
 /** The systems that replicate and sync a write before they acknowledge it. */
-export const DURABLE_SYSTEMS: readonly SystemName[] = ['latchkey', 'etcd', 'zookeeper'];
+export const DURABLE_SYSTEMS: readonly SystemName[] = [...LATCHKEY_SYSTEMS, 'etcd', 'zookeeper', 'bare'];
 
 export type WorkloadContext = {
   readonly cluster: Cluster;
@@ -41,6 +42,8 @@ export interface Workload {
   readonly warmUpWindowMs?: number;
   /** Length of a turn. Absent: the turn takes as long as its work. */
   readonly turnMs?: number;
+  /** For a workload whose turns are long and vary little. */
+  readonly maxRounds?: number;
   /** Warms the cluster up for later workloads, and has no rounds. */
   readonly isWarmUpOnly?: boolean;
   start(context: WorkloadContext): Promise<Trial>;

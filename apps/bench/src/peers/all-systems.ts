@@ -1,5 +1,6 @@
+import { bareSystem } from './bare/bare-system.js';
 import { etcdSystem } from './etcd-system.js';
-import { latchkeySystem } from './latchkey-system.js';
+import { embeddedSystem, latchkeySystem } from './latchkey-system.js';
 import { natsSystem } from './nats-system.js';
 import { redisSystem } from './redis-system.js';
 import { redlockSystem } from './redlock-system.js';
@@ -8,9 +9,11 @@ import { zookeeperSystem } from './zookeeper-system.js';
 
 export const ALL_SYSTEMS: Readonly<Record<SystemName, System>> = {
   latchkey: latchkeySystem,
+  embedded: embeddedSystem,
   etcd: etcdSystem,
   zookeeper: zookeeperSystem,
   nats: natsSystem,
   redlock: redlockSystem,
   redis: redisSystem,
+  bare: bareSystem,
 };

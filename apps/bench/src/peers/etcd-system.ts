@@ -29,7 +29,7 @@ const BULK_FLAGS = { 'snapshot-count': Math.round(100_000 / BULK_INSERT_KEYS) };
 export const etcdSystem: System = {
   name: 'etcd',
   title: 'etcd (npm etcd3)',
-  abilities: ['kv', 'lock', 'watch', 'leader', 'http', 'sessions'],
+  abilities: ['put', 'kv', 'lock', 'watch', 'leader', 'http', 'sessions'],
   missing: () => (findProgram('etcd') === null ? 'etcd (Debian: etcd-server)' : null),
   version: () => versionOf(requireProgram('etcd'), '--version'),
   create: async (directory, { isBulkLoaded }) =>

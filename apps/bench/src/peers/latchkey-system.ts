@@ -15,17 +15,27 @@ type RunningNode = Member & { readonly clientUrl: string };
 /** Three nodes, each on a Postgres of its own, brought up by `latchkey up` as a user would. */
 export const latchkeySystem: System = {
   name: 'latchkey',
-  title: 'Latchkey',
-  abilities: ['kv', 'lock', 'watch', 'leader', 'http', 'sessions', 'sdk'],
+  title: 'Latchkey on Postgres',
+  abilities: ['put', 'kv', 'lock', 'watch', 'leader', 'http', 'sessions', 'sdk'],
   missing: () => null,
   version: workingTree,
-  create: async (directory) => new LatchkeyCluster(join(directory, 'data')),
+  create: async (directory) => new LatchkeyCluster(join(directory, 'data'), 'postgres'),
+};
+
+export const embeddedSystem: System = {
+  ...latchkeySystem,
+  name: 'embedded',
+  title: 'Latchkey on the embedded store',
+  create: async (directory) => new LatchkeyCluster(join(directory, 'data'), 'embedded'),
 };
 
 class LatchkeyCluster implements Cluster {
   #up: UpCluster | null = null;
 
-  constructor(private readonly data: string) {}
+  constructor(
+    private readonly data: string,
+    private readonly storage: 'postgres' | 'embedded',
+  ) {}
 
   async start(): Promise<void> {
     await this.revive();
@@ -63,7 +73,7 @@ class LatchkeyCluster implements Cluster {
     // A million keys exceed the default quota.
     this.#up ??= await UpCluster.launch({
       data: this.data,
-      storage: 'postgres',
+      storage: this.storage,
       variables: { LATCHKEY_QUOTA_BYTES: '0' },
     });
     this.#up.revive();

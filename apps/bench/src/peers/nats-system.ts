@@ -29,7 +29,7 @@ const WATCHED_HISTORY = 64;
 export const natsSystem: System = {
   name: 'nats',
   title: 'NATS JetStream KV (@nats-io/kv)',
-  abilities: ['kv', 'lock', 'watch', 'leader'],
+  abilities: ['put', 'kv', 'lock', 'watch', 'leader'],
   missing: () => (findProgram('nats-server') === null ? 'nats-server' : null),
   version: () => versionOf(requireProgram('nats-server'), '--version'),
   create: async (directory) => new NatsCluster(directory, await freePorts(2 * MEMBER_COUNT)),

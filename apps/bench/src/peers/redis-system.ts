@@ -6,7 +6,7 @@ import type { Client, HeldLock, System } from './system.js';
 export const redisSystem: System = {
   name: 'redis',
   title: 'Redis, one server, unreplicated (ioredis)',
-  abilities: ['kv', 'watch'],
+  abilities: ['put', 'kv', 'watch'],
   ...redisProgram,
   create: (directory) =>
     RedisServers.create({ directory, count: 1, client: ([port = 0]) => RedisClient.connect(port) }),

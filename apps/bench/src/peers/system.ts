@@ -1,9 +1,12 @@
-/** `redis` is one unreplicated server; `redlock` is three of them with the redlock client, for locks alone. */
-export const SYSTEM_NAMES = ['latchkey', 'etcd', 'zookeeper', 'nats', 'redlock', 'redis'] as const;
+/**
+ * `latchkey` runs on Postgres and `embedded` on the embedded store. `redis` is one unreplicated server; `redlock` is three of them with the
+ * redlock client, for locks alone. `bare` shows what Node allows.
+ */
+export const SYSTEM_NAMES = ['latchkey', 'embedded', 'etcd', 'zookeeper', 'nats', 'redlock', 'redis', 'bare'] as const;
 export type SystemName = (typeof SYSTEM_NAMES)[number];
 
-/** What a workload needs. `leader`: more than one member, one of which can be lost. `sdk`: serves Latchkey's SDK. */
-export type Ability = 'kv' | 'lock' | 'watch' | 'leader' | 'http' | 'sessions' | 'sdk';
+/** What a workload needs. `kv`: also reads. `leader`: more than one member, one of which can be lost. `sdk`: serves Latchkey's SDK. */
+export type Ability = 'put' | 'kv' | 'lock' | 'watch' | 'leader' | 'http' | 'sessions' | 'sdk';
 
 /** The most operations that etcd allows in a transaction. */
 export const BULK_INSERT_KEYS = 128;

@@ -22,7 +22,7 @@ const ANSWER_LIMIT_MS = 1_000;
 export const zookeeperSystem: System = {
   name: 'zookeeper',
   title: 'ZooKeeper (node-zookeeper-client)',
-  abilities: ['kv', 'lock', 'watch', 'leader', 'sessions'],
+  abilities: ['put', 'kv', 'lock', 'watch', 'leader', 'sessions'],
   missing: () => {
     if (findProgram('java') === null) return 'java';
     return existsSync(JAR) ? null : `${JAR} (Debian: zookeeper)`;

@@ -2,6 +2,7 @@ import { SYSTEM_NAMES, type SystemName } from '../../peers/system.js';
 import type { ResultRow } from '../comparison-results.js';
 import { QUANTITIES, formatValue } from '../quantity.js';
 import { OURS, advantageOver } from '../verdict.js';
+import { LATCHKEY_SYSTEMS } from '../workload.js';
 import { formatAdvantage } from './result-table.js';
 import { element, escapeXml, text } from './svg-element.js';
 
@@ -37,7 +38,7 @@ function bar(row: ResultRow, system: SystemName, place: { readonly top: number; 
   const spread = row.bySystem.get(system);
   if (spread === undefined) return '';
   const { top, scale } = place;
-  const isOurs = system === OURS;
+  const isOurs = LATCHKEY_SYSTEMS.includes(system);
   const middle = top + BAR_HEIGHT / 2;
   const right = BAR_LEFT + Math.max(spread.median, spread.values.length > 1 ? spread.max : 0) * scale;
   const weight = isOurs ? 600 : 400;

@@ -19,12 +19,12 @@ const SHOWN: readonly (readonly [string, Quantity])[] = [
   ),
   [NAMES.load('put', 64), 'perSecond'],
   [NAMES.load('put', 1), 'p50Ms'],
+  [NAMES.load('lock and unlock', 1), 'p50Ms'],
   [NAMES.http('put'), 'perSecond'],
   [NAMES.contended, 'perSecond'],
-  [NAMES.contended, 'longestWaitMs'],
   [NAMES.leaderKilled, 'gapMs'],
   [NAMES.sessions(FULL_SETTINGS.sessions), 'cpuPercent'],
-  [NAMES.memory, 'memoryMiB'],
+  [NAMES.rested, 'memoryMiB'],
   [NAMES.restart(FULL_SETTINGS.largeKeys), 'restartMs'],
 ];
 

@@ -8,6 +8,7 @@ import { LEADER_LOSS_WORKLOADS } from './leader-loss.js';
 import { GROWTH_WORKLOADS, heaviestLoad, LOAD_WORKLOADS } from './load-workloads.js';
 import { readOnlyClient } from './read-only-client.js';
 import { restart } from './restart.js';
+import { restedMemory } from './rested-memory.js';
 import { WATCH_WORKLOADS } from './watch-fan-out.js';
 
 /** In the order in which they run. The contended lock follows the heaviest load, whose write-back can stall it. */
@@ -22,6 +23,7 @@ export const ALL_WORKLOADS: readonly Workload[] = [
   ...WATCH_WORKLOADS,
   readOnlyClient,
   ...LEADER_LOSS_WORKLOADS,
+  restedMemory,
   idleSessions,
   ...GROWTH_WORKLOADS,
   restart,

@@ -1,5 +1,5 @@
 import type { Client, Cluster, KeyValueClient } from '../../peers/system.js';
-import { LOAD_OPERATIONS, WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
+import { ABILITY_OF, LOAD_OPERATIONS, WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
 import { DURABLE_SYSTEMS, type Trial, type Workload } from '../workload.js';
 import { closeAll, openMany } from './crowd.js';
 import { callerOf, keyValueCaller, loadTrial, prepare, type Caller } from './load-trial.js';
@@ -14,7 +14,7 @@ function fleet(operation: LoadOperation, size: number): Workload {
     name: `fleet${size}`,
     title,
     stage: 'load',
-    needs: [operation === 'lock and unlock' ? 'lock' : 'kv'],
+    needs: [ABILITY_OF[operation]],
     warmUpWindowMs: 1_500,
     turnMs: 1_200,
     start: async (context) => {

@@ -1,6 +1,6 @@
 import { measureMemory } from '../cpu-meter.js';
-import { WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
-import { DURABLE_SYSTEMS, type Workload } from '../workload.js';
+import { ABILITY_OF, WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
+import { DURABLE_SYSTEMS, LATCHKEY_SYSTEMS, type Workload } from '../workload.js';
 import { callerOf, loadTrial, prepare } from './load-trial.js';
 
 /** One client with so many calls in flight. */
@@ -14,7 +14,7 @@ function oneClient(
     name: isLock ? 'lock' : operation,
     title,
     stage: 'load',
-    needs: [isLock ? 'lock' : 'kv'],
+    needs: [ABILITY_OF[operation]],
     systems: DURABLE_SYSTEMS,
     warmUpWindowMs: 1_000,
     turnMs: 1_000,
@@ -33,7 +33,7 @@ function oneClient(
 export const LOAD_WORKLOADS: readonly Workload[] = [
   oneClient('put', 1),
   { ...oneClient('get', 1), isOptional: true },
-  { ...oneClient('lock and unlock', 1), isOptional: true },
+  oneClient('lock and unlock', 1),
   oneClient('put', 64),
   oneClient('get', 64),
   oneClient('lock and unlock', 64),
@@ -45,6 +45,7 @@ const heaviestPuts = oneClient('put', 512);
 /** Also reads the memory at the end of each turn, before an idle runtime can return any. */
 export const heaviestLoad: Workload = {
   ...heaviestPuts,
+  needs: ['kv'],
   start: async (context) => {
     const trial = await heaviestPuts.start(context);
     return {
@@ -60,7 +61,8 @@ export const heaviestLoad: Workload = {
 export const GROWTH_WORKLOADS: readonly Workload[] = (['put', 'get'] as const).map((operation) => ({
   ...oneClient(operation, 64, WORKLOAD_NAMES.growth(operation)),
   name: 'growth',
+  needs: ['kv'],
   stage: 'large',
-  systems: ['latchkey', 'etcd'],
+  systems: [...LATCHKEY_SYSTEMS, 'etcd'],
   isOptional: true,
 }));

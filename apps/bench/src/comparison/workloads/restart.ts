@@ -5,7 +5,7 @@ import type { KeySpace } from '../bench-data.js';
 import { measureMemory } from '../cpu-meter.js';
 import { samplesOf, type Sample } from '../quantity.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
-import type { Workload } from '../workload.js';
+import { LATCHKEY_SYSTEMS, type Workload } from '../workload.js';
 import { fill } from './load-trial.js';
 
 const READ_LIMIT_MS = 60_000;
@@ -17,7 +17,8 @@ export const restart: Workload = {
   title: 'restart',
   stage: 'large',
   needs: ['kv'],
-  systems: ['latchkey', 'etcd'],
+  systems: [...LATCHKEY_SYSTEMS, 'etcd'],
+  maxRounds: 3,
   start: async ({ cluster, client, keys }) => {
     await fill({ client, keys });
     await client.close();
