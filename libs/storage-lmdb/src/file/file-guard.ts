@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
-import { readTransactionId } from './file-structure.js';
+import { findHeaderDamage, readTransactionId } from './file-structure.js';
 
 /**
  * Tells whether a path still holds what this process has committed. LMDB goes on writing to a file that was deleted or
@@ -29,6 +29,12 @@ export class FileGuard {
     const isSameFile = found.ino === this.inode || found.ino === fstatSync(this.descriptor, { bigint: true }).ino;
     if (!isSameFile) return 'replaced by another file';
     return readTransactionId(this.descriptor) < this.committedId ? 'overwritten with older contents' : null;
+  }
+
+  /** Call it when LMDB closes the file. Returns the check to make before it is opened again. */
+  released(): () => string | null {
+    const { size } = fstatSync(this.descriptor);
+    return () => findHeaderDamage(this.descriptor, size);
   }
 
   close(): void {

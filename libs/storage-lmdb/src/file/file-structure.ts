@@ -44,6 +44,19 @@ export function findStructureDamage(path: string, flags: 'r' | 'r+' = 'r+'): str
   }
 }
 
+/** The quick part of that check, for a file that has passed the whole of it and is known to have had this size. */
+export function findHeaderDamage(descriptor: number, minBytes: number): string | null {
+  if (!HAS_KNOWN_LAYOUT) return null;
+  try {
+    requireSize({ descriptor, sizeBytes: fstatSync(descriptor).size }, minBytes);
+    latestMeta(readHeader(descriptor));
+    return null;
+  } catch (error) {
+    if (error instanceof StructureError) return error.message;
+    throw error;
+  }
+}
+
 const metaPages = Buffer.alloc(PAGE_BYTES + META.transactionId + BigUint64Array.BYTES_PER_ELEMENT);
 
 /** Returns the number of the file's last commit; 0 if it is too short to have one, or the layout is unknown. */

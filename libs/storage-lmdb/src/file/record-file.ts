@@ -4,7 +4,6 @@ import { LogStoreError } from '@latchkey/replica';
 import type { Transaction } from 'lmdb';
 import { openEnvironment, type Environment, type OpenOptions } from './environment.js';
 import { FileGuard } from './file-guard.js';
-import { findStructureDamage } from './file-structure.js';
 import { commitOnThread, pack, type PackedChanges } from './large-commit.js';
 import { record, type Change, type KeyRange, type StoredRecord } from './records.js';
 import { corruption, messageOf, panic, rollback } from './store-errors.js';
@@ -38,6 +37,7 @@ export type Snapshot = { readonly transaction: Transaction };
 export class RecordFile {
   /** Null while the file is released. */
   private opened: Environment | null;
+  private findDamage: (() => string | null) | null = null;
   private meter: UseMeter | null = null;
   private readonly guard: FileGuard;
   private readonly token = randomInt(1, TOKEN_COUNT);
@@ -76,6 +76,7 @@ export class RecordFile {
   releaseAfterUse(): void {
     this.meter = new UseMeter(() => {
       if (this.queuedCount > 0 || this.snapshots.size > 0) return false;
+      this.findDamage = this.guard.released();
       const closing = this.opened?.close();
       this.opened = null;
       this.queue = Promise.allSettled([closing]);
@@ -218,7 +219,7 @@ export class RecordFile {
     // LMDB would create a missing file, and crash on a damaged one.
     this.assertInPlace();
     try {
-      const damage = findStructureDamage(this.path);
+      const damage = this.findDamage?.() ?? null;
       if (damage !== null) throw corruption(this.path, damage);
       this.opened = openEnvironment(this.path, this.options);
       return this.opened;

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
@@ -62,6 +62,13 @@ describe.runIf(process.platform === 'linux')('a file that is released after use'
     await successor.claim();
     await successor.close();
     await expect(write(small('a'))).rejects.toMatchObject({ code: 'fenced' });
+  });
+
+  it('reports a header that was damaged meanwhile', async () => {
+    await write(LARGE);
+    await pause();
+    writeFileSync(path, Buffer.alloc(64), { flag: 'r+' });
+    expect(() => file.get(LARGE.key)).toThrow('no valid LMDB header');
   });
 
   it('reports a file that was cut or deleted meanwhile, and creates none', async () => {
