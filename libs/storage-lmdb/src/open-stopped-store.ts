@@ -10,7 +10,7 @@ import { readIdentity, readLabel } from './identity/identity-record.js';
 import { readEntries } from './log/log-entries.js';
 import { readHead } from './log/log-head.js';
 import { diskAt } from './segments/disk.js';
-import { readLog } from './segments/read-segments.js';
+import { assertHeadIsCurrent, readLog } from './segments/read-segments.js';
 
 /** @throws LogStoreError `fenced` if a running node uses the store; `corrupt`; `foreign` */
 export async function openStoppedLmdbStore(directory: string): Promise<StoppedStore> {
@@ -41,6 +41,7 @@ async function read(directory: string, log: RecordFile, state: RecordFile): Prom
   const label = readLabel(log);
   if (label === null) throw corruption(log.path, 'its identity is missing');
   const head = readHead(log);
+  await assertHeadIsCurrent(diskAt(directory), () => head);
   const whole = await readLog(diskAt(directory), head, readEntries(log, head));
   // These two are one tick, and so one read transaction.
   const { generation, meta, totals } = readCheckpointUnclaimed(state, head, whole);

@@ -10,7 +10,7 @@ import {
 import type { LmdbCheckpointStore } from '../checkpoint/lmdb-checkpoint-store.js';
 import type { RecordFile } from '../file/record-file.js';
 import { testGrowth } from '../file/test-write.js';
-import { emptyHead, headRecord, readHead } from '../log/log-head.js';
+import { headRecord, readHead, type LogHead } from '../log/log-head.js';
 import type { StoreDirectory, StoreFiles } from '../store-directory.js';
 import { claimStore, identityRecord, readIdentity, withClaim, type StoredIdentity } from './identity-record.js';
 
@@ -74,9 +74,9 @@ export class LmdbIdentityStore implements IdentityStore {
 
   async startAnew(history: NewHistory): Promise<void> {
     const { log, state, segments } = this.directory.owned();
-    const reset = (): Promise<void> => {
+    const reset = (head: LogHead): Promise<void> => {
       const identity = { ...readIdentity(log), ...history, claims: [], founders: [], lost: null };
-      return log.commit([identityRecord(withClaim(identity, identity.epoch)), headRecord(emptyHead())]);
+      return log.commit([identityRecord(withClaim(identity, identity.epoch)), headRecord(head)]);
     };
     await state.exclusive(() => log.exclusive(() => segments.reset(reset)));
     await this.checkpoints.discardHistory();

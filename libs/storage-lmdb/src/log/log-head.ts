@@ -29,6 +29,8 @@ export type LogHead = LogEnd & {
   readonly generation: Generation;
   /** Only in format 2. */
   readonly segments?: readonly Segment[];
+  /** No segment with a higher number has a record, unless this head is an old copy. Absent: 0. */
+  readonly lastSegmentNumber?: number;
 };
 
 /** The index that the batch's entries follow. */

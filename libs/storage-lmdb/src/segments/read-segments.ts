@@ -4,7 +4,15 @@ import { corruption, messageOf } from '../file/store-errors.js';
 import { decodeEntry } from '../log/log-entries.js';
 import type { LogEnd, LogHead, Segment } from '../log/log-head.js';
 import type { Disk } from './disk.js';
-import { decodeRecord, hasHeader, recordAt, SECTOR_BYTES, segmentName } from './segment-format.js';
+import {
+  decodeRecord,
+  hasHeader,
+  idOfSegmentName,
+  numberOfSegment,
+  recordAt,
+  SECTOR_BYTES,
+  segmentName,
+} from './segment-format.js';
 
 export type ReadLog = LogEnd & {
   /** From `base.index` + 1 on. */
@@ -40,6 +48,20 @@ function hasLaterHeader(file: Buffer, id: string, damagedOffset: number): boolea
   for (let offset = damagedOffset + SECTOR_BYTES; offset < file.length; offset += SECTOR_BYTES)
     if (hasHeader(file, { id, offset })) return true;
   return false;
+}
+
+/**
+ * A segment gets its first record after the head has named it. Without this check, an old copy of `log.mdb` would pass for a shorter log,
+ * and the segments that it does not name would be deleted.
+ * @throws LogStoreError `corrupt`
+ */
+export async function assertHeadIsCurrent(disk: Disk, currentHead: () => LogHead): Promise<void> {
+  const isNewer = (id: string): boolean => numberOfSegment(id) > (currentHead().lastSegmentNumber ?? 0);
+  for (const id of (await disk.list()).flatMap((name) => idOfSegmentName(name) ?? []).filter(isNewer)) {
+    const file = await disk.read(segmentName(id));
+    if (file !== null && hasHeader(file, { id, offset: 0 }) && isNewer(id))
+      throw corruption(disk.pathOf('log.mdb'), `it is older than ${segmentName(id)}`);
+  }
 }
 
 /**

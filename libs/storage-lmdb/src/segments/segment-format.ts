@@ -26,8 +26,17 @@ export type SegmentRecord<Entry> = {
 /** Where a record is, or would be. */
 export type Place = { readonly id: string; readonly offset: number };
 
-/** It is random and stands in every header, so that a user's value cannot pass for a record. */
-export const newSegmentId = (): string => randomBytes(ID_BYTES).toString('hex');
+/**
+ * The segment's number, then random bytes. It stands in every header, so that a user's value cannot pass for a record.
+ * @param number one more than `LogHead.lastSegmentNumber`; 0 for a segment that is written before the head names it
+ */
+export function newSegmentId(number: number): string {
+  const id = randomBytes(ID_BYTES);
+  id.writeUInt32BE(number);
+  return id.toString('hex');
+}
+
+export const numberOfSegment = (id: string): number => Buffer.from(id, 'hex').readUInt32BE();
 export const segmentName = (id: string): string => `log-${id}.segment`;
 export const idOfSegmentName = (name: string): string | undefined => SEGMENT_NAME.exec(name)?.[1];
 

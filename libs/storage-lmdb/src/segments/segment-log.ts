@@ -1,10 +1,10 @@
 import { invariant, type HardState, type LogEntry, type LogPosition } from '@latchkey/raft';
 import { LogStoreError, type PersistBatch } from '@latchkey/replica';
 import { messageOf, rollback } from '../file/store-errors.js';
-import { keptIndexOf, type LogEnd, type LogHead, type Segment } from '../log/log-head.js';
+import { emptyHead, keptIndexOf, type LogEnd, type LogHead, type Segment } from '../log/log-head.js';
 import type { Disk } from './disk.js';
-import { readLog, readSegment, type ReadLog } from './read-segments.js';
-import { decodeRecord, encodeRecord, segmentName } from './segment-format.js';
+import { assertHeadIsCurrent, readLog, readSegment, type ReadLog } from './read-segments.js';
+import { decodeRecord, encodeRecord, idOfSegmentName, numberOfSegment, segmentName } from './segment-format.js';
 import { SEGMENT_SIZES, SegmentSupply, type SegmentSizes } from './segment-supply.js';
 import type { SegmentWriter } from './segment-writer.js';
 
@@ -37,7 +37,7 @@ export class SegmentLog {
     private readonly heads: HeadStore,
     sizes: SegmentSizes = SEGMENT_SIZES,
   ) {
-    this.supply = new SegmentSupply(disk, sizes);
+    this.supply = new SegmentSupply(disk, sizes, () => (heads.read().lastSegmentNumber ?? 0) + 1);
   }
 
   /** As of the last write that succeeded. @throws LogStoreError if there are segments that could not be read */
@@ -52,7 +52,8 @@ export class SegmentLog {
     return this.failing('unavailable', async () => {
       await this.release();
       const head = this.heads.read();
-      // First, because the disk may be full.
+      await assertHeadIsCurrent(this.disk, () => this.heads.read());
+      // Before any write, because the disk may be full.
       await this.removeUnused();
       const log = await readLog(this.disk, head, olderOf(head));
       if (head.segments?.at(-1)?.sealedBytes === null) await this.sealInherited(head, log);
@@ -96,16 +97,21 @@ export class SegmentLog {
       const kept = { base, generation, hardState: hardState ?? head.hardState };
       // First, because the file is garbage from the moment of the commit.
       await this.closeWriter();
-      await this.heads.commit(keepsTail ? withoutCompacted({ ...head, ...kept }) : { ...kept, lastIndex: base.index });
+      await this.heads.commit(
+        keepsTail
+          ? withoutCompacted({ ...head, ...kept })
+          : { ...kept, lastIndex: base.index, ...numbering(head.lastSegmentNumber) },
+      );
       this.knownEnd = keepsTail && head.segments !== undefined ? { hardState: kept.hardState, lastIndex } : null;
     });
   }
 
-  /** Runs a commit that replaces the head with one without segments. The old head may be unreadable. @throws LogStoreError */
-  reset(commit: () => Promise<void>): Promise<void> {
+  /** Runs a commit that replaces the head with an empty one. The old head may be unreadable. @throws LogStoreError */
+  reset(commit: (head: LogHead) => Promise<void>): Promise<void> {
     return this.failing('outcomeUnknown', async () => {
       await this.release();
-      await commit();
+      const numbers = (await this.disk.list()).flatMap((name) => idOfSegmentName(name) ?? []).map(numberOfSegment);
+      await commit({ ...emptyHead(), ...numbering(Math.max(0, ...numbers)) });
       this.knownEnd = null;
       this.failure = null;
     });
@@ -174,7 +180,11 @@ export class SegmentLog {
         sealedBytes: null,
       };
       this.knownEnd = end;
-      await this.heads.commit({ ...head, segments: [...(head.segments ?? []), next] });
+      await this.heads.commit({
+        ...head,
+        segments: [...(head.segments ?? []), next],
+        ...numbering(numberOfSegment(writer.id)),
+      });
     } catch (error) {
       await writer.close();
       throw error;
@@ -193,7 +203,7 @@ export class SegmentLog {
     const segments = withLastSealed(head.segments ?? [], doubtful?.offset ?? 0);
     if (doubtful === null) return this.heads.commit({ ...head, segments });
     const { record, indexBefore } = doubtful;
-    const copy = await this.supply.create(record.length);
+    const copy = await this.supply.create(record.length, 0);
     try {
       await copy.append(record);
     } finally {
@@ -237,6 +247,10 @@ export class SegmentLog {
     return new LogStoreError(code, message, { cause: error, summary: 'the store cannot be written' });
   }
 }
+
+/** A head of format 1 stays as Latchkey 0.2 wrote it. */
+const numbering = (lastSegmentNumber: number = 0): Pick<LogHead, 'lastSegmentNumber'> =>
+  lastSegmentNumber === 0 ? {} : { lastSegmentNumber };
 
 /** An empty segment stays too: it may be all that says where the log ends. */
 const withLastSealed = (segments: readonly Segment[], sealedBytes: number): readonly Segment[] =>

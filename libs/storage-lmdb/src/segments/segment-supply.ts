@@ -17,13 +17,14 @@ export class SegmentSupply {
   constructor(
     private readonly disk: Disk,
     private readonly sizes: SegmentSizes,
+    private readonly nextNumber: () => number,
   ) {
     this.nextBytes = sizes.firstBytes;
   }
 
   /** If this fails, `take` tries again and reports the error. */
   prepare(): void {
-    this.spare ??= this.create(this.nextBytes).catch(() => null);
+    this.spare ??= this.create(this.nextBytes, this.nextNumber()).catch(() => null);
   }
 
   /** An empty segment with room for `minBytes`. */
@@ -31,13 +32,13 @@ export class SegmentSupply {
     const spare = await this.takeSpare();
     const isFit = spare !== null && spare.sizeBytes >= minBytes;
     if (spare !== null && !isFit) await this.discard(spare);
-    const writer = isFit ? spare : await this.create(Math.max(minBytes, this.nextBytes));
+    const writer = isFit ? spare : await this.create(Math.max(minBytes, this.nextBytes), this.nextNumber());
     this.nextBytes = Math.min(2 * writer.sizeBytes, this.sizes.maxBytes);
     return writer;
   }
 
-  async create(sizeBytes: number): Promise<SegmentWriter> {
-    const id = newSegmentId();
+  async create(sizeBytes: number, number: number): Promise<SegmentWriter> {
+    const id = newSegmentId(number);
     this.pendingIds.add(id);
     try {
       return await SegmentWriter.create(this.disk, id, sizeBytes);

@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { logIndex, nodeId, term, type LogEntry } from '@latchkey/raft';
+import type { StoreId } from '@latchkey/replica';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { createLmdbStores, type LmdbStores } from '../lmdb-stores.js';
@@ -135,6 +136,36 @@ describe('damage', () => {
     expect(await verify()).toBe(3);
     flip(directory, 2 * SECTOR_BYTES + 100);
     await expect(verify()).rejects.toMatchObject(CORRUPT);
+  });
+});
+
+describe('an old copy of log.mdb', () => {
+  it.each([
+    ['a running store', written],
+    ['a stopped store', () => written().then(closeAll)],
+    ['a store without segments', load],
+  ])('of %s is reported, and the newer segments stay until the store starts anew', async (_of, prepare) => {
+    await prepare();
+    const copy = killed();
+    await closeAll();
+    const stores = await load();
+    await stores.logStore.requireClusterVersion?.(6);
+    await append(stores, entryAt(stores.entries.length + 1));
+    await closeAll();
+    copyFileSync(join(copy, 'log.mdb'), join(directory, 'log.mdb'));
+    const before = segments();
+
+    const stale = { ...CORRUPT, message: expect.stringMatching(/log\.mdb .* older than log-.*\.segment/) };
+    await expect(openStoppedLmdbStore(directory)).rejects.toMatchObject(stale);
+    await expect(load()).rejects.toMatchObject(stale);
+    expect(segments()).toEqual(before);
+
+    const damaged = killed();
+    await opened[0]?.identity.startAnew({ storeId: 'new' as StoreId, wantsVoteBack: true, joinedIndex: logIndex(0) });
+    await closeAll();
+    // As after a crash before their removal.
+    for (const path of segments(damaged)) copyFileSync(path, path.replace(damaged, directory));
+    expect((await load()).entries).toEqual([]);
   });
 });
 
