@@ -34,6 +34,8 @@ export type AcceptTlsOptions = {
   /** For the first byte, and again for the handshake. */
   readonly timeoutMs: number;
   readonly log: ReloadLog;
+  /** Decides when a handshake starts, since each takes milliseconds. Default: at once. */
+  readonly admit?: (start: () => void) => void;
   /** Returns the HTTP response that tells the caller why. */
   readonly onRefused: (refusal: TlsRefusal) => { readonly status: number; readonly body: object };
 };
@@ -51,9 +53,10 @@ export function acceptTls(server: Server, options: AcceptTlsOptions): void {
     for (const listener of listeners) listener.call(server, socket);
   };
   const startHandshake = createHandshaker(options, serve);
+  const { admit = (start) => start() } = options;
   server.removeAllListeners('connection').on('connection', (socket: Socket) =>
     peekFirstByte(socket, options.timeoutMs, (byte) => {
-      if (byte === HANDSHAKE_RECORD) return startHandshake(socket);
+      if (byte === HANDSHAKE_RECORD) return admit(() => socket.destroyed || startHandshake(socket));
       if (options.mode !== 'optional')
         return refuse(socket, { cause: 'plaintext', message: 'this port requires TLS; use https://' }, options);
       serve(socket);

@@ -17,6 +17,8 @@ export type LimitCase = {
   /** Ten times the usual size, and the documented limit. A request that has no size omits `tenfold`. */
   readonly sizes: { readonly tenfold?: number; readonly limit: number };
   readonly settings?: Readonly<Record<string, string>>;
+  /** The client port takes TLS as well as plaintext. */
+  readonly hasTls?: boolean;
   /** Not measured. Returns the measured part, which throws if it gets an unexpected response. */
   readonly prepare: (stage: Stage, size: number) => Promise<() => Promise<unknown>> | (() => Promise<unknown>);
 };

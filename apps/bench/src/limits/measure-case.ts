@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
+import { TestAuthority, tlsVariables } from '../../../../test/support/certificates.js';
 import { ALLOCATOR_SETTINGS } from '../../../cli/src/supervisor/allocator-settings.js';
 import { ProcessCluster, type StorageKind } from '../cluster/process-cluster.js';
 import { Caller } from './caller.js';
@@ -30,7 +31,13 @@ export type Measurement = {
 
 /** @throws Error if the case gets an unexpected response, does not use what it declares, or a node exits */
 export async function measureCase(limitCase: LimitCase, size: number, storage: StorageKind): Promise<Measurement> {
-  await using cluster = await ProcessCluster.start({ storage, settings: { ...SETTINGS, ...limitCase.settings } });
+  const authority = limitCase.hasTls === true ? await TestAuthority.create() : null;
+  using _certificates = { [Symbol.dispose]: () => authority?.remove() };
+  const tls = authority === null ? {} : tlsVariables('CLIENT', await authority.node(), 'optional');
+  await using cluster = await ProcessCluster.start({
+    storage,
+    settings: { ...SETTINGS, ...tls, ...limitCase.settings },
+  });
   const leader = await cluster.leader();
   using caller = new Caller(cluster.url(leader));
   caller.token = limitCase.settings?.['LATCHKEY_BOOTSTRAP_TOKEN'];

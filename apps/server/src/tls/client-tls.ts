@@ -1,10 +1,12 @@
 import type { Server } from 'node:http';
 import { errorBody } from '@latchkey/contracts';
-import type { PartLogger } from '@latchkey/node-service';
+import { eventLoopPacer, type PartLogger } from '@latchkey/node-service';
 import { acceptTls } from '@latchkey/tls';
 import type { ListenerTls } from '../settings/tls-settings.js';
 
 const HANDSHAKE_TIMEOUT_MS = 5_000;
+/** Too low, but a higher estimate would queue handshakes behind long jobs. */
+const HANDSHAKE_COST_MS = 0.9;
 
 /** Call it after the connection limits are attached, so that they see the sockets that requests arrive on. */
 export function acceptClientTls(server: Server, tls: ListenerTls, log: PartLogger): void {
@@ -12,6 +14,7 @@ export function acceptClientTls(server: Server, tls: ListenerTls, log: PartLogge
     ...tls,
     timeoutMs: HANDSHAKE_TIMEOUT_MS,
     log,
+    admit: (start) => eventLoopPacer.admit(HANDSHAKE_COST_MS, start),
     onRefused: ({ cause, message, address }) => {
       log.debug(`connection refused: ${message}`, { address });
       return cause === 'plaintext'

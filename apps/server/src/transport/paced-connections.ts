@@ -22,6 +22,8 @@ export function paceUpgrades(server: HttpServer): void {
 export function paceSessions(server: Server): void {
   server.use((_socket, next) => eventLoopPacer.admit(HANDSHAKE_COST_MS, next));
   onWebSocket(server.engine, (_webSocket, { socket }) => {
+    // A TLS socket would otherwise close itself at once. `ws` ends it.
+    socket.allowHalfOpen = true;
     paceListeners(socket, 'end', CLOSE_COST_MS);
     paceListeners(socket, 'close', CLOSE_COST_MS);
   });

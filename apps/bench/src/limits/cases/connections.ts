@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import { CLIENT_SOCKET_PATH, PROTOCOL_VERSION } from '@latchkey/contracts';
 import { times, type LimitCase } from '../limit-case.js';
 import type { WireClient } from '../wire-client.js';
@@ -9,8 +10,9 @@ const SIZES = { tenfold: 100, limit: 9_900 };
 const OPENING_AT_ONCE = 500;
 const FINAL_TEXT_FRAME = 0x81;
 const MASKED = 0x80;
+const secureContext = createSecureContext();
 
-type Front = { readonly name: string; readonly path: string; readonly auth: object };
+type Front = { readonly name: string; readonly path: string; readonly auth: object; readonly hasTls?: true };
 const WIRE: Front = { name: 'wire', path: CLIENT_SOCKET_PATH, auth: { protocolVersion: PROTOCOL_VERSION } };
 const SOCKET_IO: Front = { name: 'socket', path: '/socket.io', auth: {} };
 
@@ -23,9 +25,12 @@ const textFrame = (text: string): Buffer =>
   Buffer.concat([Buffer.of(FINAL_TEXT_FRAME, MASKED | text.length, 0, 0, 0, 0), Buffer.from(text)]);
 
 /** A raw socket, because a client library opens connections more slowly than a node accepts them. */
-function open(url: string, { path, auth }: Front): Promise<Socket> {
+function open(url: string, { path, auth, hasTls }: Front): Promise<Socket> {
   const { hostname, port } = new URL(url);
-  const socket = connect(Number(port), hostname).setEncoding('latin1');
+  const address = { host: hostname, port: Number(port) };
+  const socket: Socket =
+    hasTls === true ? connectTls({ ...address, secureContext, rejectUnauthorized: false }) : connect(address);
+  socket.setEncoding('latin1');
   socket.write(upgradeRequest(path));
   return new Promise((resolve, reject) => {
     socket.on('error', reject).on('close', () => reject(new Error('closed before the handshake')));
@@ -50,6 +55,7 @@ async function openMany(url: string, front: Front, count: number): Promise<Socke
 const stormCase = (front: Front): LimitCase => ({
   name: `${front.name}-connections`,
   drives: [],
+  hasTls: front.hasTls === true,
   unit: 'connections that open together and close at once',
   sizes: SIZES,
   prepare:
@@ -63,6 +69,7 @@ const stormCase = (front: Front): LimitCase => ({
 export const CONNECTION_CASES: readonly LimitCase[] = [
   stormCase(WIRE),
   stormCase(SOCKET_IO),
+  stormCase({ ...WIRE, name: 'tls', hasTls: true }),
   {
     name: 'simultaneous-requests',
     drives: ['put'],
