@@ -152,6 +152,23 @@ it.each([
   await changes.return();
 });
 
+it('config exec with a prefix gives the fields of an object that is stored above it', async () => {
+  await latchkey.config('whole').set('db', { host: 'a', port: 1, pool: { min: 1, max: 2 } });
+  await latchkey.config('parts').apply([
+    { key: 'db/host', value: 'b' },
+    { key: 'db/pool/max', value: 3 },
+  ]);
+  const script = 'console.log(JSON.stringify(Object.entries(process.env).filter(([name]) => /^DB/.test(name))))';
+  const variables = async (...args: string[]) => {
+    const { stdout } = await runCli([node.url], ['config', 'exec', ...args, '--', process.execPath, '-e', script]);
+    return Object.fromEntries(JSON.parse(stdout));
+  };
+  expect(await Promise.all([variables('parts/db/', '--layers', 'whole'), variables('whole/db/pool/')])).toEqual([
+    { DB_HOST: 'b', DB_PORT: '1', DB_POOL_MIN: '1', DB_POOL_MAX: '3' },
+    { DB_POOL_MIN: '1', DB_POOL_MAX: '2' },
+  ]);
+});
+
 it('config exec without layers gives an object with the settings that override it', async () => {
   const values = { db: { host: 'old', port: 1 }, 'db/host': 'new', log: 'on', 'log/level': 'warn' };
   await latchkey.config('both').apply(Object.entries(values).map(([key, value]) => ({ key, value })));

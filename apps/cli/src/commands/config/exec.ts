@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { variableName, withOverriddenFields } from '@latchkey/config-rules';
-import type { ConfigEntry, RevealOptions } from '@latchkey/sdk';
+import type { RevealOptions } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import { runGuarded } from '../../command-runner/guarded-command.js';
@@ -9,6 +9,7 @@ import { parseConfigPrefix } from './config-path.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { showValue } from '../arguments/json-value.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
+import { unlistedFields, type Setting } from './object-fields.js';
 import { revealOption } from './secret-flags.js';
 
 /** Well-known variables that would let whoever writes a setting choose the code that runs. */
@@ -33,9 +34,11 @@ export function addExecCommand(config: Command, output: Output): void {
     .addOption(revealOption())
     .action(async (path: string, [program = '', ...args]: readonly string[], flags: ExecFlags, command: Command) => {
       const { namespace, prefix } = parseConfigPrefix(path);
-      const entries = await withClient<readonly ConfigEntry[]>(globalOptions(command), (latchkey) =>
-        viewOf(latchkey, namespace, flags).getAll(prefix, flags),
-      );
+      const entries = await withClient<readonly Setting[]>(globalOptions(command), async (latchkey) => {
+        const listed = await viewOf(latchkey, namespace, flags).getAll(prefix, flags);
+        const layers = latchkey.layers([...(flags.layers ?? []), namespace]);
+        return [...listed, ...(await unlistedFields(layers, prefix, listed, flags))];
+      });
       if (entries.length === 0) output.note(`warning: no settings under ${path}`);
       const merged = flags.layers === undefined ? withOverriddenFields(entries) : entries;
       const environment = { ...process.env, ...variablesOf(merged, flags) };
@@ -54,7 +57,7 @@ export function addExecCommand(config: Command, output: Output): void {
 
 /** @throws CliError (usage) */
 function variablesOf(
-  entries: readonly ConfigEntry[],
+  entries: readonly Setting[],
   { envPrefix = '', keepCase, reveal }: ExecFlags,
 ): Record<string, string> {
   const keys = new Map<string, string>();
