@@ -215,9 +215,16 @@ export class NodeIdentity {
     try {
       return await this.options.logStore.load();
     } catch (error) {
-      if (isCorrupt(error) && !isRollback(error)) return null;
-      throw error;
+      if (!this.noteIfCorrupt(error)) throw error;
+      return null;
     }
+  }
+
+  /** Logs the cause, because rejoining erases the evidence. */
+  private noteIfCorrupt(error: unknown): boolean {
+    if (!isCorrupt(error) || isRollback(error)) return false;
+    this.options.host.warn('the store is damaged', { error: String(error) });
+    return true;
   }
 
   private seekAdmission(nowMs: number): void {
@@ -251,7 +258,7 @@ export class NodeIdentity {
     try {
       await options.host.restore(durable);
     } catch (error) {
-      if (!isCorrupt(error) || isRollback(error)) throw error;
+      if (!this.noteIfCorrupt(error)) throw error;
       // The core has not started, so nothing based on this data has been sent.
       return this.startRejoining('corrupt');
     }

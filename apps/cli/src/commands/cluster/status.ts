@@ -116,6 +116,11 @@ function noLeaderMessage(statuses: readonly EndpointStatus[]): string {
     .filter(({ status, notReady }) => blamesStore(notReady) || (status !== null && hasFailingStore(status)))
     .map(({ status, endpoint }) => status?.nodeId ?? endpoint);
   if (failing.length > 0) return `no leader: the store of ${failing.join(', ')} is failing`;
+  const emptied = statuses.filter(({ notReady }) => notReady?.includes('rejoin with an empty store') === true);
+  if (emptied.length > 0) {
+    const names = emptied.map(({ status, endpoint }) => status?.nodeId ?? endpoint).join(', ');
+    return `no leader: ${names} lost data and cannot vote; if the others are no majority, see "Recovering from a lost majority" in docs/operate/backup.md`;
+  }
   if (statuses.some(({ notReady }) => notReady?.includes('first start') === true))
     return 'no leader: the nodes wait for their peers; the first start of a cluster needs all initial members';
   const running = statuses.filter((each) => each.running);
