@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { leaseId } from '@latchkey/state-machine';
 import { NO_LEADER } from './test-support/local-log.js';
 import { VirtualClock } from '../../../test/support/virtual-clock.js';
-import { LeaseClient } from './lease-client.js';
+import { BUSY_RENEWALS, LeaseClient } from './lease-client.js';
 import type { RenewAnswer } from './lessor.js';
 import { remainingMsOf } from './remaining-ms.js';
 
@@ -10,6 +10,7 @@ const LEASE = leaseId('0000000000000001');
 const OTHER = leaseId('0000000000000002');
 const TTL_MS = 1_000;
 const JOURNEY_MS = 40;
+const GATHER_MS = 10;
 
 function world(answerTo: (leaseIds: readonly string[]) => readonly RenewAnswer[] | Error) {
   const clock = new VirtualClock();
@@ -19,6 +20,7 @@ function world(answerTo: (leaseIds: readonly string[]) => readonly RenewAnswer[]
   const backlog = new Set<string>();
   const client = new LeaseClient({
     clock,
+    busyGatherMs: GATHER_MS,
     lives: (id) => applied.has(id),
     readBarrier: async () => {
       for (const id of backlog) applied.add(id);
@@ -45,6 +47,20 @@ describe('what a node knows of a lease', () => {
     await clock.advance(JOURNEY_MS);
     expect(await renewals).toEqual([{ ttlMs: TTL_MS, remainingMs: TTL_MS - JOURNEY_MS }, null]);
     expect(questions).toEqual([{ type: 'renew', leaseIds: [LEASE, OTHER] }]);
+  });
+
+  it('gathers renewals for a while as long as there are many, and asks at once again afterwards', async () => {
+    const { clock, client, questions, applied } = world((ids) => ids.map(() => full));
+    applied.add(LEASE);
+    for (let count = 0; count < BUSY_RENEWALS + 15 * GATHER_MS; count += 1) {
+      void client.renew(LEASE);
+      await clock.advance(1);
+    }
+    await clock.advance(1_000);
+    void client.renew(LEASE);
+    await clock.advance(0);
+    const sizes = questions.map(({ leaseIds }) => leaseIds.length);
+    expect(sizes).toEqual([...Array(BUSY_RENEWALS).fill(1), ...Array(15).fill(GATHER_MS), 1]);
   });
 
   it('counts what the leader said from when it was asked, so that it never claims too much', async () => {

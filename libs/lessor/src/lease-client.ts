@@ -11,6 +11,8 @@ export type LeaseClientOptions = {
   readonly lives: (leaseId: LeaseId) => boolean;
   /** Resolves when this node has applied all that was committed before. @throws ReplicaError */
   readonly readBarrier: () => Promise<unknown>;
+  /** How long renewals gather while there are many. Default: until the end of the turn. */
+  readonly busyGatherMs?: number;
 };
 
 type Waiting = {
@@ -22,11 +24,15 @@ type Waiting = {
 /** What becomes of a lease is waited for this often and this long each time: of one that is ending, or that the leader does not count yet. */
 const MAX_ATTEMPTS = 50;
 const RETRY_MS = 20;
+/** This many renewals within one window are many: each question then costs more than the wait. */
+export const BUSY_RENEWALS = 20;
+const BUSY_WINDOW_MS = 100;
 const MAX_KNOWN_LEASES = 200_000;
 
 /** What this node knows of leases from the leader that counts them. Renewals of one turn travel together. */
 export class LeaseClient {
   private gathering: Waiting[] = [];
+  private window = { endMs: 0, count: 0, wasBusy: false };
   /**
    * Until when a lease lives at least, on this node's clock, from what the leader said and when it was asked. Stays true
    * whatever happens to the leader, as every leader counts at least what its predecessor promised.
@@ -92,8 +98,24 @@ export class LeaseClient {
   private gather(leaseId: LeaseId): Promise<RenewAnswer> {
     return new Promise((resolve, reject) => {
       this.gathering.push({ leaseId, resolve, reject });
-      if (this.gathering.length === 1) this.options.clock.defer(() => this.send());
+      const { clock, busyGatherMs = 0 } = this.options;
+      const isBusy = this.countRenewal();
+      if (this.gathering.length > 1) return;
+      if (isBusy && busyGatherMs > 0) clock.setTimer(busyGatherMs, () => this.send());
+      else clock.defer(() => this.send());
     });
+  }
+
+  /** Returns whether this window or the one just before it has had many. */
+  private countRenewal(): boolean {
+    const nowMs = this.options.clock.nowMs();
+    const { endMs, count } = this.window;
+    if (nowMs >= endMs) {
+      const wasBusy = count > BUSY_RENEWALS && nowMs < endMs + BUSY_WINDOW_MS;
+      this.window = { endMs: nowMs + BUSY_WINDOW_MS, count: 0, wasBusy };
+    }
+    this.window.count += 1;
+    return this.window.wasBusy || this.window.count > BUSY_RENEWALS;
   }
 
   private send(): void {

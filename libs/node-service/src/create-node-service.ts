@@ -4,6 +4,7 @@ import { createReplica, type Clock, type PeerTransport, type StoreWitness } from
 import { AdministrationDesk } from './administration/administration-desk.js';
 import { Administration } from './administration/administration.js';
 import { Browse } from './browse/browse.js';
+import { SystemClock } from './cluster/system-clock.js';
 import { ClusterNode, type ReplicaFactory } from './cluster/cluster-node.js';
 import { NodeEvents } from './cluster/node-events.js';
 import { NodeStatus } from './cluster/node-status.js';
@@ -179,12 +180,17 @@ function configParts(
   };
 }
 
+/** Well below the 50 ms that an SDK waits at least for a renewal. */
+const BUSY_RENEWALS_GATHER_MS = 10;
+
 function attachLeaseClient({ node, clock }: Core): LeaseClient {
   const client = new LeaseClient({
     clock,
     askLeader: (question) => node.askLeader('leases', question),
     lives: (leaseId) => node.state.reader.lease(leaseId) !== null,
     readBarrier: () => node.replica.readBarrier(),
+    // A test's clock may stand still while the test awaits a renewal.
+    busyGatherMs: clock instanceof SystemClock ? BUSY_RENEWALS_GATHER_MS : 0,
   });
   // A replaced state needs no listener: what is known of a lease stays true while it lives.
   node.state.onApply((result) => client.applied(result));

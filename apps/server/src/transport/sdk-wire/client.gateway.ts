@@ -36,7 +36,8 @@ import { SocketLink } from './socket-link.js';
 
 /** Between the upgrade and the handshake. */
 const CONNECT_TIMEOUT_MS = 10_000;
-const PING_INTERVAL_MS = 5_000;
+/** Only frees what a vanished client holds: the SDK probes a silent node itself. A ping costs as much as a lease renewal. */
+const PING_INTERVAL_MS = 20_000;
 const PING_TIMEOUT_MS = 5_000;
 const REQUESTS_TAG = CLIENT_EVENTS.indexOf(REQUESTS_EVENT);
 /** No request has this id: it stands for the frame, or for the connection as a whole. */
