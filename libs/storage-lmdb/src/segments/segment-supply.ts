@@ -41,7 +41,8 @@ export class SegmentSupply {
     const id = newSegmentId(number);
     this.pendingIds.add(id);
     try {
-      return await SegmentWriter.create(this.disk, id, sizeBytes);
+      // Nothing waits for a spare until it is taken.
+      return await SegmentWriter.create(this.disk, id, sizeBytes, () => this.spare === null);
     } catch (error) {
       // On a full disk, the part that was written is in the way.
       await this.remove(id);

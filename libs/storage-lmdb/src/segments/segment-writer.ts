@@ -1,7 +1,7 @@
 import type { Disk, DiskFile } from './disk.js';
 import { HEADER_BYTES, placeRecord, segmentName } from './segment-format.js';
 
-/** Zeros are written in pieces, so that a commit does not queue behind all of them. */
+/** Zeros are written in pieces, so that a commit does not queue behind all of them. Each takes a turn of the event loop. */
 const ZERO_BYTES_PER_WRITE = 512 * 1024;
 
 /** A segment that this process has created. No other process writes to it, and it is not written again after a failure. */
@@ -20,12 +20,17 @@ export class SegmentWriter {
   /**
    * The file and its name are durable when this resolves. Its blocks are written, not merely reserved: an append then needs no space
    * and changes no metadata, so it costs one flush.
+   * @param isAwaited whether a commit waits for the segment, which then gets the rest of its zeros in one write
    */
-  static async create(disk: Disk, id: string, sizeBytes: number): Promise<SegmentWriter> {
+  static async create(disk: Disk, id: string, sizeBytes: number, isAwaited: () => boolean): Promise<SegmentWriter> {
     const writer = new SegmentWriter(disk, await disk.create(segmentName(id)), id, sizeBytes);
     try {
-      const zeros = Buffer.alloc(Math.min(sizeBytes, ZERO_BYTES_PER_WRITE));
-      for (let at = 0; at < sizeBytes; at += zeros.length) await writer.write(zeros.subarray(0, sizeBytes - at), at);
+      const piece = Buffer.alloc(Math.min(sizeBytes, ZERO_BYTES_PER_WRITE));
+      for (let at = 0; at < sizeBytes;) {
+        const zeros = isAwaited() ? Buffer.alloc(sizeBytes - at) : piece.subarray(0, sizeBytes - at);
+        await writer.write(zeros, at);
+        at += zeros.length;
+      }
       await disk.syncDirectory();
       return writer;
     } catch (error) {

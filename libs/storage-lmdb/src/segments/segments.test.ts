@@ -11,13 +11,14 @@ import {
 import { join } from 'node:path';
 import { logIndex, nodeId, term, type LogEntry } from '@latchkey/raft';
 import type { StoreId } from '@latchkey/replica';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { createLmdbStores, type LmdbStores } from '../lmdb-stores.js';
 import { openStoppedLmdbStore } from '../open-stopped-store.js';
 import { diskAt } from './disk.js';
 import { SECTOR_BYTES } from './segment-format.js';
-import { SEGMENT_SIZES } from './segment-supply.js';
+import { SEGMENT_SIZES, SegmentSupply } from './segment-supply.js';
+import type { SegmentWriter } from './segment-writer.js';
 
 const CORRUPT = { code: 'corrupt' };
 let directory: string;
@@ -211,6 +212,24 @@ describe('a running store', () => {
     expect(segments().map((path) => statSync(path).mode & 0o077)).toEqual([0]);
     expect(await load()).toMatchObject({ base: position, entries: [] });
   });
+});
+
+it('fills a spare segment in pieces, and the rest of it at once when a commit waits for it', async () => {
+  const disk = diskAt(scratchDirectory());
+  const sizes: number[] = [];
+  let taken: Promise<SegmentWriter> | undefined;
+  const create: typeof disk.create = async (name) => {
+    const file = await disk.create(name);
+    const write: typeof file.write = (bytes, position) => {
+      if (sizes.push(bytes.length / 1024) === 2) taken = supply.take(1);
+      return file.write(bytes, position);
+    };
+    return { ...file, write };
+  };
+  const supply = new SegmentSupply({ ...disk, create }, { firstBytes: 2 ** 22, maxBytes: 2 ** 22 }, () => 1);
+  supply.prepare();
+  await (await vi.waitUntil(() => taken, 20_000)).close();
+  expect(sizes).toEqual([512, 512, 3_072]);
 });
 
 it('syncs after each write where a synchronous write does not flush the drive', () => {
