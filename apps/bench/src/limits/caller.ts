@@ -32,7 +32,8 @@ export class Caller implements Disposable {
       method,
       headers: { ...(this.token === undefined ? {} : { authorization: `Bearer ${this.token}` }), ...headers },
       body: typeof body === 'string' ? body : (JSON.stringify(body) ?? null),
-      signal: this.ending.signal,
+      // One of its own, because `fetch` warns of a signal with many listeners.
+      signal: AbortSignal.any([this.ending.signal]),
     });
     if (status === undefined ? response.ok : response.status === status) return response;
     throw new Error(`${line.slice(0, 100)}: ${response.status} ${(await response.text()).slice(0, 300)}`);
