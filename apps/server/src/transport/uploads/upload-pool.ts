@@ -47,7 +47,11 @@ export class UploadPool {
   private reservedBytes = 0;
   private startedBytes = 0;
 
-  constructor(private readonly limits: PoolLimits) {}
+  /** @param holdsBack given the number of waiting uploads; call `admitWaiting` when its result may have changed */
+  constructor(
+    private readonly limits: PoolLimits,
+    private readonly holdsBack: (waitingCount: number) => boolean = () => false,
+  ) {}
 
   /** Pauses the sender until there is room. May refuse it before returning. */
   reserve(sender: Sender, byteCount: number): Reservation {
@@ -103,9 +107,9 @@ export class UploadPool {
     this.admitWaiting();
   }
 
-  private admitWaiting(): void {
+  admitWaiting(): void {
     for (const next of this.waiting) {
-      if (!this.fits(next)) return;
+      if (!this.fits(next) || this.holdsBack(this.waiting.size)) return;
       this.waiting.delete(next);
       clearTimeout(next.timer);
       this.admit(next);
