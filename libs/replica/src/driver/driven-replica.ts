@@ -115,7 +115,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
   }
 
   trimLog(): void {
-    this.driver.trimLog();
+    this.driver.enqueue({ type: 'requested', input: { type: 'trimLog' } });
   }
 
   transferLeadership(to: NodeId | null): Promise<NodeId> {

@@ -198,15 +198,11 @@ export class ReplicaDriver<Outcome> {
     this.schedule();
   }
 
-  trimLog(): void {
-    this.enqueue({ type: 'requested', input: { type: 'trimLog' } });
-  }
-
   coreStatus(): RaftStatus | null {
     return this.run?.core.status() ?? this.lastStatus;
   }
 
-  private enqueue(input: QueuedInput): void {
+  enqueue(input: QueuedInput): void {
     if (hasEnded(this.phase)) return;
     this.inputs.push(input);
     this.schedule();
