@@ -10,7 +10,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { logIndex, nodeId, term, type LogEntry } from '@latchkey/raft';
-import type { StoreId } from '@latchkey/replica';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { createLmdbStores, type LmdbStores } from '../lmdb-stores.js';
@@ -162,7 +161,7 @@ describe('an old copy of log.mdb', () => {
     expect(segments()).toEqual(before);
 
     const damaged = killed();
-    await opened[0]?.identity.startAnew({ storeId: 'new' as StoreId, wantsVoteBack: true, joinedIndex: logIndex(0) });
+    await opened[0]?.identity.startAnew({ storeId: 'new', wantsVoteBack: true, joinedIndex: logIndex(0) });
     await closeAll();
     // As after a crash before their removal.
     for (const path of segments(damaged)) copyFileSync(path, path.replace(damaged, directory));
