@@ -1,38 +1,27 @@
-import { Inject, Injectable } from '@nestjs/common';
+import { Injectable } from '@nestjs/common';
 import { MAX_FRAME_BYTES } from '@latchkey/contracts';
-import { ClusterNode, NodeEvents, type ConnectionSlot } from '@latchkey/node-service';
-import { CheckpointLag } from './checkpoint-lag.js';
+import type { ConnectionSlot } from '@latchkey/node-service';
 import { UploadPool } from './upload-pool.js';
 
 /** A body or message of up to this size needs no reservation, so large ones cannot delay it. */
 export const SMALL_UPLOAD_BYTES = 32 * 1024;
 /** A few milliseconds of reading and unmasking. */
 const BYTES_PER_TURN = 2 * 1024 * 1024;
-/** This many waiting senders can outrun the checkpoints. A bulk load from a few is never held back. */
-const CROWD = 16;
 
 /** Bounds the memory of the large bodies and messages that a node is receiving or has yet to parse, on all fronts together. */
 @Injectable()
 export class UploadLimit {
-  private readonly authenticated: UploadPool = new UploadPool(
-    {
-      maxBytes: 32 * 1024 * 1024,
-      maxWaiting: 1_024,
-      bytesPerTurn: BYTES_PER_TURN,
-    },
-    (waitingCount) => waitingCount >= CROWD && this.lag.isBehind(),
-  );
-  private readonly lag: CheckpointLag;
+  private readonly authenticated = new UploadPool({
+    maxBytes: 32 * 1024 * 1024,
+    maxWaiting: 1_024,
+    bytesPerTurn: BYTES_PER_TURN,
+  });
   /** Not refused outright, because this node may not have applied the sender's new token yet. */
   private readonly provisional = new UploadPool({
     maxBytes: MAX_FRAME_BYTES,
     maxWaiting: 64,
     bytesPerTurn: BYTES_PER_TURN,
   });
-
-  constructor(@Inject(NodeEvents) events: NodeEvents, @Inject(ClusterNode) { replica }: ClusterNode) {
-    this.lag = new CheckpointLag(events, replica, () => this.authenticated.admitWaiting());
-  }
 
   poolOf(slot: ConnectionSlot | undefined): UploadPool {
     return slot?.isProvisional === false ? this.authenticated : this.provisional;

@@ -47,17 +47,6 @@ describe('a pool of uploads', () => {
     expect(pausedCount()).toBe(0);
   });
 
-  it('keeps uploads waiting while they are held back, although there is room', () => {
-    let isHeld = true;
-    pool = new UploadPool({ maxBytes: 10, maxWaiting: 2, bytesPerTurn: Infinity }, (count) => isHeld && count === 2);
-    const [first, ...others] = [upload(10), upload(1), upload(1)];
-    first.release();
-    expect(others.map(({ isPaused }) => isPaused)).toEqual([true, true]);
-    isHeld = false;
-    pool.admitWaiting();
-    expect(others.map(({ isPaused }) => isPaused)).toEqual([false, false]);
-  });
-
   it('refuses at once when too many wait, and forgets a sender that has left', () => {
     const [, gone] = [upload(10), upload(1), upload(1)];
     expect(upload(1)).toMatchObject({

@@ -47,11 +47,7 @@ export class UploadPool {
   private reservedBytes = 0;
   private startedBytes = 0;
 
-  /** @param holdsBack given the number of waiting uploads; call `admitWaiting` when its result may have changed */
-  constructor(
-    private readonly limits: PoolLimits,
-    private readonly holdsBack: (waitingCount: number) => boolean = () => false,
-  ) {}
+  constructor(private readonly limits: PoolLimits) {}
 
   /** Pauses the sender until there is room. May refuse it before returning. */
   reserve(sender: Sender, byteCount: number): Reservation {
@@ -107,9 +103,9 @@ export class UploadPool {
     this.admitWaiting();
   }
 
-  admitWaiting(): void {
+  private admitWaiting(): void {
     for (const next of this.waiting) {
-      if (!this.fits(next) || this.holdsBack(this.waiting.size)) return;
+      if (!this.fits(next)) return;
       this.waiting.delete(next);
       clearTimeout(next.timer);
       this.admit(next);
