@@ -9,6 +9,7 @@ export const SMALL_VALUE_BYTES = 64;
 export const SHARED_VALUE_BYTES = 4_096;
 /** A buffer up to this size is kept as it is, for as long as a value in it; of a larger one windows are copied. */
 export const KEPT_BUFFER_BYTES = 256 * 1_024;
+const MIN_SHARE_OF_BUFFER = 0.99;
 export const WINDOW_BYTES = 16_384;
 const NO_BYTES = new Uint8Array(0);
 
@@ -72,8 +73,12 @@ export class ByteSource extends ByteReader {
     const start = this.skip(length);
     if (length === 0) return NO_BYTES;
     if (length <= SMALL_VALUE_BYTES) return this.#smallValue(start, length);
-    if (length > SHARED_VALUE_BYTES) return this.input.slice(start, start + length);
     const { buffer, byteOffset } = this.input;
+    if (length > SHARED_VALUE_BYTES) {
+      // A value that fills its entry's buffer would otherwise be in memory twice, for as long as the log has the entry.
+      const fillsBuffer = length >= buffer.byteLength * MIN_SHARE_OF_BUFFER;
+      return fillsBuffer ? new Uint8Array(buffer, byteOffset + start, length) : this.input.slice(start, start + length);
+    }
     if (buffer.byteLength <= KEPT_BUFFER_BYTES) return new Uint8Array(buffer, byteOffset + start, length);
     if (start + length > this.#windowStart + this.#window.length) {
       this.#window = this.input.slice(start, start + WINDOW_BYTES);

@@ -141,6 +141,12 @@ describe('command batch codec', () => {
     expect(views.map(({ length }) => length)).toEqual(kept);
   });
 
+  it('does not copy a large value that fills the buffer of its entry', () => {
+    const encoded = new Uint8Array(encodeCommandBatch(batchOf(put('k', 'v'.repeat(200_000)))));
+    const [command] = decodeCommandBatch(encoded).commands;
+    expect(command?.type === 'put' && command.value.buffer === encoded.buffer).toBe(true);
+  });
+
   it.each([
     ['a key that was not turned into bytes', batchOf(put('ключ', ''))],
     ['half a millisecond', batchOf(grant(1, 0.5))],
