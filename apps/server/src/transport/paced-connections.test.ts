@@ -37,6 +37,7 @@ describe('a connection to a busy node', () => {
     handshake();
     await vi.waitUntil(() => client.connected, 10_000);
 
+    // The client has no public way to drop its socket without a closing handshake.
     (client.io.engine.transport as unknown as { ws: { terminate(): void } }).ws.terminate();
     const end = await nextHeld();
     expect(counts()).toEqual([1, 1]);

@@ -56,7 +56,10 @@ function hasLaterHeader(file: Buffer, id: string, damagedOffset: number): boolea
  * @throws LogStoreError `corrupt`
  */
 export async function assertHeadIsCurrent(disk: Disk, currentHead: () => LogHead): Promise<void> {
-  const isNewer = (id: string): boolean => numberOfSegment(id) > (currentHead().lastSegmentNumber ?? 0);
+  const isNewer = (id: string): boolean => {
+    const { segments = [], lastSegmentNumber = 0 } = currentHead();
+    return numberOfSegment(id) > lastSegmentNumber && !segments.some((named) => named.id === id);
+  };
   for (const id of (await disk.list()).flatMap((name) => idOfSegmentName(name) ?? []).filter(isNewer)) {
     const file = await disk.read(segmentName(id));
     if (file !== null && hasHeader(file, { id, offset: 0 }) && isNewer(id))
