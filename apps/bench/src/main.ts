@@ -23,7 +23,7 @@ const program = new Command('bench')
   .addHelpText(
     'after',
     `
-Without a command it compares, for about 40 minutes; \`--quick\` is a smoke test, \`help compare\` has all options.
+Without a command it compares, which takes long; \`--quick\` is a smoke test, \`help compare\` has all options.
 
 rounds, sizes, catch-up and sustained are the measurements of docs/internals/durability.md. They take from several minutes to half
 an hour, print what they find on the way, and end with 1 when a goal is missed; \`help <command>\` names a short form.`,
