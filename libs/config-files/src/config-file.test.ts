@@ -123,6 +123,28 @@ describe('reading', () => {
     ['env', 'port=1\nPORT=2', 'the same variable name PORT'],
     ['env', 'PASSWORD=a#b', 'app:1: "#" starts a comment'],
     ['properties', 'a=1\na=2', 'app:2: "a" is given again'],
+    ['env', 'A="a"#b"', '"#" starts a comment'],
+    ['env', 'A=`date`', 'no command is run'],
+    ['env', 'A="at $(date)"', 'no command is run'],
+    ['env', 'A=foo\\\nB=1', 'does not join the next line'],
+    ['env', 'A="foo \\\nbar"', 'does not join the next line'],
+    ['env', 'A="a\\\\b"', 'the backslash is part of the value'],
+    ['env', 'A="a\\tb"', 'the backslash is part of the value'],
+    ['env', 'A=pa\\$word', 'the backslash is part of the value'],
+    ['env', 'A="x\nB=1\nC=12"', 'the value of A includes the next lines'],
+    ['env', 'PORT=80 // http', '"//" and the text after it are part of the value'],
+    ['yaml', 'a: 1\npw: &abc def', 'app:2: &abc is an anchor'],
+    ['yaml', 'l:\n- a\n  - b', 'is read as one text'],
+    ['yaml', 'db:\n  host:a\n  port:1', 'a key needs ": "'],
+    ['yaml', 'db:\n  host=a', 'a key needs ": "'],
+    ['yaml', 'port: 80,', 'remove the last character'],
+    ['yaml', 'name: “a”', 'typographic quotes'],
+    ['properties', 'name=“a”', 'the quotes are part of the value'],
+    ['properties', ';c=2', 'only "#" and "!" start a comment'],
+    ['properties', '//d=3', 'only "#" and "!" start a comment'],
+    ['properties', 'port=80 ; http', '";" and the text after it are part of the value'],
+    ['properties', 'db:host=a', '":" ends the key "db"'],
+    ['properties', 'db:\n  host: a', '"db" is empty'],
   ] as const)('warns of %s: %j', (format, text, message) => {
     expect(read(format, text).warnings).toEqual([expect.stringContaining(message)]);
   });
@@ -142,6 +164,20 @@ describe('reading', () => {
 
   it('does not warn of ordinary comments', () => {
     expect(read('yaml', 'a:\n  b: x # note\n  c: y\n    #d: z\n  e: 80 #http\n').warnings).toEqual([]);
+  });
+
+  it.each([
+    [
+      'env',
+      'A=C:\\temp\\\nB="C:\\temp"\nC=\'$(date) \\$\'\nD=`"it\'s"`\nE="a" #note\nF="AQAB\nAB==\n"\nG=\\\\host\\c$',
+    ],
+    [
+      'yaml',
+      'a: &a x\nb: *a\nc: &unused {d: 1}\ne: x - y\nf:\n  http://x\ng: a:b c=d\nh: long\n  text\ni:\n  - A=1\n  - db:5432',
+    ],
+    ['properties', 'a: b=c\nd=x;y\ne=http://x\nf=\ng:1'],
+  ] as const)('does not warn of ordinary %s', (format, text) => {
+    expect(read(format, text).warnings).toEqual([]);
   });
 
   it('does not warn of command-line options or a leap day', () => {

@@ -3,6 +3,7 @@ import { variableName } from '@latchkey/config-rules';
 import { ConfigFileError, refuseLoneSurrogate } from '../config-file-error.js';
 import { sortedEntries, type Settings } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
+import { barePitfall, quotedPitfall } from './env-pitfalls.js';
 import { settingsOfEntries, textOf, type TextEntry } from './text-settings.js';
 
 const QUOTES = ["'", '"', '`'];
@@ -55,28 +56,16 @@ function* entriesOf(file: SourceFile): Generator<TextEntry> {
     if (head === undefined || key === undefined)
       throw file.error('expected NAME=value, with a name of letters, digits, "_", "." and "-"', position);
     const start = position + head.length;
+    let pitfall: string | null;
     if (QUOTES.includes(text.charAt(start))) {
       const close = closingQuote(text, start);
       if (close === -1) throw file.error(`the value of ${key} has no closing quote`, position);
       end = endOfLine(close);
       if (!NOTHING.test(text.slice(close + 1, end)))
         throw file.error(`the value of ${key} lacks its closing quote, or has text after it`, position);
-      if (/^"[A-Za-z]:(\\.*)?\\[nr]/.test(text.slice(start, close)))
-        file.warn(`\\n or \\r is a line break in the value of ${key}; use single quotes to keep it`, position);
-      if (text.slice(start, close).includes(`\\${text.charAt(start)}`))
-        file.warn(
-          `the backslash before a quote is part of the value of ${key}; use the other kind of quotes`,
-          position,
-        );
-    } else if (line.endsWith(' \\')) {
-      file.warn(`the backslash is part of the value of ${key}, and does not join the next line`, position);
-    } else if (/^[^#]*([^\s#]#|\s#\S)/.test(line)) {
-      file.warn(`"#" starts a comment in the value of ${key}; put the value in quotes to keep it`, position);
-    } else if (/^\s*export\s/.test(head) && /^[^#]*\s[A-Za-z_]\w*=/.test(line.slice(head.length))) {
-      file.warn(`the rest of the line is part of the value of ${key}; put one assignment on each line`, position);
-    } else if (/[“‘„]/.test(text.charAt(start))) {
-      file.warn(`typographic quotes are part of the value of ${key}`, position);
-    }
+      pitfall = quotedPitfall(key, text.slice(start, close + 1), text.slice(close + 1, end));
+    } else pitfall = barePitfall(key, head, text.slice(start, end));
+    if (pitfall !== null) file.warn(pitfall, position);
     yield { key, text: valueOf(text.slice(start, end)), position };
   }
 }

@@ -2,7 +2,7 @@ import { escapeKey, escapeValue } from 'properties-file/escape';
 import { Properties } from 'properties-file/parser';
 import { sortedEntries, type Settings } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
-import { settingsOfEntries, textOf, type TextEntry } from './text-settings.js';
+import { settingsOfEntries, textOf, trailingComment, type TextEntry } from './text-settings.js';
 
 const WINDOWS_PATH = /^([A-Za-z]\\?:|\.\.?|%\w+%)\\[^\\]/;
 
@@ -35,9 +35,16 @@ export function readProperties(file: SourceFile, current: Settings): Settings {
         position,
       );
     if (/[ \t]$/.test(node.escapedValue)) file.warn(`the value of ${key} ends with white space`, position);
-    if (/^(["']).*\1$/.test(node.value)) file.warn(`the quotes are part of the value of ${key}`, position);
-    if (/[ \t]#[ \t]/.test(node.escapedValue))
-      file.warn(`"#" and the text after it are part of the value of ${key}; put a comment on its own line`, position);
+    if (/^((["']).*\2|[“‘„].*[”’“])$/.test(node.value))
+      file.warn(`the quotes are part of the value of ${key}`, position);
+    const comment = trailingComment(key, node.escapedValue);
+    if (comment !== null) file.warn(comment, position);
+    if (/^(;|\/\/|\/\*)/.test(node.escapedKey))
+      file.warn(`the line is read as the key ${key}; only "#" and "!" start a comment`, position);
+    if (node.separatorChar === ':' && node.escapedValue === '')
+      file.warn(`${key} is empty and starts no section; write "=" for an empty value`, position);
+    if (node.separatorChar === ':' && /^\s*[^\s:]+:[\w.:/-]+[ \t]*=/.test(node.rawLines[0] ?? ''))
+      file.warn(`":" ends the key ${key}; write "\\:" to keep it in the key`, position);
     entries.push({ key: node.key, text: node.value, position });
   }
   return settingsOfEntries(file, entries, current);

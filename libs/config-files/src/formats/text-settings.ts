@@ -8,6 +8,14 @@ export type TextEntry = { readonly key: string; readonly text: string; readonly 
 
 export const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
 
+/** A warning for a comment that the format does not allow after a value. */
+export function trailingComment(key: string, value: string): string | null {
+  const [, mark] = /[ \t](#|;|\/\/)[ \t]/.exec(value) ?? [];
+  return mark === undefined
+    ? null
+    : `"${mark}" and the text after it are part of the value of ${key}; put a comment on its own line, after "#"`;
+}
+
 /** Values are strings, except that an existing setting keeps its JSON type where the text allows it. */
 export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>, current: Settings): Settings {
   const settings = new Map<string, unknown>();

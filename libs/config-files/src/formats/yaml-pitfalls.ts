@@ -29,15 +29,19 @@ export function needsCheck(scalar: Scalar): boolean {
   const { value, source = '' } = scalar;
   return typeof value === 'number'
     ? !SHORT_DECIMAL.test(source)
-    : value === null || mayBeList(scalar) || textPitfall(scalar, ` #${scalar.comment ?? ''}`) !== null;
+    : value === null || mayBeCollection(scalar) || textPitfall(scalar, ` #${scalar.comment ?? ''}`) !== null;
 }
 
-const mayBeList = ({ type, source = '' }: Scalar): boolean => type === 'PLAIN' && /(^| )-\S/.test(source);
+const mayBeCollection = ({ type, source = '' }: Scalar): boolean =>
+  type === 'PLAIN' && /(^|\s)(-|[A-Za-z_][\w.-]*(:(?!\/\/)| ?=))/.test(source);
 
-/** Whether a line of the scalar starts with a dash. */
-function hasDashLine({ text }: SourceFile, start: number, end: number): boolean {
+/** Like `textPitfall`, for text with a line that starts as a list item or a key does. */
+function collectionPitfall({ text }: SourceFile, start: number, end: number): string | null {
   const indent = /\n *$/.exec(text.slice(Math.max(0, start - 200), start))?.[0] ?? '';
-  return /\n *-\S/.test(indent + text.slice(start, end));
+  const lines = indent + text.slice(start, end);
+  if (/\n *-\S/.test(lines)) return 'is read as text; a list item needs a space after "-"';
+  if (/\n *-\s/.test(lines)) return 'is read as one text; indent the items of a list alike';
+  return /\n *[A-Za-z_][\w.-]*(:(?!\/\/)| ?=)/.test(lines) ? 'is read as text; a key needs ": " after it' : null;
 }
 
 /** Completes a sentence that starts with the text. @param following what comes after it in the file */
@@ -46,6 +50,8 @@ function textPitfall({ value, type, tag, source = '' }: Scalar, following: strin
   if (tag === '!') return 'has lost the "!" before it, which is a tag; put the value in quotes to keep it';
   if (WORD_FOR_BOOLEAN.test(source)) return 'is read as text; write true or false for a boolean';
   if (tag === undefined && NUMBER_OF_YAML_11.test(source)) return 'is read as text; write decimal digits for a number';
+  if (/^(-?[\d.]+|true|false|null)[,;]$/.test(source)) return 'is read as text; remove the last character';
+  if (/^[“‘„].*[”’“]$/.test(source)) return 'keeps its typographic quotes; use " or \'';
   return /^[ \t]+#[^\s#]/.test(following)
     ? 'ends where "#" starts a comment; put the value in quotes to keep the rest'
     : null;
@@ -67,9 +73,8 @@ export function checkYamlValue(file: SourceFile, scalar: Scalar): void {
   } else {
     const end = scalar.range?.[1] ?? 0;
     const pitfall =
-      mayBeList(scalar) && hasDashLine(file, offset, end)
-        ? 'is read as text; a list item needs a space after "-"'
-        : textPitfall(scalar, file.text.slice(end, end + 80));
+      (mayBeCollection(scalar) ? collectionPitfall(file, offset, end) : null) ??
+      textPitfall(scalar, file.text.slice(end, end + 80));
     if (pitfall !== null) file.warn(`${file.quote(source.slice(0, SHOWN_CHARACTERS))} ${pitfall}`, offset);
   }
 }

@@ -43,8 +43,11 @@ const offsetOf = (node: Node): number => node.range?.[0] ?? 0;
 
 function checkNodes(file: SourceFile, root: Node): void {
   const anchors = new Set<string | undefined>();
+  /** Plain values with an anchor and no alias, such as a password that starts with "&". */
+  const unused = new Map<string, Node>();
   visit(root, {
     Alias: (_, alias) => {
+      unused.delete(alias.source);
       if (!anchors.has(alias.source))
         throw file.error(`the anchor &${file.quote(alias.source)} is not defined`, offsetOf(alias));
     },
@@ -69,9 +72,16 @@ function checkNodes(file: SourceFile, root: Node): void {
     },
     Scalar: (role, scalar) => {
       anchors.add(scalar.anchor);
-      if (role !== 'key') checkYamlValue(file, scalar);
+      if (role === 'key') return;
+      checkYamlValue(file, scalar);
+      if (scalar.anchor !== undefined && scalar.type === 'PLAIN') unused.set(scalar.anchor, scalar);
     },
   });
+  for (const [name, scalar] of unused)
+    file.warn(
+      `&${file.quote(name)} is an anchor and not part of the value; remove it, or put the whole value in quotes`,
+      offsetOf(scalar),
+    );
 }
 
 function merge(file: SourceFile, base: Tree, later: Tree): Tree {
