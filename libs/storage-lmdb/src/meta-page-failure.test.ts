@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { logIndex, nodeId, term } from '@latchkey/raft';
 import { expect, it } from 'vitest';
 import { scratchDirectory } from '../../../test/support/scratch.js';
-import { MAX_CHANGES_PER_TURN } from './file/record-file.js';
+import { MAX_CHANGES_PER_TURN } from './file/gather-changes.js';
 import { createLmdbStores, type LmdbStores } from './lmdb-stores.js';
 
 /** LMDB writes meta pages through a descriptor of their own, which this replaces with a read-only one. */

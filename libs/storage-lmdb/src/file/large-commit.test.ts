@@ -5,7 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { createEnvironment } from './environment.js';
-import { MAX_CHANGES_PER_TURN, RecordFile } from './record-file.js';
+import { MAX_CHANGES_PER_TURN } from './gather-changes.js';
+import { RecordFile } from './record-file.js';
 import { record, type Change } from './records.js';
 
 const ROWS = { start: Buffer.from('r'), end: Buffer.from('s') };

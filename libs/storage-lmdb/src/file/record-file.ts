@@ -4,8 +4,9 @@ import { LogStoreError } from '@latchkey/replica';
 import type { Transaction } from 'lmdb';
 import { openEnvironment, type Environment, type OpenOptions } from './environment.js';
 import { FileGuard } from './file-guard.js';
-import { commitOnThread, pack, type PackedChanges } from './large-commit.js';
-import { record, type Change, type KeyRange, type StoredRecord } from './records.js';
+import { gather } from './gather-changes.js';
+import { commitOnThread } from './large-commit.js';
+import { bytesOf, record, type Change, type KeyRange, type StoredRecord } from './records.js';
 import { corruption, messageOf, panic, rollback } from './store-errors.js';
 import { UseMeter } from './use-meter.js';
 
@@ -14,10 +15,6 @@ const OWNER_KEY = Buffer.from('owner');
 const TOKEN_COUNT = 2 ** 48 - 1;
 /** Bounds how long garbage collection delays another write. */
 const MAX_DELETES_PER_COMMIT = 4_096;
-/** lmdb-js takes so many in about 15 ms. */
-export const MAX_CHANGES_PER_TURN = 32_768;
-/** Enough that the allocator maps a pack by itself, and so returns its memory. */
-const CHANGES_PER_PACK = 4_096;
 const SHOWN_KEY_BYTES = 32;
 /** MDB_PAGE_NOTFOUND and MDB_CORRUPTED. */
 const CORRUPTION_CODES: ReadonlySet<unknown> = new Set([-30797, -30796]);
@@ -26,9 +23,6 @@ const CORRUPTION_CODES: ReadonlySet<unknown> = new Set([-30797, -30796]);
  * as EINVAL, and names the cause only in the message.
  */
 const PANIC = 'MDB_PANIC';
-
-const bytesOf = (changes: readonly Change[]): number =>
-  changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
 
 /** A handle per reader: lmdb-js gives readers of the same commit one reference-counted transaction. */
 export type Snapshot = { readonly transaction: Transaction };
@@ -168,20 +162,10 @@ export class RecordFile {
     if (!(await this.committed(writing))) throw this.fenced();
   }
 
-  /** As `commit`, for any number of changes. Takes one page per turn of the event loop. */
+  /** As `commit`, for any number of changes. Takes the pages over several turns of the event loop. */
   async commitPages(pages: Iterable<readonly Change[]>): Promise<void> {
-    const plain: Change[] = [];
-    const packed: PackedChanges[] = [];
-    let count = 0;
-    for (const page of pages) {
-      for (const change of page) plain.push(change);
-      count += page.length;
-      await setImmediate();
-      if (count <= MAX_CHANGES_PER_TURN) continue;
-      while (plain.length >= CHANGES_PER_PACK) packed.push(await setImmediate(pack(plain.splice(0, CHANGES_PER_PACK))));
-    }
+    const { plain, packed } = await gather(pages);
     if (packed.length === 0) return this.commit(plain);
-    packed.push(pack(plain));
     for (const { byteLength } of packed) this.meter?.add(byteLength);
     // The thread opens the file by its path.
     this.assertInPlace();

@@ -9,6 +9,9 @@ export type Change = StoredRecord | { readonly key: Buffer; readonly value: null
 /** `end` is exclusive. */
 export type KeyRange = { readonly start: Buffer; readonly end: Buffer };
 
+export const bytesOf = (changes: readonly Change[]): number =>
+  changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+
 export function record(key: Buffer, value: Buffer): StoredRecord {
   // zlib may answer 0 instead of the running checksum for an empty buffer.
   return { key, value, checksum: value.length === 0 ? crc32(key) : crc32(value, crc32(key)) };
