@@ -7,6 +7,15 @@ export const MAX_APPLIES_PER_TURN = 128;
 /** Bytes of entries applied in one turn. A single entry can batch thousands of writes from many clients. */
 export const MAX_APPLIED_BYTES_PER_TURN = 64 * 1024;
 
+/** With a backlog of this size, a turn may apply as much: a busy leader takes in more per turn than the usual limit. */
+export const CATCH_UP_BYTES_PER_TURN = 1024 * 1024;
+
+/**
+ * A leader refuses proposals while this much of its log waits to be applied, or to be written to its own disk. Faster
+ * followers go on committing, so the limit on uncommitted entries does not bound either.
+ */
+export const MAX_LEADER_BACKLOG_BYTES = 64 * 1024 * 1024;
+
 /** Time spent applying in one turn. Even a small entry can make the state machine read thousands of records. */
 export const MAX_APPLY_MS_PER_TURN = 10;
 

@@ -130,6 +130,8 @@ export interface Replica<Outcome> {
   checkpoint(urgency?: CheckpointUrgency): Promise<LogIndex>;
   /** Drops the entries that trail the latest checkpoint, except those that a leader knows a peer to lack. */
   trimLog(): void;
+  /** Bytes of this node's proposals that have no outcome, or of entries that wait for its disk, whichever is more. */
+  backlogBytes(): number;
   /**
    * Transfers leadership to `to`, or if null to the most up-to-date voter (Raft thesis §3.10). Resolves with the new
    * leader.

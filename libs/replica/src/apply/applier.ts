@@ -11,7 +11,12 @@ import {
 } from '@latchkey/raft';
 import { AppliedTerms } from './applied-terms.js';
 import { Fifo } from '../fifo.js';
-import { MAX_APPLIED_BYTES_PER_TURN, MAX_APPLIES_PER_TURN, MAX_APPLY_MS_PER_TURN } from '../limits.js';
+import {
+  CATCH_UP_BYTES_PER_TURN,
+  MAX_APPLIED_BYTES_PER_TURN,
+  MAX_APPLIES_PER_TURN,
+  MAX_APPLY_MS_PER_TURN,
+} from '../limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { CommittedCommand, StateMachine } from '../ports/state-machine.js';
 import {
@@ -46,11 +51,11 @@ export type SliceLimits = {
 };
 
 /** The limits for one turn of the driver, small enough that timers and sockets are not blocked. */
-export function sliceOfTurn(clock: Pick<Clock, 'nowMs'>): SliceLimits {
+export function sliceOfTurn(clock: Pick<Clock, 'nowMs'>, backlogBytes: number): SliceLimits {
   const untilMs = clock.nowMs() + MAX_APPLY_MS_PER_TURN;
   return {
     maxEntries: MAX_APPLIES_PER_TURN,
-    maxBytes: MAX_APPLIED_BYTES_PER_TURN,
+    maxBytes: backlogBytes > CATCH_UP_BYTES_PER_TURN ? CATCH_UP_BYTES_PER_TURN : MAX_APPLIED_BYTES_PER_TURN,
     isTimeOver: () => clock.nowMs() >= untilMs,
   };
 }
@@ -76,6 +81,7 @@ export class Applier<Outcome> {
   private lastCommittedIndex = logIndex(0);
   private lastMembership: Membership;
   private appliedBytes = 0;
+  private queuedBytes = 0;
   /** The indexes of the queued snapshots. */
   private queuedSnapshots: LogIndex[] = [];
   /** Snapshots that were enqueued and are not reported durable yet. */
@@ -137,6 +143,11 @@ export class Applier<Outcome> {
     return this.queue.peek()?.type === 'entries';
   }
 
+  /** Of the commands that wait to be applied. */
+  get backlogBytes(): number {
+    return this.queuedBytes;
+  }
+
   /** The snapshot at the head of the queue, if any. No entry is applied until the state machine is restored from it. */
   get awaitedSnapshot(): SnapshotMeta | null {
     const head = this.queue.peek();
@@ -165,6 +176,7 @@ export class Applier<Outcome> {
     const last = entries.at(-1);
     if (last === undefined) return;
     this.queue.push({ type: 'entries', entries });
+    this.queuedBytes += commandBytes(entries);
     this.noteQueued(last.index);
   }
 
@@ -206,6 +218,7 @@ export class Applier<Outcome> {
       }
       if ((beganInsideEntry && !this.isInsideEntry) || isTimeOver()) break;
     }
+    this.queuedBytes -= byteCount;
     return count;
   }
 
@@ -234,6 +247,7 @@ export class Applier<Outcome> {
     }
     this.appliedTerms.assertSame(start.index, start.term);
     this.queue.clear();
+    this.queuedBytes = 0;
     this.offset = 0;
     this.queuedSnapshots = [];
     this.uninstalledCount = 0;
@@ -251,7 +265,9 @@ export class Applier<Outcome> {
   /** Drops queued items through the last snapshot at or before `index`. */
   private dropThrough(index: LogIndex): void {
     while ((this.queuedSnapshots[0] ?? Infinity) <= index) {
-      if (this.queue.shift()?.type === 'snapshot') this.queuedSnapshots.shift();
+      const dropped = this.queue.shift();
+      if (dropped?.type === 'entries') this.queuedBytes -= commandBytes(dropped.entries.slice(this.offset));
+      else this.queuedSnapshots.shift();
       this.offset = 0;
     }
   }
@@ -319,6 +335,9 @@ export class Applier<Outcome> {
     );
   }
 }
+
+const commandBytes = (entries: readonly LogEntry[]): number =>
+  entries.reduce((sum, entry) => sum + (entry.type === 'command' ? entry.data.byteLength : 0), 0);
 
 const committedOf = (position: LogPosition, envelope: Uint8Array): CommittedCommand => ({
   index: position.index,

@@ -118,6 +118,10 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
     this.driver.enqueue({ type: 'requested', input: { type: 'trimLog' } });
   }
 
+  backlogBytes(): number {
+    return Math.max(this.driver.parts.own.pendingBytes, this.driver.run?.unwrittenBytes ?? 0);
+  }
+
   transferLeadership(to: NodeId | null): Promise<NodeId> {
     const refusal = this.refusalWhenNotLeading();
     if (refusal !== null) return Promise.reject(refusal);

@@ -4,7 +4,7 @@ import { AppliedWaiters } from '../apply/applied-waiters.js';
 import { ForwardedProposals } from '../proposals/forwarded-proposals.js';
 import { LeaderRequests } from '../requests/leader-requests.js';
 import type { KnownLeader, LeaderView } from '../leader-view.js';
-import { LEADER_WAIT_ELECTION_TIMEOUTS, OTHER_PEER_ELECTION_TIMEOUTS } from '../limits.js';
+import { LEADER_WAIT_ELECTION_TIMEOUTS, MAX_LEADER_BACKLOG_BYTES, OTHER_PEER_ELECTION_TIMEOUTS } from '../limits.js';
 import { MembershipRequests } from '../requests/membership-requests.js';
 import { OwnProposals } from '../proposals/own-proposals.js';
 import type { DriverCalls } from '../driver-calls.js';
@@ -212,13 +212,18 @@ export function takeOtherMessage<Outcome>(
 export function routeToLeader<Outcome>(
   parts: DriverParts<Outcome>,
   leader: KnownLeader | null,
+  log: { readonly unwrittenBytes: number },
   clock: Clock,
 ): readonly Proposal[] {
-  const { own, forwarded, intake, leaderRequests } = parts;
+  const { own, forwarded, intake, leaderRequests, applier } = parts;
   if (leader === null) return [];
   if (leaderRequests.hasUnsent) leaderRequests.sendTo(leader.leaderId);
   if (leader.role === 'leader') {
-    return own.mustSendNow || forwarded.hasGathered ? intake.take(leader, clock.wallTimeMs()) : [];
+    if (!own.mustSendNow && !forwarded.hasGathered) return [];
+    const proposals = intake.take(leader, clock.wallTimeMs());
+    if (Math.max(applier.backlogBytes, log.unwrittenBytes) < MAX_LEADER_BACKLOG_BYTES) return proposals;
+    for (const { proposalId } of proposals) intake.refused(proposalId, 'overloaded');
+    return [];
   }
   if (own.hasUnrouted) own.forwardTo(leader);
   return [];

@@ -47,6 +47,7 @@ export class ReplicaDriver<Outcome> {
   readonly identity: NodeIdentity | null;
   readonly loss: HistoryLoss<Outcome>;
   phase: ReplicaStatus['phase'] = 'starting';
+  run: RaftRun | null = null;
   private readonly leadership: Leadership<Outcome>;
   private readonly commitNotices: CommitNotices<Outcome>;
   private readonly inputs: InputQueue;
@@ -54,7 +55,6 @@ export class ReplicaDriver<Outcome> {
   /** The connected peers. Updated only when the input is handled, in order with the messages. */
   readonly connected = new Set<NodeId>();
   private readonly wakeUp: WakeUp;
-  private run: RaftRun | null = null;
   private scope: EffectScope<Outcome> | null = null;
   private runCount = 0;
   private coreStart: CoreStart;
@@ -295,7 +295,7 @@ export class ReplicaDriver<Outcome> {
       this.step({ type: 'snapshotReceived', from, term, snapshot: staging.snapshot }),
     );
     const leader = this.view === null ? null : reachableLeader(this.view, this.connected);
-    const proposals = routeToLeader(this.parts, leader, this.options.clock);
+    const proposals = routeToLeader(this.parts, leader, run, this.options.clock);
     if (proposals.length > 0) this.step({ type: 'propose', proposals });
     // The core has now reported which forwarded proposals it refuses.
     this.parts.forwarded.sendRefusals();
@@ -312,7 +312,7 @@ export class ReplicaDriver<Outcome> {
   private applySlice(): void {
     const { applier } = this.parts;
     if (this.phase !== 'running' || !applier.hasBacklog) return;
-    applier.applySlice(sliceOfTurn(this.options.clock));
+    applier.applySlice(sliceOfTurn(this.options.clock, applier.backlogBytes));
     this.tellApplied();
     this.reportApplied();
     this.checkpoints?.applied();

@@ -49,6 +49,11 @@ export class PersistPipeline {
 
   constructor(private readonly options: PersistPipelineOptions) {}
 
+  /** Of the entries behind the write in flight. */
+  get waitingBytes(): number {
+    return this.waiting.reduce((sum, next) => sum + ('run' in next ? 0 : next.byteCount), 0);
+  }
+
   /** Queues the effect. Nothing is written until `startNext`. */
   add(effect: PersistEffect): void {
     if (this.closed) return;

@@ -57,6 +57,10 @@ export class RaftRun {
     return this.handedOutPersistId;
   }
 
+  get unwrittenBytes(): number {
+    return this.persists.waitingBytes;
+  }
+
   isDurable(id: PersistId): boolean {
     return id <= this.durablePersistId;
   }

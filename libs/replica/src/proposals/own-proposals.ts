@@ -68,6 +68,10 @@ export class OwnProposals<Outcome> {
     return this.pending.size;
   }
 
+  get pendingBytes(): number {
+    return this.pending.byteCount;
+  }
+
   /**
    * Whether proposals are waiting and may be sent: no leadership transfer is known, and the forwarding limit has room.
    */
@@ -199,7 +203,9 @@ export class OwnProposals<Outcome> {
       case 'overloaded':
         return this.pending.reject(
           proposal,
-          overloaded(`${this.options.maxUncommittedBytes} bytes of uncommitted log entries on the leader`),
+          overloaded(
+            `${this.options.maxUncommittedBytes} bytes of uncommitted, unwritten or unapplied log entries on the leader`,
+          ),
         );
       case 'tooLarge':
         return this.pending.reject(proposal, tooLarge(proposal.envelope.byteLength));

@@ -1,10 +1,11 @@
-import { proposalId } from '@latchkey/raft';
-import { describe, expect, it } from 'vitest';
+import { persistId, proposalId } from '@latchkey/raft';
+import { describe, expect, it, vi } from 'vitest';
 import {
   LEADER_WAIT_ELECTION_TIMEOUTS,
   MAX_COMMAND_BYTES,
   MAX_FORWARDED_BYTES,
   MAX_DEFERRED_PROPOSALS,
+  MAX_LEADER_BACKLOG_BYTES,
   MAX_PENDING_BYTES,
   MAX_PROPOSAL_DEFERRAL_MS,
 } from '../limits.js';
@@ -46,6 +47,30 @@ describe('proposals at the leader', () => {
     await node.effects({ type: 'apply', entries: [commandEntry(1, data, 2)] });
     expect(proposal.state).toBe('resolved {"index":1,"text":"a"}');
   });
+
+  it.each(['apply', 'write'])(
+    'are refused while the leader has too much to %s, and taken again afterwards',
+    async (work) => {
+      const node = await leadingReplica();
+      watch(node.replica.propose(new Uint8Array(MAX_COMMAND_BYTES)));
+      await node.clock.settle();
+      const data = node.core.inputsOf('propose')[0]?.proposals[0]?.data ?? new Uint8Array(0);
+      const entries = Array.from({ length: 2 + MAX_LEADER_BACKLOG_BYTES / data.length }, (_, n) =>
+        commandEntry(n + 1, data, 2),
+      );
+      vi.spyOn(node.machine, 'apply').mockImplementation(({ index }) => ({ index, text: '' }));
+      const effects =
+        work === 'apply'
+          ? [{ type: 'apply', entries } as const]
+          : [{ type: 'persist', persistId: persistId(1), hardState: null, truncateFrom: null, entries } as const];
+      const taken = node.effects(...effects);
+      const refused = watch(node.replica.propose(textCommand('a')));
+      await taken;
+      const later = watch(node.replica.propose(textCommand('b')));
+      await node.clock.settle();
+      expect([refused.state, later.state]).toEqual(['OVERLOADED safe', 'pending']);
+    },
+  );
 
   it('are unknown when leadership ends and nothing tells of their fate, and a late commit changes nothing', async () => {
     const node = await leadingReplica();
@@ -95,6 +120,7 @@ describe('proposals at the leader', () => {
     const oneMore = watch(node.replica.propose(large));
     await node.clock.settle();
     expect(oneMore.state).toBe('OVERLOADED safe');
+    expect(node.replica.backlogBytes()).toBeGreaterThan(proposals.length * large.byteLength);
     expect(proposals.every(({ state }) => state === 'pending')).toBe(true);
     expect(watch(node.replica.propose(textCommand('a'))).state).toBe('pending');
   });

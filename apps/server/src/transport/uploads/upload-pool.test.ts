@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { MAX_WAIT_MS, MIN_PROGRESS_BYTES, PROGRESS_INTERVAL_MS, UploadPool } from './upload-pool.js';
+import { BEHIND_CHECK_MS, MAX_WAIT_MS, MIN_PROGRESS_BYTES, PROGRESS_INTERVAL_MS, UploadPool } from './upload-pool.js';
 
 let pool: UploadPool;
 beforeEach(() => {
@@ -45,6 +45,17 @@ describe('a pool of uploads', () => {
     expect(pausedCount()).toBe(2);
     vi.advanceTimersToNextTimer();
     expect(pausedCount()).toBe(0);
+  });
+
+  it('starts no upload while the node is behind, and resumes by itself', () => {
+    let isBehind = true;
+    pool = new UploadPool({ maxBytes: 10, maxWaiting: 2, bytesPerTurn: Infinity }, () => isBehind);
+    const waiting = upload(1);
+    vi.advanceTimersByTime(3 * BEHIND_CHECK_MS);
+    expect(waiting.isPaused).toBe(true);
+    isBehind = false;
+    vi.advanceTimersByTime(BEHIND_CHECK_MS);
+    expect(waiting.isPaused).toBe(false);
   });
 
   it('refuses at once when too many wait, and forgets a sender that has left', () => {

@@ -6,6 +6,9 @@ export const MAX_WAIT_MS = 8_000;
 export const MIN_PROGRESS_BYTES = 128 * 1024;
 export const PROGRESS_INTERVAL_MS = 2_000;
 
+/** How often the first upload in line asks whether the node is still behind. */
+export const BEHIND_CHECK_MS = 5;
+
 export type PoolLimits = {
   readonly maxBytes: number;
   readonly maxWaiting: number;
@@ -46,8 +49,13 @@ export class UploadPool {
   private readonly waiting = new Set<Upload>();
   private reservedBytes = 0;
   private startedBytes = 0;
+  private behindCheck: NodeJS.Timeout | null = null;
 
-  constructor(private readonly limits: PoolLimits) {}
+  /** @param isBehind whether the node has yet to write or apply much of what it has received; no upload starts meanwhile */
+  constructor(
+    private readonly limits: PoolLimits,
+    private readonly isBehind: () => boolean = () => false,
+  ) {}
 
   /** Pauses the sender until there is room. May refuse it before returning. */
   reserve(sender: Sender, byteCount: number): Reservation {
@@ -60,7 +68,13 @@ export class UploadPool {
 
   private fits({ byteCount }: Upload): boolean {
     const { maxBytes, bytesPerTurn } = this.limits;
-    return this.startedBytes < bytesPerTurn && this.reservedBytes + byteCount <= maxBytes;
+    if (this.startedBytes >= bytesPerTurn || this.reservedBytes + byteCount > maxBytes) return false;
+    if (!this.isBehind()) return true;
+    this.behindCheck ??= setTimeout(() => {
+      this.behindCheck = null;
+      this.admitWaiting();
+    }, BEHIND_CHECK_MS).unref();
+    return false;
   }
 
   private enqueue(upload: Upload): void {
