@@ -15,6 +15,7 @@ export class WireClient {
   session: string | null = null;
   lastId = 0;
   readonly opened: Promise<void>;
+  private closing: Error | null = null;
   private readonly connection: Connection;
   private readonly pending = new Map<number, { resolve(result: ClientResult): void; reject(error: Error): void }>();
 
@@ -39,7 +40,8 @@ export class WireClient {
           }
         },
         closed: ({ message }) => {
-          for (const each of [opening, ...this.pending.values()]) each.reject(new Error(`closed: ${message}`));
+          this.closing = new Error(`closed: ${message}`);
+          for (const each of [opening, ...this.pending.values()]) each.reject(this.closing);
         },
       },
       token === undefined ? {} : { token },
@@ -53,6 +55,8 @@ export class WireClient {
 
   /** Sends the requests in one frame. */
   frame(requests: readonly ClientRequest[]): Promise<ClientResult>[] {
+    const { closing } = this;
+    if (closing !== null) return requests.map(() => Promise.reject(closing));
     const acknowledgedThrough = (this.pending.keys().next().value ?? this.lastId + 1) - 1;
     const numbered = requests.map((request) => [(this.lastId += 1), request] as const);
     for (const { op } of requests) this.used.add(op);
