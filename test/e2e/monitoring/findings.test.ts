@@ -87,6 +87,17 @@ describe('latchkey doctor', () => {
       .toMatch(/warning certificates n1: its TLS files are invalid.*is not the key/);
   });
 
+  it('and status name a node that lost its data, when that leaves no majority', async () => {
+    await using cluster = await TestCluster.start({ storage: 'memory' });
+    await cluster.settled();
+    await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+    cluster.startNode('n2');
+    for (const command of ['status', 'doctor'])
+      await expect
+        .poll(async () => Object.values(await runCli(cluster.endpoints, [command])).join(), { timeout: 30_000 })
+        .toContain('n2 lost data and cannot vote');
+  });
+
   it('finds a corrupt store', async (test) => {
     const verify = () => ({
       [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(new LogStoreError('corrupt', 'bad')) }),

@@ -22,6 +22,10 @@ export async function readinessOf(
 /** Whether a reason of `/readyz` is a store that fails. */
 export const blamesStore = (notReady: string | null): boolean => notReady?.includes('cannot use its database') === true;
 
+/** Whether a reason of `/readyz` is that the node has lost its data. */
+export const hasLostData = (notReady: string | null): boolean =>
+  notReady?.includes('rejoin with an empty store') === true;
+
 export function hasFailingStore({
   storeTrouble,
   warnings = [],

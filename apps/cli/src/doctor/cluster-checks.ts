@@ -1,4 +1,4 @@
-import { blamesStore, hasFailingStore } from '../client/readiness.js';
+import { blamesStore, hasFailingStore, hasLostData } from '../client/readiness.js';
 import { differingStates } from '../client/differing-states.js';
 import type { Evidence } from './evidence.js';
 import { error, findingsOfWarnings, unknown, warning, type Finding } from './finding.js';
@@ -57,6 +57,15 @@ export function checkLeader({ nodes, newest }: Evidence): Finding[] {
   if (failing.length > 0)
     return [
       error([], message, `Repair the store of ${failing.join(', ')} (see "disk"), and start any member that is down.`),
+    ];
+  const emptied = nodes.filter(({ notReady }) => hasLostData(notReady)).map(({ status }) => status.nodeId);
+  if (emptied.length > 0)
+    return [
+      error(
+        [],
+        `${message}; ${emptied.join(', ')} lost data and cannot vote`,
+        `Start every other voter. ${LOST_MAJORITY}`,
+      ),
     ];
   const voters = newest?.members.filter(({ role }) => role === 'voter').length ?? 0;
   const action =

@@ -2,7 +2,7 @@ import type { StatusResult } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { requestJson } from '../../client/http-client.js';
 import { differingStates } from '../../client/differing-states.js';
-import { blamesStore, hasFailingStore, readinessOf } from '../../client/readiness.js';
+import { blamesStore, hasFailingStore, hasLostData, readinessOf } from '../../client/readiness.js';
 import { ServiceError } from '../../client/service-error.js';
 import { surveyMembers } from '../../client/survey.js';
 import { CliError, messageOf } from '../../cli-error.js';
@@ -116,7 +116,7 @@ function noLeaderMessage(statuses: readonly EndpointStatus[]): string {
     .filter(({ status, notReady }) => blamesStore(notReady) || (status !== null && hasFailingStore(status)))
     .map(({ status, endpoint }) => status?.nodeId ?? endpoint);
   if (failing.length > 0) return `no leader: the store of ${failing.join(', ')} is failing`;
-  const emptied = statuses.filter(({ notReady }) => notReady?.includes('rejoin with an empty store') === true);
+  const emptied = statuses.filter(({ notReady }) => hasLostData(notReady));
   if (emptied.length > 0) {
     const names = emptied.map(({ status, endpoint }) => status?.nodeId ?? endpoint).join(', ');
     return `no leader: ${names} lost data and cannot vote; if the others are no majority, see "Recovering from a lost majority" in docs/operate/backup.md`;
