@@ -66,7 +66,12 @@ async function assignment(
     if (assigned?.role === role) return assigned;
     if (assigned === undefined) {
       const cause = (await statusOf(run, started)).abort?.cause;
-      run.check(cause === 'sessionExpired' || cause === 'silent', `the only reader has no assignment (${cause})`);
+      // A reader that expires between its check and the first stage leaves nobody to be the canary.
+      const hasLeft = cause === 'instancesLeft' && !run.state.leases.has(started.lease);
+      run.check(
+        cause === 'sessionExpired' || cause === 'silent' || hasLeft,
+        `the only reader has no assignment (${cause})`,
+      );
       break;
     }
     await run.world.sleep(POLL_MS);
