@@ -44,6 +44,9 @@ export const lockPair = (client: Latchkey) => async (position: number) => {
   await lock.release();
 };
 
+/** With a fleet, each call waits in the queue of one lock. */
+export const handoff = (client: Latchkey) => (): Promise<void> => lockPair(client)(0);
+
 /** Opens many watches on a key, and waits until one large value has reached them all. */
 export const watchFanOut = (client: Latchkey) => async (position: number) => {
   const watches = Array.from({ length: WATCH_COUNT }, () => client.kv.watch(keyAt(position)));

@@ -1,14 +1,23 @@
 import { summarize } from '../statistics.js';
-import { linearizableGet, lockedRun, lockPair, loop, put, watchFanOut, type Throughput } from '../workloads.js';
+import {
+  handoff,
+  linearizableGet,
+  lockedRun,
+  lockPair,
+  loop,
+  put,
+  watchFanOut,
+  type Throughput,
+} from '../workloads.js';
 import { BuildUnderTest, type Build } from './build-under-test.js';
 
-const LOADS = { put, get: linearizableGet, lock: lockPair, run: lockedRun, watch: watchFanOut };
+const LOADS = { put, get: linearizableGet, lock: lockPair, run: lockedRun, handoff, watch: watchFanOut };
 type LoadName = keyof typeof LOADS;
 /** Long, because with little to do a node's code is compiled late. */
 const WARM_UP_MS = 10_000;
 const TIMES_WIDTH = '× 1.00 (0.90 to 1.10)'.length;
 
-export const LOAD_NAMES: readonly LoadName[] = ['put', 'get', 'lock', 'run', 'watch'];
+export const LOAD_NAMES: readonly LoadName[] = ['put', 'get', 'lock', 'run', 'handoff', 'watch'];
 
 export type BuildsOptions = {
   readonly only: readonly LoadName[];

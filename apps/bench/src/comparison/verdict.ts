@@ -5,7 +5,7 @@ import { overlaps } from './spread.js';
 
 export const OURS: SystemName = 'latchkey';
 
-const RIVALS = SYSTEM_NAMES.filter((name) => name !== 'embedded' && name !== 'bare');
+export const RIVALS = SYSTEM_NAMES.filter((name) => name !== OURS && name !== 'embedded' && name !== 'bare');
 
 /** Closer than this, no one is called the loser. */
 const TIE = 1.03;

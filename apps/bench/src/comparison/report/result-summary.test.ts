@@ -20,6 +20,7 @@ describe('summary of a comparison', () => {
 
   it('claims to be ahead only of what was measured', () => {
     expect(resultSummary([rowOf(['latchkey', 9_000], ['nats', 1_000])], [])).toContain('Latchkey is behind nowhere.');
+    expect(resultSummary([rowOf(['latchkey', 1], ['bare', 9])], [])).toContain('not compared');
     expect(resultSummary([rowOf(['nats', 1_000])], [])).toContain('Latchkey was not compared with anything.');
   });
 

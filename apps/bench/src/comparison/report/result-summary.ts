@@ -1,12 +1,12 @@
 import type { ResultRow } from '../comparison-results.js';
 import { describeGoal, goalOutcomes } from '../goal-outcomes.js';
 import { LEADS, TARGETS } from '../goals.js';
-import { OURS, describeLosses, lossesIn } from '../verdict.js';
+import { OURS, RIVALS, describeLosses, lossesIn } from '../verdict.js';
 import type { Failure } from '../run-comparison.js';
 
 /** What the table says, in words: where Latchkey loses, which goals it misses, what could not be measured. */
 export function resultSummary(rows: readonly ResultRow[], failures: readonly Failure[]): string {
-  const isCompared = rows.some(({ bySystem }) => bySystem.has(OURS) && bySystem.size > 1);
+  const isCompared = rows.some(({ bySystem }) => bySystem.has(OURS) && RIVALS.some((rival) => bySystem.has(rival)));
   const losses = describeLosses(lossesIn(rows));
   const verdict = losses.length === 0 ? 'Latchkey is behind nowhere.' : 'Latchkey is behind in:';
   const outcomes = goalOutcomes(rows, [...TARGETS, ...LEADS]);
