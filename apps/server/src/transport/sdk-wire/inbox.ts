@@ -8,6 +8,8 @@ const MAX_WAITING_BYTES = 1024 * 1024;
 /** While this much waits in all inboxes, each takes no more than a small upload. */
 const MAX_TOTAL_WAITING_BYTES = 16 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 128;
+/** Most of a large message is written data, which is copied for each peer and for the store later in the turn. */
+const REPLICATED_BYTES_PER_MS = 96 * 1024;
 
 const emptyWaits = new WeakMap<Socket['conn'], (callback: () => void) => void>();
 /** Of the process, as is the pacer that they wait for. */
@@ -46,7 +48,10 @@ export class Inbox<Message extends { readonly length: number }> {
     if (this.waitingBytes <= maxBytes || this.isFull) return;
     this.isFull = true;
     const socket = webSocketOf(this.connection);
-    if (socket !== null) this.onEmpty.push(pauseInput(socket));
+    if (socket === null) return;
+    const resume = pauseInput(socket);
+    // A closed connection would read all that its client has sent, at once and only to drop it.
+    this.onEmpty.push(() => (this.connection.readyState === 'closed' ? socket.terminate() : resume()));
   }
 
   /** For input that cannot be paused: calls `proceed` once there is room. */
@@ -79,6 +84,7 @@ export class Inbox<Message extends { readonly length: number }> {
   };
 
   private timedHandle(message: Message): Steps | undefined {
+    eventLoopPacer.charge(message.length / REPLICATED_BYTES_PER_MS);
     return eventLoopPacer.timed(() => this.handle(message));
   }
 }

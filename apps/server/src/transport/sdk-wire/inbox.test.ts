@@ -1,0 +1,32 @@
+import { expect, it, vi } from 'vitest';
+import { eventLoopPacer } from '@latchkey/node-service';
+import { Inbox } from './inbox.js';
+
+function flooded() {
+  const socket = {
+    bufferedAmount: 0,
+    pause: vi.fn<() => void>(),
+    resume: vi.fn<() => void>(),
+    terminate: vi.fn<() => void>(),
+  };
+  const connection = { readyState: 'open', transport: { name: 'websocket', socket } };
+  const handle = vi.fn<() => undefined>();
+  const inbox = new Inbox(connection as never, handle);
+  for (let count = 0; count < 4; count += 1) inbox.push({ length: 1024 * 1024 });
+  return { socket, connection, handle };
+}
+
+it('spreads large messages over turns however quickly they are handled, and reads again afterwards', async () => {
+  const { socket, handle } = flooded();
+  expect([handle.mock.calls.length, socket.pause.mock.calls.length]).toEqual([1, 1]);
+  await vi.waitFor(() => expect(socket.resume).toHaveBeenCalledOnce());
+  expect(handle).toHaveBeenCalledTimes(4);
+  await vi.waitFor(() => expect(eventLoopPacer.isSpent).toBe(false));
+});
+
+it('does not read on from a connection that was closed while its input was paused', async () => {
+  const { socket, connection } = flooded();
+  connection.readyState = 'closed';
+  await vi.waitFor(() => expect(socket.terminate).toHaveBeenCalledOnce());
+  expect(socket.resume).not.toHaveBeenCalled();
+});
