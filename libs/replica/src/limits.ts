@@ -14,7 +14,7 @@ export const CATCH_UP_BYTES_PER_TURN = 1024 * 1024;
  * A leader refuses proposals while this much of its log waits to be applied, or to be written to its own disk. Faster
  * followers go on committing, so the limit on uncommitted entries does not bound either.
  */
-export const MAX_LEADER_BACKLOG_BYTES = 64 * 1024 * 1024;
+export const MAX_LEADER_BACKLOG_BYTES = 32 * 1024 * 1024;
 
 /** Time spent applying in one turn. Even a small entry can make the state machine read thousands of records. */
 export const MAX_APPLY_MS_PER_TURN = 10;

@@ -50,6 +50,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Cluster: Remembered', 'libs/state-machine/src/sessions/idempotency-keys', 'forget the oldest first'],
   ['Cluster: Responses kept', 'libs/state-machine/src/sessions/sessions', 'forget those that hold most'],
   ['Cluster: Uncommitted', 'libs/raft/src/replication/proposals', 'too much is uncommitted'],
+  ['Cluster: Entries that the leader', 'libs/replica/src/proposals/proposals', 'while the leader has too much to'],
   ["Node: Time for a client's TLS", 'test/e2e/tls/client-port', 'stall before or during the handshake'],
   ['Node: Pending proposals', 'libs/replica/src/proposals/proposals', 'above the limits of number and size'],
   ['Node: Pending linearizable', 'libs/replica/src/requests/read-rounds', 'refuses more than its limit'],

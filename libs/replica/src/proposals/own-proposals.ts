@@ -6,6 +6,7 @@ import {
   MAX_FORWARD_MESSAGE_BYTES,
   MAX_FORWARDED_BYTES,
   MAX_DEFERRED_PROPOSALS,
+  MAX_LEADER_BACKLOG_BYTES,
   MAX_PENDING_BYTES,
   MAX_PROPOSAL_DEFERRAL_MS,
 } from '../limits.js';
@@ -204,7 +205,7 @@ export class OwnProposals<Outcome> {
         return this.pending.reject(
           proposal,
           overloaded(
-            `${this.options.maxUncommittedBytes} bytes of uncommitted, unwritten or unapplied log entries on the leader`,
+            `${this.options.maxUncommittedBytes} bytes of uncommitted log entries on the leader, or ${MAX_LEADER_BACKLOG_BYTES} that it has not applied or written`,
           ),
         );
       case 'tooLarge':
