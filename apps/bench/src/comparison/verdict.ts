@@ -5,7 +5,9 @@ import { overlaps } from './spread.js';
 
 export const OURS: SystemName = 'latchkey';
 
-export const RIVALS = SYSTEM_NAMES.filter((name) => name !== OURS && name !== 'embedded' && name !== 'bare');
+export const RIVALS: readonly SystemName[] = SYSTEM_NAMES.filter(
+  (name) => name !== OURS && name !== 'embedded' && name !== 'bare',
+);
 
 /** Closer than this, no one is called the loser. */
 const TIE = 1.03;

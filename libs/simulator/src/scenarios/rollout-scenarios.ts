@@ -67,7 +67,7 @@ async function assignment(
     if (assigned === undefined) {
       const cause = (await statusOf(run, started)).abort?.cause;
       // A reader that expires between its check and the first stage leaves nobody to be the canary.
-      const hasLeft = cause === 'instancesLeft' && !run.state.leases.has(started.lease);
+      const hasLeft = role === 'canary' && cause === 'instancesLeft' && !run.state.leases.has(started.lease);
       run.check(
         cause === 'sessionExpired' || cause === 'silent' || hasLeft,
         `the only reader has no assignment (${cause})`,

@@ -2,8 +2,9 @@ import { setImmediate } from 'node:timers/promises';
 import { pack, type PackedChanges } from './large-commit.js';
 import { bytesOf, type Change } from './records.js';
 
-/** lmdb-js takes so many changes, or so many bytes, in about 15 ms. */
+/** lmdb-js takes so many in about 15 ms. */
 export const MAX_CHANGES_PER_TURN = 32_768;
+/** It also copies every value in that turn. */
 export const MAX_BYTES_PER_TURN = 16 * 1024 * 1024;
 /** Enough that the allocator maps a pack by itself, and so returns its memory. */
 const CHANGES_PER_PACK = 4_096;
