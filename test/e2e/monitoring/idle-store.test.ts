@@ -39,7 +39,8 @@ describe('an idle node that cannot write', () => {
     await expectHealthy(cluster);
     expect(readdirSync(directory).filter((name) => name.endsWith('-test'))).toEqual([]);
 
-    execFileSync('prlimit', [`--pid=${cluster.pid('n2')}`, '--fsize=65536:']);
+    // Above every file that exists, but below the segments that the log will need.
+    execFileSync('prlimit', [`--pid=${cluster.pid('n2')}`, `--fsize=${4 * 1024 * 1024}:`]);
     await expectFinding(cluster, 'n2.*(file size limit|cannot be written)');
   });
 

@@ -17,14 +17,15 @@ const SUMMARIES: Readonly<Record<string, string>> = {
 /**
  * Checks that the file at `path` could grow, with a scratch file beside it. A commit would not do: it reuses free pages, and
  * succeeds on a file that was deleted or made read-only after it was opened.
+ * @param minBytes a size that files beside it will need
  * @throws LogStoreError unavailable
  */
-export async function testGrowth(path: string): Promise<void> {
+export async function testGrowth(path: string, minBytes = 0): Promise<void> {
   const scratch = `${path}-test`;
   try {
     await access(path, constants.W_OK);
     // At the same offset, to meet a file size limit. Other systems may fill the gap with zeros.
-    const position = process.platform === 'linux' ? (await stat(path)).size : 0;
+    const position = process.platform === 'linux' ? Math.max((await stat(path)).size, minBytes - TEST_BYTES) : 0;
     const file = await open(scratch, 'w');
     try {
       // Random, so that a compressing file system needs the space too.

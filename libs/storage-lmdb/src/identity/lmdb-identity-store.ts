@@ -11,6 +11,7 @@ import type { LmdbCheckpointStore } from '../checkpoint/lmdb-checkpoint-store.js
 import type { RecordFile } from '../file/record-file.js';
 import { testGrowth } from '../file/test-write.js';
 import { headRecord, readHead, type LogHead } from '../log/log-head.js';
+import { SEGMENT_SIZES } from '../segments/segment-supply.js';
 import type { StoreDirectory, StoreFiles } from '../store-directory.js';
 import { claimStore, identityRecord, readIdentity, withClaim, type StoredIdentity } from './identity-record.js';
 
@@ -84,7 +85,8 @@ export class LmdbIdentityStore implements IdentityStore {
 
   async testWrite(): Promise<void> {
     const { log, state } = this.directory.owned();
-    for (const { path } of [log, state]) await testGrowth(path);
+    await testGrowth(log.path, SEGMENT_SIZES.maxBytes);
+    await testGrowth(state.path);
   }
 
   private async update(change: IdentityChange): Promise<void> {
