@@ -52,7 +52,7 @@ type Story = {
 };
 
 async function phaseOf(cluster: TestCluster, id: string): Promise<string> {
-  return ((await cluster.status(id)) as unknown as { phase: string }).phase;
+  return (await cluster.status(id)).phase;
 }
 
 /** n1 and n2 acknowledge a write that n3 lacks; n2 loses it while it runs; n2 and n3 then start without n1. */

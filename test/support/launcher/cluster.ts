@@ -6,6 +6,7 @@ const REQUEST_LIMIT_MS = 10_000;
 export type NodeStatus = {
   readonly nodeId: string;
   readonly role: string;
+  readonly phase: string;
   readonly term: number;
   readonly leaderId: string | null;
   readonly commitIndex: number;

@@ -27,6 +27,7 @@ const PUT: ClientRequest = { op: 'put', key: 'colour', value: Uint8Array.of(1) }
 function reader() {
   const clock = new VirtualClock();
   const answered: number[] = [];
+  // Reads use no other part.
   const parts = {
     clock,
     access: OPEN_ACCESS,
@@ -70,6 +71,7 @@ function world() {
     onlyIfWaiting: false,
   });
   const proposed: ProposeOptions[] = [];
+  // An acquisition that is never answered uses no other part.
   const parts = {
     access: OPEN_ACCESS,
     proposer: {
