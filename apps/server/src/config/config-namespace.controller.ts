@@ -23,7 +23,7 @@ import {
 import { CHANGE_ERRORS, ROLLOUT_ERRORS } from './config.controller.js';
 import { diffBody, isSecret } from './diff-body.js';
 import { revealRecords } from './secrets/reveal.js';
-import { wireWrites } from './wire-writes.js';
+import { executeWrites } from './wire-writes.js';
 
 @ApiTags('Namespaces')
 @Controller('v1/config/:namespace')
@@ -41,8 +41,11 @@ export class ConfigNamespaceController {
     @JsonBody() { changes, ...context }: ConfigChangeBody,
     @IdempotencyKey() idempotencyKey?: string,
   ): Promise<ResultOf<'configChange'>> {
-    const change = requests.parse('configChange', { ...context, namespace, changes: wireWrites(changes) });
-    return requests.execute('configChange', change, { idempotencyKey });
+    return executeWrites(
+      changes,
+      (writes) => requests.parse('configChange', { ...context, namespace, changes: writes }),
+      (change) => requests.execute('configChange', change, { idempotencyKey }),
+    );
   }
 
   @Get('-/diff')

@@ -1,13 +1,29 @@
 import { MAX_CHANGE_KEYS } from '@latchkey/contracts';
-import { wireError } from '@latchkey/node-service';
+import { eventLoopPacer, mapInSteps, oneStep, wireError, type Steps } from '@latchkey/node-service';
 import { isWide } from '../transport/http/json-outline.js';
 import { configBytes } from './config-key.js';
 
+/**
+ * Converts the writes of a body, checks the request and executes it. For 10,000 writes each takes tens of milliseconds, so they do not
+ * share a turn.
+ */
+export async function executeWrites<Request, Result>(
+  changes: readonly unknown[],
+  parse: (writes: readonly unknown[]) => Request,
+  execute: (request: Request) => Promise<Result>,
+): Promise<Result> {
+  const writes = await eventLoopPacer.run(wireWrites(changes));
+  const request = await eventLoopPacer.run(oneStep(() => parse(writes)));
+  return eventLoopPacer.run(oneStep(() => execute(request)));
+}
+
 /** What the request's check is bound to refuse is left as it is: copying megabytes of it would take long. */
-export function wireWrites(changes: readonly unknown[]): readonly unknown[] {
+function* wireWrites(changes: readonly unknown[]): Steps<readonly unknown[]> {
   if (changes.length > MAX_CHANGE_KEYS) return changes;
   const wide = changes.findIndex(isWide);
-  return wide < 0 ? changes.map(wireWrite) : [...changes.slice(0, wide).map(wireWrite), changes[wide]];
+  const narrow = wide < 0 ? changes : changes.slice(0, wide);
+  const writes = yield* mapInSteps(narrow.entries(), ([index, write]) => wireWrite(write, index));
+  return wide < 0 ? writes : [...writes, changes[wide]];
 }
 
 /** The other fields are checked with the request. */

@@ -4,7 +4,7 @@ import type { ResultOf } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import { CHANGE_ERRORS, ROLLOUT_ERRORS } from '../config/config.controller.js';
 import { diffBody } from '../config/diff-body.js';
-import { wireWrites } from '../config/wire-writes.js';
+import { executeWrites } from '../config/wire-writes.js';
 import { ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
 import { LazyList } from '../json/json-chunks.js';
@@ -55,8 +55,11 @@ export class RolloutsController {
     @JsonBody() { changes, ...fields }: StartRolloutBody,
     @IdempotencyKey() idempotencyKey?: string,
   ): Promise<ResultOf<'rolloutStart'>> {
-    const request = requests.parse('rolloutStart', { ...fields, namespace, changes: wireWrites(changes) });
-    return requests.execute('rolloutStart', request, { idempotencyKey });
+    return executeWrites(
+      changes,
+      (writes) => requests.parse('rolloutStart', { ...fields, namespace, changes: writes }),
+      (request) => requests.execute('rolloutStart', request, { idempotencyKey }),
+    );
   }
 
   @Get('rollouts')
