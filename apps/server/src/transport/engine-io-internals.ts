@@ -11,6 +11,7 @@ type WebSocket = {
   pause(): void;
   resume(): void;
   terminate(): void;
+  pong(): void;
   on(event: 'message', listener: () => void): void;
 };
 type Receiver = Readonly<Record<(typeof RECEIVER_FIELDS)[number], number>>;

@@ -6,6 +6,12 @@ import { Inbox } from '../sdk-wire/inbox.js';
 import { SMALL_UPLOAD_BYTES, type UploadLimit } from './upload-limit.js';
 import type { Reservation } from './upload-pool.js';
 
+/**
+ * The SDK leaves a node that is silent for 1.5 s, and sends everything again. Its probe is stuck behind the upload, so the node sends
+ * unsolicited pongs meanwhile (RFC 6455 §5.5.3).
+ */
+const PONG_INTERVAL_MS = 400;
+
 /** @param connection undefined once it has closed */
 type SlotOf = (request: IncomingMessage, connection: Socket['conn'] | undefined) => ConnectionSlot | undefined;
 
@@ -15,20 +21,26 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
     const { socket } = request;
     const sender = { socket, pause: () => pauseInput(webSocket), refuse: () => webSocket.terminate() };
     let reservation: Reservation | null = null;
+    let pongs: NodeJS.Timeout | undefined;
     // Both listeners come after those of the libraries, which have taken the chunk or the message by then.
     socket.on('data', () => {
       if (reservation !== null) return;
       const { receivedBytes, totalBytes = engine.opts.maxHttpBufferSize ?? 0 } = partialMessageOf(webSocket);
       if (receivedBytes <= SMALL_UPLOAD_BYTES || socket.destroyed) return;
       reservation = limit.poolOf(slotOf(request, connectionOf())).reserve(sender, totalBytes);
+      pongs = setInterval(() => webSocket.bufferedAmount === 0 && webSocket.pong(), PONG_INTERVAL_MS).unref();
     });
     webSocket.on('message', () => {
       if (reservation === null) return;
       const complete = reservation;
       reservation = null;
+      clearInterval(pongs);
       complete.arrived();
       Inbox.whenEmpty(connectionOf(), () => complete.release());
     });
-    socket.once('close', () => reservation?.release());
+    socket.once('close', () => {
+      clearInterval(pongs);
+      reservation?.release();
+    });
   });
 }
