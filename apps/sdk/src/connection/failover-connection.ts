@@ -128,6 +128,15 @@ export class FailoverConnection {
     if (this.#current?.isOpen === true) this.#current.end({ message: reason, error: null });
   }
 
+  /** As `failOver`, but the connection stays open and goes to `listener`. The caller must close it. */
+  detach(reason: string, listener: ConnectionListener): NodeConnection | null {
+    const left = this.#current;
+    if (left?.isOpen !== true) return null;
+    left.handTo(listener);
+    this.#ended({ message: reason, error: null });
+    return left;
+  }
+
   /** Reconnects at once, because a connection keeps the credentials that opened it. */
   setCredentials(credentials: Credentials): void {
     if (this.#closed) return;

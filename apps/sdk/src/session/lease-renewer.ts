@@ -1,8 +1,9 @@
-import { MAX_REQUESTS_PER_FRAME, type ResponseFrame } from '@latchkey/contracts';
+import { MAX_REQUESTS_PER_FRAME, type ErrorBody, type ResponseFrame } from '@latchkey/contracts';
 import { PinnedIdentity } from '../connection/cluster-identity.js';
 import { FailoverConnection } from '../connection/failover-connection.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Connector } from '../ports/connector.js';
+import { LateResponses } from './late-responses.js';
 import { RENEWALS_PER_TTL } from './lease-deadline.js';
 import type { Credentials } from '../credentials/credentials.js';
 
@@ -10,6 +11,8 @@ import type { Credentials } from '../credentials/credentials.js';
 const ANSWER_TIMEOUT_FRACTION = 1 / 8;
 const ANSWER_TIMEOUT_MIN_MS = 50;
 const ANSWER_TIMEOUT_MAX_MS = 1_500;
+/** The node that was left may still respond for this part of the TTL. */
+const LATE_RESPONSE_FRACTION = 1 / 2;
 /** After an answer like UNAVAILABLE. */
 const RETRY_FRACTION = 1 / 50;
 const RETRY_MIN_MS = 10;
@@ -45,6 +48,7 @@ export class LeaseRenewer {
   readonly #leases = new Map<string, RenewedLease>();
   readonly #byRequest = new Map<number, RenewedLease>();
   readonly #connection: FailoverConnection;
+  readonly #late: LateResponses;
   readonly #identity = new PinnedIdentity();
   #connected = false;
   #lastId = 0;
@@ -64,6 +68,7 @@ export class LeaseRenewer {
         watch: () => undefined,
       },
     });
+    this.#late = new LateResponses(this.#connection, parts.clock);
   }
 
   start(): void {
@@ -87,6 +92,7 @@ export class LeaseRenewer {
 
   setHistory(historyId: string | null): void {
     this.#identity.pin(historyId);
+    this.#late.stop();
     if (historyId !== null && this.#connection.historyId !== historyId)
       this.#connection.failOver('the node may serve another cluster');
   }
@@ -94,6 +100,7 @@ export class LeaseRenewer {
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
+    this.#late.stop();
     this.#connection.close();
   }
 
@@ -121,11 +128,12 @@ export class LeaseRenewer {
       lease.requestId = null;
       if (ok === 1) {
         this.#refusals = 0;
+        // What it still owes was sent earlier, and would move the deadline back.
+        this.#late.stop();
         lease.dueMs = lease.sentAtMs + lease.ttlMs / RENEWALS_PER_TTL;
         this.parts.renewed(lease.id, lease.sentAtMs);
-      } else if (payload.code === 'LEASE_NOT_FOUND' || payload.code === 'PERMISSION_DENIED') {
-        this.#leases.delete(lease.id);
-        this.parts.gone(lease.id);
+      } else if (isGone(payload)) {
+        this.#lose(lease.id);
       } else {
         this.#refusals += 1;
         lease.dueMs = this.parts.clock.nowMs() + clamp(lease.ttlMs * RETRY_FRACTION, RETRY_MIN_MS, RETRY_MAX_MS);
@@ -178,12 +186,32 @@ export class LeaseRenewer {
     const nowMs = this.parts.clock.nowMs();
     for (const lease of this.#leases.values()) {
       if (lease.requestId === null || nowMs < lease.sentAtMs + answerTimeoutMs(lease.ttlMs)) continue;
-      this.#connection.failOver('a lease renewal timed out');
-      return;
+      return this.#leaveSlowNode(lease.ttlMs * LATE_RESPONSE_FRACTION);
     }
     this.#run();
   }
+
+  #leaveSlowNode(listenMs: number): void {
+    const owed = new Map([...this.#byRequest].map(([id, lease]) => [id, { lease, sentAtMs: lease.sentAtMs }]));
+    this.#late.failOver('a lease renewal timed out', listenMs, (frame) => {
+      for (const [id, ok, payload] of frame) {
+        const renewal = owed.get(id);
+        owed.delete(id);
+        if (renewal === undefined || this.#leases.get(renewal.lease.id) !== renewal.lease) continue;
+        if (ok === 1) this.parts.renewed(renewal.lease.id, renewal.sentAtMs);
+        else if (isGone(payload)) this.#lose(renewal.lease.id);
+      }
+      return owed.size > 0;
+    });
+  }
+
+  #lose(id: string): void {
+    this.drop(id);
+    this.parts.gone(id);
+  }
 }
+
+const isGone = ({ code }: ErrorBody): boolean => code === 'LEASE_NOT_FOUND' || code === 'PERMISSION_DENIED';
 
 function answerTimeoutMs(ttlMs: number): number {
   return clamp(ttlMs * ANSWER_TIMEOUT_FRACTION, ANSWER_TIMEOUT_MIN_MS, ANSWER_TIMEOUT_MAX_MS);
