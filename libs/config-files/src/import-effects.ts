@@ -2,6 +2,7 @@ import { keysAbove, variableName } from '@latchkey/config-rules';
 import { SECRET_MASK } from '@latchkey/contracts';
 import { isTree, type Settings } from './settings-tree.js';
 import type { Position, SourceFile } from './source-file.js';
+import { hasStrayEscape } from './stray-escape.js';
 
 const MASKS: readonly unknown[] = [SECRET_MASK, '<latchkey:secret>'];
 
@@ -25,13 +26,8 @@ export function warnOfTypeChange(
 
 /** Warns of a path such as "C:\new" in double quotes, where JSON, YAML and TOML read escapes. */
 export function warnOfEscapedPath(file: SourceFile, key: string, value: unknown): void {
-  if (hasEscapedPath(value))
+  if (hasStrayEscape(value))
     file.warn(`a backslash starts an escape in the value of ${JSON.stringify(key)}; double it to keep it`);
-}
-
-function hasEscapedPath(value: unknown): boolean {
-  if (typeof value === 'string') return /^[A-Za-z]:(\\[^\p{Cc}]*)?\p{Cc}\w/u.test(value);
-  return typeof value === 'object' && value !== null && Object.values(value).some(hasEscapedPath);
 }
 
 /**

@@ -1,4 +1,5 @@
 // Values that dotenv reads differently from a shell, or from what their author probably meant.
+import { hasStrayEscape } from '../stray-escape.js';
 import { trailingComment } from './text-settings.js';
 
 const WINDOWS_PATH = /^([A-Za-z]:|\\\\\w+|\.\.?|%\w+%)\\/;
@@ -18,11 +19,13 @@ const escapesNothing = (key: string): string =>
 /** @param literal the value with its quotes @param rest what follows it on its last line */
 export function quotedPitfall(key: string, literal: string, rest: string): string | null {
   const [quote, value] = [literal.charAt(0), literal.slice(1, -1)];
-  if (/^"[A-Za-z]:(\\.*)?\\[nr]/.test(literal))
+  const expanded = value.replaceAll('\\n', '\n').replaceAll('\\r', '\r');
+  if (quote === '"' && expanded !== value && (/^[A-Za-z]:(\\.*)?\\[nr]/.test(value) || hasStrayEscape(expanded)))
     return `\\n or \\r is a line break in the value of ${key}; use single quotes to keep it`;
   if (value.includes(`\\${quote}`))
     return `the backslash before a quote is part of the value of ${key}; use the other kind of quotes`;
-  if (/^#\S/.test(rest)) return startsComment(key);
+  if (/^#\S/.test(rest))
+    return `"#" starts a comment after the value of ${key}; move it before the closing quote to keep it, or put a space before it`;
   if (/\n(export )?[A-Z][A-Z\d_]*=[^=\n]/.test(value))
     return `the value of ${key} includes the next lines, which look like assignments; check its closing quote`;
   // Backticks are the only way to quote a value with both other kinds.
@@ -42,7 +45,7 @@ export function barePitfall(key: string, head: string, literal: string): string 
   if (/^[^#]*([^\s#]#|\s#\S)/.test(head + literal)) return startsComment(key);
   if (/^\s*export\s/.test(head) && /\s[A-Za-z_]\w*=/.test(value))
     return `the rest of the line is part of the value of ${key}; put one assignment on each line`;
-  if (/^[“‘„]/.test(value)) return `typographic quotes are part of the value of ${key}`;
+  if (/^[“”‘’„]/.test(value)) return `typographic quotes are part of the value of ${key}`;
   if (value.includes('$(')) return runsNoCommand(key);
   if (!isPath && /\\[$ !&;"']/.test(value.trimEnd())) return escapesNothing(key);
   return trailingComment(key, value);

@@ -2,6 +2,7 @@ import { escapeKey, escapeValue } from 'properties-file/escape';
 import { Properties } from 'properties-file/parser';
 import { sortedEntries, type Settings } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
+import { hasStrayEscape } from '../stray-escape.js';
 import { settingsOfEntries, textOf, trailingComment, type TextEntry } from './text-settings.js';
 
 const WINDOWS_PATH = /^([A-Za-z]\\?:|\.\.?|%\w+%)\\[^\\]/;
@@ -24,18 +25,24 @@ export function readProperties(file: SourceFile, current: Settings): Settings {
     const key = JSON.stringify(node.key);
     if (/[\u00A0\u200B\uFEFF]/.test(node.escapedKey))
       throw file.error(`the key ${key} contains a no-break or zero-width space; remove it`, position);
-    if (node.separatorChar === undefined) file.warn(`the line has no "="; its key is ${file.quote(key)}`, position);
+    if (node.separatorChar === undefined) {
+      const cause = node.escapedValue.includes('=')
+        ? `white space ends the key ${file.quote(key)}; write "\\ " to keep it in the key`
+        : `the line has no "="; its key is ${file.quote(key)}`;
+      file.warn(cause, position);
+    }
     if (dropsBackslash(node.escapedKey))
       file.warn(`a backslash is dropped from the key ${key}; double it to keep it`, position);
-    if (WINDOWS_PATH.test(node.escapedValue) || dropsBackslash(node.escapedValue))
+    if (WINDOWS_PATH.test(node.escapedValue) || dropsBackslash(node.escapedValue) || hasStrayEscape(node.value))
       file.warn(`a backslash starts an escape in the value of ${key}; double it to keep it`, position);
     if (node.rawLines.slice(1).some((line) => /^[\w.-]+[ \t]*=/.test(line)))
       file.warn(
         `a backslash joins the next line to the value of ${key}; double it to keep it, or indent that line`,
         position,
       );
-    if (/[ \t]$/.test(node.escapedValue)) file.warn(`the value of ${key} ends with white space`, position);
-    if (/^((["']).*\2|[“‘„].*[”’“])$/.test(node.value))
+    if (/[ \t]$/.test(node.escapedValue.replaceAll(/\\./g, '_')))
+      file.warn(`the value of ${key} ends with white space`, position);
+    if (/^((["']).*\2|[“”‘’„].*[”’“‘])$/.test(node.value))
       file.warn(`the quotes are part of the value of ${key}`, position);
     const comment = trailingComment(key, node.escapedValue);
     if (comment !== null) file.warn(comment, position);

@@ -51,7 +51,7 @@ function textPitfall({ value, type, tag, source = '' }: Scalar, following: strin
   if (WORD_FOR_BOOLEAN.test(source)) return 'is read as text; write true or false for a boolean';
   if (tag === undefined && NUMBER_OF_YAML_11.test(source)) return 'is read as text; write decimal digits for a number';
   if (/^(-?[\d.]+|true|false|null)[,;]$/.test(source)) return 'is read as text; remove the last character';
-  if (/^[“‘„].*[”’“]$/.test(source)) return 'keeps its typographic quotes; use " or \'';
+  if (/^[“”‘’„].*[”’“‘]$/.test(source)) return 'keeps its typographic quotes; use " or \'';
   return /^[ \t]+#[^\s#]/.test(following)
     ? 'ends where "#" starts a comment; put the value in quotes to keep the rest'
     : null;
