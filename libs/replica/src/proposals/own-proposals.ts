@@ -58,6 +58,8 @@ export class OwnProposals<Outcome> {
   private handover: { readonly term: Term; readonly untilMs: number } | null = null;
   /** The earliest term among the proposals whose leader is gone and whose outcome is still undecided. */
   private earliestOpenTerm = Infinity;
+  /** When the forwarding limit last held proposals back. */
+  private lastFullMs = -Infinity;
 
   constructor(private readonly options: OwnProposalsOptions) {
     this.pending = new PendingProposals(options.timeoutMs);
@@ -218,6 +220,7 @@ export class OwnProposals<Outcome> {
   }
 
   resolve(sequence: number, outcome: Outcome): void {
+    if (!this.mayForward) this.lastFullMs = this.options.clock.nowMs();
     this.pending.resolve(sequence, outcome);
   }
 
@@ -282,9 +285,10 @@ export class OwnProposals<Outcome> {
     for (const proposal of this.unrouted) {
       if (proposal.waitingSinceMs > overdueSinceMs) break;
       overdue += 1;
+      const wasFull = !this.mayForward || this.lastFullMs >= proposal.waitingSinceMs;
       this.pending.reject(
         proposal,
-        this.mayForward ? noLeader() : overloaded(`${MAX_FORWARDED_BYTES} bytes in flight to the leader`),
+        wasFull ? overloaded(`${MAX_FORWARDED_BYTES} bytes in flight to the leader`) : noLeader(),
       );
     }
     if (overdue > 0) this.unrouted.splice(0, overdue);

@@ -1,4 +1,4 @@
-import { persistId, proposalId } from '@latchkey/raft';
+import { persistId, proposalId, term } from '@latchkey/raft';
 import { describe, expect, it, vi } from 'vitest';
 import {
   LEADER_WAIT_ELECTION_TIMEOUTS,
@@ -27,6 +27,19 @@ import {
   startedReplica,
   watch,
 } from '../test-support/scripted-replica.js';
+import { OwnProposals } from './own-proposals.js';
+
+const OWN_OPTIONS = {
+  nodeId: N3,
+  incarnation: 1,
+  transport: { send: () => undefined },
+  maxUnrouted: 100,
+  maxUncommittedBytes: 1,
+  maxPending: 100,
+  timeoutMs: PROPOSAL_TIMEOUT_MS,
+  leaderWaitMs: FATE_WAIT_MS,
+  handoverWaitMs: 1,
+};
 
 describe('proposals at the leader', () => {
   it('go to the core in one input when they come in one turn, stamped with its wall clock', async () => {
@@ -267,6 +280,16 @@ describe('proposals at a follower', () => {
     const proposals = Array.from({ length: 9 }, () => watch(node.replica.propose(textCommand(text))));
     await node.clock.advance(FATE_WAIT_MS + 1);
     expect(proposals.at(-1)?.state).toBe('OVERLOADED safe');
+  });
+
+  it('blame that limit, not the leader, if room comes in the turn in which their time is up', async () => {
+    const own = new OwnProposals<null>({ ...OWN_OPTIONS, clock: { nowMs: () => 0 } });
+    const command = new Uint8Array(MAX_FORWARDED_BYTES / 8);
+    const last = Array.from({ length: 9 }, () => watch(own.propose(command, 0))).at(-1);
+    for (const { sequence } of own.takeFor({ role: 'follower', leaderId: N2, term: term(1) }))
+      own.resolve(sequence, null);
+    own.expire(OWN_OPTIONS.leaderWaitMs);
+    await expect.poll(() => last?.state).toBe('OVERLOADED safe');
   });
 
   it('resolve when they are applied here', async () => {
