@@ -8,7 +8,7 @@ import { REPAIR_STORE } from './storage-checks.js';
 const WHY_NOT_CONNECTED = 'why they do not connect: the network, the peer secret or the peer certificates.';
 const LOST_MAJORITY =
   'If a majority of the stores is gone for good, stop the remaining nodes, save a surviving store with ' +
-  '"latchkey backup <file> --from-store", and pass that file to "latchkey restore". Use an earlier backup only if no store survives.';
+  '"latchkey backup <file> --from-store --data-dir <directory>" (on Postgres, --database-url), and pass that file to "latchkey restore". Use an earlier backup only if no store survives.';
 const MAX_CLOCK_SKEW_MS = 1_000;
 /** Half of the log that is retained: further behind, a member will soon need a snapshot. */
 const MAX_LAG_ENTRIES = 5_000;
@@ -64,7 +64,7 @@ export function checkLeader({ nodes, newest }: Evidence): Finding[] {
       error(
         [],
         `${message}; ${emptied.join(', ')} lost data and cannot vote`,
-        `Start every other voter. ${LOST_MAJORITY}`,
+        `Start any voter that is down. ${LOST_MAJORITY}`,
       ),
     ];
   const voters = newest?.members.filter(({ role }) => role === 'voter').length ?? 0;

@@ -9,7 +9,7 @@ const MIN_SLOW_WRITES = 3;
 const MAX_MEAN_MS = 50;
 const MIN_WRITES_FOR_MEAN = 20;
 export const REPAIR_STORE =
-  'Check that its database runs or its data directory exists, that it allows writes, and that its disk has space. The node then recovers by itself.';
+  'Check that its database runs or its data directory exists, that it allows writes, that its disk has space, and that no disk quota or file size limit (ulimit -f) is in the way. The node then recovers by itself.';
 
 export function checkDisk({ nodes }: Evidence): Finding[] {
   return nodes.flatMap(({ status: { nodeId, storeTrouble, warnings = [] }, disk }) => {

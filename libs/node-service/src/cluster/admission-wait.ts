@@ -11,7 +11,7 @@ export const ADMISSION_PATIENCE_MS = 10_000;
  */
 export function whyNotAdmitted(connectedPeers: readonly NodeId[]): string {
   return connectedPeers.length > 0
-    ? 'waiting for peers to confirm the identity of this store; the first start of a cluster needs all its nodes'
+    ? 'waiting for peers to confirm the identity of this store; the first start of a cluster needs all its nodes (if this is not the first, run "latchkey doctor")'
     : 'no peer is connected: peers are unreachable, or this node was removed while it was down ' +
         '(check with "latchkey member list" on another node)';
 }
