@@ -8,6 +8,7 @@ import { remainingMsOf } from './remaining-ms.js';
 
 const LEASE = leaseId('0000000000000001');
 const OTHER = leaseId('0000000000000002');
+const PATIENT = leaseId('0000000000000003');
 const TTL_MS = 1_000;
 const JOURNEY_MS = 40;
 const GATHER_MS = 10;
@@ -20,7 +21,7 @@ function world(answerTo: (leaseIds: readonly string[]) => readonly RenewAnswer[]
   const backlog = new Set<string>();
   const client = new LeaseClient({
     clock,
-    busyGatherMs: GATHER_MS,
+    busyGatherMs: (id) => (id === PATIENT ? 5 * GATHER_MS : GATHER_MS),
     lives: (id) => applied.has(id),
     readBarrier: async () => {
       for (const id of backlog) applied.add(id);
@@ -129,4 +130,22 @@ describe('what a node knows of a lease', () => {
     await clock.advance(JOURNEY_MS);
     expect(await remaining).toBe(0);
   });
+});
+
+it('sends gathered renewals when the least patient one is due', async () => {
+  const { clock, client, questions, applied } = world((ids) => ids.map(() => ({ ttlMs: TTL_MS, remainingMs: TTL_MS })));
+  applied.add(LEASE).add(PATIENT);
+  for (let count = 0; count <= BUSY_RENEWALS; count += 1) void client.renew(LEASE);
+  await clock.advance(1);
+  questions.length = 0;
+
+  void client.renew(PATIENT);
+  await clock.advance(2 * GATHER_MS);
+  void client.renew(LEASE);
+  void client.renew(PATIENT);
+  expect(questions).toEqual([]);
+  await clock.advance(GATHER_MS);
+  expect(questions).toMatchObject([{ leaseIds: [PATIENT, LEASE, PATIENT] }]);
+  await clock.advance(10 * GATHER_MS);
+  expect(questions).toHaveLength(1);
 });

@@ -1,4 +1,4 @@
-import { ReplicaError, type Clock } from '@latchkey/replica';
+import { ReplicaError, type Clock, type Timer } from '@latchkey/replica';
 import type { ApplyResult, LeaseChange, LeaseId } from '@latchkey/state-machine';
 import { decodeAnswers, encodeQuestion, MAX_LEASES_PER_QUESTION } from './lessor-desk.js';
 import type { Remaining, RenewAnswer } from './lessor.js';
@@ -11,8 +11,8 @@ export type LeaseClientOptions = {
   readonly lives: (leaseId: LeaseId) => boolean;
   /** Resolves when this node has applied all that was committed before. @throws ReplicaError */
   readonly readBarrier: () => Promise<unknown>;
-  /** How long renewals gather while there are many. Default: until the end of the turn. */
-  readonly busyGatherMs?: number;
+  /** How long this lease's renewal may gather with others while there are many. Default: until the end of the turn. */
+  readonly busyGatherMs?: ((leaseId: LeaseId) => number) | undefined;
 };
 
 type Waiting = {
@@ -32,6 +32,8 @@ const MAX_KNOWN_LEASES = 200_000;
 /** What this node knows of leases from the leader that counts them. Renewals of one turn travel together. */
 export class LeaseClient {
   private gathering: Waiting[] = [];
+  private sendAtMs = Infinity;
+  private sendTimer: Timer | null = null;
   private window = { endMs: 0, count: 0, wasBusy: false };
   /**
    * Until when a lease lives at least, on this node's clock, from what the leader said and when it was asked. Stays true
@@ -98,10 +100,13 @@ export class LeaseClient {
   private gather(leaseId: LeaseId): Promise<RenewAnswer> {
     return new Promise((resolve, reject) => {
       this.gathering.push({ leaseId, resolve, reject });
-      const { clock, busyGatherMs = 0 } = this.options;
-      const isBusy = this.countRenewal();
-      if (this.gathering.length > 1) return;
-      if (isBusy && busyGatherMs > 0) clock.setTimer(busyGatherMs, () => this.send());
+      const { clock, busyGatherMs } = this.options;
+      const gatherMs = this.countRenewal() ? (busyGatherMs?.(leaseId) ?? 0) : 0;
+      const sendAtMs = clock.nowMs() + gatherMs;
+      if (sendAtMs >= this.sendAtMs) return;
+      this.sendAtMs = sendAtMs;
+      this.sendTimer?.cancel();
+      if (gatherMs > 0) this.sendTimer = clock.setTimer(gatherMs, () => this.send());
       else clock.defer(() => this.send());
     });
   }
@@ -121,6 +126,7 @@ export class LeaseClient {
   private send(): void {
     const gathered = this.gathering;
     this.gathering = [];
+    this.sendAtMs = Infinity;
     for (let start = 0; start < gathered.length; start += MAX_LEASES_PER_QUESTION)
       void this.ask(gathered.slice(start, start + MAX_LEASES_PER_QUESTION));
   }

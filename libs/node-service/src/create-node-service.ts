@@ -180,8 +180,8 @@ function configParts(
   };
 }
 
-/** Well below the 50 ms that an SDK waits at least for a renewal. */
-const BUSY_RENEWALS_GATHER_MS = 10;
+/** Well below what an SDK waits for a renewal: an eighth of the TTL, and at least 50 ms. */
+const renewalGatherMs = (ttlMs = 0): number => Math.min(50, Math.max(10, ttlMs / 200));
 
 function attachLeaseClient({ node, clock }: Core): LeaseClient {
   const client = new LeaseClient({
@@ -190,7 +190,8 @@ function attachLeaseClient({ node, clock }: Core): LeaseClient {
     lives: (leaseId) => node.state.reader.lease(leaseId) !== null,
     readBarrier: () => node.replica.readBarrier(),
     // A test's clock may stand still while the test awaits a renewal.
-    busyGatherMs: clock instanceof SystemClock ? BUSY_RENEWALS_GATHER_MS : 0,
+    busyGatherMs:
+      clock instanceof SystemClock ? (leaseId) => renewalGatherMs(node.state.reader.lease(leaseId)?.ttlMs) : undefined,
   });
   // A replaced state needs no listener: what is known of a lease stays true while it lives.
   node.state.onApply((result) => client.applied(result));
