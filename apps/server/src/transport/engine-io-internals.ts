@@ -8,6 +8,7 @@ import type { Server, Socket } from 'socket.io';
 type Connection = Socket['conn'];
 type WebSocket = {
   readonly bufferedAmount: number;
+  readonly isPaused: boolean;
   pause(): void;
   resume(): void;
   terminate(): void;

@@ -8,7 +8,7 @@ import type { Reservation } from './upload-pool.js';
 
 /**
  * The SDK leaves a node that is silent for 1.5 s, and sends everything again. Its probe is stuck behind the upload, so the node sends
- * unsolicited pongs meanwhile (RFC 6455 §5.5.3).
+ * unsolicited pongs meanwhile (RFC 6455 §5.5.3). It sends none for an upload that is stuck on its way, so that the SDK tries another route.
  */
 const PONG_INTERVAL_MS = 400;
 
@@ -28,7 +28,12 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
       const { receivedBytes, totalBytes = engine.opts.maxHttpBufferSize ?? 0 } = partialMessageOf(webSocket);
       if (receivedBytes <= SMALL_UPLOAD_BYTES || socket.destroyed) return;
       reservation = limit.poolOf(slotOf(request, connectionOf())).reserve(sender, totalBytes);
-      pongs = setInterval(() => webSocket.bufferedAmount === 0 && webSocket.pong(), PONG_INTERVAL_MS).unref();
+      let { bytesRead } = socket;
+      pongs = setInterval(() => {
+        const isStuck = !webSocket.isPaused && socket.bytesRead === bytesRead;
+        bytesRead = socket.bytesRead;
+        if (!isStuck && webSocket.bufferedAmount === 0) webSocket.pong();
+      }, PONG_INTERVAL_MS).unref();
     });
     webSocket.on('message', () => {
       if (reservation === null) return;
