@@ -20,7 +20,7 @@ const escapesNothing = (key: string): string =>
 export function quotedPitfall(key: string, literal: string, rest: string): string | null {
   const [quote, value] = [literal.charAt(0), literal.slice(1, -1)];
   const expanded = value.replaceAll('\\n', '\n').replaceAll('\\r', '\r');
-  if (quote === '"' && expanded !== value && (/^[A-Za-z]:(\\.*)?\\[nr]/.test(value) || hasStrayEscape(expanded)))
+  if (quote === '"' && expanded !== value && hasStrayEscape(expanded))
     return `\\n or \\r is a line break in the value of ${key}; use single quotes to keep it`;
   if (value.includes(`\\${quote}`))
     return `the backslash before a quote is part of the value of ${key}; use the other kind of quotes`;
