@@ -43,7 +43,13 @@ export async function readPast(run: ScenarioRun): Promise<void> {
 export async function readHistory(run: ScenarioRun): Promise<void> {
   const { state } = run;
   const [key, committed] = [busyKey(run), state.revision];
-  const { revision, versions } = await run.call({ op: 'history', key });
+  let page = await run.call({ op: 'history', key });
+  const { revision } = page;
+  let { versions } = page;
+  while (page.more && page.versions[0] !== undefined) {
+    page = await run.call({ op: 'history', key, beforeRevision: page.versions[0].revision });
+    versions = [...page.versions, ...versions];
+  }
   run.check(revision >= committed, `read at ${revision} after ${committed}`);
   const from = Math.min(versions[0]?.revision ?? Infinity, state.compactRevision + 1);
   const expected = state.history(key).filter((version) => version.revision >= from && version.revision <= revision);
