@@ -1056,6 +1056,22 @@ export const MUTANTS = [
     replace: 'true',
   },
   {
+    id: 'probe-before-the-version-is-raised',
+    breaks: 'the liveness check raises a false alarm',
+    file: 'libs/simulator/src/liveness.ts',
+    tests: ['libs/simulator/src/liveness.test.ts'],
+    find: 'return leaders.some(',
+    replace: 'return leaders.every(',
+  },
+  {
+    id: 'stopping-node-counted-on',
+    breaks: 'the liveness check raises a false alarm',
+    file: 'libs/simulator/src/node/simulated-node.ts',
+    tests: ['libs/simulator/src/liveness.test.ts'],
+    find: 'this.life.isStopping || ',
+    replace: '',
+  },
+  {
     id: 'behind-follower-announces-leader',
     breaks: 'clients stay with a follower that cannot catch up',
     file: 'libs/node-service/src/cluster/cluster-node.ts',

@@ -29,7 +29,7 @@ export function freezeFaults(world: World, asked: readonly Membership[]): Servin
   const damaged = damagedNodes(world);
   for (const node of world.nodes) {
     // A process that is about to end does not come back by itself.
-    if (node.life?.replica.status().phase === 'stopped') node.crash({ peersLearn: true });
+    if (node.isEnding) node.crash({ peersLearn: true });
   }
   rewriteSettings(world);
   const memberships = possibleMemberships(world, asked);

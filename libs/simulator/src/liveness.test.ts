@@ -1,13 +1,14 @@
 import { nodeId, term } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
-import { isSomebodyElectable, membersAmong } from './liveness.js';
-import { rewriteSettings } from './liveness-topology.js';
+import { canInstallTokens, isSomebodyElectable, membersAmong, missesMember } from './liveness.js';
+import { freezeFaults, rewriteSettings } from './liveness-topology.js';
 import { planFor } from './plan.js';
 import { entry } from './test-support/facts.js';
 import { World } from './world/world.js';
 
 const SEED_OF_FIVE_NODES = 1;
 const A_MOMENT_MS = 1;
+const SETTLE_MS = 5_000;
 
 /** n1 – n2 – n3 – n4 – n5, each running, with so many entries on its disk. */
 function chain(entryCounts: readonly number[]): World {
@@ -55,6 +56,52 @@ describe('the first start of a cluster', () => {
     for (const node of world.nodes) node.start();
     for (const { id } of world.nodes.slice(1)) world.network.setBlocked({ from: id, to: nodeId('n1') }, true, 'never');
     expect(isSomebodyElectable(world)).toBe(false);
+  });
+});
+
+async function firstLeader(seed: number, profile: 'calm' | 'secure') {
+  const world = new World({ ...planFor({ seed, profile }), nodeCount: 3, spareCount: 0 });
+  for (const node of world.nodes) node.start();
+  const leads = ({ life }: World['nodes'][number]) => life?.isLeader === true;
+  await world.runUntil(SETTLE_MS, () => world.nodes.some(leads));
+  const leader = world.nodes.find(leads) ?? expect.fail('nobody leads');
+  const follower = world.nodes.find((node) => node !== leader) ?? expect.fail('nobody follows');
+  return { world, leader, follower };
+}
+
+describe('the wait for the bootstrap token', () => {
+  it('lasts until the cluster version is raised, also while nobody leads', async () => {
+    const { world, leader } = await firstLeader(1, 'secure');
+    expect(canInstallTokens([])).toBe(false);
+    expect(canInstallTokens([leader])).toBe(false);
+    await world.runUntil(world.nowMs + SETTLE_MS);
+    expect(canInstallTokens([leader])).toBe(true);
+  });
+
+  it('is excused only by a member that is down or cut off', async () => {
+    const { world, leader, follower } = await firstLeader(1, 'secure');
+    expect(missesMember(world, leader)).toBe(false);
+    world.network.setBlocked({ from: follower.id, to: leader.id }, true, 'never');
+    expect(missesMember(world, leader)).toBe(true);
+    world.network.healAll();
+    follower.crash({ peersLearn: false });
+    expect(missesMember(world, leader)).toBe(true);
+  });
+});
+
+describe('a leader that is shutting down when the faults end', () => {
+  it('runs again if it is counted on to serve', async () => {
+    let countedOn = 0;
+    for (const seed of [1, 2, 3, 4, 5]) {
+      const { world, leader } = await firstLeader(seed, 'calm');
+      await world.runUntil(world.nowMs + SETTLE_MS);
+      leader.stop(() => undefined);
+      const { nodes: serving } = freezeFaults(world, []);
+      await world.runUntil(world.nowMs + SETTLE_MS);
+      expect(serving.filter(({ isUp }) => !isUp).map(({ id }) => id)).toEqual([]);
+      if (serving.includes(leader)) countedOn += 1;
+    }
+    expect(countedOn).toBeGreaterThan(0);
   });
 });
 

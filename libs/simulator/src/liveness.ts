@@ -1,4 +1,5 @@
 import type { NodeId } from '@latchkey/raft';
+import { BEHAVIOURS } from '@latchkey/state-machine';
 import type { Workload } from './clients/workload.js';
 import type { Operator } from './faults/operator.js';
 import { isJoint, isQuorum, isSameMembership, membersOf, voterSetsOf } from './invariants/quorum.js';
@@ -48,10 +49,11 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   }
   if (!hasLeader) return late(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
   // A bootstrap token waits for the cluster version, which is raised only while the leader reaches every member.
-  const awaitsMembers = ({ life }: SimulatedNode): boolean =>
-    (life?.service.node.clusterVersion.laggingMembers().length ?? 0) > 0;
-  if (world.plan.profile === 'secure' && !(await world.runUntil(deadlineMs, () => !leaders().some(awaitsMembers))))
-    return world.trace.note(world.nowMs, null, 'liveness excused');
+  if (world.plan.profile === 'secure' && !(await world.runUntil(deadlineMs, () => canInstallTokens(leaders())))) {
+    const isExcused = leaders().some((leader) => missesMember(world, leader));
+    if (isExcused) return world.trace.note(world.nowMs, null, 'liveness excused');
+    return late(world, `the cluster version was not raised within ${allowedMs} ms`);
+  }
   // Where links stay cut not every node reaches the leader, and clients are told to go to one that does. Nor are they told of nodes
   // that have been removed meanwhile: those that do not know it yet would keep them for half a second each.
   const serving = (): readonly SimulatedNode[] =>
@@ -62,6 +64,18 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   const granted = await settled(world, deadlineMs, prober.takesLocksInOrder());
   if (granted !== true) late(world, `three who waited for a lock were not granted it in turn within ${allowedMs} ms`);
   void prober.close();
+}
+
+export function canInstallTokens(leaders: readonly SimulatedNode[]): boolean {
+  return leaders.some(({ life }) => life !== null && life.reader.clusterVersion >= BEHAVIOURS.clusterVersion);
+}
+
+export function missesMember({ nodes, network }: World, leader: SimulatedNode): boolean {
+  if (leader.life === null) return false;
+  const members = membersOf(leader.life.replica.status().membership);
+  return nodes.some(
+    ({ id, isUp }) => id !== leader.id && members.has(id) && !(isUp && network.areLinked(leader.id, id)),
+  );
 }
 
 /**

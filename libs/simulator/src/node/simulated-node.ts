@@ -83,6 +83,8 @@ export type Life = {
   touchCount: number;
   /** It tells another hash of its state than it has. */
   isAstray: boolean;
+  /** It got a signal, and may still be handing its leadership over. */
+  isStopping: boolean;
 };
 
 /** A machine with its disk; processes come and go on it. */
@@ -115,6 +117,10 @@ export class SimulatedNode {
 
   get isUp(): boolean {
     return this.life?.process.isAlive === true;
+  }
+
+  get isEnding(): boolean {
+    return this.life !== null && (this.life.isStopping || this.life.replica.status().phase === 'stopped');
   }
 
   start(): void {
@@ -153,6 +159,7 @@ export class SimulatedNode {
     const life = this.life;
     if (life === null) return;
     this.world.watcher.note(this, 'stop');
+    life.isStopping = true;
     const ended = (): void => {
       if (this.life !== life) return;
       this.crash({ peersLearn: true });
@@ -222,7 +229,7 @@ export class SimulatedNode {
     });
     const { replica } = service.node;
     const reader: StateReader = service.node.state.reader;
-    const initial = { term: 0, isLeader: false, touchCount: 0, isAstray: false } as const;
+    const initial = { term: 0, isLeader: false, touchCount: 0, isAstray: false, isStopping: false } as const;
     const life: Life = { incarnation, process, service, replica, reader, access, clients: new Set(), ...initial };
     this.observe(life);
     return life;
