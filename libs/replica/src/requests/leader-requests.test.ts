@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MAX_LEADER_REQUESTS } from '../limits.js';
+import { noLeader } from '../proposals/pending-proposals.js';
 import { textCommand } from '../test-support/recording-state-machine.js';
 import { N1, N2, N3, READ_TIMEOUT_MS, startedReplica, watch } from '../test-support/scripted-replica.js';
 
@@ -27,6 +28,17 @@ describe('questions to the leader', () => {
     await node.receive(N3, { type: 'leaderRequest', requestId: 2, body: new Uint8Array(0) });
     expect(node.sentOf('leaderRequestRefused').map(({ requestId }) => requestId)).toEqual([1, 2]);
     expect(node.failure).toBeNull();
+    expect(node.warnings).toEqual(['leader request handler failed']);
+  });
+
+  it('log no warning when they are refused because the leadership ends', async () => {
+    const node = await startedReplica();
+    await node.roleChanged('leader', 2, N1);
+    node.onLeaderRequest = () => Promise.reject(noLeader());
+    const own = watch(node.replica.askLeader(textCommand('q')));
+    await node.receive(N3, { type: 'leaderRequest', requestId: 1, body: new Uint8Array(0) });
+    expect([own.state, node.sentOf('leaderRequestRefused').length]).toEqual(['NO_LEADER safe', 1]);
+    expect(node.warnings).toEqual([]);
   });
 
   it('are refused at once above their limit', async () => {
