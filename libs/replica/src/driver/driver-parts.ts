@@ -14,7 +14,7 @@ import type { PeerMessage } from '../ports/peer-transport.js';
 import { ProposalIntake } from '../proposals/proposal-intake.js';
 import { ReadRounds } from '../requests/read-rounds.js';
 import type { ReplicaOptions } from '../replica-api.js';
-import { ReplicaError } from '../replica-error.js';
+import type { ReplicaError } from '../replica-error.js';
 import { StateHashes } from '../apply/state-hashes.js';
 import { SnapshotTransfers } from '../snapshots/snapshot-transfers.js';
 import { TransferRequests } from '../requests/transfer-requests.js';
@@ -80,11 +80,8 @@ export function createDriverParts<Outcome>(
       leaderWaitMs,
       timeoutMs: options.readTimeoutMs,
       serve: options.onLeaderRequest,
-      onServeFailed: (from, error) => {
-        // Every change of leader refuses the requests in flight, and their senders repeat them.
-        if (error instanceof ReplicaError && error.code === 'NO_LEADER') return;
-        observer.warning?.('leader request handler failed', { from, error: String(error) });
-      },
+      onServeFailed: (from, error) =>
+        observer.warning?.('leader request handler failed', { from, error: String(error) }),
     }),
     membership: new MembershipRequests({ calls: transport, timeoutMs: options.proposalTimeoutMs }),
     transfers: new TransferRequests({

@@ -2,7 +2,7 @@ import type { NodeId } from '@latchkey/raft';
 import type { LeaderView } from '../leader-view.js';
 import { MAX_LEADER_REQUESTS, MAX_SERVED_LEADER_REQUESTS } from '../limits.js';
 import { noLeader, outcomeUnknown, overloaded } from '../proposals/pending-proposals.js';
-import type { ReplicaError } from '../replica-error.js';
+import { ReplicaError } from '../replica-error.js';
 import type { PeerSender } from '../peer-sender.js';
 
 type PendingRequest = {
@@ -109,7 +109,7 @@ export class LeaderRequests {
       },
       (error: unknown) => {
         this.servedCount -= 1;
-        this.options.onServeFailed(from, error);
+        this.serveFailed(from, error);
         transport.send(from, { type: 'leaderRequestRefused', requestId });
       },
     );
@@ -154,10 +154,15 @@ export class LeaderRequests {
     this.callApplication(nodeId, body).then(
       (answer) => this.answered(nodeId, requestId, answer),
       (error: unknown) => {
-        this.options.onServeFailed(nodeId, error);
+        this.serveFailed(nodeId, error);
         this.refused(nodeId, requestId);
       },
     );
+  }
+
+  private serveFailed(from: NodeId, error: unknown): void {
+    // Every change of leader refuses the requests in flight, and their senders repeat them.
+    if (!(error instanceof ReplicaError && error.code === 'NO_LEADER')) this.options.onServeFailed(from, error);
   }
 
   /** A handler that throws at once is treated like one whose promise rejects. */
