@@ -208,6 +208,11 @@ export class StateMachine implements StateReader {
     return this.#unfinished !== null || this.#state.keySpace.evictHistory();
   }
 
+  /** Compacted versions that have left this node's memory since its state was last replaced. */
+  get freedVersionCount(): number {
+    return this.#state.keySpace.freedVersionCount;
+  }
+
   /** Whether the next checkpoint would delete rows of compacted history. */
   get hasObsoleteRows(): boolean {
     return this.#state.keySpace.hasObsoleteRows;

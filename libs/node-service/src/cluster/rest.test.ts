@@ -6,7 +6,12 @@ const { intervalMs, quietIntervals, quietBytes, minBytes } = DEFAULT_REST;
 
 function world(hotHistoryBytes = 0) {
   const clock = new VirtualClock();
-  const machine = { hotHistoryBytes, evictHistory: vi.fn<() => boolean>(() => false) };
+  const machine = {
+    hotHistoryBytes,
+    dataBytes: 0,
+    freedVersionCount: 0,
+    evictHistory: vi.fn<() => boolean>(() => false),
+  };
   const replica = { trimLog: vi.fn<() => void>() };
   const rest = new Rest({ clock, machine, replica });
   const rested = vi.fn<() => void>();
@@ -31,6 +36,24 @@ describe('a node at rest', () => {
     expect([replica.trimLog.mock.calls.length, rested.mock.calls.length]).toEqual([1, 1]);
     await intervals(10, 0);
     expect(rested).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    ['much data is deleted', { dataBytes: 0 }],
+    ['a compaction frees many versions', { freedVersionCount: 100_000 }],
+  ])('gives memory back again after %s, which hardly grows the log', async (_, change) => {
+    const { intervals, machine, rested } = world();
+    machine.dataBytes = minBytes;
+    await intervals(1, minBytes);
+    await intervals(10, 0);
+    expect(rested).toHaveBeenCalledOnce();
+    Object.assign(machine, change);
+    await intervals(quietIntervals, 100);
+    expect(rested).toHaveBeenCalledOnce();
+    await intervals(1, 0);
+    expect(rested).toHaveBeenCalledTimes(2);
+    await intervals(10, 0);
+    expect(rested).toHaveBeenCalledTimes(2);
   });
 
   it('keeps a little history and log in memory', async () => {

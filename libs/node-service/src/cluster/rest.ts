@@ -4,10 +4,10 @@ import { Listeners } from './listeners.js';
 
 export type RestOptions = {
   readonly intervalMs: number;
-  /** The node rests after this many intervals in a row in which its log grew by no more than `quietBytes`. */
+  /** The node rests after this many intervals in a row in which it neither wrote nor freed more than `quietBytes`. */
   readonly quietIntervals: number;
   readonly quietBytes: number;
-  /** Less than this in new entries and old values is left in memory. */
+  /** Less than this in new entries, old values and freed data is left in memory. */
   readonly minBytes: number;
 };
 
@@ -21,10 +21,12 @@ export const DEFAULT_REST: RestOptions = {
 
 /** Between two steps of a few milliseconds each. */
 const STEP_PAUSE_MS = 5;
+/** What a version takes in memory besides its key and value. */
+const VERSION_BYTES = 130;
 
 export type RestParts = {
   readonly clock: Clock;
-  readonly machine: Pick<StateMachine, 'evictHistory' | 'hotHistoryBytes'>;
+  readonly machine: Pick<StateMachine, 'evictHistory' | 'hotHistoryBytes' | 'dataBytes' | 'freedVersionCount'>;
   readonly replica: Pick<Replica<unknown>, 'trimLog'>;
 };
 
@@ -37,6 +39,8 @@ export class Rest {
   private bytesSinceRest = 0;
   private bytesInInterval = 0;
   private quietCount = 0;
+  /** At the end of the last interval. */
+  private seen = { dataBytes: 0, freedVersionCount: 0 };
 
   constructor(
     private readonly parts: RestParts,
@@ -57,12 +61,21 @@ export class Rest {
 
   private intervalEnded(): void {
     const { quietBytes, quietIntervals, minBytes } = this.options;
-    this.quietCount = this.bytesInInterval <= quietBytes ? this.quietCount + 1 : 0;
-    this.bytesSinceRest += this.bytesInInterval;
+    const changedBytes = Math.max(this.bytesInInterval, this.takeFreedBytes());
+    this.quietCount = changedBytes <= quietBytes ? this.quietCount + 1 : 0;
+    this.bytesSinceRest += changedBytes;
     this.bytesInInterval = 0;
     const isWorthIt = this.bytesSinceRest + this.parts.machine.hotHistoryBytes >= minBytes;
     if (this.quietCount >= quietIntervals && isWorthIt) this.step();
     else this.start();
+  }
+
+  /** One small entry can delete a range or compact the history, and so leave as much garbage as heavy writes. */
+  private takeFreedBytes(): number {
+    const { dataBytes, freedVersionCount } = this.parts.machine;
+    const before = this.seen;
+    this.seen = { dataBytes, freedVersionCount };
+    return Math.max(before.dataBytes - dataBytes, (freedVersionCount - before.freedVersionCount) * VERSION_BYTES);
   }
 
   private step(): void {

@@ -141,6 +141,14 @@ describe('compaction, FAILURE-MODES 47', () => {
     expect(machine.do(compact(6))).toMatchObject({ code: 'COMPACTED', revisionDetail: 6 });
   });
 
+  it('counts the versions that it frees', () => {
+    const machine = machineWith(put('a', '1'), put('a', '2'), put('a', '3'), put('b', '1'));
+    expect(machine.state.freedVersionCount).toBe(0);
+    machine.run(compact(5));
+    while (machine.state.reclaim());
+    expect(machine.state.freedVersionCount).toBe(2);
+  });
+
   it('reads the same before and after the memory is freed, which happens little by little', () => {
     const machine = new TestMachine();
     for (let write = 0; write < CHURN_WRITES; write += 1) {

@@ -94,6 +94,7 @@ export class KeySpace {
   #events = NO_EVENTS;
   #sweepDebt = 0;
   #sweptInEntry = 0;
+  #freedVersionCount = 0;
 
   /** @param content becomes the key space's own */
   constructor({
@@ -147,6 +148,10 @@ export class KeySpace {
   /** Whether the checkpoint still has rows of versions that were freed. */
   get hasObsoleteRows(): boolean {
     return this.#changes.hasGoneRows;
+  }
+
+  get freedVersionCount(): number {
+    return this.#freedVersionCount;
   }
 
   /** The last committed revision. */
@@ -352,6 +357,7 @@ export class KeySpace {
     const limit = Math.max(MIN_SWEPT_VERSIONS_PER_KEY, MAX_SWEPT_VERSIONS_PER_ENTRY - this.#sweptInEntry);
     const dropped = this.#versions.dropBefore(key, this.#readableFrom, limit);
     this.#sweptInEntry += dropped.length;
+    this.#freedVersionCount += dropped.length;
     this.#cooling.dropped(dropped);
     if (dropped.length > 0) this.#changes.dropped(dropped, this.#versions.oldest(key));
     return dropped.length;
