@@ -1,9 +1,11 @@
+import { setTimeout } from 'node:timers/promises';
 import { nodeId, type NodeId } from '@latchkey/raft';
 import { createPostgresStores } from '@latchkey/storage-postgres';
 import { createSocketIoTransport, type SocketIoTransport } from '@latchkey/transport-socketio';
 import { SystemClock } from '../../../libs/node-service/src/cluster/system-clock.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { AGREEMENT_LIMIT_MS, HEARTBEAT_MS, MAX_LOG_BYTES } from './lab-constants.js';
 import type { LabPlatform, ProcessParts } from './lab-platform.js';
 
 const HOST = '127.0.0.1';
@@ -91,11 +93,16 @@ export class RealPlatform implements LabPlatform {
     return [...this.transports.values()].reduce((sum, transport) => sum + bytesSentBy(transport), this.closedBytes);
   }
 
+  /** Waits for compaction: a checkpoint is saved in the background, which can take long on a busy machine. */
   async logBytes(node: NodeId): Promise<number> {
     const url = await this.databases.get(node);
     if (url === undefined) return 0;
-    const rows = await queryOnce(url, 'SELECT coalesce(sum(octet_length(bytes)), 0) AS sum FROM latchkey.log_batch');
-    return Number(rows[0]?.['sum']);
+    for (let waitedMs = 0; ; waitedMs += HEARTBEAT_MS) {
+      const rows = await queryOnce(url, 'SELECT coalesce(sum(octet_length(bytes)), 0) AS sum FROM latchkey.log_batch');
+      const sizeBytes = Number(rows[0]?.['sum']);
+      if (sizeBytes < MAX_LOG_BYTES || waitedMs >= AGREEMENT_LIMIT_MS) return sizeBytes;
+      await setTimeout(HEARTBEAT_MS);
+    }
   }
 
   /** Time goes on by itself; a story that takes too long is ended by the test runner. */

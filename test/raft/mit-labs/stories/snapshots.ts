@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { AGREEMENT_LIMIT_MS, CHECKPOINT_EVERY_COMMANDS, HEARTBEAT_MS, MAX_LOG_BYTES } from '../lab-constants.js';
+import { CHECKPOINT_EVERY_COMMANDS, MAX_LOG_BYTES } from '../lab-constants.js';
 import type { LabCluster } from '../lab-cluster.js';
 import type { LabStory, Measured } from '../lab-story.js';
 
@@ -109,7 +109,7 @@ async function snapshotRounds(cluster: LabCluster, kind: Victim, measured: Measu
     for (let number = 0; number < count; number += 1) cluster.start(sender, `${round}.${number}`);
     await cluster.one(`${round} done`, present, true);
 
-    longestLog = Math.max(longestLog, await compactedLogSize(cluster));
+    longestLog = Math.max(longestLog, await cluster.logSize());
     expect(longestLog).toBeLessThan(MAX_LOG_BYTES);
     if (kind === 'nobody') continue;
     await bringBack(cluster, victim, kind);
@@ -117,15 +117,6 @@ async function snapshotRounds(cluster: LabCluster, kind: Victim, measured: Measu
     leader = await cluster.checkOneLeader();
   }
   measured(`longest log: ${longestLog} bytes, of ${MAX_LOG_BYTES}`);
-}
-
-/** The lab's servers make a snapshot while they apply a command. Ours save it in the background, and compact the log after that. */
-async function compactedLogSize(cluster: LabCluster): Promise<number> {
-  for (let waitedMs = 0; ; waitedMs += HEARTBEAT_MS) {
-    const size = await cluster.logSize();
-    if (size < MAX_LOG_BYTES || waitedMs >= AGREEMENT_LIMIT_MS) return size;
-    await cluster.pass(HEARTBEAT_MS);
-  }
 }
 
 async function takeAway(cluster: LabCluster, victim: number, kind: Victim): Promise<void> {
