@@ -49,6 +49,18 @@ const FORMATS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
     peerProtocol: 8,
     peerFrames: 4,
   },
+  '0.4': {
+    behaviour: 6,
+    stateRows: 2,
+    logEntries: 1,
+    postgresStore: 12,
+    embeddedStore: 2,
+    backup: 1,
+    clusterJson: 1,
+    clientWire: 2,
+    peerProtocol: 8,
+    peerFrames: 4,
+  },
 };
 
 /** Read from the source text, because most of these constants are private to their library. */
