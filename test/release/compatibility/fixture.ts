@@ -1,9 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import type { RecordedCall } from './http-call.js';
-
-export const LMDB_FILES = ['log.mdb', 'state.mdb'] as const;
 
 /** What a released cluster said about the data in its stores and its backup. */
 export type Expected = {
@@ -42,11 +41,24 @@ export class Fixtures {
   json<Content>(file: string): Content {
     return JSON.parse(this.text(file)) as Content;
   }
+
+  /** Writes the files of the store `name`, such as `n1`, to a directory. */
+  copyStore(name: string, directory: string): void {
+    for (const stored of readdirSync(this.path('.')).filter((file) => file.startsWith(`${name}.`))) {
+      const file = stored.replace(/\.gz$/, '');
+      writeFileSync(join(directory, file.slice(name.length + 1)), this.bytes(file));
+    }
+  }
 }
 
 export const RELEASE_0_1 = new Fixtures('0.1.0');
 export const RELEASE_0_2 = new Fixtures('0.2.0');
+export const RELEASE_0_3 = new Fixtures('0.3.0');
 /** Each has the public surface of its release, and the data of a cluster on Postgres. */
-export const RELEASES: readonly Fixtures[] = [RELEASE_0_1, RELEASE_0_2];
+export const RELEASES: readonly Fixtures[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3];
+/** These also have the chart, the Socket.IO API, all entry points, state rows and last-known-good files. */
+export const RELEASES_SINCE_0_2: readonly Fixtures[] = RELEASES.slice(1);
 /** The data of clusters on the embedded store. */
-export const EMBEDDED_CLUSTERS: readonly Fixtures[] = [new Fixtures('0.2.0/embedded')];
+export const EMBEDDED_CLUSTERS: readonly Fixtures[] = [new Fixtures('0.2.0/embedded'), new Fixtures('0.3.0/embedded')];
+/** The data of clusters on a plug-in that uses `storesFromKeyValue`. */
+export const KEY_VALUE_CLUSTERS: readonly Fixtures[] = [new Fixtures('0.3.0/key-value')];

@@ -8,7 +8,13 @@ export type HttpAnswer = { readonly status: number; readonly body: Record<string
 export type RecordedCall = HttpCall & { readonly answer: HttpAnswer };
 
 /** Measured from the time of the request or of the node's start, so only their type can be compared. */
-const ELAPSED_TIME_FIELDS: ReadonlySet<string> = new Set(['remainingMs', 'sinceMs', 'waitedMs']);
+const ELAPSED_TIME_FIELDS: ReadonlySet<string> = new Set([
+  'remainingMs',
+  'sinceMs',
+  'waitedMs',
+  'nowMs',
+  'phaseSinceMs',
+]);
 
 export const bearer = (token: string | undefined): Record<string, string> =>
   token === undefined ? {} : { authorization: `Bearer ${token}` };

@@ -1,8 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { ROOT } from '../../repo/rules/source-files.js';
-import { RELEASE_0_1, RELEASE_0_2 } from './fixture.js';
+import { RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASES_SINCE_0_2 } from './fixture.js';
 import { sdkBreaks, type PackageSurface } from './surface/sdk-breaks.js';
-import { emitDeclarations, parseDeclarations, readEntryPoints, type EntryPoints } from './surface/sdk-declarations.js';
+import {
+  emitDeclarations,
+  parseDeclarations,
+  readEntryPoints,
+  readSubpaths,
+  type EntryPoints,
+} from './surface/sdk-declarations.js';
 
 const RELEASED = RELEASE_0_1.text('sdk-declarations.txt');
 const PACKAGES = RELEASE_0_2.text('declarations.txt');
@@ -23,7 +29,14 @@ describe('the declarations of both packages', () => {
     const entryPoints = readEntryPoints(ROOT);
     const current = { entryPoints, declarations: emitDeclarations(ROOT, entryPoints) };
     expect(sdkBreaks(surfaceOf(RELEASED), current)).toEqual([]);
-    expect(sdkBreaks(surfaceOf(PACKAGES, ENTRY_POINTS), current)).toEqual([]);
+    for (const release of RELEASES_SINCE_0_2) {
+      const released = surfaceOf(release.text('declarations.txt'), release.json('entry-points.json'));
+      expect(sdkBreaks(released, current), release.name).toEqual([]);
+    }
+  });
+
+  it('can be imported by every released specifier', () => {
+    expect(readSubpaths(ROOT)).toEqual(expect.arrayContaining(RELEASE_0_3.json('subpaths.json')));
   });
 
   it('are compared for every entry point, and for what a plug-in must implement', () => {

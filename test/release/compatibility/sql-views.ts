@@ -11,6 +11,7 @@ const VIEWS = [
   'elections',
   'election_history',
   'leases',
+  'instances',
   'status',
 ];
 

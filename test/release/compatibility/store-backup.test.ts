@@ -1,4 +1,4 @@
-import { createReadStream, writeFileSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { readBackup } from '@latchkey/backup';
 import { StateMachine } from '@latchkey/state-machine';
@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { createDatabase, queryOnce, testPostgres } from '../../support/postgres.js';
 import { awkwardDirectory } from '../../support/scratch.js';
-import { EMBEDDED_CLUSTERS, LMDB_FILES, RELEASES, type Fixtures } from './fixture.js';
+import { EMBEDDED_CLUSTERS, RELEASES, type Fixtures } from './fixture.js';
 
 async function expectWholeBackup({ expected }: Fixtures, store: string) {
   const file = join(awkwardDirectory(), 'backup');
@@ -26,7 +26,7 @@ async function expectWholeBackup({ expected }: Fixtures, store: string) {
 describe('backup --from-store', () => {
   it.each(EMBEDDED_CLUSTERS)('reads the files of $name', (fixtures) => {
     const directory = awkwardDirectory();
-    for (const name of LMDB_FILES) writeFileSync(join(directory, name), fixtures.bytes(`n1.${name}`));
+    fixtures.copyStore('n1', directory);
     return expectWholeBackup(fixtures, `--data-dir=${directory}`);
   });
 

@@ -1,10 +1,10 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ROOT } from '../../repo/rules/source-files.js';
 import { queryOnce, testPostgres } from '../../support/postgres.js';
 import { TestCluster } from '../../support/test-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
-import { EMBEDDED_CLUSTERS, LMDB_FILES, RELEASES, type Fixtures } from './fixture.js';
+import { keyValueSettings } from './build-stores.js';
+import { EMBEDDED_CLUSTERS, KEY_VALUE_CLUSTERS, RELEASES, type Fixtures } from './fixture.js';
 import { bearer, httpCall, type HttpAnswer } from './http-call.js';
 import { readViews, type ViewContents } from './sql-views.js';
 
@@ -15,13 +15,12 @@ async function startOn(fixtures: Fixtures): Promise<TestCluster> {
   const settings = {
     LATCHKEY_CLUSTER_ID: fixtures.json<{ clusterId: string }>('cluster.json').clusterId,
     ...(fixtures.has('encryption-keys') ? { LATCHKEY_ENCRYPTION_KEYS: fixtures.text('encryption-keys').trim() } : {}),
+    ...(KEY_VALUE_CLUSTERS.includes(fixtures) ? keyValueSettings(ROOT) : {}),
   };
   const cluster = await TestCluster.prepare({ storage, settings });
   for (const id of NODES) {
     if (storage === 'postgres') await queryOnce(cluster.databaseUrl(id), fixtures.text(`${id}.sql`));
-    else
-      for (const name of LMDB_FILES)
-        writeFileSync(join(cluster.dataDirectory(id), name), fixtures.bytes(`${id}.${name}`));
+    else fixtures.copyStore(id, cluster.dataDirectory(id));
   }
   for (const id of NODES) cluster.startNode(id);
   return cluster;
@@ -31,7 +30,7 @@ describe('the current build on Postgres', { tags: ['postgres'] }, () => {
   beforeAll(async () => void (await queryOnce((await testPostgres()).url, 'CREATE ROLE latchkey_reader')));
   describe.each(RELEASES)('with the databases of $name', checkStores);
 });
-describe.each(EMBEDDED_CLUSTERS)('the current build on the files of $name', checkStores);
+describe.each([...EMBEDDED_CLUSTERS, ...KEY_VALUE_CLUSTERS])('the current build on the files of $name', checkStores);
 
 function checkStores(fixtures: Fixtures): void {
   const { calls, revision, token } = fixtures.expected;
@@ -55,7 +54,11 @@ function checkStores(fixtures: Fixtures): void {
     }
   }
 
-  it.each(NODES)('returns every key, version, lease, lock and idempotent answer from %s', expectReleasedAnswers);
+  it.each(NODES)('returns every recorded response from %s', expectReleasedAnswers);
+
+  it('has opened each store, and discarded none', () => {
+    for (const id of NODES) expect(cluster.output(id)).not.toMatch(/rejoin/);
+  });
 
   if (fixtures.has('views.json')) {
     it('has not replaced any store with a copy from another node', async () => {
@@ -99,6 +102,18 @@ function checkStores(fixtures: Fixtures): void {
       queue: [],
     });
   });
+
+  if (calls.some(({ path }) => path === '/v1/rollouts'))
+    it.each(['checkpoint', 'tail'])('stores the candidate of the roll-out that runs in the %s', async (phase) => {
+      const call = async (path: string, method = 'GET'): Promise<HttpAnswer['body']> =>
+        (await httpCall(cluster.url('n2'), { method, path }, token)).body;
+      const namespace = `${phase}-baking`;
+      const [running] = (await call(`/v1/rollouts?namespace=${namespace}`))['rollouts'] as [{ id: number }];
+      await call(`/v1/config/${namespace}/-/rollouts/${running.id}/promote`, 'POST');
+      expect(await call(`/v1/config/${namespace}?prefix=limits/&reveal=true`)).toMatchObject({
+        entries: [{ value: 5 }, { value: 'battery staple', secret: true }],
+      });
+    });
 
   it('fails the comparison now that the data differs', async () => {
     await expect(expectReleasedAnswers('n1')).rejects.toThrow('to match object');

@@ -8,7 +8,7 @@ import { LastKnownGoodFile } from '../../../apps/sdk/src/config/live/last-known-
 import { run, start } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { RELEASE_0_2, RELEASES, type Expected } from './fixture.js';
+import { RELEASES, RELEASES_SINCE_0_2, type Expected } from './fixture.js';
 import { httpCall } from './http-call.js';
 import { shapeOf } from './shape.js';
 
@@ -65,12 +65,14 @@ describe.each(RELEASES)('the files of $name', (release) => {
   });
 });
 
-it.each([
-  ['last-known-good.json', ['base', 'db'], [['a', 'ü'], 5]],
-  ['last-known-good-layers.json', ['base', 'production', 'db'], [['a', 'ü'], 'correct horse', 50]],
-])('%s of 0.2.0 still gives its settings', async (name, scope, values) => {
-  const file = new LastKnownGoodFile(RELEASE_0_2.path(name), scope, { reveal: true, lastKnownGoodSecrets: true });
-  expect((await file.load())?.settings.map(({ value }) => value)).toEqual(values);
+describe.each(RELEASES_SINCE_0_2)('the last-known-good files of $name', (release) => {
+  it.each([
+    ['last-known-good.json', ['base', 'db'], [['a', 'ü'], 5]],
+    ['last-known-good-layers.json', ['base', 'production', 'db'], [['a', 'ü'], 'correct horse', 50]],
+  ])('%s still gives its settings', async (name, scope, values) => {
+    const file = new LastKnownGoodFile(release.path(name), scope, { reveal: true, lastKnownGoodSecrets: true });
+    expect((await file.load())?.settings.map(({ value }) => value)).toEqual(values);
+  });
 });
 
 /** A restore ends all leases and compacts the history, by design. Everything else must be there. */

@@ -3,7 +3,7 @@ import { StateMachine } from '@latchkey/state-machine';
 import { commandOf, proposedAtMsOf } from '../../../libs/replica/src/proposals/proposal-envelope.js';
 import { decodeEntries } from '../../../libs/storage-postgres/src/codec/entries-codec.js';
 import type { StoredRows } from './capture/state-rows.js';
-import { RELEASE_0_2, RELEASES } from './fixture.js';
+import { RELEASES, RELEASES_SINCE_0_2 } from './fixture.js';
 
 const LOG_ROW = /^INSERT INTO latchkey\.log_segment_\d+ VALUES \((\d+), (\d+), (\d+), .*'\\x(\w+)'\);$/gm;
 
@@ -42,8 +42,8 @@ describe.each(RELEASES)('the log of $name, applied by the current state machine'
   });
 });
 
-it('restores state rows of format 2, and applies the entry after them', () => {
-  const { rows, index, next, stateHash } = RELEASE_0_2.json<StoredRows>('state-rows.json');
+it.each(RELEASES_SINCE_0_2)('restores the state rows of $name, and applies the entry after them', (release) => {
+  const { rows, index, next, stateHash } = release.json<StoredRows>('state-rows.json');
   const machine = new StateMachine();
   const restore = machine.beginRestore();
   restore.add(rows.map(([key, value]) => ({ key: Buffer.from(key, 'hex'), value: Buffer.from(value, 'hex') })));

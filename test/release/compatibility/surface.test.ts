@@ -8,7 +8,7 @@ import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.
 import { TestCluster } from '../../support/test-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { ROOT } from '../../repo/rules/source-files.js';
-import { RELEASE_0_1, RELEASE_0_2, RELEASES } from './fixture.js';
+import { RELEASE_0_1, RELEASE_0_2, RELEASES, RELEASES_SINCE_0_2 } from './fixture.js';
 import { httpCall } from './http-call.js';
 import { chartBreaks, readChartSurface } from './surface/chart-surface.js';
 import { playSocketScript, type PlayedStep } from './surface/socket-transcript.js';
@@ -24,20 +24,22 @@ const HARMLESS: Readonly<Record<string, string>> = {
 
 const harmful = (breaks: readonly string[]): string[] => breaks.filter((problem) => !(problem in HARMLESS));
 
+async function startCluster(size: number): Promise<TestCluster> {
+  const settings = { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
+  const cluster = await TestCluster.start({ size, storage: 'memory', settings });
+  await waitFor(
+    'the newest cluster version',
+    async () => (await httpCall(cluster.url('n1'), { path: '/v1/status' })).body['historyId'],
+    60_000,
+  );
+  return cluster;
+}
+
 describe('the current build', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
-    cluster = await TestCluster.start({
-      // Some metrics have labels only on a node with a peer.
-      size: 2,
-      storage: 'memory',
-      settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() },
-    });
-    await waitFor(
-      'cluster version 5',
-      async () => (await httpCall(cluster.url('n1'), { path: '/v1/status' })).body['historyId'],
-      60_000,
-    );
+    // Some metrics have labels only on a node with a peer.
+    cluster = await startCluster(2);
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -67,14 +69,15 @@ describe('the current build', () => {
     });
   });
 
-  it('keeps the released chart values', () => {
-    expect(chartBreaks(RELEASE_0_2.json('chart.json'), readChartSurface(ROOT))).toEqual([]);
+  it.each(RELEASES_SINCE_0_2)('keeps the chart values of $name', (release) => {
+    expect(chartBreaks(release.json('chart.json'), readChartSurface(ROOT))).toEqual([]);
   });
 
-  // Last, because the script turns authentication on.
-  it('gives the released responses and events on the Socket.IO API', async () => {
-    const released = RELEASE_0_2.json<PlayedStep[]>('socket-io.json');
-    const played = await playSocketScript(cluster.url(await cluster.leader()), released);
+  it.each(RELEASES_SINCE_0_2)('gives the responses and events of $name on the Socket.IO API', async (release) => {
+    // The script needs an empty node, and turns authentication on.
+    await using node = await startCluster(1);
+    const released = release.json<PlayedStep[]>('socket-io.json');
+    const played = await playSocketScript(node.url('n1'), released);
     expect(played).toMatchObject(released);
     expect(played).not.toMatchObject(JSON.parse(JSON.stringify(released).replace('"cancelled"', '"ended"')));
   });

@@ -1,12 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type * as Sdk from '@latchkey/sdk';
 import { waitFor } from '../../../support/wait-for.js';
-import { LMDB_FILES } from '../fixture.js';
+import type { StorePlace } from '../build-stores.js';
 import { bearer, httpCall, type RecordedCall } from '../http-call.js';
 import { readViews } from '../sql-views.js';
+import { FLEET_READS, writeFleet } from './fleet-workload.js';
 import {
   idempotentWrite,
   invalidWrite,
@@ -21,13 +22,22 @@ import {
 export type RunningNode = {
   readonly id: string;
   readonly url: string;
-  /** Undefined on the embedded store. */
+  /** Undefined unless the store is Postgres. */
   readonly databaseUrl: string | undefined;
   readonly directory: string;
   readonly pid: number;
 };
 /** Contents by file name. Anything but text and bytes is saved as JSON. */
 export type Files = Record<string, unknown>;
+
+export const START_TIMEOUT_MS = 120_000;
+/** More than the first segment of an embedded store holds. */
+const LARGE_VALUE = 'x'.repeat(300_000);
+
+export async function isReady(url: string): Promise<boolean> {
+  // The id is null until the leader has raised the cluster version.
+  return (await fetch(`${url}/readyz`)).ok && (await httpCall(url, { path: '/v1/status' })).body['historyId'] !== null;
+}
 
 /** Fills an empty cluster, and returns its stores, a backup and the responses that it gives about its data. */
 export async function captureData(sdk: typeof Sdk, nodes: readonly RunningNode[]): Promise<Files> {
@@ -36,23 +46,29 @@ export async function captureData(sdk: typeof Sdk, nodes: readonly RunningNode[]
   const token = String((await httpCall(url, { method: 'POST', path: '/v1/auth/enable' })).body['token']);
   const clients = await connectClients(sdk, endpoints, token);
   const { holder, http } = clients;
-  const compacted = await holder.kv.put('compacted', 'forgotten');
+  const compacted = await holder.kv.put('compacted', LARGE_VALUE);
   const kept = await holder.kv.put('compacted', 'kept');
   await holder.kv.compact(kept.revision);
-  const tokenCalls = await writePhase('checkpoint', clients);
+  const phaseReads = [...(await writePhase('checkpoint', clients)), ...(await writeFleet('checkpoint', clients))];
   await httpCall(url, idempotentWrite('checkpoint'), token);
-  // A backup makes its node save a checkpoint.
-  for (const endpoint of endpoints) await downloadBackup(endpoint, token);
+  const checkpointIndexes = (): Promise<number[]> =>
+    Promise.all(
+      endpoints.map(async (at) => Number((await httpCall(at, { path: '/v1/status' }, token)).body['checkpointIndex'])),
+    );
   const tailStart = Number((await http('GET', '/v1/status'))['appliedIndex']);
-  tokenCalls.push(...(await writePhase('tail', clients)));
+  // The nodes save in turn. Right after one of them, the tail has the most time before the next checkpoint.
+  await waitFor(
+    'checkpoints',
+    async () => Math.min(...(await checkpointIndexes())) >= tailStart || null,
+    START_TIMEOUT_MS,
+  );
+  phaseReads.push(...(await writePhase('tail', clients)), ...(await writeFleet('tail', clients)));
   const revision = Number((await httpCall(url, idempotentWrite('tail'), token)).body['revision']);
   for (const endpoint of endpoints) await httpCall(endpoint, { path: '/v1/kv/compacted' }, token);
   const { stateHash } = await http('GET', '/v1/status');
 
-  for (const endpoint of endpoints) {
-    if (Number((await httpCall(endpoint, { path: '/v1/status' }, token)).body['checkpointIndex']) > tailStart)
-      throw new Error('a periodic checkpoint absorbed the log tail; run the capture again');
-  }
+  if (Math.max(...(await checkpointIndexes())) > tailStart)
+    throw new Error('a periodic checkpoint absorbed the log tail; run the capture again');
   const files = copyStores(nodes);
   files['cluster.backup'] = await waitFor('a backup', () => downloadBackup(url, token));
   if (nodes[0]?.databaseUrl !== undefined) files['views.json'] = await readViews(nodes[0].databaseUrl);
@@ -63,10 +79,12 @@ export async function captureData(sdk: typeof Sdk, nodes: readonly RunningNode[]
   }
   const leases = ((await http('GET', '/v1/leases'))['leases'] as { id: string }[]).map(({ id }) => id);
   const writes = [...PHASES.map(idempotentWrite), ...PHASES.map(invalidWrite)];
-  const reads = [...readsOf(versions, leases), ...tokenCalls];
+  const reads = [...readsOf(versions, leases), ...FLEET_READS, ...phaseReads];
   await pause(SHORT_TOKEN_TTL_MS);
   const calls: RecordedCall[] = [];
   for (const call of [...writes, ...reads]) calls.push({ ...call, answer: await httpCall(url, call, token) });
+  // Otherwise they would reconnect to the next cluster on these ports.
+  await clients.close();
   return { ...files, 'expected.json': { revision, stateHash, token, calls } };
 }
 
@@ -82,8 +100,14 @@ async function connectClients(sdk: typeof Sdk, endpoints: readonly string[], tok
   });
   const worker = String((await http('POST', '/v1/auth/tokens', { identity: 'worker', roles: ['worker'] }))['token']);
   const options = { endpoints, sessionTtlMs: LEASE_TTL_MS };
-  const holder = await sdk.connect({ ...options, token });
-  return { sdk, http, holder, waiter: await sdk.connect({ ...options, token: worker }) };
+  const connected: Sdk.Latchkey[] = [];
+  const connect: Clients['connect'] = async (own) => {
+    const client = await sdk.connect({ ...options, token, ...own });
+    connected.push(client);
+    return client;
+  };
+  const close = async (): Promise<void> => void (await Promise.all(connected.map((client) => client.close())));
+  return { sdk, http, connect, close, holder: await connect({}), waiter: await connect({ token: worker }) };
 }
 
 async function downloadBackup(url: string, token: string): Promise<Uint8Array> {
@@ -97,14 +121,19 @@ function copyStores(nodes: readonly RunningNode[]): Files {
   const files: Files = {};
   for (const { pid } of nodes) process.kill(pid, 'SIGSTOP');
   try {
-    for (const { id, databaseUrl, directory } of nodes) {
-      if (databaseUrl !== undefined) files[`${id}.sql`] = dump(databaseUrl);
-      else for (const name of LMDB_FILES) files[`${id}.${name}`] = readFileSync(join(directory, 'embedded', name));
-    }
+    for (const { id, databaseUrl, directory } of nodes)
+      Object.assign(files, copyStore(id, databaseUrl === undefined ? { dataDir: directory } : { databaseUrl }));
   } finally {
     for (const { pid } of nodes) process.kill(pid, 'SIGCONT');
   }
   return files;
+}
+
+/** The dump or the files of a store, under names that start with `name`. */
+export function copyStore(name: string, { databaseUrl, dataDir = '' }: StorePlace): Files {
+  if (databaseUrl !== undefined) return { [`${name}.sql`]: dump(databaseUrl) };
+  const files = readdirSync(dataDir).filter((file) => /\.(mdb|segment|json)$/.test(file));
+  return Object.fromEntries(files.map((file) => [`${name}.${file}`, readFileSync(join(dataDir, file))]));
 }
 
 function dump(databaseUrl: string): string {

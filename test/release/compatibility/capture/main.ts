@@ -9,12 +9,13 @@ import type * as Sdk from '@latchkey/sdk';
 import type { ClusterState } from '../../../../apps/cli/src/supervisor/cluster-state.js';
 import { UpCluster } from '../../../support/launcher/up-cluster.js';
 import { waitFor } from '../../../support/wait-for.js';
-import { httpCall } from '../http-call.js';
 import { readChartSurface } from '../surface/chart-surface.js';
 import { readCliSurface } from '../surface/cli-surface.js';
 import { readMetricSurface } from '../surface/metric-surface.js';
-import { emitDeclarations, formatDeclarations, readEntryPoints } from '../surface/sdk-declarations.js';
-import { captureData, type Files, type RunningNode } from './capture-data.js';
+import { emitDeclarations, formatDeclarations, readEntryPoints, readSubpaths } from '../surface/sdk-declarations.js';
+import { captureData, isReady, START_TIMEOUT_MS, type Files, type RunningNode } from './capture-data.js';
+import { captureDamageMarkers } from './damage-markers.js';
+import { withKeyValueCluster } from './key-value-cluster.js';
 import { captureLastKnownGood } from './last-known-good.js';
 import { captureSocketApi } from './socket-script.js';
 import { captureStateRows } from './state-rows.js';
@@ -22,7 +23,6 @@ import { captureStateRows } from './state-rows.js';
 const CLI = 'dist/cli/apps/cli/src/main.js';
 /** Not the defaults, which a development cluster may be using. */
 const PORT_FLAGS = ['--client-port', '9361', '--peer-port', '9461'];
-const START_TIMEOUT_MS = 120_000;
 const MAX_PLAIN_BYTES = 20_000;
 const FILES_OF_UP = ['cluster.json', 'cluster.yaml', 'encryption-keys'];
 
@@ -49,8 +49,12 @@ export async function main([path]: readonly string[]): Promise<number> {
     'state-rows.json': captureStateRows(await import(libraryUrl(release, 'state-machine'))),
   };
   const { 'cluster.backup': _sameFormat, ...embedded } = await withCluster(release, 'embedded', withData);
+  const { 'cluster.backup': _alsoTheSame, ...keyValue } = await withKeyValueCluster(release, withData);
+  const damage = await withCluster(release, 'postgres', (nodes) => captureDamageMarkers(release, nodes), 1);
   save(directory, files);
   save(join(directory, 'embedded'), embedded);
+  save(join(directory, 'key-value'), keyValue);
+  save(join(directory, 'damage'), damage);
   console.log(`captured ${version} in ${directory}`);
   return 0;
 }
@@ -76,6 +80,7 @@ async function captureStaticSurface(release: string): Promise<Files> {
     'cli.json': await readCliSurface(Command, runProgram),
     'settings.json': new Environment(),
     'chart.json': readChartSurface(release),
+    'subpaths.json': readSubpaths(release),
     'entry-points.json': entryPoints,
     'declarations.txt': formatDeclarations(emitDeclarations(release, entryPoints)),
   };
@@ -94,7 +99,7 @@ async function captureServedSurface(sdk: typeof Sdk, nodes: readonly RunningNode
   };
 }
 
-/** Runs `latchkey up`. Adds the files that it writes for a durable store to those of `capture`. */
+/** Runs `latchkey up`. If `capture` records the data, adds the files that `up` has written. */
 async function withCluster(
   release: string,
   storage: string,
@@ -118,7 +123,7 @@ async function withCluster(
       .replaceAll(/latchkey:\w+@/g, 'latchkey:password@');
   try {
     const files = await capture(await waitFor('the cluster', () => readyNodes(data), START_TIMEOUT_MS));
-    if (storage !== 'memory') for (const name of FILES_OF_UP) files[name] = portable(name);
+    if ('expected.json' in files) for (const name of FILES_OF_UP) files[name] = portable(name);
     return files;
   } finally {
     await up.stop();
@@ -131,12 +136,9 @@ async function readyNodes(data: string): Promise<RunningNode[] | null> {
   const described = parse(readFileSync(join(data, 'cluster.yaml'), 'utf8')) as { nodes: { databaseUrl?: string }[] };
   const nodes: RunningNode[] = [];
   for (const [position, { id, clientUrl: url, process: child }] of state.nodes.entries()) {
-    if (child === null || !(await fetch(`${url}/readyz`)).ok) return null;
-    const { historyId } = (await httpCall(url, { path: '/v1/status' })).body;
-    // Null until the leader has raised the cluster version.
-    if (historyId === null) return null;
+    if (child === null || !(await isReady(url))) return null;
     const databaseUrl = described.nodes[position]?.databaseUrl;
-    nodes.push({ id, url, databaseUrl, directory: join(data, id), pid: child.pid });
+    nodes.push({ id, url, databaseUrl, directory: join(data, id, 'embedded'), pid: child.pid });
   }
   return nodes;
 }

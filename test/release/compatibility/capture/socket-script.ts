@@ -16,6 +16,7 @@ const SCRIPT: readonly SocketStep[] = [
   { event: 'lock:acquire', payload: { name: 'job', lease: other } },
   { event: 'lock:acquire', payload: { name: 'gpu', lease, mode: 'semaphore', permits: 3, weight: 2, ...ticket } },
   { event: 'lock:acquire', payload: { name: 'catalog', lease, mode: 'shared' } },
+  { event: 'lease:keepalive', payload: { id: lease, holding: [2, 999] } },
   { event: 'lock:get', payload: { name: 'gpu' } },
   { event: 'lock:release', payload: { name: 'gpu', lease, caller: 'first', idempotencyKey: 'c' } },
   { event: 'lease:get', payload: { id: lease } },

@@ -11,15 +11,16 @@ export type StoredRows = {
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 /** Rows of format 2, which a node writes only if a compaction overtakes its checkpoint. */
-export function captureStateRows({ StateMachine, encodeCommandBatch, key, revision }: typeof Machine): StoredRows {
+export function captureStateRows(library: typeof Machine): StoredRows {
+  const { StateMachine, encodeCommandBatch, key, revision, CURRENT_BEHAVIOUR: version } = library;
   const machine = new StateMachine();
   const apply = (command: Machine.Command): string => {
-    const batch = encodeCommandBatch({ origin: { type: 'none' }, commands: [command] }, 5);
+    const batch = encodeCommandBatch({ origin: { type: 'none' }, commands: [command] }, version);
     machine.apply({ index: machine.lastApplied + 1, term: 1, proposedAtMs: 1, command: batch });
     machine.tidy();
     return hex(batch);
   };
-  apply({ type: 'clusterUpdate', version: 5, quotaBytes: 0 });
+  apply({ type: 'clusterUpdate', version, quotaBytes: 0 });
   const flags = { leaseId: null, expectedModRevision: null, wantPrevious: false, keepValue: false, keepLease: false };
   for (const byte of [1, 2, 3]) apply({ type: 'put', key: key('a'), value: Uint8Array.of(byte), ...flags });
   const [index, changes] = [machine.lastApplied, machine.takeChanges()];

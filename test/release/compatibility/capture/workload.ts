@@ -12,6 +12,9 @@ export type Clients = {
   readonly sdk: typeof Sdk;
   readonly holder: Sdk.Latchkey;
   readonly waiter: Sdk.Latchkey;
+  /** Connects another client, by default as an administrator. */
+  readonly connect: (options: Pick<Sdk.ConnectOptions, 'clientName' | 'labels' | 'token'>) => Promise<Sdk.Latchkey>;
+  readonly close: () => Promise<void>;
   /** Calls the HTTP API as an administrator, and throws unless that succeeds. */
   readonly http: (method: string, path: string, body?: object) => Promise<Record<string, unknown>>;
 };

@@ -15,14 +15,23 @@ const ALIASES: EntryPoints = {
   '@latchkey/sdk-core': 'apps/sdk/src/core.d.ts',
 };
 
+type Manifest = { readonly name: string; readonly exports: Record<string, string | { types?: string }> };
+
+const readManifests = (root: string): (Manifest & { readonly folder: string })[] =>
+  ['apps/sdk', '.'].map((folder) => ({
+    ...(JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8')) as Manifest),
+    folder,
+  }));
+
+/** Every specifier that the packages export, including `latchkey/sdk`, whose declarations are those of `@latchkey/sdk`. */
+export function readSubpaths(root: string): string[] {
+  return readManifests(root).flatMap(({ name, exports }) => Object.keys(exports).map((path) => posix.join(name, path)));
+}
+
 /** Reads the `exports` of both packages in the checkout at `root`. */
 export function readEntryPoints(root: string): EntryPoints {
   const entryPoints: Record<string, string> = {};
-  for (const folder of ['apps/sdk', '.']) {
-    const { name, exports } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8')) as {
-      name: string;
-      exports: Record<string, string | { types?: string }>;
-    };
+  for (const { folder, name, exports } of readManifests(root)) {
     for (const [subpath, target] of Object.entries(exports)) {
       const file = typeof target === 'string' ? target : target.types?.replace('dist/types/', '');
       if (file?.endsWith('.ts'))
