@@ -47,6 +47,19 @@ describe.each([
 
 describe('reading', () => {
   it.each([
+    ['HTTP_PROXY=1\nhttp_proxy=2', { HTTP_PROXY: '' }, { HTTP_PROXY: '1', http_proxy: '2' }],
+    ['HTTP_PROXY=1\nhttp_proxy=2', { http_proxy: '' }, { HTTP_PROXY: '1', http_proxy: '2' }],
+    ['A_B=1\na_b=2', { 'a-b': '' }, { 'a-b': '1', a_b: '2' }],
+    ['A_B=1', { 'a-b': '', 'a.b': '' }, { A_B: '1' }],
+  ])('gives each name of %j a key of its own, beside %j', (text, current, values) => {
+    expect(read('env', text, current).values).toEqual(values);
+  });
+
+  it('finds a value of YAML 1.1 early in a long list', () => {
+    expect(() => read('yaml', `%YAML 1.1\n---\na: [1:30${', 1'.repeat(9_000)}]`)).toThrow('1:30 is 90');
+  });
+
+  it.each([
     ['yaml', 'a: {b: {c: 1}, d: [{e: 2}], f: {}, g: null}', { 'a/b/c': 1, 'a/d': [{ e: 2 }], 'a/f': {}, 'a/g': null }],
     ['yaml', 'a: &a {x: 1, y: 2}\nb: {<<: *a, y: 3}', { 'a/x': 1, 'a/y': 2, 'b/x': 1, 'b/y': 3 }],
     ['yaml', 'a.b: 1\na: {b: .5}\n1.10: 2024-01-02', { 'a.b': 1, 'a/b': 0.5, '1.10': '2024-01-02' }],
@@ -60,6 +73,12 @@ describe('reading', () => {
     ],
     ['env', `A="x\ny"\nB='C:\\temp\\'\nC=\nD=007`, { A: 'x\ny', B: 'C:\\temp\\', C: '', D: '007' }],
     ['properties', Buffer.from('a=Köln', 'latin1'), { a: 'Köln' }],
+    ['properties', 'a=1\n#---\nspring.profiles.active=x\na=2', { a: '2', 'spring.profiles.active': 'x' }],
+    [
+      'yaml',
+      '%YAML 1.1\n---\non: [007, "no", !!str 0644, ., 2024-01-02, n]',
+      { on: [7, 'no', '0644', '.', '2024-01-02', 'n'] },
+    ],
   ] as const)('%s: %j', (format, text, values) => {
     expect(read(format, text).values).toEqual(values);
   });
@@ -72,6 +91,11 @@ describe('reading', () => {
     ['toml', 'a = 1\nd = 2023-02-30', 'app:2: invalid TOML'],
     ['yaml', 'a: 1\nb: .inf', 'app:2: the number .inf'],
     ['yaml', 'a: 1\na: 2', 'app:2: duplicate key'],
+    ['yaml', '%YAML 1.1\n---\na: 0644', 'app:3: 0644 is 420 in YAML 1.1 and 644 in 1.2'],
+    ['yaml', '%YAML 1.1\n---\na: [{b: 22:22}]', 'app:3: 22:22 is 1342 in YAML 1.1'],
+    ['yaml', '%YAML 1.1\n---\na: Off', 'app:3: Off is false in YAML 1.1'],
+    ['yaml', '%YAML 1.1\n---\na: 0o17', 'app:3: 0o17 is "0o17" in YAML 1.1'],
+    ['properties', 'a=1\n#---\nspring.config.activate.on-profile=dev\nb=2', 'app:2: the line starts another document'],
     ['yaml', 'a: 1\nb: !vault x', 'app:2: invalid YAML: Unresolved tag'],
     ['yaml', 'a: 1\nb: *c', 'app:2: the anchor &c is not defined'],
     ['yaml', 'a:\n\u00A0 b: 1', 'app:2: the line is indented with a no-break space'],
@@ -305,6 +329,20 @@ describe('writing', () => {
   it.each(['json', 'yaml', 'properties'] as const)('%s keeps a lone surrogate', (format) => {
     expect(read(format, Buffer.from(write(format, { k: '\ud800' }))).values).toEqual({ k: '\ud800' });
   });
+
+  it.each(['variable', 'stored'] as const)(
+    'env with %s names reads back, also for keys that share a variable name',
+    (names) => {
+      const keys = fc.subarray(['a_b', 'A_b', 'a-b', 'a.b', 'a/b', 'apiKey', 'HTTP_PROXY', 'http_proxy']);
+      fc.assert(
+        fc.property(keys, (chosen) => {
+          const values = Object.fromEntries(chosen.map((each) => [each, each]));
+          const written = writeConfigFile(new Map(Object.entries(values)), 'env', names);
+          expect(read('env', written, values).values).toEqual(values);
+        }),
+      );
+    },
+  );
 
   it('refuses what a format cannot hold', () => {
     expect(() => write('env', { k: '\ud800' })).toThrow('lone surrogate');

@@ -1,4 +1,4 @@
-import { CONFIG_FORMATS, type ConfigFormat } from '@latchkey/contracts';
+import { CONFIG_FORMATS, type ConfigFormat, type EnvNames } from '@latchkey/contracts';
 import { readEnv, writeEnv } from './formats/env.js';
 import { readJson, readJsonValue, writeJson } from './formats/json.js';
 import { readProperties, writeProperties } from './formats/properties.js';
@@ -80,7 +80,7 @@ export function readJsonFile(
 }
 
 /** The same settings always give the same text. @throws ConfigFileError */
-export function writeConfigFile(settings: Settings, format: ConfigFormat): string {
+export function writeConfigFile(settings: Settings, format: ConfigFormat, names: EnvNames = 'variable'): string {
   switch (format) {
     case 'json':
       return writeJson(nest(settings));
@@ -89,7 +89,7 @@ export function writeConfigFile(settings: Settings, format: ConfigFormat): strin
     case 'toml':
       return writeToml(nest(settings));
     case 'env':
-      return writeEnv(settings);
+      return writeEnv(settings, names);
     case 'properties':
       return writeProperties(settings);
   }

@@ -57,7 +57,7 @@ export function warnOfClashes(file: SourceFile, imported: Settings, kept: Settin
     if (other === undefined) names.set(name, key);
     else if (!kept.has(key))
       file.warn(
-        `${JSON.stringify(other)} and ${JSON.stringify(key)} have the same variable name ${name}, so config exec and the env export will refuse them; rename one`,
+        `${JSON.stringify(other)} and ${JSON.stringify(key)} have the same variable name ${name}, so config exec and the env export keep their case or refuse them; rename one unless both are meant`,
       );
   }
 }

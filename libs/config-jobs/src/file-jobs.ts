@@ -1,6 +1,6 @@
 import { ConfigFileError, readConfigFile, writeConfigFile, type ConfigFile } from '@latchkey/config-files';
 import { withOverriddenFields } from '@latchkey/config-rules';
-import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS, SECRET_MASK, type ConfigFormat } from '@latchkey/contracts';
+import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS, SECRET_MASK, type ConfigFormat, type EnvNames } from '@latchkey/contracts';
 import { reconcileFields } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
@@ -74,14 +74,16 @@ export function importSettings({
 export function exportSettings({
   settings: { keys, values },
   format,
+  names,
 }: {
   readonly settings: PackedSettings;
   readonly format: ConfigFormat;
+  readonly names?: EnvNames | undefined;
 }): Uint8Array {
   const stored = keys.map((key, index) => ({ key, value: valueOf(valueAt(values, index)) }));
   // An env file holds what `config exec` sets.
   const shown = format === 'env' ? withOverriddenFields(stored) : stored;
-  const text = writeConfigFile(new Map(shown.map(({ key, value }) => [key, value])), format);
+  const text = writeConfigFile(new Map(shown.map(({ key, value }) => [key, value])), format, names);
   const byteCount = Buffer.byteLength(text);
   if (byteCount > MAX_EXPORT_BYTES)
     throw new ConfigFileError(

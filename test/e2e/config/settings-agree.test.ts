@@ -22,7 +22,7 @@ it('an import gives the right value, a warning or a refusal', () => {
   expect(read('env', 'DEBUG=maybe', { debug: true }).warnings).toHaveLength(1);
   expect(read('yaml', 'version: 1.0\ncolor: #fff').warnings).toHaveLength(2);
   expect(() => read('yaml', '%YAML 1.1\n---\nmode: 0644')).toThrow('YAML 1.1');
-  expect(() => read('properties', 'a=1\n#---\na=2')).toThrow('another document');
+  expect(() => read('properties', 'a=1\n#---\nspring.profiles=dev\na=2')).toThrow('another document');
 });
 
 it('a schema follows a percent-encoded local reference', () => {

@@ -1,4 +1,11 @@
-import type { ConfigFormat, HistoryResult, RecordedChange, RolloutPlan, RolloutSummary } from '@latchkey/contracts';
+import type {
+  ConfigFormat,
+  EnvNames,
+  HistoryResult,
+  RecordedChange,
+  RolloutPlan,
+  RolloutSummary,
+} from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { readSnapshot } from '../kv/range-reader.js';
@@ -333,7 +340,12 @@ export class ConfigClient {
 
   /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. */
   async export(
-    options: { readonly format?: ConfigFormat; readonly reveal?: boolean; readonly prefix?: string } = {},
+    options: {
+      readonly format?: ConfigFormat;
+      readonly reveal?: boolean;
+      readonly prefix?: string;
+      readonly names?: EnvNames;
+    } = {},
   ): Promise<string> {
     return (await this.requests.call({ format: 'json', ...options, op: 'configExport', namespace: this.namespace }))
       .text;

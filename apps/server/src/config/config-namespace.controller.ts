@@ -117,9 +117,9 @@ export class ConfigNamespaceController {
   export(
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
-    @QueryFields() { format = 'json', reveal, prefix }: ConfigExportQuery,
+    @QueryFields() { format = 'json', reveal, prefix, names }: ConfigExportQuery,
   ): Promise<ResultOf<'configExport'>> {
-    return requests.execute('configExport', { namespace, format, prefix, reveal: reveal === 'true' });
+    return requests.execute('configExport', { namespace, format, prefix, names, reveal: reveal === 'true' });
   }
 
   @Put('schema')

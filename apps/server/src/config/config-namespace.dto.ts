@@ -1,6 +1,6 @@
 import { ApiProperty } from '@nestjs/swagger';
 import { IsArray } from 'class-validator';
-import { CONFIG_FORMATS, type ConfigFormat, type RolloutPlan } from '@latchkey/contracts';
+import { CONFIG_FORMATS, ENV_NAMES, type ConfigFormat, type EnvNames, type RolloutPlan } from '@latchkey/contracts';
 import {
   IsBase64Text,
   IsFlag,
@@ -57,6 +57,14 @@ export class ConfigImportBody extends GuardedChange {
 export class ConfigExportQuery extends RevealQuery {
   @OptionalField() @IsFormat() format?: ConfigFormat;
   @OptionalField() @IsPrefix() prefix?: string;
+
+  @OptionalField()
+  @IsOneOf(
+    ENV_NAMES,
+    `must be one of ${ENV_NAMES.join(', ')}`,
+    'For `env`: `variable`, the default, writes `apiKey` as `APIKEY`; `stored` keeps it.',
+  )
+  names?: EnvNames;
 }
 
 export class ConfigDiffQuery extends RevealQuery {

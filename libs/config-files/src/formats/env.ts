@@ -1,8 +1,9 @@
 import { parse } from 'dotenv';
-import { variableName } from '@latchkey/config-rules';
+import type { EnvNames } from '@latchkey/contracts';
 import { ConfigFileError, refuseLoneSurrogate } from '../config-file-error.js';
 import { sortedEntries, type Settings } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
+import { exportedNames, withExistingKeys } from './env-names.js';
 import { barePitfall, quotedPitfall } from './env-pitfalls.js';
 import { settingsOfEntries, textOf, type TextEntry } from './text-settings.js';
 
@@ -10,28 +11,14 @@ const QUOTES = ["'", '"', '`'];
 const NOTHING = /^\s*(#.*)?$/s;
 const ASSIGNMENT = /^\s*(?:export\s+)?([\w.-]+)(?:\s*=|:\s)\s*/;
 
-/** Reads a .env file. A name stands for the existing setting that has the same variable name. */
-export function readEnv(file: SourceFile, current: Settings): Settings {
-  const keys = new Map<string, string[]>();
-  for (const key of current.keys())
-    if (keys.get(variableName(key))?.push(key) === undefined) keys.set(variableName(key), [key]);
-  const entries = Array.from(entriesOf(file), (entry) => {
-    if (current.has(entry.key)) return entry;
-    const [key = entry.key, other] = keys.get(variableName(entry.key)) ?? [];
-    if (other !== undefined)
-      throw file.error(
-        `${entry.key} could mean ${JSON.stringify(key)} or ${JSON.stringify(other)}; rename one`,
-        entry.position,
-      );
-    return { ...entry, key };
-  });
-  return settingsOfEntries(file, entries, current);
-}
+export const readEnv = (file: SourceFile, current: Settings): Settings =>
+  settingsOfEntries(file, withExistingKeys(file, [...entriesOf(file)], [...current.keys()]), current);
 
-export function writeEnv(settings: Settings): string {
+export function writeEnv(settings: Settings, names: EnvNames): string {
+  const nameOf = exportedNames(settings.keys(), names);
   const keys = new Map<string, string>();
   const lines = sortedEntries(settings).map(([key, value]) => {
-    const name = variableName(key);
+    const name = nameOf(key);
     if (keys.has(name))
       throw new ConfigFileError(
         `${JSON.stringify(keys.get(name))} and ${JSON.stringify(key)} would both be named ${name}; export in another format`,

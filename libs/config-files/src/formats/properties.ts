@@ -6,6 +6,8 @@ import { hasStrayEscape } from '../stray-escape.js';
 import { settingsOfEntries, textOf, trailingComment, type TextEntry } from './text-settings.js';
 
 const WINDOWS_PATH = /^([A-Za-z]\\?:|\.\.?|%\w+%)\\[^\\]/;
+const SEPARATOR = /^[#!]---\s*$/;
+const CONDITION = /^spring\.(config\.activate\.|profiles($|\[))/;
 
 /** Java drops a backslash before a character that needs no escape, as in the pattern `\d+`. */
 const dropsBackslash = (escaped: string): boolean => escaped.replaceAll(/\\([\\tnrfu:=#! \t]|$)/g, '').includes('\\');
@@ -13,13 +15,9 @@ const dropsBackslash = (escaped: string): boolean => escaped.replaceAll(/\\([\\t
 /** Reads a Java .properties file. */
 export function readProperties(file: SourceFile, current: Settings): Settings {
   const entries: TextEntry[] = [];
-  for (const node of parseOrThrow(file).nodes) {
-    // Spring's profiles exclude each other, so merging them would be a guess.
-    if (node.type === 'comment' && /^[#!]---\s*$/.test(node.rawLine) && entries.length > 0)
-      throw file.error(
-        'the line starts another document, such as a profile; import each from its own file, or remove the line to merge them',
-        { line: node.lineNumber },
-      );
+  const { nodes } = parseOrThrow(file);
+  refuseProfiles(file, nodes);
+  for (const node of nodes) {
     if (node.type !== 'property') continue;
     const position = { line: node.startingLineNumber };
     const key = JSON.stringify(node.key);
@@ -55,6 +53,22 @@ export function readProperties(file: SourceFile, current: Settings): Settings {
     entries.push({ key: node.key, text: node.value, position });
   }
   return settingsOfEntries(file, entries, current);
+}
+
+/**
+ * Spring's profiles exclude each other, so merging them would be a guess. Without a condition, Spring merges its documents as Java does,
+ * to which `#---` is a comment.
+ */
+function refuseProfiles(file: SourceFile, nodes: Properties['nodes']): void {
+  const first = nodes.findIndex(({ type }) => type === 'property');
+  const last = nodes.findLastIndex(({ type }) => type === 'property');
+  const separator = nodes.slice(first, last).find((node) => node.type === 'comment' && SEPARATOR.test(node.rawLine));
+  const condition = nodes.find((node) => node.type === 'property' && CONDITION.test(node.key));
+  if (separator?.type === 'comment' && condition?.type === 'property')
+    throw file.error(
+      `the line starts another document, and ${condition.key} makes one conditional; import each from its own file, or remove the line to merge them`,
+      { line: separator.lineNumber },
+    );
 }
 
 /** Writes ASCII, which readers of UTF-8 and of ISO 8859-1 both understand. */

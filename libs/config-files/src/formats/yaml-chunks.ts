@@ -1,4 +1,5 @@
 import { Composer, isCollection, isPair, isScalar, Parser, type CST, type YAMLError } from 'yaml';
+import { differsInYaml11 } from './yaml-1-1.js';
 import { needsCheck } from './yaml-pitfalls.js';
 
 export const YAML_OPTIONS = {
@@ -22,6 +23,8 @@ type Collection = CST.BlockMap | CST.BlockSequence | CST.FlowCollection;
 export class YamlChunks {
   /** The first error or warning of a chunk. */
   problem: YAMLError | undefined;
+  /** The file has declared YAML 1.1, so more scalars need a check. */
+  hasYaml11: boolean = false;
   /** The items that each placeholder stands for. */
   private readonly taken = new Map<string, unknown[]>();
   private count = 0;
@@ -42,7 +45,10 @@ export class YamlChunks {
 
   /** Puts the chunks back in place of their placeholders, and drops what is not needed. Changes the node. */
   lean(node: unknown): unknown {
-    if (isScalar(node)) return node.anchor !== undefined || needsCheck(node) ? node : node.value;
+    if (isScalar(node))
+      return node.anchor !== undefined || needsCheck(node) || (this.hasYaml11 && differsInYaml11(node))
+        ? node
+        : node.value;
     if (isPair(node))
       Object.assign(node, { key: isScalar(node.key) ? node.key : this.lean(node.key), value: this.lean(node.value) });
     else if (isCollection(node)) Object.assign(node, { items: this.leanItems(node.items), range: undefined });

@@ -8,7 +8,7 @@ const TOKENS_PER_CHUNK = 8_192;
 const MAX_OPEN_TOKENS = 16 * MAX_FILE_DEPTH;
 
 /** `contents` is a node of the library, in which plain values stand for the scalars that need no further check. */
-export type YamlDocument = { readonly contents: unknown; readonly offset: number };
+export type YamlDocument = { readonly contents: unknown; readonly offset: number; readonly isYaml11: boolean };
 
 /**
  * The documents that are not empty. The library's `parseAllDocuments` takes up to 600 times the size of the text, because it keeps all
@@ -23,7 +23,11 @@ export function yamlDocuments(file: SourceFile, tokensPerChunk: number = TOKENS_
     // Reading stops at a problem in a chunk, which may cause others after it.
     if (problem !== undefined && problem.pos[0] <= (chunks.problem?.pos[0] ?? Infinity)) throw invalid(file, problem);
     if (!isNull(document.contents))
-      documents.push({ contents: chunks.lean(document.contents), offset: document.range[0] });
+      documents.push({
+        contents: chunks.lean(document.contents),
+        offset: document.range[0],
+        isYaml11: document.directives.yaml.version === '1.1',
+      });
   }
   if (chunks.problem !== undefined) throw invalid(file, chunks.problem);
   return documents;
@@ -40,6 +44,7 @@ function* tokensOf(file: SourceFile, chunks: YamlChunks, tokensPerChunk: number)
   let count = 0;
   for (const lexeme of new Lexer().lex(file.text)) {
     for (const token of parser.next(lexeme)) {
+      chunks.hasYaml11 ||= token.type === 'directive' && /^%YAML\s+1\.1\b/.test(token.source);
       if (token.type === 'directive') directives.push(token);
       else if (token.type === 'document') directives = [];
       yield token;

@@ -14,16 +14,6 @@ const SHORT_DECIMAL = /^-?(0|[1-9]\d{0,6})(\.\d{0,6}[1-9])?$/;
 const isBlank = (node: unknown): boolean =>
   node === null || (isScalar(node) && node.value === null && node.source === '' && node.tag === undefined);
 
-/** @throws ConfigFileError */
-export function refuseYaml11(file: SourceFile): void {
-  const directive = /^%YAML[ \t]+1\.1\b/m.exec(file.text);
-  if (directive !== null)
-    throw file.error(
-      'YAML 1.1 is not supported, and 1.2 reads values such as 0644 and yes differently; check them and remove the %YAML line',
-      directive.index,
-    );
-}
-
 /** False for the common scalars, in which `checkYamlValue` finds nothing. */
 export function needsCheck(scalar: Scalar): boolean {
   const { value, source = '' } = scalar;

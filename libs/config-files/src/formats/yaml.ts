@@ -1,13 +1,13 @@
 import { isNode, isScalar, visit, type Node } from 'yaml';
 import { checkedTree, emptyTree, isTree, type Tree } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
+import { checkYaml11Value } from './yaml-1-1.js';
 import { yamlDocuments, type YamlDocument } from './yaml-documents.js';
-import { checkYamlValue, dropBlankSections, refuseYaml11 } from './yaml-pitfalls.js';
+import { checkYamlValue, dropBlankSections } from './yaml-pitfalls.js';
 import { yamlValue } from './yaml-value.js';
 
 /** Reads YAML 1.2. @param chosen the documents to merge, counted from 1; later ones win */
 export function readYaml(file: SourceFile, chosen: readonly number[] | undefined): Tree {
-  refuseYaml11(file);
   const documents = yamlDocuments(file);
   // Further documents are usually profiles that exclude each other, so merging them would be a guess.
   if (chosen === undefined && documents[1] !== undefined)
@@ -25,8 +25,8 @@ export function readYaml(file: SourceFile, chosen: readonly number[] | undefined
   return tree;
 }
 
-function treeOf(file: SourceFile, { contents, offset }: YamlDocument): Tree {
-  if (isNode(contents)) checkNodes(file, contents);
+function treeOf(file: SourceFile, { contents, offset, isYaml11 }: YamlDocument): Tree {
+  if (isNode(contents)) checkNodes(file, contents, isYaml11);
   let root: unknown;
   try {
     root = yamlValue(contents);
@@ -41,7 +41,7 @@ function treeOf(file: SourceFile, { contents, offset }: YamlDocument): Tree {
 
 const offsetOf = (node: Node): number => node.range?.[0] ?? 0;
 
-function checkNodes(file: SourceFile, root: Node): void {
+function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
   const anchors = new Set<string | undefined>();
   /** Plain values with an anchor and no alias, such as a password that starts with "&". */
   const unused = new Map<string, Node>();
@@ -74,6 +74,7 @@ function checkNodes(file: SourceFile, root: Node): void {
       anchors.add(scalar.anchor);
       if (role === 'key') return;
       checkYamlValue(file, scalar);
+      if (isYaml11) checkYaml11Value(file, scalar);
       if (scalar.anchor !== undefined && scalar.type === 'PLAIN') unused.set(scalar.anchor, scalar);
     },
   });

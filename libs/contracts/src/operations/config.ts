@@ -34,6 +34,9 @@ import { checkPlan } from '../validation/check-rollout.js';
 
 export type ConfigFormat = 'json' | 'yaml' | 'env' | 'properties' | 'toml';
 export const CONFIG_FORMATS: readonly ConfigFormat[] = ['json', 'yaml', 'env', 'properties', 'toml'];
+/** The names in an env export: those that `config exec` sets (`APIKEY`), or the keys wherever they are valid names (`apiKey`). */
+export type EnvNames = 'variable' | 'stored';
+export const ENV_NAMES: readonly EnvNames[] = ['variable', 'stored'];
 
 /** What every change of settings may carry. */
 export type ChangeContext = {
@@ -220,9 +223,20 @@ export const CONFIG_OPERATIONS = {
     prefix: optional(checkPrefix),
   }),
   configExport: read<
-    InNamespace & { readonly format: ConfigFormat; readonly reveal?: boolean; readonly prefix?: string },
+    InNamespace & {
+      readonly format: ConfigFormat;
+      readonly reveal?: boolean;
+      readonly prefix?: string;
+      readonly names?: EnvNames;
+    },
     { readonly revision: number; readonly text: string }
-  >({ namespace: checkNamespace, format: checkFormat, reveal: flag, prefix: optional(checkPrefix) }),
+  >({
+    namespace: checkNamespace,
+    format: checkFormat,
+    reveal: flag,
+    prefix: optional(checkPrefix),
+    names: optional((value, field) => checkOneOf(value, field, ENV_NAMES)),
+  }),
   /** `schema` is JSON text; null removes the schema. */
   configSetSchema: sessionWrite<
     InNamespace & { readonly prefix: string; readonly schema: Uint8Array | null },

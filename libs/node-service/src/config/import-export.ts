@@ -162,7 +162,9 @@ export async function exportFile(
   parts: ConfigParts,
   request: RequestOf<'configExport'>,
 ): Promise<ResultOf<'configExport'>> {
-  const { namespace, format, reveal } = request;
+  const { namespace, format, reveal, names } = request;
+  if (names !== undefined && format !== 'env')
+    throw wireError('INVALID_ARGUMENT', `names: applies only to the format env, not to ${format}`, { field: 'names' });
   const { revision } = parts.reader;
   const stored = await snapshotAt(parts, request, revision);
   // A misspelt prefix must not pass for a backup.
@@ -177,7 +179,7 @@ export async function exportFile(
     name: 'exportSettings',
     group: namespace,
     isLarge: (await pacerOf(parts.clock).run(surveyOf(stored))).isLarge,
-    input: async () => ({ settings: await packed(parts, stored, secretOf), format }),
+    input: async () => ({ settings: await packed(parts, stored, secretOf), format, names }),
   });
   const file = outputOf(result, {
     field: 'format',

@@ -37,11 +37,16 @@ export function addExecCommand(config: Command, output: Output): void {
       const entries = await withClient<readonly Setting[]>(globalOptions(command), async (latchkey) => {
         const listed = await viewOf(latchkey, namespace, flags).getAll(prefix, flags);
         const layers = latchkey.layers([...(flags.layers ?? []), namespace]);
-        return [...listed, ...(await unlistedFields(layers, prefix, listed, flags))];
+        const fields = await unlistedFields(layers, prefix, listed, flags);
+        if (fields === null)
+          output.note(
+            `warning: ${prefix.slice(0, -1)} is a secret; if it is an object, pass --reveal to set its fields`,
+          );
+        return [...listed, ...(fields ?? [])];
       });
       if (entries.length === 0) output.note(`warning: no settings under ${path}`);
       const merged = flags.layers === undefined ? withOverriddenFields(entries) : entries;
-      const environment = { ...process.env, ...variablesOf(merged, flags) };
+      const environment = { ...process.env, ...variablesOf(merged, flags, output) };
       output.exitWith(
         await runGuarded({
           command: program,
@@ -59,12 +64,15 @@ export function addExecCommand(config: Command, output: Output): void {
 function variablesOf(
   entries: readonly Setting[],
   { envPrefix = '', keepCase, reveal }: ExecFlags,
+  output: Output,
 ): Record<string, string> {
+  const twins = new Set(keepCase === true ? [] : caseTwins(entries));
+  if (twins.size > 0) output.note(`warning: ${[...twins].join(', ')} keep their case, because they differ only in it`);
   const keys = new Map<string, string>();
   const variables = entries.map(({ key, value, secret }): [string, string] => {
     if (secret === true && reveal !== true)
       throw usageError(`${key} is a secret; pass --reveal to give secrets to the command`);
-    const name = (envPrefix + (keepCase === true ? key : variableName(key))).replaceAll(/\W/g, '_');
+    const name = (envPrefix + (keepCase === true || twins.has(key) ? key : variableName(key))).replaceAll(/\W/g, '_');
     const text = showValue(value);
     if (keys.has(name)) throw usageError(`${keys.get(name)} and ${key} would both become ${name}; rename one`);
     if (LOADER_VARIABLE.test(name))
@@ -77,4 +85,12 @@ function variablesOf(
     return [name, text];
   });
   return Object.fromEntries(variables);
+}
+
+/** Valid names that differ only in case, such as `HTTP_PROXY` and `http_proxy`. Windows takes them for one variable. */
+function caseTwins(entries: readonly Setting[]): readonly string[] {
+  if (process.platform === 'win32') return [];
+  const groups = new Map<string, readonly string[]>();
+  for (const { key } of entries) groups.set(variableName(key), [...(groups.get(variableName(key)) ?? []), key]);
+  return [...groups.values()].filter((keys) => keys.length > 1 && keys.every((key) => /^\w+$/.test(key))).flat();
 }

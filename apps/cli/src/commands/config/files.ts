@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { ConfigChangeOptions, ConfigFormat, ConfigImportOptions, ConfigWrite } from '@latchkey/sdk';
+import { ENV_NAMES } from '@latchkey/contracts';
+import type { ConfigChangeOptions, ConfigFormat, ConfigImportOptions, ConfigWrite, EnvNames } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
@@ -56,9 +57,18 @@ function addExport(config: Command, output: Output): void {
     .description('Writes a namespace to standard output.')
     .argument('<namespace>', 'with a key prefix (payments/limits/), only the keys under it')
     .addOption(new Option('--format <format>', 'the file format').choices(FORMATS).default('json'))
+    .addOption(
+      new Option('--names <names>', 'for env: variable, the default, writes apiKey as APIKEY; stored keeps it').choices(
+        ENV_NAMES,
+      ),
+    )
     .addOption(revealOption())
     .action(
-      async (path: string, flags: { readonly format: ConfigFormat; readonly reveal?: true }, command: Command) => {
+      async (
+        path: string,
+        flags: { readonly format: ConfigFormat; readonly names?: EnvNames; readonly reveal?: true },
+        command: Command,
+      ) => {
         const { namespace, ...scope } = parseFileScope(path);
         const text = await withClient(globalOptions(command), (latchkey) =>
           latchkey.config(namespace).export({ ...flags, ...scope }),
