@@ -74,7 +74,9 @@ type Surroundings = { readonly command: Command; readonly output: Output };
 async function restore(file: string, flags: RestoreFlags, { command, output }: Surroundings): Promise<void> {
   const isOneNode = flags.storageModule !== undefined || (flags.storage === 'embedded' && flags.nodeId !== undefined);
   const target = flags.dataDir === undefined || isOneNode ? targetOf(flags) : null;
-  refuseUnusedFlags(flags, target, command);
+  if (target === null) refuseSingleNodeFlags(flags);
+  if (command.getOptionValueSource('databaseUrl') === 'cli' && !(target !== null && 'databaseUrl' in target))
+    output.note('warning: --database-url is not used; to restore one node into that database, leave out --data-dir');
   const { json } = globalOptions(command);
   const startedAt = performance.now();
   const entry = serverEntry(flags.serverEntry);
@@ -145,11 +147,7 @@ function targetOf({
   return { nodeId, clusterId, peers, databaseUrl };
 }
 
-/** A database URL may well be in the environment for other reasons. */
-function refuseUnusedFlags({ nodeId, peers }: RestoreFlags, target: RestoreTarget | null, command: Command): void {
-  if (command.getOptionValueSource('databaseUrl') === 'cli' && !(target !== null && 'databaseUrl' in target))
-    throw usageError('--database-url restores one node into Postgres: leave out either it or --data-dir');
-  if (target !== null) return;
+function refuseSingleNodeFlags({ nodeId, peers }: RestoreFlags): void {
   if (nodeId !== undefined || peers !== undefined)
     throw usageError(
       '--data-dir makes all nodes of a local cluster: leave --node-id and --peers out, or add --storage embedded to restore one node',
