@@ -38,7 +38,14 @@ export async function bundleSdk(input, peers, outDir) {
     external: (id) => OPTIONAL.test(id) || isPeer(id),
     plugins: [inlineWorker],
     preserveEntrySignatures: 'strict',
-    output: { format: 'esm', polyfillRequire: false, minifyInternalExports: false, chunkFileNames: 'chunks/[name].js' },
+    output: {
+      format: 'esm',
+      polyfillRequire: false,
+      minifyInternalExports: false,
+      chunkFileNames: 'chunks/[name].js',
+      // As CommonJS, it reads a package.json without the import attributes that older bundlers and Node versions lack.
+      codeSplitting: { groups: [{ name: 'evaluator-version', test: /evaluator-version\.ts$/ }] },
+    },
   });
   for (const chunk of chunks) {
     const path = join(outDir, chunk.fileName);

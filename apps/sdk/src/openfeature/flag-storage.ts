@@ -1,7 +1,7 @@
-import { FeatureFlag, MemoryStorage } from '@openfeature/flagd-core';
-import { DefaultLogger } from '@openfeature/server-sdk';
 import type { Flags } from './namespace-validator.js';
+import { DefaultLogger, FeatureFlag, MemoryStorage } from './peers.js';
 
+type FeatureFlag = InstanceType<typeof FeatureFlag>;
 type Definition = ConstructorParameters<typeof FeatureFlag>[1];
 
 const LOGGER = new DefaultLogger();

@@ -1,15 +1,11 @@
-import { FlagdCore } from '@openfeature/flagd-core';
-import {
-  ErrorCode,
-  OpenFeatureEventEmitter,
-  ProviderEvents,
-  ProviderFatalError,
-  type EvaluationContext,
-  type FlagValue,
-  type JsonValue,
-  type Logger,
-  type Provider,
-  type ResolutionDetails,
+import type {
+  EvaluationContext,
+  FlagValue,
+  JsonValue,
+  Logger,
+  OpenFeatureEventEmitter as EventEmitter,
+  Provider,
+  ResolutionDetails,
 } from '@openfeature/server-sdk';
 import type { ConfigClient } from '../config/config-client.js';
 import type { LiveConfig } from '../config/live-config.js';
@@ -18,6 +14,7 @@ import type { Latchkey } from '../latchkey.js';
 import { optionCheck } from '../option-warnings.js';
 import { FlagStorage } from './flag-storage.js';
 import { namespaceValidator, type Flags } from './namespace-validator.js';
+import { ErrorCode, FlagdCore, OpenFeatureEventEmitter, ProviderEvents, ProviderFatalError } from './peers.js';
 
 export type LatchkeyProviderOptions = {
   /** Every setting in it must be a flag. */
@@ -45,7 +42,7 @@ const checkOptions = optionCheck<LatchkeyProviderOptions>('LatchkeyProvider', {
 export class LatchkeyProvider implements Provider {
   readonly metadata: { readonly name: string } = { name: 'latchkey' };
   readonly runsOn = 'server';
-  readonly events: OpenFeatureEventEmitter = new OpenFeatureEventEmitter();
+  readonly events: EventEmitter = new OpenFeatureEventEmitter();
   readonly #config: ConfigClient;
   readonly #liveOptions: Omit<LatchkeyProviderOptions, 'namespace'>;
   readonly #storage = new FlagStorage();
