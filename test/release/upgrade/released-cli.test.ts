@@ -1,11 +1,13 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import type { Latchkey } from '@latchkey/sdk';
 import { scratchDirectory } from '../../support/scratch.js';
 import { httpCall } from '../compatibility/http-call.js';
 import { shapeOf } from '../compatibility/shape.js';
 import { CLI_ENTRY, runCli, start } from '../../support/cli.js';
 import { TestCluster } from '../../support/test-cluster.js';
-import { RELEASE_0_1 } from './released-build.js';
+import { importReleasedSdk, RELEASE_0_1, RELEASE_0_3 } from './released-build.js';
 
 const LEASE = '00000000000000aa';
 
@@ -31,68 +33,104 @@ const SCRIPT: readonly (readonly [string, number])[] = [
   ['locks held', 0],
 ];
 
-describe('the released CLI against the current server, and the current CLI in its place', () => {
-  // Three identical single-node clusters. The released CLI on the released server gives the expected output.
-  let reference: TestCluster;
-  let forReleased: TestCluster;
-  let forCurrent: TestCluster;
-  const clusters: TestCluster[] = [];
+/** Run after `SCRIPT`. One instance reads `fleet/limits`, and accepts only numbers. */
+const SCRIPT_SINCE_0_3: typeof SCRIPT = [
+  ['config set fleet/limits/max 1 --check', 0],
+  ['config set fleet/limits/max many --check', 10],
+  ['config set fleet/limits/max 2 --rollout 100% --bake 0s', 0],
+  ['config set fleet/limits/max many --wait', 11],
+  ['config undo fleet --wait', 0],
+  ['config status fleet --json', 0],
+  ['config namespaces', 0],
+  ['config export fleet --format env', 0],
+  ['rollout list --json', 0],
+  ['instances --json', 0],
+  ['elections --json', 0],
+  ['unlock held', 4],
+];
 
-  async function startServer(options: { readonly entry?: string }): Promise<TestCluster> {
-    const cluster = await TestCluster.prepare({ size: 1, storage: 'memory' });
-    clusters.push(cluster);
-    cluster.startNode('n1', options);
-    const url = cluster.url(await cluster.leader());
-    await httpCall(url, { method: 'POST', path: '/v1/leases', body: { id: LEASE, ttlMs: 3_600_000 } });
-    await httpCall(url, { method: 'POST', path: '/v1/locks/held/acquire', body: { lease: LEASE } });
-    return cluster;
-  }
+describe.each([RELEASE_0_1, RELEASE_0_3])(
+  'the CLI of $version against the current server, and the current CLI in its place',
+  (release) => {
+    // Three identical single-node clusters. The released CLI on the released server gives the expected output.
+    let reference: TestCluster;
+    let forReleased: TestCluster;
+    let forCurrent: TestCluster;
+    const clusters: TestCluster[] = [];
+    const instances: Latchkey[] = [];
 
-  beforeAll(async () => {
-    reference = await startServer({ entry: RELEASE_0_1.server });
-    forReleased = await startServer({});
-    forCurrent = await startServer({});
-  });
-  afterAll(() => Promise.all(clusters.map((cluster) => cluster[Symbol.asyncDispose]())));
+    async function startServer(options: { readonly entry?: string }): Promise<TestCluster> {
+      const cluster = await TestCluster.prepare({ size: 1, storage: 'memory' });
+      clusters.push(cluster);
+      cluster.startNode('n1', options);
+      const url = cluster.url(await cluster.leader());
+      await httpCall(url, { method: 'POST', path: '/v1/leases', body: { id: LEASE, ttlMs: 3_600_000 } });
+      await httpCall(url, { method: 'POST', path: '/v1/locks/held/acquire', body: { lease: LEASE } });
+      if (release === RELEASE_0_3) {
+        const instance = await (
+          await importReleasedSdk(release)
+        ).connect({ endpoints: [url], clientName: 'orders', sessionTtlMs: 60_000 });
+        instances.push(instance);
+        await instance.config('fleet').live('limits', { validate: z.object({ max: z.int().optional() }) });
+      }
+      return cluster;
+    }
 
-  async function expectSame(observe: (cluster: TestCluster, cli: string) => Promise<object>): Promise<void> {
-    const [expected, released, current] = await Promise.all([
-      observe(reference, RELEASE_0_1.cli),
-      observe(forReleased, RELEASE_0_1.cli),
-      observe(forCurrent, CLI_ENTRY),
-    ]);
-    expect.soft(released, 'released CLI').toMatchObject(expected);
-    expect.soft(current, 'current CLI').toMatchObject(expected);
-  }
+    beforeAll(async () => {
+      reference = await startServer({ entry: release.server });
+      forReleased = await startServer({});
+      forCurrent = await startServer({});
+    });
+    afterAll(async () => {
+      await Promise.all(instances.map((instance) => instance.close()));
+      await Promise.all(clusters.map((cluster) => cluster[Symbol.asyncDispose]()));
+    });
 
-  it.each(SCRIPT)('%s prints the same and exits with %i', (line, exitCode) =>
-    expectSame(async ({ endpoints }, cli) => {
-      const { code, stdout, stderr } = await runCli(endpoints, line.split(' '), cli);
-      expect(code, stderr).toBe(exitCode);
-      return line.includes('--json') ? JSON.parse(withoutTimes(stdout)) : { stdout: withoutTimes(stdout) };
-    }),
-  );
+    async function expectSame(observe: (cluster: TestCluster, cli: string) => Promise<object>): Promise<void> {
+      const [expected, released, current] = await Promise.all([
+        observe(reference, release.cli),
+        observe(forReleased, release.cli),
+        observe(forCurrent, CLI_ENTRY),
+      ]);
+      expect.soft(released, 'released CLI').toMatchObject(expected);
+      expect.soft(current, 'current CLI').toMatchObject(expected);
+    }
 
-  it.each(['config watch shop --from-revision 8', 'kv watch app/a --key --from-revision 5', 'elect scheduler me'])(
-    '%s starts with the same event',
-    (line) =>
-      expectSame(async (cluster, cli) => {
-        const program = start([...line.split(' '), '--json', '--endpoints', cluster.url('n1')], {}, cli);
-        return JSON.parse(withoutTimes(await program.nextLine()));
+    it.each(release === RELEASE_0_1 ? SCRIPT : [...SCRIPT, ...SCRIPT_SINCE_0_3])(
+      '%s prints the same and exits with %i',
+      (line, exitCode) =>
+        expectSame(async ({ endpoints }, cli) => {
+          const { code, stdout, stderr } = await runCli(endpoints, line.split(' '), cli);
+          expect(code, stderr).toBe(exitCode);
+          return line.includes('--json') ? JSON.parse(withoutTimes(stdout)) : { stdout: withoutTimes(stdout) };
+        }),
+    );
+
+    it.each(['config watch shop --from-revision 8', 'kv watch app/a --key --from-revision 5', 'elect scheduler me'])(
+      '%s starts with the same event',
+      (line) =>
+        expectSame(async (cluster, cli) => {
+          const program = start([...line.split(' '), '--json', '--endpoints', cluster.url('n1')], {}, cli);
+          return JSON.parse(withoutTimes(await program.nextLine()));
+        }),
+    );
+
+    it.each(['status', 'member list', 'lease grant 30s', 'backup FILE'])('%s --json has the same fields', (line) =>
+      expectSame(async ({ endpoints }, cli) => {
+        const directory = scratchDirectory();
+        const args = line.split(' ').map((word) => (word === 'FILE' ? join(directory, 'backup') : word));
+        const { code, stdout, stderr } = await runCli(endpoints, [...args, '--json'], cli);
+        expect(code, stderr).toBe(0);
+        return shapeOf(JSON.parse(stdout));
       }),
-  );
+    );
+  },
+);
 
-  it.each(['status', 'member list', 'lease grant 30s', 'backup FILE'])('%s --json has the same fields', (line) =>
-    expectSame(async ({ endpoints }, cli) => {
-      const directory = scratchDirectory();
-      const args = line.split(' ').map((word) => (word === 'FILE' ? join(directory, 'backup') : word));
-      const { code, stdout, stderr } = await runCli(endpoints, [...args, '--json'], cli);
-      expect(code, stderr).toBe(0);
-      return shapeOf(JSON.parse(stdout));
-    }),
-  );
-});
-
+/** Also without the ids of sessions, which are random. */
 function withoutTimes(output: string): string {
-  return output.replaceAll(/\d{4}-\d\d-\d\d[T ][\d:.]+Z?/g, '<time>').replaceAll(/(?<="sinceMs": ?)\d+/g, '0');
+  return output
+    .replaceAll(/\d{4}-\d\d-\d\d[T ][\d:.]+Z?/g, '<time>')
+    .replaceAll(/(?<="(sinceMs|remainingMs|\w+AtMs|phaseSinceMs)": ?)\d+/g, '0')
+    .replaceAll(new RegExp(`(?!${LEASE})\\b[0-9a-f]{16}\\b`, 'g'), '<session>');
 }

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { TestCluster } from '../../support/test-cluster.js';
@@ -47,6 +48,22 @@ describe.each(RELEASES)('the SDK of $version against the current server', async 
       await expect(config.set('a', 'plain')).rejects.toThrow('is a secret');
       await config.rollback('a', { toRevision: revision });
       expect((await current.config('vault').get('a', { reveal: true }))?.value).toBe('one');
+    });
+
+  if (release.version === '0.3.0')
+    it('is listed as an instance, rejects a bad setting and tries a good one as a canary', async () => {
+      await using service = await sdk.connect({ endpoints: cluster.endpoints, clientName: 'orders', ...PATIENT });
+      using live = await service.config('fleet').live('limits', { validate: z.object({ max: z.int().default(0) }) });
+      const config = other.config('fleet');
+      await expect.poll(() => config.status()).toMatchObject({ instances: [{ name: 'orders', version: '0.3.0' }] });
+      const bad = await config.rollout([{ key: 'limits/max', value: 'many' }], { stages: [] });
+      await expect(bad.done()).rejects.toBeInstanceOf(sdk.RolloutAbortedError);
+      await (await config.rollout([{ key: 'limits/max', value: 1 }], { stages: [1], bakeMs: 0 })).done();
+      expect(live.value.max).toBe(1);
+      const { revision } = await config.set('limits/max', 'many');
+      await expect(config.waitForInstances(revision)).rejects.toBeInstanceOf(sdk.NotAcceptedError);
+      await config.undo();
+      expect((await config.get('limits/max'))?.value).toBe(1);
     });
 
   it('runs both branches of a transaction', async () => {

@@ -1,13 +1,16 @@
 // @module-tag postgres
+import { VERSION } from '@latchkey/node-service';
 import { connect } from '@latchkey/sdk';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { TestCluster } from '../../support/test-cluster.js';
-import { importReleasedSdk, RELEASE_0_1, RELEASE_0_2 } from './released-build.js';
+import { importReleasedSdk, RELEASE_0_1, RELEASE_0_2, RELEASE_0_3 } from './released-build.js';
+import { UpgradeFleet } from './upgrade-fleet.js';
 import { UpgradeLoad } from './upgrade-load.js';
 
 const OLD = { entry: RELEASE_0_1.server };
 const PREVIOUS = { entry: RELEASE_0_2.server };
+const LATEST = { entry: RELEASE_0_3.server };
 /** Short, so that each build restarts from the other's checkpoints and installs its snapshots. */
 const SETTINGS = { LATCHKEY_SNAPSHOT_ENTRIES: '20' };
 
@@ -58,6 +61,37 @@ async function expectEqualHashes(): Promise<void> {
 }
 
 describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
+  it.each(['postgres', 'embedded'] as const)(
+    'replaces 0.3.0 on %s and returns to it, during roll-outs',
+    async (storage) => {
+      await start(storage, [LATEST, LATEST, LATEST]);
+      for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 6 });
+      const released = await importReleasedSdk(RELEASE_0_3);
+      await using load = new UpgradeLoad();
+      await load.addClient(released.connect, cluster.endpoints);
+      await load.addClient(connect, cluster.endpoints);
+      await using fleet = new UpgradeFleet();
+      await fleet.addInstance('canary', released.connect, cluster.endpoints);
+      await fleet.addInstance('late', connect, cluster.endpoints);
+
+      for (const [round, build] of [{}, LATEST].entries()) {
+        await fleet.rollOutDuring(round + 1, async () => {
+          await replace(load, 'n1', build);
+          await lead('n1');
+          await replace(load, 'n2', build);
+          await replace(load, 'n3', build);
+        });
+        const version = build === LATEST ? RELEASE_0_3.version : VERSION;
+        for (const id of cluster.ids) {
+          expect(await cluster.status(id)).toMatchObject({ version, clusterVersion: 6 });
+          expect(cluster.output(id)).not.toMatch(/rejoin/);
+        }
+      }
+      await load.stopAndCheck();
+      await expectEqualHashes();
+    },
+  );
+
   it.each(['postgres', 'embedded'] as const)(
     'replaces 0.2.0 on %s, which can return until version 6',
     async (storage) => {

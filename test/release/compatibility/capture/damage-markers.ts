@@ -46,6 +46,7 @@ async function captureWitness(release: string, stateHome: string): Promise<Store
 async function siblingDatabase(databaseUrl: string): Promise<string> {
   const client = new Client(databaseUrl);
   await client.connect();
-  await client.query('CREATE DATABASE lost').finally(() => client.end());
+  await client.query('CREATE DATABASE lost');
+  await client.end();
   return new URL('/lost', databaseUrl).href;
 }
