@@ -1,8 +1,9 @@
 // Imported as namespaces: with an old version, a missing named import would fail before any check could give the cause.
-import './evaluator-version.js';
 import * as evaluator from '@openfeature/flagd-core';
 import * as sdk from '@openfeature/server-sdk';
+import { checkEvaluatorVersion } from './evaluator-version.js';
 
+checkEvaluatorVersion();
 // This package does not export its version.
 if (!('ProviderFatalError' in sdk))
   throw new Error(
