@@ -23,7 +23,8 @@ export function outlineProblem(text: string, requestDepth: number): string | nul
     else if (character === ',') partCount += 1;
     else if (character === '}' || character === ']') fieldCount = outerFieldCounts.pop() ?? 0;
     else if (character === '{' || character === '[') {
-      partCount += 1;
+      // The first member has no comma before it.
+      if (text[index + 1] !== '}' && text[index + 1] !== ']') partCount += 1;
       outerFieldCounts.push(fieldCount);
       fieldCount = 0;
     } else if (character === ':') {
