@@ -7,6 +7,7 @@ import { ClientAdmission } from '../../auth/client-admission.js';
 import { OriginPolicy } from '../../origins/origin-policy.js';
 import { paceUpgrades } from '../paced-connections.js';
 import { UploadLimit } from '../uploads/upload-limit.js';
+import { toOriginForm } from './absolute-form.js';
 import { ErrorFilter, sendError } from './error.filter.js';
 import { ConnectionLimit } from './limits/connection-limit.js';
 import { IncompleteRequests } from './limits/incomplete-requests.js';
@@ -64,6 +65,10 @@ export class HttpGate {
       server.prependListener('request', (request, response) => {
         if (request.url?.startsWith('/socket.io/') === true) incomplete.follow(request, response);
       }),
+    );
+    // Added last, so that it runs before every listener that reads the URL.
+    server.once('listening', () =>
+      server.prependListener('request', toOriginForm).prependListener('upgrade', toOriginForm),
     );
   }
 
