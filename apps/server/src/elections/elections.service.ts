@@ -31,11 +31,12 @@ export class ElectionsService {
   /** @param acquire waits for as long as the client stays connected */
   async campaign(
     name: string,
-    { lease, waitMs, value = null }: CampaignBody,
+    { lease, waitMs, stayQueued, value = null }: CampaignBody,
     acquire: (request: RequestFields<'acquire'>) => Promise<ResultOf<'acquire'>>,
   ): Promise<ResultOf<'acquire'>> {
     try {
-      return await acquire({ space: SPACE, name, lease, waitMs: waitMs ?? 0, value: configBytes(value) });
+      const wait = { waitMs: waitMs ?? 0, stayQueued: stayQueued ?? undefined };
+      return await acquire({ space: SPACE, name, lease, ...wait, value: configBytes(value) });
     } catch (error) {
       if (!(error instanceof WireError) || error.body.code !== 'LOCK_HELD') throw error;
       const leader = jsonCandidate(error.body.details['holder'] ?? {});

@@ -3,7 +3,7 @@ import type { AcquireLockBody } from './locks.dto.js';
 
 /** What the routes that wait for a lock or for leadership have in common. */
 export const WAITING_ROUTE = {
-  description: 'Waits for up to `waitMs`. A client that disconnects leaves the queue.',
+  description: 'Waits for up to `waitMs`. A client that disconnects leaves the queue, unless it sent `stayQueued`.',
   response: 'Grant',
   errors: ['LEASE_NOT_FOUND', 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'LOCK_NOT_HELD', 'QUOTA_EXCEEDED'],
 } as const;
@@ -18,6 +18,7 @@ export function acquireRequest(name: string, body: AcquireLockBody): RequestFiel
     name,
     lease: body.lease,
     waitMs: body.waitMs ?? 0,
+    stayQueued: body.stayQueued ?? undefined,
     owner: body.owner ?? undefined,
     caller: body.caller ?? undefined,
     lockDelayMs: body.lockDelayMs ?? undefined,

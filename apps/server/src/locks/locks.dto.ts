@@ -5,6 +5,7 @@ import {
   AnyJson,
   IsDurationMs,
   IsFencingTokens,
+  IsFlag,
   IsIdempotencyKey,
   IsInteger,
   IsLeaseId,
@@ -24,6 +25,10 @@ export class WaitBody {
   @OptionalField()
   @IsDurationMs(0, MAX_WAIT_MS, 'Default: 0, which fails with LOCK_HELD instead of waiting.')
   waitMs?: number | null;
+
+  @OptionalField()
+  @IsFlag('Keeps the queue entry after a time-out or disconnect. Repeat the request to wait on, or release to give up.')
+  stayQueued?: boolean | null;
 }
 
 class LockBody extends WaitBody {

@@ -4,7 +4,7 @@ import type { AcquireResult } from '@latchkey/contracts';
 import { wireError, type Acquisition } from '@latchkey/node-service';
 import type { ApiRequests, RequestFields } from '../transport/api-requests.js';
 
-/** HTTP and Socket.IO API requests that wait for a lock or for leadership. A client that disconnects leaves the queue. */
+/** HTTP and Socket.IO API requests that wait for a lock or for leadership. A disconnect cancels the wait. */
 @Injectable()
 export class WaitingAcquires {
   private readonly waiting = new Set<Acquisition>();

@@ -52,6 +52,8 @@ export type AcquireRequest = LockKindFields & {
   readonly lease: string;
   /** 0 = do not wait: LOCK_HELD with `details.holder`. Absent = wait as long as the lease lives and the request is not cancelled. */
   readonly waitMs?: number;
+  /** The queue entry outlasts a time-out or cancellation, until it is released or its lease ends. Nodes before 0.4 refuse it. */
+  readonly stayQueued?: boolean;
   /** Locks: any JSON, shown to whoever inspects the lock. */
   readonly owner?: unknown;
   /** Locks: a W3C trace context, stored with the queue entry. It also asks for `waitedFor`. Nodes before 0.3 refuse it. */

@@ -8,6 +8,7 @@ import {
   MIN_LEASE_TTL_MS,
 } from '../limits.js';
 import {
+  checkBoolean,
   checkBytes,
   checkFencingTokens,
   checkInteger,
@@ -34,6 +35,7 @@ const ACQUIRE_FIELDS = new Set([
   'name',
   'lease',
   'waitMs',
+  'stayQueued',
   'owner',
   'traceparent',
   'value',
@@ -56,6 +58,7 @@ export function checkAcquire(fields: Fields, limits: RequestLimits): void {
   checkLeaseId(fields['lease'], 'lease');
   if (hasLockKind(fields)) checkLockKind(fields);
   if (fields['waitMs'] !== undefined) checkInteger(fields['waitMs'], 'waitMs', WAITS);
+  if (fields['stayQueued'] !== undefined) checkBoolean(fields['stayQueued'], 'stayQueued');
   if (fields['owner'] !== undefined) {
     if (fields['space'] !== 'locks') refuse('owner', 'is for locks; an election has a value');
     checkOwner(fields['owner'], 'owner');

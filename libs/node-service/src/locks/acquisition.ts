@@ -56,6 +56,11 @@ const LEAVE_MESSAGES: Readonly<Record<LeaveReason, string>> = {
   CANCELLED: 'cancelled',
   UNAVAILABLE: 'this node is stopping and removed the queue entry; retry on another node',
 };
+const STAY_MESSAGES: Readonly<Record<LeaveReason, string>> = {
+  LOCK_WAIT_TIMEOUT: 'the lock was not granted in time; the queue entry stays, so acquire again or release it',
+  CANCELLED: 'cancelled; the queue entry stays',
+  UNAVAILABLE: 'this node is stopping; the queue entry stays, so retry on another node or release it',
+};
 
 /**
  * One `acquire` request, from its command to its response. The queue is replicated state; this class only waits for
@@ -153,7 +158,8 @@ export class Acquisition implements Waiter {
     this.finish();
     this.reply.failed(error);
     // The client has given up, so it would never learn of a queue entry that was created after all, or of its grant.
-    if (mayHaveEntered && this.cancelledAs !== null) void leaveQueue(this.parts, this.entryId, () => undefined);
+    if (mayHaveEntered && this.cancelledAs !== null && this.request.stayQueued !== true)
+      void leaveQueue(this.parts, this.entryId, () => undefined);
   }
 
   /** Called when the queue entry may have changed. */
@@ -208,6 +214,9 @@ export class Acquisition implements Waiter {
 
   private async leave(reason: LeaveReason | ErrorBody): Promise<void> {
     if (this.phase !== 'waiting') return;
+    // The client waits in several requests, and its next one may go to another node.
+    if (this.request.stayQueued === true && typeof reason === 'string')
+      return this.fail(errorBody(reason, STAY_MESSAGES[reason], this.detailsOf(reason)));
     const gaveUp =
       typeof reason === 'string' ? errorBody(reason, LEAVE_MESSAGES[reason], this.detailsOf(reason)) : reason;
     // The client has repeated itself, and waits there with its other request.

@@ -12,6 +12,8 @@ import { readBody } from './request-body.js';
 
 /** Longer than the 60 s after which common proxies drop an idle connection, so that the proxy closes it first. */
 const KEEP_ALIVE_TIMEOUT_MS = 65_000;
+/** A wait for a lock sends nothing. TCP probes keep it in the tables of load balancers and NAT, and find a client that is gone. */
+const TCP_KEEPALIVE_DELAY_MS = 30_000;
 
 /** Fastify, set up for the rules of docs/reference/http.md. Its server hands requests to `HttpGate`, which passes them on. */
 export class HttpAdapter extends FastifyAdapter {
@@ -21,6 +23,8 @@ export class HttpAdapter extends FastifyAdapter {
         createServer({
           ...requestTimeouts(),
           keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
+          keepAlive: true,
+          keepAliveInitialDelay: TCP_KEEPALIVE_DELAY_MS,
           IncomingMessage: WebSocketUpgradesOnly,
         }),
       rewriteUrl: protectEscapes,
