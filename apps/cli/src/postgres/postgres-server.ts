@@ -46,6 +46,7 @@ export async function startServer(files: ServerFiles, port: number): Promise<Pos
     throw fileSystemFailure(error, directory);
   }
   const logStart = await rotatedLogBytes(logFile);
+  const stalePid = (await postmasterState(directory))?.pid;
   const child = await spawnServer(files, logFile);
   const pid = child.pid;
   if (pid === undefined) throw new EmbeddedPostgresError('noBinaries', `cannot run ${files.binaries.postgres}`);
@@ -55,7 +56,7 @@ export async function startServer(files: ServerFiles, port: number): Promise<Pos
   const endWatch = watchOverOrphan(pid, files.account);
   void exited.then(endWatch);
   const stop = () => stopServer(child, exited, files);
-  if (await isReadyInTime(directory, child)) {
+  if (await isReadyInTime(directory, child, stalePid)) {
     // From here on the server keeps nobody from ending; its owner does that by `stop`.
     child.unref();
     return { pid, exited, stop };
@@ -103,12 +104,13 @@ async function openLog(path: string, account: PostgresAccount | null): Promise<F
   }
 }
 
-async function isReadyInTime(directory: string, child: ChildProcess): Promise<boolean> {
+async function isReadyInTime(directory: string, child: ChildProcess, stalePid: number | undefined): Promise<boolean> {
   const deadline = performance.now() + START_TIMEOUT_MS;
   while (hasNotEnded(child) && performance.now() < deadline) {
     const state = await postmasterState(directory);
     // On Windows a launcher process lies between.
-    if (state?.isReady === true && (state.pid === child.pid || platform() === 'win32')) return true;
+    const isOwn = state?.pid === child.pid || (platform() === 'win32' && state?.pid !== stalePid);
+    if (state?.isReady === true && isOwn) return true;
     await delay(POLL_MS);
   }
   return false;

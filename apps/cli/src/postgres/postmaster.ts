@@ -1,7 +1,7 @@
-import { readFile, readlink, realpath, unlink } from 'node:fs/promises';
-import { platform } from 'node:os';
+import { readFile, realpath, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { identityOf, isRunning, stopProcess, type ProcessIdentity } from '../supervisor/process-identity.js';
+import { describeProcess } from '../supervisor/process-description.js';
+import { identityOf, stateOf, stopProcess, type ProcessIdentity } from '../supervisor/process-identity.js';
 import { EmbeddedPostgresError } from './embedded-postgres-error.js';
 import { writeFileWhole } from './postgres-data-directory.js';
 
@@ -10,10 +10,19 @@ const OWNER_FILE = 'latchkey.owner';
 const PID_FILE = 'postmaster.pid';
 /** Lines of postmaster.pid that matter; see Postgres's pidfile.h. */
 const PID_LINE = 0;
+const DIRECTORY_LINE = 1;
+const START_SECONDS_LINE = 2;
 const STATUS_LINE = 7;
+/** The file and the system each round the start time. */
+const START_TIME_SLACK_MS = 2_000;
 const STOP_GRACE_MS = 15_000;
 
-export type PostmasterState = { readonly pid: number; readonly isReady: boolean };
+export type PostmasterState = {
+  readonly pid: number;
+  readonly directory: string;
+  readonly startedAtMs: number;
+  readonly isReady: boolean;
+};
 
 /** What postmaster.pid says. Null when there is none or it is being written. */
 export async function postmasterState(directory: string): Promise<PostmasterState | null> {
@@ -21,7 +30,12 @@ export async function postmasterState(directory: string): Promise<PostmasterStat
   const lines = text?.split('\n') ?? [];
   const pid = Number(lines[PID_LINE]);
   if (!Number.isInteger(pid) || pid <= 1) return null;
-  return { pid, isReady: lines[STATUS_LINE]?.trim() === 'ready' };
+  return {
+    pid,
+    directory: lines[DIRECTORY_LINE]?.trim() ?? '',
+    startedAtMs: Number.parseInt(lines[START_SECONDS_LINE] ?? '', 10) * 1_000,
+    isReady: lines[STATUS_LINE]?.trim() === 'ready',
+  };
 }
 
 export async function recordOwner(directory: string): Promise<void> {
@@ -31,20 +45,28 @@ export async function recordOwner(directory: string): Promise<void> {
 /**
  * Makes the directory free for a new server: one that an earlier, killed owner left running is stopped.
  * @returns the pid of the server that was stopped, or null
- * @throws EmbeddedPostgresError dataDirectoryInUse when the owner lives
+ * @throws EmbeddedPostgresError dataDirectoryInUse when the owner lives, or the process cannot be identified
  */
 export async function releaseDataDirectory(directory: string): Promise<number | null> {
   const state = await postmasterState(directory);
   const server = state === null ? null : identityOf(state.pid);
-  if (server === null) return null;
-  if (!(await isServerOf(server.pid, directory))) {
+  if (state === null || server === null) return null;
+  const role = await roleOf(state, directory);
+  // A server that has just exited may have left processes behind, which Postgres finds through the file.
+  if (stateOf(server) === 'ended') return null;
+  if (role === 'unknown') {
+    const advice = `if it is, stop it, and otherwise delete ${join(directory, PID_FILE)}`;
+    const message = `cannot tell whether process ${server.pid} is the Postgres of ${directory}; ${advice}`;
+    throw new EmbeddedPostgresError('dataDirectoryInUse', message);
+  }
+  if (role === 'stranger') {
     // The pid of a server that is long gone was given to a stranger. Postgres itself would refuse to start when that
     // one belongs to the same user, as after the restart of a container, where the same few pids come again.
     await unlink(join(directory, PID_FILE));
     return null;
   }
   const owner = await readOwner(directory);
-  if (owner === null || isRunning(owner)) {
+  if (owner === null || stateOf(owner) !== 'ended') {
     const by = owner === null ? 'which Latchkey did not start' : `started by process ${owner.pid}`;
     throw new EmbeddedPostgresError('dataDirectoryInUse', `${directory} is in use by Postgres ${server.pid}, ${by}`);
   }
@@ -54,15 +76,19 @@ export async function releaseDataDirectory(directory: string): Promise<number | 
   return server.pid;
 }
 
-/** A server's working directory is its data directory. Where nobody can be asked the pid file is believed. */
-async function isServerOf(pid: number, directory: string): Promise<boolean> {
-  if (platform() !== 'linux') return true;
+/** Whether the process that has the file's pid now is the directory's server. */
+async function roleOf(state: PostmasterState, directory: string): Promise<'server' | 'stranger' | 'unknown'> {
+  const found = describeProcess(state.pid);
+  if (found === null) return 'unknown';
+  if (!/postgres|postmaster/i.test(found.name)) return 'stranger';
   const path = await realpath(directory);
-  const workingDirectory = await readlink(`/proc/${pid}/cwd`).catch(() => null);
-  if (workingDirectory !== null) return workingDirectory === path;
-  // Root may not ask in a container without CAP_SYS_PTRACE, but anybody may read how a process was started.
-  const commandLine = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-  return commandLine.split('\0').includes(path);
+  // A server's working directory is its data directory.
+  if (found.workingDirectory !== null) return found.workingDirectory === path ? 'server' : 'stranger';
+  if ([` -D ${path}`, ` -D "${path}"`].some((ending) => found.commandLine.endsWith(ending))) return 'server';
+  if (found.startedAtMs > state.startedAtMs + START_TIME_SLACK_MS) return 'stranger';
+  // The file may have been copied, with a directory that is in use.
+  const original = await realpath(state.directory).catch(() => path);
+  return original !== path && (await postmasterState(original))?.pid === state.pid ? 'stranger' : 'unknown';
 }
 
 async function readOwner(directory: string): Promise<ProcessIdentity | null> {

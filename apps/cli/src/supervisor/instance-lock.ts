@@ -2,7 +2,7 @@ import { renameSync } from 'node:fs';
 import { failure } from '../cli-error.js';
 import { createFileWhole } from '../files/whole-file.js';
 import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
-import { identityOf, isRunning, type ProcessIdentity } from './process-identity.js';
+import { identityOf, stateOf, type ProcessIdentity } from './process-identity.js';
 
 /** Taking over a file that a killed `up` left behind may lose a race against another new one; then look again. */
 const MAX_ATTEMPTS = 5;
@@ -18,12 +18,19 @@ export function acquireInstanceLock(data: DataDirectory): InstanceLock {
     const found = readFileOrNull(data.lockFile);
     if (found === null) continue;
     const holder = parseIdentity(found);
-    if (holder !== null && isRunning(holder)) {
-      throw failure(`another "latchkey up" (pid ${holder.pid}) already runs on ${data.root}`);
-    }
+    if (holder !== null) assertEnded(holder, data);
     takeAway(data, found);
   }
   throw failure(`several "latchkey up" are starting on ${data.root} at once; start it again`);
+}
+
+function assertEnded(holder: ProcessIdentity, { root, lockFile }: DataDirectory): void {
+  const state = stateOf(holder);
+  if (state === 'running') throw failure(`another "latchkey up" (pid ${holder.pid}) already runs on ${root}`);
+  if (state === 'unknown')
+    throw failure(
+      `cannot tell whether process ${holder.pid} is another "latchkey up"; if it is not, delete ${lockFile}`,
+    );
 }
 
 function releaseOwn(data: DataDirectory, own: string): void {

@@ -1,6 +1,5 @@
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { hasProc, powerShell, ps, readProc, startTicksOf } from './process-description.js';
 
 /**
  * A process that is certainly the one that was meant: process ids are used again, so a pid alone could name an innocent
@@ -12,64 +11,53 @@ export type ProcessIdentity = {
   readonly startTime: string;
 };
 
-const HAS_PROC = readOrNull('/proc/self/stat') !== null;
+/** The start time of a live process that the system does not describe, as without both /proc and `ps`. */
+const UNKNOWN = 'unknown';
 const POLL_MS = 25;
-
-/** Position of `starttime` in /proc/<pid>/stat behind the command name, which may itself contain spaces and brackets. */
-const STATE_FIELD = 0;
-const START_TIME_FIELD = 19;
 
 /** Null when no such process runs. One that has ended but was not yet waited for by its parent does not run. */
 export function identityOf(pid: number): ProcessIdentity | null {
-  const startTime = HAS_PROC ? startTimeFromProc(pid) : startTimeWithoutProc(pid);
+  const startTime = hasProc() ? startTimeFromProc(pid) : startTimeWithoutProc(pid);
   return startTime === null ? null : { pid, startTime };
 }
 
-export function isRunning(identity: ProcessIdentity): boolean {
-  return identityOf(identity.pid)?.startTime === identity.startTime;
+/** `unknown`: some process has the pid. It must neither be signalled nor be taken for ended. */
+export function stateOf({ pid, startTime }: ProcessIdentity): 'running' | 'ended' | 'unknown' {
+  const found = identityOf(pid)?.startTime;
+  if (found === undefined) return 'ended';
+  if (found === UNKNOWN || startTime === UNKNOWN) return 'unknown';
+  if (found === startTime) return 'running';
+  // Releases before 0.4 recorded it in the user's language and time zone.
+  const usesPs = !hasProc() && process.platform !== 'win32';
+  return usesPs && ps(pid, ['lstart'], {})?.replace(/\s+/g, ' ') === startTime ? 'running' : 'ended';
 }
+
+export const isRunning = (identity: ProcessIdentity): boolean => stateOf(identity) === 'running';
 
 function startTimeFromProc(pid: number): string | null {
-  const stat = readOrNull(`/proc/${pid}/stat`);
-  if (stat === null) return null;
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const startTime = fields[START_TIME_FIELD];
-  if (fields[STATE_FIELD] === 'Z' || startTime === undefined) return null;
+  const ticks = startTicksOf(pid);
   // Ticks since boot: the boot itself has to be named, too.
-  return `${readOrNull('/proc/sys/kernel/random/boot_id')?.trim() ?? ''}/${startTime}`;
+  return ticks === null ? null : `${readProc('sys/kernel/random/boot_id') ?? ''}/${ticks}`;
 }
 
-const startTimeWithoutProc = (pid: number): string | null =>
-  process.platform === 'win32' ? startTimeFromPowerShell(pid) : startTimeFromPs(pid);
-
-function startTimeFromPowerShell(pid: number): string | null {
-  try {
-    // Throws if the process is gone, which saves the slow start of PowerShell.
-    process.kill(pid, 0);
-    const script = `(Get-Process -Id ${pid} -ErrorAction Stop).StartTime.ToFileTimeUtc()`;
-    const args = ['-NoProfile', '-NonInteractive', '-Command', script];
-    return execFileSync('powershell.exe', args, { encoding: 'utf8', stdio: 'pipe', windowsHide: true }).trim() || null;
-  } catch {
-    return null;
+function startTimeWithoutProc(pid: number): string | null {
+  if (process.platform === 'win32') {
+    // Checking first saves the slow start of PowerShell.
+    if (!canSignal(pid)) return null;
+    const startTime = powerShell(`(Get-Process -Id ${pid} -ErrorAction Stop).StartTime.ToFileTimeUtc()`);
+    if (startTime !== null) return startTime;
+  } else {
+    const [state, ...start] = ps(pid, ['state', 'lstart'])?.split(/\s+/) ?? [];
+    if (state !== undefined) return state.startsWith('Z') ? null : start.join(' ');
   }
+  return canSignal(pid) ? UNKNOWN : null;
 }
 
-function startTimeFromPs(pid: number): string | null {
+function canSignal(pid: number): boolean {
   try {
-    const [state, ...start] = execFileSync('ps', ['-o', 'state=,lstart=', '-p', String(pid)], { encoding: 'utf8' })
-      .trim()
-      .split(/\s+/);
-    return state === undefined || state.startsWith('Z') ? null : start.join(' ');
+    return process.kill(pid, 0);
   } catch {
-    return null;
-  }
-}
-
-function readOrNull(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return null;
+    return false;
   }
 }
 
@@ -91,16 +79,18 @@ export type StopSteps = {
 
 /** Stops a process that is not our child. True when it is gone at the end. */
 export async function stopProcess(identity: ProcessIdentity, steps: StopSteps): Promise<boolean> {
-  if (!isRunning(identity)) return true;
-  signalProcess(identity.pid, steps.first);
-  if (await endedWithin(identity, steps.graceMs)) return true;
-  signalProcess(identity.pid, steps.last);
-  return endedWithin(identity, steps.graceMs);
+  for (const signal of [steps.first, steps.last]) {
+    const state = stateOf(identity);
+    if (state !== 'running') return state === 'ended';
+    signalProcess(identity.pid, signal);
+    if (await endedWithin(identity, steps.graceMs)) return true;
+  }
+  return false;
 }
 
 async function endedWithin(identity: ProcessIdentity, limitMs: number): Promise<boolean> {
   const deadline = performance.now() + limitMs;
-  while (isRunning(identity)) {
+  while (stateOf(identity) !== 'ended') {
     if (performance.now() >= deadline) return false;
     await delay(POLL_MS);
   }
