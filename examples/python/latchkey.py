@@ -10,6 +10,7 @@ Durations are in seconds. The rules that this module follows are in docs/guide/o
 
 from __future__ import annotations
 
+import copy
 import http.client
 import json
 import logging
@@ -27,16 +28,18 @@ from urllib.parse import quote, urlencode, urlsplit
 
 log = logging.getLogger("latchkey")
 OnChange = Callable[[Any], object]
+_Times = tuple[float, float]  # by `now` and by the wall clock
 
-MAX_WAIT = 24 * 3600  # the longest wait of one request
+MAX_POLL = 15.0  # the longest wait of one request, because proxies drop a silent connection
+MAX_WAIT = 24 * 3600  # the same for a node before 0.4, which cannot keep a queue entry between requests
 RETRY_PAUSE = 0.1
 REFUSED_PAUSE = 5.0
 STREAM_SILENCE = 35.0  # a node writes to every stream at least every 15 s
 
 
 def now() -> float:
-    """A monotonic clock. On Linux it also counts the time for which the machine was suspended."""
-    clock = getattr(time, "CLOCK_BOOTTIME", None)
+    """A monotonic clock that, unlike `time.monotonic`, also runs while Linux is suspended or a Mac sleeps."""
+    clock = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
     return time.monotonic() if clock is None else time.clock_gettime(clock)
 
 
@@ -60,16 +63,31 @@ class Lock:
 
     def __init__(self, name: str, fencing_token: int, lease: _Lease) -> None:
         self.name, self.fencing_token, self._lease = name, fencing_token, lease
-        self.lost = threading.Event()
+        self.lost: threading.Event = _Lost(lease)
 
     def check(self) -> None:
-        """Raises LockLost. Unlike `lost`, it reads the clock, so it is also right just after a pause of the process."""
-        if not self._lease.is_alive() or self.lost.is_set():
-            raise LockLost("LOCK_LOST", f"the lock {self.name!r} is no longer held")
+        """Raises LockLost if `lost` is set."""
+        if self.lost.is_set():
+            state = "belongs to the parent process" if self._lease.is_inherited() else "is no longer held"
+            raise LockLost("LOCK_LOST", f"the lock {self.name!r} {state}")
+
+
+class _Lost(threading.Event):
+    """Asks the lease first: just after a suspend or a fork, no thread has set the event."""
+
+    def __init__(self, lease: _Lease) -> None:
+        super().__init__()
+        self._lease = lease
+
+    def is_set(self) -> bool:
+        return not self._lease.is_alive() or super().is_set()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        return self.is_set() or super().wait(timeout) or self.is_set()
 
 
 class Client:
-    """Threads may share a client. Create it after a fork: its own threads do not survive one."""
+    """Threads may share a client. After a fork, the child follows the same settings but holds none of the locks."""
 
     def __init__(
         self,
@@ -83,10 +101,10 @@ class Client:
         """A lock ends `ttl` after its last renewal. A call gives up when no node has served it for `timeout`."""
         self._nodes = _Nodes(endpoints, token, ssl_context, attempt_timeout=min(ttl, timeout) / 5)
         self._ttl, self._timeout = ttl, timeout
-        self._mutex = threading.Lock()
-        self._lease: _Lease | None = None
-        self._leases: list[_Lease] = []
-        self._entered: set[tuple[int, str]] = set()
+        self._settings: list[LiveSetting] = []
+        self._fork_mutexes: dict[int, threading.Lock] = {}
+        self._reset()
+        _open_clients.add(self)
 
     @contextmanager
     def lock(self, name: str, *, wait: float = 30.0) -> Iterator[Lock]:
@@ -95,39 +113,68 @@ class Client:
         Raises LatchkeyError with LOCK_WAIT_TIMEOUT or LOCK_HELD if it is not free within `wait`, which may be
         `math.inf`. Not re-entrant.
         """
-        entered = (threading.get_ident(), name)
-        if entered in self._entered:
+        self._notice_fork()
+        entered, entry = self._entered, (threading.get_ident(), name)
+        if entry in entered:
             raise LatchkeyError("DEADLOCK", f"this thread already holds the lock {name!r}")
         # Requests with the same lease and caller share one queue entry, so each thread needs its own caller. A new one
         # for each block also keeps a delayed release from ending the thread's next hold.
         caller = uuid.uuid4().hex
         lease, lock = self._acquire(name, caller, wait)
-        self._entered.add(entered)
+        entered.add(entry)
         try:
             yield lock
             lock.check()
         finally:
-            self._entered.discard(entered)
+            entered.discard(entry)
             was_held = lease.leave(name, caller, lock, until=now() + self._timeout)
         if not was_held:
             raise LockLost("LOCK_LOST", f"the lock {name!r} was taken away before the block ended")
 
     def live(self, namespace: str, key: str, *, default: Any = None, on_change: OnChange | None = None) -> LiveSetting:
         """Follows a setting, for which `default` stands while it is missing. `on_change` runs on another thread."""
-        return LiveSetting(self._nodes, namespace, key, default, on_change, until=now() + self._timeout)
+        self._notice_fork()
+        setting = LiveSetting(self, namespace, key, default, on_change)
+        self._settings.append(setting)
+        setting._start(self._nodes, pause=0)
+        return setting
 
     def close(self) -> None:
-        """Ends all live settings and releases all locks, so let the threads that hold one finish first."""
+        """Ends this process's live settings and releases its locks, so let the threads that hold one finish first."""
+        self._notice_fork()
         with self._mutex:
             for lease in self._leases:
                 lease.revoke()
             self._nodes.close()
+        _open_clients.discard(self)
 
     def __enter__(self) -> Client:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def _reset(self) -> None:
+        """Creates all that belongs to one process. A child must not use its copies: a lost thread may hold a mutex."""
+        self._mutex = threading.Lock()
+        self._lease: _Lease | None = None
+        self._leases: list[_Lease] = []
+        self._entered: set[tuple[int, str]] = set()
+
+    def _notice_fork(self, *, is_just_forked: bool = False) -> None:
+        """Also runs at every use, because a server that forks in C, such as uWSGI, may not run Python's fork hooks."""
+        if not self._nodes.is_inherited():
+            return
+        with self._fork_mutexes.setdefault(os.getpid(), threading.Lock()):
+            if not self._nodes.is_inherited():
+                return
+            self._reset()
+            self._nodes = self._nodes.for_child()
+            for setting in self._settings:
+                if not is_just_forked:
+                    setting._error = LatchkeyError("UNAVAILABLE", "not followed since the process was forked", "safe")
+                # The pause lets a child that goes on to exec, fork again or close all its files do that first.
+                setting._start(self._nodes, pause=RETRY_PAUSE * random.uniform(1, 2) if is_just_forked else 0)
 
     def _acquire(self, name: str, caller: str, wait: float) -> tuple[_Lease, Lock]:
         wait_until = now() + wait
@@ -152,6 +199,19 @@ class Client:
             return self._lease
 
 
+_open_clients: set[Client] = set()
+
+
+def _after_fork() -> None:
+    for client in list(_open_clients):
+        client._nodes.disown()
+        client._notice_fork(is_just_forked=True)
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)
+
+
 class _Lease:
     """The lease under a client's locks. One thread renews it; another watches the deadline, as a request can hang."""
 
@@ -161,6 +221,7 @@ class _Lease:
         self._ended = threading.Event()
         self._locks: dict[int, Lock] = {}
         self._users = 0
+        self._queued: set[str] = set()  # callers whose queue entry may have outlasted a request
         # A request with an unknown outcome can leave a queue entry behind, even much later. Such an entry is released
         # after every renewal, and the lease takes no new locks, so that it ends with its last one.
         self._is_retired = False
@@ -168,13 +229,20 @@ class _Lease:
         self._abandoned: list[tuple[str, str]] = []
         sent, granted = nodes.call(until, "POST", "/v1/leases", {"ttlMs": round(ttl * 1000)})
         self._id: str = granted["id"]
-        self._deadline = self._deadline_of(sent, granted)
+        self._deadline, self._wall_deadline = self._deadlines_of(sent, granted)
         for task in (self._renew, self._watch_deadline):
             threading.Thread(target=task, name="latchkey-lease", daemon=True).start()
 
+    def is_inherited(self) -> bool:
+        return self._nodes.is_inherited()
+
     def is_alive(self) -> bool:
+        if self.is_inherited():
+            return False
         with self._mutex:
-            if now() >= self._deadline:
+            # Only CLOCK_BOOTTIME is defined to count a suspend. Without it, the wall clock has to agree.
+            is_overslept = not hasattr(time, "CLOCK_BOOTTIME") and time.time() >= self._wall_deadline
+            if now() >= self._deadline or is_overslept:
                 self._end()
             return not self._ended.is_set()
 
@@ -186,24 +254,37 @@ class _Lease:
             return True
 
     def acquire(self, name: str, caller: str, wait_until: float, until: float) -> Lock:
+        can_stay_queued = True
         while self.is_alive():
-            wait = min(max(wait_until - now(), 0), MAX_WAIT)
+            longest_wait = min(self._ttl / 2, MAX_POLL) if can_stay_queued else MAX_WAIT
+            wait = min(max(wait_until - now(), 0), longest_wait)
             owner = f"{threading.current_thread().name}@{socket.gethostname()}[{os.getpid()}]"  # shown to operators
             body: dict[str, object] = {"lease": self._id, "caller": caller, "owner": owner}
             if wait > 0:
                 body["waitMs"] = max(1, round(wait * 1000))
+                if can_stay_queued:
+                    body["stayQueued"] = True
             try:
                 # Repeating it, on any node, finds the same queue entry.
                 granted = self._nodes.attempt("POST", _lock_path(name, "acquire"), body, wait)
             except LatchkeyError as error:
+                if can_stay_queued and error.details.get("field") == "stayQueued":
+                    can_stay_queued = False
+                    continue
+                if "stayQueued" in body and error.retry != "never":
+                    self._queued.add(caller)
                 if error.retry == "onlyIfIdempotent":
                     self._doubtful.add(caller)
                 if error.code == "LEASE_NOT_FOUND":
                     self._end()
-                if not (error.code == "LOCK_WAIT_TIMEOUT" and wait == MAX_WAIT):
+                if error.code != "LOCK_WAIT_TIMEOUT":
                     self._nodes.pause_or_raise(error, until)
+                elif wait < longest_wait:
+                    message = f"the lock {name!r} was not granted in time"
+                    raise LatchkeyError(error.code, message, error.retry, error.details) from None
                 continue
             except BaseException:  # such as KeyboardInterrupt
+                self._queued.add(caller)
                 self._doubtful.add(caller)
                 raise
             with self._mutex:
@@ -215,19 +296,24 @@ class _Lease:
 
     def leave(self, name: str, caller: str, lock: Lock | None, until: float) -> bool:
         """Ends what `join` began. Returns False if the cluster says that the lock was no longer held."""
-        is_settled, was_held = lock is None, True
+        if self.is_inherited():
+            return False
+        is_settled, was_held = False, True
         try:
             if lock is not None:
                 with self._mutex:
                     del self._locks[lock.fencing_token]
                     lock.lost.set()
                 was_held = self._release(name, caller, min(until, self._deadline))
-                is_settled = True
+            elif caller in self._queued:
+                self._release(name, caller, until=now())  # also a grant that came after the last request
+            is_settled = True
         except LatchkeyError as error:
             log.warning("the lock %r will be released later, or expire: %s", name, error)
         finally:
             with self._mutex:
                 self._users -= 1
+                self._queued.discard(caller)
                 if not is_settled or caller in self._doubtful:
                     self._is_retired = True
                     self._abandoned.append((name, caller))
@@ -254,29 +340,33 @@ class _Lease:
             return False
         return True
 
-    def _deadline_of(self, sent: float, result: Mapping[str, Any]) -> float:
+    def _deadlines_of(self, sent: _Times, result: Mapping[str, Any]) -> _Times:
         """Counts from when the request was sent, less a margin for timers and for clocks of different rates."""
-        return sent + float(result["remainingMs"]) / 1000 - (0.02 + self._ttl / 100)
+        remaining = float(result["remainingMs"]) / 1000 - (0.02 + self._ttl / 100)
+        return sent[0] + remaining, sent[1] + remaining
 
     def _renew(self) -> None:
         while not self._ended.wait(max(0, self._deadline - now() - self._ttl * 2 / 3, self._ttl / 20)):
+            if not self.is_alive():  # also in a forked child, where gevent's threads live on
+                return
             with self._mutex:
                 holding, abandoned = list(self._locks.values()), list(self._abandoned)
             try:
                 body = {"holding": [lock.fencing_token for lock in holding]}
                 sent, renewed = self._nodes.call(self._deadline, "PUT", f"/v1/leases/{self._id}/keepalive", body)
             except LatchkeyError as error:
-                if not self._ended.is_set():
+                if not self._ended.is_set() and not self.is_inherited():
                     log.warning("the lease was not renewed, so its locks are lost: %s", error)
                 return self._end()
             with self._mutex:
                 if self.is_alive():
-                    self._deadline = max(self._deadline, self._deadline_of(sent, renewed))
+                    deadline, self._wall_deadline = self._deadlines_of(sent, renewed)
+                    self._deadline = max(self._deadline, deadline)
             for lock in holding:
                 if lock.fencing_token in renewed["lost"]:
                     lock.lost.set()
-            with suppress(LatchkeyError):
-                for name, caller in abandoned:
+            for name, caller in abandoned:
+                with suppress(LatchkeyError):
                     self._release(name, caller, until=now())
 
     def _watch_deadline(self) -> None:
@@ -294,32 +384,44 @@ class _Lease:
 class LiveSetting:
     """`value` follows a setting. While `error` is not None it may be stale, and the watch resumes by itself."""
 
-    def __init__(
-        self, nodes: _Nodes, namespace: str, key: str, default: Any, on_change: OnChange | None, until: float
-    ) -> None:
-        self._nodes, self._key, self._default, self._on_change = nodes, key, default, on_change
+    def __init__(self, client: Client, namespace: str, key: str, default: Any, on_change: OnChange | None) -> None:
+        self._client, self._key, self._default, self._on_change = client, key, default, on_change
         path, query = f"/v1/config/{quote(namespace, safe='')}", urlencode({"prefix": key})
-        _, listed = nodes.call(until, "GET", f"{path}?{query}")
-        self.value: Any = self._value_in(listed["entries"])
-        self.error: LatchkeyError | None = None
-        self._position = str(listed["revision"])
-        threading.Thread(target=self._follow, args=[f"{path}/watch?{query}"], name="latchkey-live", daemon=True).start()
+        _, listed = client._nodes.call(now() + client._timeout, "GET", f"{path}?{query}")
+        self._value = self._value_in(listed["entries"])
+        self._error: LatchkeyError | None = None
+        self._watch_path, self._position = f"{path}/watch?{query}", str(listed["revision"])
 
-    def _follow(self, path: str) -> None:
+    @property
+    def value(self) -> Any:
+        self._client._notice_fork()
+        return self._value
+
+    @property
+    def error(self) -> LatchkeyError | None:
+        self._client._notice_fork()
+        return self._error
+
+    def _start(self, nodes: _Nodes, pause: float) -> None:
+        threading.Thread(target=self._follow, args=[nodes, pause], name="latchkey-live", daemon=True).start()
+
+    def _follow(self, nodes: _Nodes, pause: float) -> None:
         # With these two headers, ids also name the cluster's history, so that a restored cluster sends a `reset`.
         headers = {"Accept": "text/event-stream", "Pragma": "no-cache"}
-        while not self._nodes.closed.is_set():
+        while not nodes.closed.wait(pause):
             headers["Last-Event-ID"] = self._position
             try:
-                with self._nodes.open("GET", path, None, headers, STREAM_SILENCE) as stream:
-                    self._read(stream)
+                with nodes.open("GET", self._watch_path, None, headers, STREAM_SILENCE) as stream:
+                    self._read(nodes, stream)
             except LatchkeyError as error:
-                if self.error is None and not self._nodes.closed.is_set():
+                if nodes.is_inherited():  # this thread has survived a fork, and another has taken over
+                    return
+                if self._error is None and not nodes.closed.is_set():
                     log.warning("the setting %r keeps its last value: %s", self._key, error)
-                self.error = error
-                self._nodes.closed.wait(REFUSED_PAUSE if error.retry == "never" else RETRY_PAUSE * random.uniform(1, 5))
+                self._error = error
+                pause = REFUSED_PAUSE if error.retry == "never" else RETRY_PAUSE * random.uniform(1, 5)
 
-    def _read(self, stream: http.client.HTTPResponse) -> None:
+    def _read(self, nodes: _Nodes, stream: http.client.HTTPResponse) -> None:
         fields: dict[str, str] = {}
         for line in stream:
             if line != b"\n":
@@ -327,11 +429,12 @@ class LiveSetting:
                 fields[name] = text
                 continue
             # A blank line completes an event. One that was cut off is sent again.
+            nodes.check_usable()
             event = json.loads(fields.get("data", "{}"))
             if fields.get("event") == "ended":
                 raise _error_of(event)
             if "data" in fields or "" in fields:  # a change, or a comment such as "watching from revision 3"
-                self.error = None
+                self._error = None
             if event.get("type") == "reset":
                 self._set(self._value_in(event["entries"]))
             elif event.get("key") == self._key:
@@ -343,7 +446,7 @@ class LiveSetting:
         return next((entry["value"] for entry in entries if entry["key"] == self._key), self._default)
 
     def _set(self, value: Any) -> None:
-        previous, self.value = self.value, value
+        previous, self._value = self._value, value
         if self._on_change is not None and repr(value) != repr(previous):  # not ==, for which True is 1
             try:
                 self._on_change(value)
@@ -364,22 +467,47 @@ class _Nodes:
             raise ValueError("the token has a line break or another character that a header cannot carry")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
         self._ssl_context, self._attempt_timeout = ssl_context, attempt_timeout
-        self._mutex = threading.Lock()
         self._turn = 0
+        self._reset()
+
+    def _reset(self) -> None:
+        self._mutex = threading.Lock()
         self._sockets: set[socket.socket] = set()
-        self._pid = os.getpid()
+        self._pid: int | None = os.getpid()
         self.closed = threading.Event()
 
+    def is_inherited(self) -> bool:
+        return self._pid != os.getpid()
+
+    def for_child(self) -> _Nodes:
+        """A copy, so that the parent's leases and threads, which refer to this one, can send nothing."""
+        nodes = copy.copy(self)
+        nodes._reset()
+        if self.closed.is_set():
+            nodes.close()
+        return nodes
+
+    def disown(self) -> None:
+        """Closes a forked child's copies of the sockets. A shutdown would also end the parent's requests."""
+        sockets = self._sockets
+        self._mutex, self._sockets, self._pid = threading.Lock(), set(), None
+        self._turn += len(self._urls)  # stops a request that is still connecting
+        for sock in sockets:
+            with suppress(OSError):
+                os.close(sock.detach())
+
     def check_usable(self) -> None:
-        if self.closed.is_set() or os.getpid() != self._pid:
-            raise LatchkeyError("CLIENT_CLOSED", "the client is closed, or was created before a fork")
+        if self.is_inherited():
+            raise LatchkeyError("CLIENT_CLOSED", "this call began before the process was forked")
+        if self.closed.is_set():
+            raise LatchkeyError("CLIENT_CLOSED", "the client is closed")
 
     def call(
         self, until: float, method: str, path: str, body: object = None, headers: Mapping[str, str] = {}
-    ) -> tuple[float, Any]:
+    ) -> tuple[_Times, Any]:
         """Repeats a request that is safe to repeat. Returns when its successful attempt was sent, and the result."""
         while True:
-            sent = now()
+            sent = now(), time.time()
             try:
                 return sent, self.attempt(method, path, body, 0, headers)
             except LatchkeyError as error:
@@ -391,7 +519,7 @@ class _Nodes:
 
     def pause_or_raise(self, error: LatchkeyError, until: float) -> None:
         pause = error.details.get("retryAfterMs", 0) / 1000 or RETRY_PAUSE * random.uniform(0.5, 1.5)
-        if error.retry == "never" or error.code in ("LOCK_HELD", "LOCK_WAIT_TIMEOUT") or now() + pause >= until:
+        if error.retry == "never" or error.code == "LOCK_HELD" or now() + pause >= until:
             raise error
         self.closed.wait(pause)
 

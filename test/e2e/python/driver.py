@@ -1,6 +1,7 @@
 """Drives examples/python/latchkey.py. Each line of input is a JSON command, which runs on a thread of its own."""
 
 import json
+import multiprocessing
 import os
 import sys
 import threading
@@ -12,6 +13,7 @@ from latchkey import Client, LatchkeyError
 client = Client(sys.argv[2:], ttl=float(sys.argv[1]), timeout=60)
 releases = defaultdict(threading.Event)
 settings = {}
+PID = os.getpid()
 
 
 def say(text):
@@ -60,13 +62,64 @@ def status(tag):
     say(f"{tag} {'current' if settings[tag].error is None else 'stale'}")
 
 
+def fork(tag, how, name, setting):
+    """Forks while it holds a lock, and while another thread is inside every mutex of the client."""
+    inside, forked = threading.Event(), threading.Event()
+
+    def obstruct():
+        with client._mutex, client._nodes._mutex, client._lease._mutex, lock.lost._cond:
+            inside.set()
+            forked.wait()
+
+    def child():
+        say(f"{tag} child sees lost={lock.lost.is_set()} waited={lock.lost.wait()}")
+        run("hold", f"{tag} child", name, 0)
+        with client.lock(f"{name} too"):
+            say(f"{tag} child has its own lock")
+        while settings[setting].value != tag:
+            time.sleep(0.01)
+        client.close()
+        say(f"{tag} child closed")
+
+    with client.lock(name) as lock:
+        say(f"{tag} holds {lock.fencing_token}")
+        threading.Thread(target=obstruct).start()
+        inside.wait()
+        if how == "multiprocessing":
+            multiprocessing.get_context("fork").Process(target=child).start()
+        elif os.fork() == 0:
+            if how == "twice" and os.fork() != 0:
+                os._exit(0)
+            return child()  # leaves the block
+        forked.set()
+        releases[tag].wait()
+    say(f"{tag} released")
+
+
+def suspend(tag, name, system):
+    """Moves the clocks that run during a suspend on that system. `time.monotonic` is not one of them."""
+    read_clock, read_wall = time.clock_gettime, time.time
+    running = {"linux": time.CLOCK_BOOTTIME, "macOS": time.CLOCK_MONOTONIC}.get(system)
+    if system != "linux":
+        del time.CLOCK_BOOTTIME
+    with client.lock(name) as lock:
+        lock.check()
+        say(f"{tag} holds {lock.fencing_token}")
+        time.clock_gettime = lambda clock: read_clock(clock) + (3600 if clock == running else 0)
+        time.time = lambda: read_wall() + (3600 if running is None else 0)
+        say(f"{tag} sees lost={lock.lost.is_set()}")
+
+
 def run(command, tag, *arguments):
     try:
         globals()[command](tag, *arguments)
     except LatchkeyError as error:
         say(f"{tag} failed {error.code}")
+    if command == "fork" and os.getpid() != PID:
+        os._exit(0)
 
 
-with client:
-    for line in sys.stdin:
+# Not sys.stdin: a child of multiprocessing closes it, and would wait for the lock that this loop holds.
+with client, open(0, "rb", buffering=0) as commands:
+    for line in commands:
         threading.Thread(target=run, args=json.loads(line), daemon=True).start()

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../support/launcher/free-ports.js';
 import { Program } from '../../support/launcher/program.js';
 import { ROOT } from '../../support/package-install.js';
 import { scratchDirectory } from '../../support/scratch.js';
@@ -15,6 +16,8 @@ const LONG_TTL_SECONDS = 60;
 /** For the tests that wait for a renewal or an expiry. */
 const SHORT_TTL_SECONDS = 4;
 const ROUNDS = 15;
+/** Python 3.12 warns of every fork in a process that has threads. */
+const FORK_WARNING = 'ignore:This process:DeprecationWarning';
 
 let cluster: TestCluster;
 let node: Latchkey;
@@ -31,7 +34,9 @@ afterAll(async () => {
 
 class Python extends Program {
   constructor(script: string, args: readonly string[]) {
-    super('python3', ['-B', '-W', 'error', script, ...args], { env: { ...process.env, PYTHONPATH: EXAMPLE } });
+    super('python3', ['-B', '-W', 'error', '-W', FORK_WARNING, script, ...args], {
+      env: { ...process.env, PYTHONPATH: EXAMPLE },
+    });
     onTestFinished(async () => {
       await this.stop();
       expect(this.stderr).not.toMatch(/Traceback|Warning/);
@@ -59,6 +64,104 @@ async function proxyTo(id: string): Promise<TcpProxy> {
 async function waiters(name: string, count: number): Promise<void> {
   await expect.poll(async () => (await node.lock(name).inspect()).queue.length).toBe(count);
 }
+
+describe('the Python example, on other hosts', () => {
+  it.each(['once', 'twice', 'multiprocessing'])(
+    "leaves the parent's lock and wait alone in a fork: %s",
+    async (how) => {
+      const python = driver(LONG_TTL_SECONDS);
+      await using blocker = await node.lock(`${how} awaited`).acquire();
+      python.send('live', 'mode', 'forks', how);
+      python.send('hold', 'waiter', `${how} awaited`);
+      await Promise.all([python.printed(/mode is "none"/), waiters(`${how} awaited`, 1)]);
+      python.send('fork', 'forker', how, how, 'mode');
+      const fencingToken = await python.tokenOf('forker');
+      await python.printed(/child sees lost=True waited=True\n.*child failed LOCK_HELD\n.*child has its own lock/);
+      await node.config('forks').set(how, 'forker');
+      await python.printed(how === 'multiprocessing' ? /child closed/ : /child closed[^]*forker failed LOCK_LOST/);
+      await expect.poll(() => python.stdout.match(/mode is "forker"/g)).toHaveLength(2);
+      expect((await node.lock(how).inspect()).holders).toMatchObject([{ fencingToken }]);
+      await blocker.release();
+      await python.tokenOf('waiter');
+      python.send('release', 'forker');
+      await python.printed(/forker released/);
+      expect(python.stderr).toBe('');
+    },
+  );
+
+  it('follows a setting in the workers of gunicorn --preload', { tags: ['gunicorn'] }, async () => {
+    const options = [
+      '--preload',
+      '--workers=2',
+      '--bind=127.0.0.1:0',
+      `--pythonpath=${EXAMPLE},${import.meta.dirname}`,
+    ];
+    const gunicorn = new Program('gunicorn', [...options, 'preloaded:app'], {
+      env: { ...process.env, PYTHONDONTWRITEBYTECODE: '1', ENDPOINTS: cluster.endpoints.join(' ') },
+    });
+    onTestFinished(async () => void (await gunicorn.stop()));
+    const [, url = ''] = await gunicorn.printed(/Listening at: (\S+)[^]*Booting worker[^]*Booting worker/);
+    await node.config('web').set('limit', 7);
+    const workers = new Set<string>();
+    await expect
+      .poll(async () => {
+        // Two at once, because a worker serves one request at a time.
+        for (const response of await Promise.all([fetch(url), fetch(url)])) {
+          const [pid = '', ...seen] = (await response.text()).split(' ');
+          if (seen.join(' ') === '7 None') workers.add(pid);
+        }
+        return workers.size;
+      })
+      .toBe(2);
+    // Each worker runs the exit handler that the master registered.
+    const { holders } = await node.lock('web master').inspect();
+    for (const pid of workers) process.kill(Number(pid), 'SIGTERM');
+    await gunicorn.printed(/closed at exit[^]*closed at exit/);
+    expect(holders).toMatchObject([{ owner: expect.stringContaining(`[${gunicorn.child.pid}]`) }]);
+    expect((await node.lock('web master').inspect()).holders).toMatchObject([{ lease: holders[0]?.lease }]);
+    expect(gunicorn.stderr).not.toContain('Traceback');
+  });
+
+  it.each(['linux', 'macOS', 'other'])('loses its lock in a suspend: %s', { tags: ['linux'] }, async (system) => {
+    const python = driver(LONG_TTL_SECONDS);
+    python.send('suspend', 'sleeper', `suspend ${system}`, system);
+    await python.printed(/sleeper (failed|sees lost=False)/);
+    expect(python.stdout).toMatch(/holds \d+\nsleeper sees lost=True\nsleeper failed LOCK_LOST/);
+  });
+
+  it('keeps its position behind a balancer that drops silent requests', { tags: ['haproxy'] }, async () => {
+    const [port] = await freePorts(1);
+    const path = join(scratchDirectory(), 'haproxy.cfg');
+    const servers = cluster.endpoints.map((url, index) => `server n${index} ${new URL(url).host}`);
+    const timeouts = ['connect 10s', 'client 60s', 'server 500ms'].map((limit) => `timeout ${limit}`);
+    const lines = ['listen nodes', 'mode http', `bind 127.0.0.1:${port}`, 'log stdout format raw daemon'];
+    writeFileSync(path, [...lines, 'option httplog', 'balance roundrobin', ...timeouts, ...servers, ''].join('\n'));
+    const haproxy = new Program('haproxy', ['-db', '-f', path]);
+    onTestFinished(async () => void (await haproxy.stop()));
+    await using holder = await node.lock('balanced').acquire();
+    const python = driver(LONG_TTL_SECONDS, [`http://127.0.0.1:${port}`]);
+    python.send('hold', 'first', 'balanced');
+    await waiters('balanced', 1);
+    const [entry] = (await node.lock('balanced').inspect()).queue;
+    await haproxy.printed(/( 504 .*acquire[^]*){4}/);
+    await holder.release();
+    expect(await python.tokenOf('first')).toBe(entry?.fencingToken);
+  });
+
+  it('finds a grant that a silent network lost, and leaves no entry when it gives up', async () => {
+    const proxy = await proxyTo(await cluster.follower());
+    const python = driver(2 * SHORT_TTL_SECONDS, [proxy.url, ...cluster.endpoints]);
+    await using holder = await node.lock('silent').acquire();
+    python.send('hold', 'patient', 'silent');
+    await waiters('silent', 1);
+    python.send('hold', 'impatient', 'silent', 0.2);
+    await python.printed(/impatient failed/);
+    const { queue } = await node.lock('silent').inspect();
+    proxy.blackhole();
+    await holder.release();
+    expect(queue).toMatchObject([{ fencingToken: await python.tokenOf('patient') }]);
+  });
+});
 
 describe('the Python example, beside a Node client', () => {
   it('runs example.py', async () => {
