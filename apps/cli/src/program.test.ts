@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Output } from './output/output.js';
-import { runProgram } from './program.js';
+import { processOutput, type Output } from './output/output.js';
+import { createProgram, runProgram } from './program.js';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -24,6 +24,13 @@ async function run(...words: readonly string[]): Promise<Ended> {
   await runProgram(['node', 'latchkey', ...words], output);
   return { stderr, exitCode };
 }
+
+it('lists the commands under headings wherever the help has more than ten', () => {
+  const program = createProgram(processOutput, false, []);
+  const crowded = [program, ...program.commands].filter(({ commands }) => commands.length > 10);
+  expect(crowded.map((command) => command.name())).toEqual(['latchkey', 'config']);
+  for (const command of crowded) expect(command.helpInformation()).not.toMatch(/^Commands:/m);
+});
 
 describe('a command line that cannot be meant', () => {
   it.each([

@@ -35,6 +35,25 @@ import { addSecretsCommands } from './commands/config/secrets.js';
 
 const NAME = 'latchkey';
 
+/** The commands by their heading in the help. */
+const COMMAND_GROUPS: Readonly<Record<string, readonly ((program: Command, output: Output) => void)[]>> = {
+  'Start a cluster:': [addUpCommand, addInitCommand, addNodeCommand, addPostgresCommand],
+  'Locks and elections:': [addLockCommand, addLocksCommand, addUnlockCommand, addElectCommand, addElectionsCommand],
+  'Configuration:': [addConfigCommands, addRolloutCommands, addInstancesCommand],
+  'Raw keys and leases:': [addKvCommands, addLeaseCommands],
+  'Operate a cluster:': [
+    addStatusCommand,
+    addDoctorCommand,
+    addMemberCommands,
+    addTransferLeaderCommand,
+    addCompactCommand,
+    addBackupCommand,
+    addRestoreCommand,
+  ],
+  'Security:': [addAuthCommands, addCertCommands, addSecretsCommands],
+  'Help:': [addCompletionCommand],
+};
+
 /** Runs one command line. Whatever happens ends in an exit code and at most one line on stderr. */
 export async function runProgram(argv: readonly string[], output: Output = processOutput): Promise<void> {
   const json = asksForJson(argv);
@@ -63,31 +82,12 @@ export function createProgram(output: Output, json: boolean, argv: readonly stri
     .configureHelp({ showGlobalOptions: true })
     .addHelpText('after', EXIT_CODE_HELP);
   addGlobalOptions(program, argv);
-  addUpCommand(program, output);
-  addInitCommand(program, output);
-  addNodeCommand(program, output);
-  addStatusCommand(program, output);
-  addDoctorCommand(program, output);
-  addLockCommand(program, output);
-  addLocksCommand(program, output);
-  addUnlockCommand(program, output);
-  addElectCommand(program, output);
-  addElectionsCommand(program, output);
-  addConfigCommands(program, output);
-  addRolloutCommands(program, output);
-  addSecretsCommands(program, output);
-  addKvCommands(program, output);
-  addLeaseCommands(program, output);
-  addInstancesCommand(program, output);
-  addAuthCommands(program, output);
-  addCertCommands(program, output);
-  addMemberCommands(program, output);
-  addTransferLeaderCommand(program, output);
-  addCompactCommand(program, output);
-  addBackupCommand(program, output);
-  addRestoreCommand(program, output);
-  addPostgresCommand(program, output);
-  addCompletionCommand(program, output);
+  for (const [heading, adders] of Object.entries(COMMAND_GROUPS)) {
+    program.commandsGroup(heading);
+    for (const add of adders) add(program, output);
+  }
+  // It joins the last group.
+  program.helpCommand(true);
   return program;
 }
 

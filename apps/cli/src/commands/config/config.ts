@@ -28,6 +28,7 @@ import { withChangeFlags } from './change-flags.js';
 import { deliver } from './deliver.js';
 import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { addFileCommands } from './files.js';
+import { groupConfigCommands } from './help-groups.js';
 import { addHistoryCommands } from './history.js';
 import { addSchemaCommands } from './schema.js';
 import { addExecCommand } from './exec.js';
@@ -60,6 +61,7 @@ export function addConfigCommands(program: Command, output: Output): void {
   addSchemaCommands(config, output);
   addExecCommand(config, output);
   addConfigWatchCommand(config, output);
+  groupConfigCommands(config);
 }
 
 function ifRevisionOption(): Option {
