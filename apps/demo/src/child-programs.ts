@@ -2,17 +2,23 @@ import { builtFile } from '../../../test/support/launcher/built-file.js';
 import { Program } from '../../../test/support/launcher/program.js';
 import { BUILT_CLI, UpCluster } from '../../../test/support/launcher/up-cluster.js';
 import { DEMO } from './config.js';
+import type { DemoOptions } from './options.js';
 
 export type DemoCluster = { readonly up: UpCluster; readonly tookMs: number; readonly storage: string };
 
-/** The demo's own nodes, on their own ports and data. @param storage undefined leaves the choice to `up` */
-export async function startCluster(storage: string | undefined, onNote: (note: string) => void): Promise<DemoCluster> {
+/** The demo's own nodes, on their own ports and data. */
+export async function startCluster(
+  { storage, clientPort, peerPort }: DemoOptions,
+  onNote: (note: string) => void,
+): Promise<DemoCluster> {
   const { nodes, dataDirectory: data, firstPort: preferredPort } = DEMO;
   const up = await UpCluster.launch({
     nodes,
     data,
     storage,
     preferredPort,
+    clientPort,
+    peerPort,
     flags: ['--fresh', '--json'],
     stderr: 'inherit',
   });

@@ -1,7 +1,7 @@
 /** Everything that can be turned in the demo, in one place. */
 export const DEMO = {
   dataDirectory: '.latchkey/demo',
-  /** The demo looks for free ports from here on, far from those of `npm start`. */
+  /** Unless ports are given, the demo looks for free ports from here on, far from those of `npm start`. */
   firstPort: 27_301,
   nodes: 3,
   workers: 4,

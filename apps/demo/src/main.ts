@@ -1,6 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { parseArgs } from 'node:util';
 import { connect } from '@latchkey/sdk';
 import { checkRecord, type Claim, type Expectation } from './check.js';
 import { startCluster, startOrdersDatabase, type DemoCluster } from './child-programs.js';
@@ -16,6 +15,7 @@ import {
 } from './events.js';
 import { readOrders } from './order-file.js';
 import { openOrders } from './open-orders.js';
+import { assertChosenPortsFree, readOptions, USAGE, type DemoOptions } from './options.js';
 import { ProbeWriter } from './probe-writer.js';
 import { DemoReport } from './report.js';
 import type { WorkerSummary } from './worker-messages.js';
@@ -38,12 +38,6 @@ function atTheEnd(ending: Ending): void {
   endings.unshift(ending);
 }
 
-function requestedStorage(): string | undefined {
-  const { storage } = parseArgs({ options: { storage: { type: 'string' } } }).values;
-  if (storage === undefined || storage === 'postgres' || storage === 'embedded') return storage;
-  throw new Error('--storage must be postgres or embedded');
-}
-
 /** Returns the URL of the orders store. It needs Postgres only if the cluster does. */
 async function startOrders({ storage }: DemoCluster, report: DemoReport): Promise<string> {
   if (storage !== 'postgres') {
@@ -57,11 +51,11 @@ async function startOrders({ storage }: DemoCluster, report: DemoReport): Promis
   return database.url;
 }
 
-async function prepare(report: DemoReport, signal: AbortSignal): Promise<Stage> {
+async function prepare(options: DemoOptions, report: DemoReport, signal: AbortSignal): Promise<Stage> {
   const orders = readOrders();
-  const storage = requestedStorage();
+  await assertChosenPortsFree(options);
   report.step(`starting a cluster of ${DEMO.nodes} nodes`);
-  const cluster = await startCluster(storage, (note) => report.step(note));
+  const cluster = await startCluster(options, (note) => report.step(note));
   atTheEnd(() => cluster.up.stop());
   const ordersUrl = await startOrders(cluster, report);
   const table = openOrders(ordersUrl, OWN_CONNECTIONS);
@@ -72,6 +66,7 @@ async function prepare(report: DemoReport, signal: AbortSignal): Promise<Stage> 
   await latchkey.config(CONFIG_NAMESPACE).set(CONFIG_KEY, DEMO.firstBatchSize);
   const leaderId = await knownLeader(latchkey);
   report.step(`the cluster is ready after ${(cluster.tookMs / 1_000).toFixed(1)} s, led by ${leaderId ?? 'nobody'}`);
+  report.step(`its dashboard is at ${cluster.up.endpoints[0]}/ui/`);
   const environment = { DEMO_ENDPOINTS: cluster.up.endpoints.join(','), DEMO_ORDERS_URL: ordersUrl };
   const workers = Array.from({ length: DEMO.workers }, (_, at) => new WorkerProcess(`w${at + 1}`, environment));
   for (const worker of workers) atTheEnd(() => worker.kill());
@@ -149,8 +144,13 @@ async function main(): Promise<number> {
   });
   interrupted.catch(() => undefined);
   try {
+    const options = readOptions(process.argv.slice(2));
+    if (options.help) {
+      process.stdout.write(`${USAGE}\n`);
+      return 0;
+    }
     const run = async (): Promise<boolean> => {
-      const stage = await prepare(report, over.signal);
+      const stage = await prepare(options, report, over.signal);
       return prove(stage, await play(stage));
     };
     const allHold = await Promise.race([run(), interrupted]);

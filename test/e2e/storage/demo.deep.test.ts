@@ -3,17 +3,18 @@ import { chmod } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { freePorts } from '../../support/launcher/free-ports.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { WITHOUT_POSTGRES } from './without-postgres.js';
 
 const DEMO_ENTRY = fileURLToPath(new URL('../../../dist/demo/apps/demo/src/main.js', import.meta.url));
 
-async function runDemo(environment: NodeJS.ProcessEnv): Promise<string> {
+async function runDemo(environment: NodeJS.ProcessEnv, args: readonly string[] = []): Promise<string> {
   const cwd = scratchDirectory();
   // Under root, Postgres runs as another user.
   await chmod(cwd, 0o755);
   const env = { ...process.env, ...environment };
-  return (await promisify(execFile)(process.execPath, [DEMO_ENTRY], { cwd, env })).stdout;
+  return (await promisify(execFile)(process.execPath, [DEMO_ENTRY, ...args], { cwd, env })).stdout;
 }
 
 describe('npm run demo', () => {
@@ -23,7 +24,10 @@ describe('npm run demo', () => {
     );
   });
 
-  it('passes on the embedded store on a machine without Postgres', async () => {
-    expect(await runDemo(WITHOUT_POSTGRES)).toMatch(/the nodes use the embedded store.*Every claim holds/s);
+  it('passes on the embedded store on a machine without Postgres, on chosen ports', async () => {
+    const [port] = await freePorts(6);
+    const printed = await runDemo(WITHOUT_POSTGRES, [`--client-port=${port + 3}`, `--peer-port=${port}`]);
+    expect(printed).toMatch(/the nodes use the embedded store.*Every claim holds/s);
+    expect(printed).toContain(`http://127.0.0.1:${port + 3}/ui/`);
   });
 });

@@ -23,7 +23,11 @@ export type UpOptions = {
   readonly variables?: Variables;
   /** The command line of another build. */
   readonly cliEntry?: string;
+  /** Where the search for free ports starts. */
   readonly preferredPort?: number;
+  /** The first of each kind, in place of free ones. */
+  readonly clientPort?: number | undefined;
+  readonly peerPort?: number | undefined;
   readonly stderr?: 'pipe' | 'inherit';
 };
 
@@ -35,7 +39,7 @@ export class UpCluster extends Cluster implements AsyncDisposable {
 
   private constructor(
     readonly ids: readonly string[],
-    private readonly firstPort: number,
+    private readonly firstPorts: Readonly<Record<'client' | 'peer', number>>,
     private readonly options: UpOptions,
   ) {
     super();
@@ -46,8 +50,14 @@ export class UpCluster extends Cluster implements AsyncDisposable {
   /** Starts `up` and does not wait for it. */
   static async launch(options: UpOptions = {}): Promise<UpCluster> {
     const ids = nodeIds(options.nodes ?? 3);
-    const [firstPort] = await freePorts(2 * ids.length, options.preferredPort);
-    return new UpCluster(ids, firstPort, options);
+    const { clientPort, peerPort } = options;
+    const [first] = await freePorts(2 * ids.length, options.preferredPort);
+    const free = [first, first + ids.length];
+    // A given range may overlap one of the free ones, or both.
+    const besides = async (given: number): Promise<number> =>
+      free.find((port) => Math.abs(port - given) >= ids.length) ?? (await freePorts(ids.length, given + ids.length))[0];
+    const client = clientPort ?? (peerPort === undefined ? first : await besides(peerPort));
+    return new UpCluster(ids, { client, peer: peerPort ?? (await besides(client)) }, options);
   }
 
   /** Resolves when `up` has reported a leader. @throws Error with its output if it ends first */
@@ -68,7 +78,7 @@ export class UpCluster extends Cluster implements AsyncDisposable {
   }
 
   url(id: string): string {
-    return `${this.options.secure === true ? 'https' : 'http'}://127.0.0.1:${this.firstPort + this.ids.indexOf(id)}`;
+    return `${this.options.secure === true ? 'https' : 'http'}://127.0.0.1:${this.firstPorts.client + this.ids.indexOf(id)}`;
   }
 
   /** As `up` has last written them to `cluster.json`. */
@@ -105,9 +115,9 @@ export class UpCluster extends Cluster implements AsyncDisposable {
 
   private launch(): Program {
     const { cliEntry = builtFile(BUILT_CLI), storage, secure, flags = [], variables, stderr = 'pipe' } = this.options;
-    const { data, firstPort, ids } = this;
+    const { data, firstPorts, ids } = this;
     const args = ['up', '--stop-with-stdin', `--data=${data}`, `--nodes=${ids.length}`];
-    args.push(`--client-port=${firstPort}`, `--peer-port=${firstPort + ids.length}`);
+    args.push(`--client-port=${firstPorts.client}`, `--peer-port=${firstPorts.peer}`);
     if (storage !== undefined) args.push(`--storage=${storage}`);
     if (secure === true) args.push('--secure');
     // Detached, so that Ctrl-C reaches only the owner, which then stops the cluster in order.
