@@ -20,6 +20,7 @@ export async function buildIfStale(folder, step, inputs = FINGERPRINT) {
   const output = join(ROOT, folder);
   const stamp = join(output, '.built-from');
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === inputs) return;
+  console.error(`Building ${folder}`);
   rmSync(output, { recursive: true, force: true });
   mkdirSync(output, { recursive: true });
   await step(output);

@@ -14,10 +14,12 @@ const BUNDLES = [
 ];
 
 const { npm_command: command, npm_config_local_prefix: project = '', npm_config_global: isGlobal } = process.env;
-// npm also runs `prepare` after installing the checkout's own dependencies, when no package is being made.
-const isOwnInstall = ['ci', 'install'].includes(command) && isGlobal !== 'true' && relative(project, ROOT) === '';
+// npm also runs `prepare` when no package is being made: after it installs the checkout's own dependencies, and, with
+// the output hidden, before every `npx latchkey` in the checkout, for which it links the checkout into its cache.
+const OWN_COMMANDS = ['ci', 'install', 'exec'];
+const isOwnUse = OWN_COMMANDS.includes(command) && isGlobal !== 'true' && relative(project, ROOT) === '';
 
-if (!isOwnInstall) {
+if (!isOwnUse) {
   for (const step of [['tools/build.mjs', 'server', 'cli'], ['tools/pack-sdk.mjs']])
     execFileSync(process.execPath, step, { cwd: ROOT, stdio: 'inherit' });
   mergeSboms(
