@@ -1,11 +1,12 @@
-import { cpSync, mkdtempSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { VERSION } from '@latchkey/node-service';
 import { ROOT } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 
-const COPIED = ['apps', 'libs', 'tools/dev.env', 'nest-cli.json', 'package.json', 'tsconfig.json'];
+const COPIED = ['apps', 'libs', 'tools', 'nest-cli.json', 'package.json', 'package-lock.json', 'tsconfig.json'];
 const EDITED = 'apps/server/src/run-node.ts';
 const ANY_PORT = { LATCHKEY_CLIENT_PORT: '0' };
 
@@ -54,3 +55,16 @@ it('restarts the node with its data when a source changes', { timeout: INSTALL_T
   await checkout.write({ [EDITED]: source.replace("'started'", "'edited'") });
   expect(await read(await printed(/"url":"(.*?)".*"edited"/), '/v1/config/shop/a')).toContain('kept');
 });
+
+// Last, because it replaces what `nest build` has emitted.
+it(
+  'builds for the first `npx latchkey` with a notice, and never makes a package',
+  { timeout: INSTALL_TIMEOUT_MS },
+  async () => {
+    const variables = { npm_config_cache: join(checkout.path, '.npm'), SKIP_DASHBOARD: '1' };
+    const npx = () => checkout.run('npx', ['--no', '--', 'latchkey', '--version'], variables);
+    expect(await npx()).toEqual({ stdout: `${VERSION}\n`, stderr: expect.stringContaining('Building dist/cli') });
+    expect((await npx()).stderr).not.toContain('Building');
+    expect(existsSync(join(checkout.path, 'dist/sdk-package'))).toBe(false);
+  },
+);
