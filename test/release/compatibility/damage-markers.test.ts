@@ -36,6 +36,6 @@ describe('the damage that 0.3.0 has recorded', () => {
     vi.stubEnv('XDG_STATE_HOME', stateHome);
     mkdirSync(join(stateHome, 'latchkey'));
     writeFileSync(join(stateHome, 'latchkey', name), text);
-    expect(new WitnessFile(address, console).read()).toEqual(position);
+    expect(new WitnessFile(address, { ...console, fatal: console.error }).read()).toEqual(position);
   });
 });

@@ -36,7 +36,7 @@ describe('the declarations of both packages', () => {
   });
 
   it('can be imported by every released specifier', () => {
-    expect(readSubpaths(ROOT)).toEqual(expect.arrayContaining(RELEASE_0_3.json('subpaths.json')));
+    expect(readSubpaths(ROOT)).toEqual(expect.arrayContaining(RELEASE_0_3.json<string[]>('subpaths.json')));
   });
 
   it('are compared for every entry point, and for what a plug-in must implement', () => {

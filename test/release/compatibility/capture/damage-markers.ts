@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Client } from 'pg';
+import { logIndex, nodeId, term } from '@latchkey/raft';
 import type { ConfirmedPosition } from '@latchkey/replica';
 import type { WitnessFile } from '../../../../apps/server/src/node/witness-file.js';
 import { withStores, type StoreKind, type StorePlace } from '../build-stores.js';
@@ -35,8 +36,14 @@ export async function captureDamageMarkers(release: string, [node]: readonly Run
 
 async function captureWitness(release: string, stateHome: string): Promise<StoredWitness> {
   const released = await import(pathToFileURL(join(release, 'apps/server/src/node/witness-file.ts')).href);
-  const address = { clusterId: 'shop', nodeId: 'n1', clientPort: 7301, peerPort: 7401, dataDir: '/var/lib/latchkey' };
-  const position = { storeId: 'a-store', term: 3, keptIndex: 42 };
+  const address = {
+    clusterId: 'shop',
+    nodeId: nodeId('n1'),
+    clientPort: 7301,
+    peerPort: 7401,
+    dataDir: '/var/lib/latchkey',
+  };
+  const position = { storeId: 'a-store', term: term(3), keptIndex: logIndex(42) };
   process.env['XDG_STATE_HOME'] = stateHome;
   new released.WitnessFile(address, { info: () => undefined }).write(position);
   const [name = ''] = readdirSync(join(stateHome, 'latchkey'));
