@@ -1,4 +1,4 @@
-import { detached } from './locks/call-chain.js';
+import { inBackground } from './background.js';
 import { warnOnce } from './option-warnings.js';
 
 /** Reports a listener's failure as a process warning. */
@@ -28,8 +28,7 @@ export class EventHub<Events extends object> {
     for (const listener of this.#listeners.get(name) ?? []) {
       // `on` put it under this name, so it takes this event.
       const call = async (): Promise<unknown> => (listener as (event: Events[Name]) => unknown)(event);
-      // The emitter may have inherited the call chain of a lock holder, to which the listener does not belong.
-      detached(call).catch((error: unknown) => this.onFailure(name, error));
+      inBackground(call).catch((error: unknown) => this.onFailure(name, error));
     }
   }
 }

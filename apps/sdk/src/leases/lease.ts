@@ -1,3 +1,4 @@
+import { inBackground } from '../background.js';
 import { ClientClosedError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { LeaseGranter } from '../session/lease-granter.js';
@@ -15,7 +16,7 @@ export class Lease implements AsyncDisposable {
   ) {
     this.id = lease.id;
     this.ttlMs = lease.ttlMs;
-    lease.onLost((error) => this.#controller.abort(error));
+    lease.onLost((error) => inBackground(() => this.#controller.abort(error)));
     lease.onEnded(() => this.#controller.abort(new ClientClosedError('the lease was revoked')));
   }
 

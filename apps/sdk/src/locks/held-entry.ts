@@ -1,4 +1,5 @@
 import type { LockKindFields, WireQueueSpace } from '@latchkey/contracts';
+import { inBackground } from '../background.js';
 import type { Around } from '../diagnostics/events.js';
 import { LockNotHeldError, SessionLostError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
@@ -90,7 +91,7 @@ export class HeldEntry {
     this.#state = 'lost';
     this.#loss = error;
     this.#onEnded?.(error);
-    this.#controller?.abort(error);
+    inBackground(() => this.#controller?.abort(error));
     this.parts.lost(this);
   }
 

@@ -1,7 +1,7 @@
 import { isTraceparent, type Blocker, type InstanceInfo, type WireBlocker } from '@latchkey/contracts';
 import { LOCK_HOLD, LOCK_WAIT } from '../diagnostics/channels.js';
 import type { LockHoldEvent, LockWaitEvent } from '../diagnostics/events.js';
-import { hasCode } from '../errors/latchkey-error.js';
+import { ClientClosedError, hasCode } from '../errors/latchkey-error.js';
 import { warnOnce } from '../option-warnings.js';
 import type { Clock } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
@@ -50,6 +50,8 @@ type Call = {
 /** Publishes the waits and holds of one client. */
 export class LockDiagnostics {
   readonly #locals = new Map<string, LocalLock>();
+  /** The waits whose end has not been published. */
+  readonly #open = new Set<Call>();
   #refusedUntilMs = Number.NEGATIVE_INFINITY;
   #serial = 0;
 
@@ -67,26 +69,44 @@ export class LockDiagnostics {
     const isBehind = local !== null && local.userCount > 1 && signal?.aborted !== true;
     const startMs = this.parts.clock.nowMs();
     const call: Call = { wait, local, startMs, startSerial: this.#serial, seen: [], phase: 'unsent', onResponse: null };
+    this.#open.add(call);
     const trace = this.#traceOf(call);
     try {
       const entry = await acquire({ space, name, waitMs, signal, owner, kind, trace });
       wait.fencingToken = entry.fencingToken;
       this.#addFromLocal(call);
-      endWait(call);
-      this.#hold(entry, wait, local);
+      // After a close, nothing would end the hold.
+      if (this.#end(call)) this.#hold(entry, wait, local);
       return entry;
     } catch (error) {
       wait.error = error;
       wait.isAborted = signal?.aborted === true && error === signal.reason;
       wait.failedAtMs = performance.now();
       this.#addFromLocal(call);
-      if (call.phase === 'sent') this.#endAtResponse(call);
+      if (call.phase === 'sent' && this.#open.has(call)) this.#endAtResponse(call);
       else if (call.phase === 'unsent' && isBehind && local.holder === null && trace !== undefined)
         void this.#endAfterLookUp(call, name, local);
-      else endWait(call);
+      else this.#end(call);
       if (local !== null) this.#leave(name, local);
       throw error;
     }
+  }
+
+  /** Ends every wait now, because an application stops its exporter right after it has closed the client. */
+  close(): void {
+    for (const call of this.#open) {
+      if (!('error' in call.wait)) call.wait.error = new ClientClosedError();
+      call.onResponse?.();
+      this.#end(call);
+    }
+  }
+
+  /** Returns false if the wait has ended before. */
+  #end(call: Call): boolean {
+    if (!this.#open.delete(call)) return false;
+    if (call.seen.length > 0) call.wait.waitedFor = lastBlockers(call.seen);
+    LOCK_WAIT.end(call.wait);
+    return true;
   }
 
   #traceOf(call: Call): EntryTrace | undefined {
@@ -139,7 +159,7 @@ export class LockDiagnostics {
     const end = (): void => {
       call.onResponse = null;
       timer.cancel();
-      endWait(call);
+      this.#end(call);
     };
     const timer = this.parts.clock.setTimer(LATE_BLOCKERS_MS, end);
     call.onResponse = end;
@@ -149,7 +169,7 @@ export class LockDiagnostics {
   async #endAfterLookUp(call: Call, name: string, local: LocalLock): Promise<void> {
     local.lookUp ??= this.#lookUp(name).finally(() => (local.lookUp = null));
     addConcurrent(call, await local.lookUp);
-    endWait(call);
+    this.#end(call);
   }
 
   async #lookUp(name: string): Promise<readonly SeenBlocker[]> {
@@ -201,11 +221,6 @@ export class LockDiagnostics {
 /** Adds the holders that had not released when the call began. */
 function addConcurrent({ seen, startMs, startSerial }: Call, blockers: readonly SeenBlocker[]): void {
   for (const each of blockers) if (each.serial > startSerial && each.heldUntilMs >= startMs) seen.push(each);
-}
-
-function endWait({ wait, seen }: Call): void {
-  if (seen.length > 0) wait.waitedFor = lastBlockers(seen);
-  LOCK_WAIT.end(wait);
 }
 
 /** A subscriber's mistake must not fail the lock. */

@@ -129,6 +129,7 @@ export class QueueClient {
 
   /** Ends every held entry locally. Revoking the session removes them on the cluster. */
   close(): void {
+    this.diagnostics.close();
     this.#entryWatches.stop();
     this.evictions.disconnected();
     for (const entry of this.#held) entry.lose(new ClientClosedError());

@@ -16,6 +16,7 @@ import {
 } from '@latchkey/contracts';
 import { Packr } from 'msgpackr';
 import { NodeWebSocket, io, type Socket } from 'socket.io-client';
+import { inBackground } from '../background.js';
 import { hangUpHint, tlsFailure } from '../credentials/tls-failure.js';
 import type { Connection, ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
 import { nodeClock } from './node-clock.js';
@@ -55,7 +56,8 @@ export function createSocketConnector(clientName?: string): Connector {
         // A header, which nodes of 0.1 ignore; they refuse unknown handshake fields.
         ...(token === undefined ? {} : { extraHeaders: { authorization: `Bearer ${token}` } }),
       });
-      return new SocketConnection(socket, listener, packr, endpoint);
+      // HTTP instrumentation would add each reconnect to the trace of whichever call noticed the failure.
+      return inBackground(() => new SocketConnection(socket, listener, packr, endpoint));
     },
   };
 }

@@ -1,4 +1,6 @@
 import { context, INVALID_SPAN_CONTEXT, trace, type Tracer } from '@opentelemetry/api';
+// Loaded with this entry point, so that it has no trace even if the rest of the SDK is loaded inside a span.
+import '../background.js';
 import { CONFIG_LIVE, CONFIG_WRITE, CRON_RUN } from '../diagnostics/channels.js';
 import { VERSION } from '../version.js';
 import { followLocks } from './lock-spans.js';

@@ -1,5 +1,6 @@
 import {
   metrics,
+  type Attributes,
   type Counter,
   type Histogram,
   type MeterProvider,
@@ -25,6 +26,8 @@ type Instruments = {
 /** The metrics have no lock name, because names such as `orders/42` are unbounded. */
 export class Meters {
   readonly #lives = new Set<ConfigLiveEvent>();
+  /** Those that were stale in the last report. */
+  readonly #stale: Attributes[] = [];
   #instruments: Instruments | null = null;
   #isClosed = false;
 
@@ -65,11 +68,14 @@ export class Meters {
   }
 
   readonly #report = (result: ObservableResult): void => {
+    // OpenTelemetry goes on exporting the last value of an object that has been closed.
+    for (const attributes of this.#stale.splice(0)) result.observe(0, attributes);
     // The last value for the same attributes counts, so of two readers of one path the staler one comes last.
     const readings = [...this.#lives].map((live) => ({ live, staleMs: live.staleMs() }));
     for (const { live, staleMs } of readings.sort((one, other) => one.staleMs - other.staleMs)) {
       const attributes = { 'latchkey.config.namespace': live.namespaces.join(), 'latchkey.config.path': live.path };
       result.observe(staleMs / SECOND_MS, attributes);
+      if (staleMs > 0) this.#stale.push(attributes);
     }
   };
 }
