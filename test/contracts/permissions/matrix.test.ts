@@ -153,10 +153,13 @@ describe('the SDK with the least privilege', () => {
     const host = {
       client,
       stopping,
+      hasStarted: true,
       areProvidersUp: true,
+      runsJobs: true,
       isUnitTest: false,
       problems: new Problems(stopping),
       liveConfigs: [],
+      warnOnce: () => undefined,
     };
     const job = new CronJob(host, { name: 'report', schedule: () => fireTimes.pop() ?? Infinity, call });
     await job.prepare();

@@ -52,8 +52,9 @@ async function checkLifecycle(isGlobal: boolean): Promise<void> {
   @Module({ imports: [Middle] }) class Outer {}
   const app = await Test.createTestingModule({ imports: [Outer, LatchkeyTestingModule] }).compile();
   await Promise.all([once(app.get(Relay), 'elected'), app.init()]);
-  await app.close();
-  assert.deepEqual(events, ['up', 'elected', 'stopped', 'down']);
+  // As when a signal arrives during close(). Nest 10 and 11 then run every hook twice.
+  await Promise.all([app.close(), app.close()]);
+  assert.deepEqual([...new Set(events)], ['up', 'elected', 'stopped', 'down']);
 }
 
 /** Never closed: the runner must exit all the same. */
@@ -78,7 +79,7 @@ export async function scenario(): Promise<void> {
   ];
   try {
     const twice = [100, 200].map((shutdownTimeoutMs) => LatchkeyModule.forRoot({ ...cluster.connectOptions, shutdownTimeoutMs }));
-    await assert.rejects(Test.createTestingModule({ imports: twice }).compile(), /imported twice/);
+    await (await Test.createTestingModule({ imports: twice }).compile()).close();
     const app = await Test.createTestingModule({ imports, providers: [Orders] })
       .overrideProvider(LATCHKEY_OPTIONS).useValue(cluster.connectOptions).compile();
     const orders = app.get(Orders);

@@ -12,11 +12,8 @@ import type { LiveSource } from './live/live-source.js';
 import { LiveValue } from './live/live-value.js';
 import { ReaderStanding } from './live/reader-standing.js';
 import { folderOf, namespaceOf } from './live/settings-object.js';
-import type { Registration } from './readers/reader-registry.js';
+import { REGISTRATION_WAIT_MS, type Registration } from './readers/reader-registry.js';
 import type { ReaderReport } from './readers/reader.js';
-
-/** How long a start waits for its first report, in case the cluster fails right after the first read. */
-const REGISTRATION_WAIT_MS = 2_000;
 
 export type LiveStart<Value extends object> = {
   /** Validated and applied. */
@@ -63,6 +60,7 @@ export class LiveConfig<Value extends object> implements Disposable {
     const { options, readers, sleeps, watches } = parts;
     const { first, ageMs, source, hooks } = start;
     this.#label = `${parts.namespaces.join()}/${parts.path}`;
+    hooks.started();
     this.#source = source;
     this.#feed = start.feed;
     this.#staleSinceMs = ageMs === null ? null : watches.clock.nowMs() - ageMs;

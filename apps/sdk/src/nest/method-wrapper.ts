@@ -1,4 +1,5 @@
 import { Inject } from '@nestjs/common';
+import { ClientFactory } from './application/client-factory.js';
 import { LatchkeyRuntime } from './application/latchkey.runtime.js';
 import { callHolding, lockParameters, type HeldLock } from './locks/current-lock.js';
 
@@ -7,35 +8,50 @@ const RUNTIME = Symbol('LatchkeyModule.forRoot(), or LatchkeyTestingModule in a 
 export const NEEDS_MODULE =
   'needs an application that imports LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test';
 
+/** The method that each of this module's wrappers calls. */
+const originals = new WeakMap<object, object>();
+
 type MethodCall = {
   readonly runtime: LatchkeyRuntime;
   readonly args: readonly unknown[];
   /** Calls the original method. */
   readonly proceed: (held: HeldLock, isCurrent?: () => boolean) => Promise<unknown>;
 };
+export type Around = (call: MethodCall) => Promise<unknown>;
+type Check = (runtime: LatchkeyRuntime) => void;
 
 export const labelOf = (target: object, key: string | symbol): string => `${target.constructor.name}.${String(key)}`;
 
-/** @throws TypeError for a property, an accessor or a static method, which the module would never see */
-export function assertMethod(decorator: string, target: object, key: string | symbol): void {
+/** Explains why the module would never see a property, an accessor or a static method. Null for an instance method. */
+export function whyNoMethod(decorator: string, target: object, key: string | symbol): string | null {
   const isStatic = typeof target === 'function';
-  if (!isStatic && typeof Object.getOwnPropertyDescriptor(target, key)?.value === 'function') return;
+  if (!isStatic && isMethod(target, key)) return null;
   const label = labelOf(isStatic ? target.prototype : target, key);
-  throw new TypeError(`@${decorator} on ${label} needs an instance method, not a property or a static method`);
+  return `@${decorator} on ${label} needs an instance method, not a property or a static method`;
 }
 
-/** Routes every call of a method through `around`, keeping its name, length and metadata. */
+function isMethod(prototype: object | null, key: string | symbol): boolean {
+  if (prototype === null) return false;
+  const own = Object.getOwnPropertyDescriptor(prototype, key);
+  return own === undefined ? isMethod(Object.getPrototypeOf(prototype), key) : typeof own.value === 'function';
+}
+
+/**
+ * Routes every call of a method through `around`, keeping its name, length and metadata. Returns the new method.
+ * @param check runs when an application that provides the class starts
+ */
 export function wrapMethod(
   { target, key, descriptor }: { target: object; key: string | symbol; descriptor: PropertyDescriptor },
-  around: (call: MethodCall) => Promise<unknown>,
-): void {
+  around: Around,
+  check: Check = () => undefined,
+): object {
   const original = descriptor.value as (...args: unknown[]) => unknown;
   // Property injection also reaches request-scoped and lazily loaded providers, and keeps two applications in one process apart.
   if (!Reflect.hasMetadata(RUNTIME, target)) Inject(LatchkeyRuntime)(target, RUNTIME);
-  Reflect.defineMetadata(RUNTIME, true, target);
+  Reflect.defineMetadata(RUNTIME, [...checksOf(target), check], target);
 
-  async function wrapper(this: { [RUNTIME]?: LatchkeyRuntime } | undefined, ...args: unknown[]): Promise<unknown> {
-    const runtime = this?.[RUNTIME];
+  async function wrapper(this: { [RUNTIME]?: unknown } | undefined, ...args: unknown[]): Promise<unknown> {
+    const runtime = this?.[RUNTIME] ?? findRuntime(this);
     // A mock would resolve without calling the method.
     if (!LatchkeyRuntime.isReal(runtime))
       throw new Error(
@@ -51,11 +67,31 @@ export function wrapMethod(
   Object.defineProperties(wrapper, { name: { value: original.name }, length: { value: original.length } });
   for (const name of Reflect.getMetadataKeys(original))
     Reflect.defineMetadata(name, Reflect.getMetadata(name, original), wrapper);
-  descriptor.value = wrapper;
+  originals.set(wrapper, original);
+  return (descriptor.value = wrapper);
+}
+
+/** Whether only this module's decorators stand between the callers of a method and one of its wrappers. */
+export function isOutermost(wrapper: object, target: object, key: string | symbol): boolean {
+  let method: object | undefined = Reflect.get(target, key);
+  while (method !== undefined && method !== wrapper) method = originals.get(method);
+  return method !== undefined;
 }
 
 /** Nest injects no properties into the result of `useFactory` or `useValue`. */
 export function bindRuntime(instance: object, runtime: LatchkeyRuntime): void {
-  if (Reflect.hasMetadata(RUNTIME, instance))
+  const checks = checksOf(instance);
+  if (checks.length > 0)
     Reflect.defineProperty(instance, RUNTIME, { value: runtime, enumerable: false, configurable: true });
+  for (const check of checks) check(runtime);
+}
+
+const checksOf = (target: object): readonly Check[] => Reflect.getMetadata(RUNTIME, target) ?? [];
+
+/** For such a result that is called before the start, as by the microservices of a hybrid application, or is loaded lazily. */
+function findRuntime(instance: object | undefined): unknown {
+  if (instance === undefined) return undefined;
+  const runtime = ClientFactory.providerBeside(instance, LatchkeyRuntime);
+  if (LatchkeyRuntime.isReal(runtime)) bindRuntime(instance, runtime);
+  return runtime;
 }

@@ -5,6 +5,9 @@ import {
   type Provider,
 } from '@nestjs/common';
 import type { ConnectOptions } from '../connect-options.js';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
+
+const MAX_SHUTDOWN_TIMEOUT_MS = 24 * 60 * 60 * 1000;
 
 /** The injection token of the module's options. Override it in tests. */
 export const LATCHKEY_OPTIONS = 'LATCHKEY_OPTIONS';
@@ -12,6 +15,8 @@ export const LATCHKEY_OPTIONS = 'LATCHKEY_OPTIONS';
 export type LatchkeyModuleOptions = ConnectOptions & {
   /** How long shutdown waits for decorated methods before it releases their locks anyway. Default 20,000. */
   readonly shutdownTimeoutMs?: number;
+  /** False: this process takes locks and reads settings, but joins no election, runs no cron job and takes no part in roll-outs. */
+  readonly runJobs?: boolean;
 };
 
 export interface LatchkeyOptionsFactory {
@@ -30,3 +35,20 @@ export const DECLARED_OPTIONS: WeakSet<object> = new WeakSet();
 
 /** Nest 10 merges dynamic modules that serialize alike, even if their factories return different values. */
 export const uniqueModuleProvider = (): Provider => ({ provide: 'LATCHKEY_MODULE_ID', useValue: crypto.randomUUID() });
+
+/** @throws InvalidArgumentError for one of the module's own options */
+export function connectOptionsOf({
+  shutdownTimeoutMs = 0,
+  runJobs = true,
+  ...options
+}: LatchkeyModuleOptions): ConnectOptions {
+  // The text of an environment variable would count as true.
+  if (typeof runJobs !== 'boolean')
+    throw new InvalidArgumentError('runJobs must be true or false', { details: { field: 'runJobs' } });
+  if (!Number.isInteger(shutdownTimeoutMs) || shutdownTimeoutMs < 0 || shutdownTimeoutMs > MAX_SHUTDOWN_TIMEOUT_MS)
+    throw new InvalidArgumentError(
+      `shutdownTimeoutMs must be whole milliseconds from 0 to ${MAX_SHUTDOWN_TIMEOUT_MS}`,
+      { details: { field: 'shutdownTimeoutMs' } },
+    );
+  return options;
+}

@@ -15,9 +15,12 @@ export interface Task {
 export interface TaskHost {
   readonly client: Latchkey;
   readonly stopping: AbortSignal;
+  readonly hasStarted: boolean;
   readonly areProvidersUp: boolean;
+  readonly runsJobs: boolean;
   /** Whether the application runs on `LatchkeyTestingModule`. */
   readonly isUnitTest: boolean;
   readonly problems: Problems;
   readonly liveConfigs: readonly OpenLiveConfig[];
+  readonly warnOnce: (message: string) => void;
 }

@@ -1,8 +1,9 @@
-import { Inject, type OnApplicationBootstrap } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import type { Namespaces } from './config/config-source.js';
 import type { Schedule } from './cron/schedule.js';
-import { assertMethod, labelOf } from './method-wrapper.js';
+import { logger } from './logging.js';
+import { labelOf, whyNoMethod } from './method-wrapper.js';
 
 const TRIGGERS = 'latchkey:triggers';
 const APPLICATION = Symbol('application');
@@ -11,8 +12,13 @@ export const EXPLORER: unique symbol = Symbol('explorer');
 
 /** A reason for the module to call a method. */
 export type Trigger =
-  | { readonly decorator: 'LeaderOnly'; readonly name: string; readonly autoStart: boolean }
-  | { readonly decorator: 'CronOnce'; readonly name: string | undefined; readonly schedule: Schedule }
+  | {
+      readonly decorator: 'LeaderOnly';
+      readonly name: string;
+      readonly autoStart: boolean;
+      readonly startEarly: boolean;
+    }
+  | CronTrigger
   | {
       readonly decorator: 'OnConfigChange';
       readonly namespace: Namespaces;
@@ -21,21 +27,44 @@ export type Trigger =
     }
   | HookTrigger;
 
+export type CronTrigger = {
+  readonly decorator: 'CronOnce';
+  readonly name: string | undefined;
+  /** `Class.method` before `mixin()` could rename the class. */
+  readonly declaredAs: string;
+  readonly schedule: Schedule;
+  /** The expression and time zone. */
+  readonly scheduleText: string;
+};
+
 export type HookTrigger = {
   readonly decorator: 'ApplyConfig' | 'ConfigHealth';
   readonly namespace: Namespaces;
   readonly path: string;
 };
 
-type BuiltListener = (instance: object, declaration: string) => void;
+export const isHook = (trigger: Trigger): trigger is HookTrigger =>
+  trigger.decorator === 'ApplyConfig' || trigger.decorator === 'ConfigHealth';
+
+/**
+ * Logs a declaration that the module will never call. The rest of the application can work without it.
+ * @throws Error for a hook, without which the replica would vouch for settings that it has not tried
+ */
+export function reportUnused(trigger: Trigger, message: string): void {
+  if (isHook(trigger)) throw new Error(message);
+  logger.error(message);
+}
+
+type BuiltListener = (instance: object) => void;
 /** By application: the instances built so far, until the explorer listens. */
-const built = new WeakMap<ModulesContainer, Parameters<BuiltListener>[] | BuiltListener>();
+const built = new WeakMap<ModulesContainer, object[] | BuiltListener>();
 
 /** Stores the trigger on the prototype, where it survives decorators that replace the method. */
 export function addTrigger(prototype: object, key: string | symbol, trigger: Trigger): void {
-  assertMethod(trigger.decorator, prototype, key);
+  const problem = whyNoMethod(trigger.decorator, prototype, key);
+  if (problem !== null) return reportUnused(trigger, problem);
   const declaration = `@${trigger.decorator} on ${labelOf(prototype, key)}`;
-  if (typeof key === 'symbol') throw new TypeError(`${declaration} needs a method whose name is not a symbol`);
+  if (typeof key === 'symbol') return reportUnused(trigger, `${declaration} needs a method whose name is not a symbol`);
   const others: readonly Trigger[] = Reflect.getOwnMetadata(TRIGGERS, prototype, key) ?? [];
   Reflect.defineMetadata(TRIGGERS, [...others, trigger], prototype, key);
   if (APPLICATION in prototype) return;
@@ -56,19 +85,15 @@ export function triggersOf(prototype: object, key: string): readonly Trigger[] {
 export function watchBuilt(modules: ModulesContainer, listener: BuiltListener): void {
   const earlier = built.get(modules);
   built.set(modules, listener);
-  if (Array.isArray(earlier)) for (const each of earlier) listener(...each);
+  if (Array.isArray(earlier)) for (const instance of earlier) listener(instance);
 }
 
-function onBuilt(modules: ModulesContainer, instance: Partial<OnApplicationBootstrap>, declaration: string): void {
+function onBuilt(modules: ModulesContainer, instance: object, declaration: string): void {
   const known = built.get(modules) ?? [];
-  if (!Array.isArray(known)) return known(instance, declaration);
+  if (!Array.isArray(known)) return known(instance);
   const tokens = [...modules.values()].flatMap(({ providers }) => [...providers.keys()]);
   if (tokens.some((token) => typeof token === 'function' && EXPLORER in token))
-    return void built.set(modules, [...known, [instance, declaration]]);
-  // Fails the start rather than the build, so that a unit test can still call the method.
-  instance.onApplicationBootstrap = (): never => {
-    throw new Error(
-      `${declaration} would never run: import LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test`,
-    );
-  };
+    return void built.set(modules, [...known, instance]);
+  // Not an error: a unit test calls the method itself, and Nest's testing logger hides warnings.
+  logger.warn(`${declaration} will never run: import LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test`);
 }

@@ -1,13 +1,15 @@
 import { MAX_REASON_BYTES } from '@latchkey/contracts';
+import { inBackground } from '../../background.js';
 import { SchemaViolationError } from '../../errors/latchkey-error.js';
 import { detached } from '../../locks/call-chain.js';
 import type { ConfigState } from './config-feed.js';
+import { unhealthyResult, valuesOf } from './hook-results.js';
 import { copyOfJson } from './json-copy.js';
 import type { LiveConfigParts } from './live-options.js';
 import { folderOf, objectOf } from './settings-object.js';
 import { validated } from './validation.js';
 
-const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
+export const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
 const WITHHELD = '(the message is withheld, because it may quote a secret)';
 
 /** An `apply` or `health` hook failed, or took too long. `cause` is what it threw. The message contains no secret. */
@@ -21,12 +23,20 @@ export class HookError extends Error {
  */
 export class Hooks<Value extends object> {
   #hasSeenSecrets = false;
+  /** The first value belongs to the trace of the call that waits for it. */
+  #enter: <Result>(hook: () => Result) => Result = detached;
 
   constructor(private readonly parts: LiveConfigParts<Value>) {}
+
+  /** The first value is in use. */
+  started(): void {
+    this.#enter = inBackground;
+  }
 
   /** @throws SchemaViolationError, or what the validator throws */
   async validate({ settings }: ConfigState): Promise<Value> {
     const { path, namespaces, options, readers } = this.parts;
+    const { validate } = options;
     // Later values are built from the same settings, so neither a validator nor a caller may get hold of them.
     const input = copyOfJson(objectOf(path, settings, namespaces));
     const secretPaths = settings
@@ -35,7 +45,7 @@ export class Hooks<Value extends object> {
     this.#hasSeenSecrets ||= options.reveal === true && secretPaths.length > 0;
     readers.hasSeenSecrets ||= this.#hasSeenSecrets;
     // Without a validator the caller only names the shape.
-    return options.validate === undefined ? (input as Value) : validated(options.validate, input, path, secretPaths);
+    return validate === undefined ? (input as Value) : this.#enter(() => validated(validate, input, path, secretPaths));
   }
 
   /** With a time limit, so that a candidate can neither hold up the stored settings nor outstay its roll-out. */
@@ -61,8 +71,10 @@ export class Hooks<Value extends object> {
   async checkHealth(): Promise<void> {
     const { health } = this.parts.options;
     if (health === undefined) return;
-    const result = await this.#inTime('health', this.#call('health', health));
-    if (isUnhealthy(result)) throw new HookError(`health returned ${JSON.stringify(result)}`);
+    const result = unhealthyResult(await this.#inTime('health', this.#call('health', health)));
+    if (result === null) return;
+    const mayQuoteSecret = this.parts.readers.hasSeenSecrets && result !== 'false';
+    throw new HookError(mayQuoteSecret ? `health did not return true ${WITHHELD}` : `health returned ${result}`);
   }
 
   /** One line within the limit of a report. */
@@ -75,9 +87,10 @@ export class Hooks<Value extends object> {
     return asReason(`invalid configuration: ${[...paths].join(', ')} ${WITHHELD}`);
   }
 
-  async #call(name: string, hook: () => unknown): Promise<unknown> {
+  async #call(name: string, hook: () => unknown): Promise<readonly unknown[]> {
+    const { hookTimeoutMs = DEFAULT_HOOK_TIMEOUT_MS } = this.parts.options;
     try {
-      return await detached(hook);
+      return await this.#enter(() => valuesOf(hook(), hookTimeoutMs));
     } catch (cause) {
       const message = this.parts.readers.hasSeenSecrets ? ` ${WITHHELD}` : `: ${messageOf(cause)}`;
       throw new HookError(`${name} failed${message}`, { cause });
@@ -91,9 +104,6 @@ export class Hooks<Value extends object> {
     throw new HookError(`${name} did not finish within ${hookTimeoutMs} ms (hookTimeoutMs)`);
   }
 }
-
-/** A hook that only throws returns undefined when all is well. */
-export const isUnhealthy = (result: unknown): boolean => result !== undefined && !result;
 
 function messageOf(error: unknown): string {
   try {

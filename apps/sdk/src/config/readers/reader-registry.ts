@@ -6,6 +6,9 @@ import type { Reader } from './reader.js';
 import { ReportSender } from './report-sender.js';
 import type { SessionParts } from './retries.js';
 
+/** How long a start waits for its first reports, in case the cluster fails right after the first read. */
+export const REGISTRATION_WAIT_MS = 2_000;
+
 export type Registration = {
   /** Resolves when the cluster has stored or refused the first report, or the reader has ended. */
   readonly attempted: Promise<void>;
@@ -15,7 +18,7 @@ export type Registration = {
 };
 
 type RegistryParts = Omit<SessionParts, 'lease'> & { readonly clock: Clock };
-type Entry = { readonly reader: Reader; readonly label: string; readonly attempted: () => void };
+type Entry = { readonly reader: Reader; readonly label: string; attempted: () => void };
 type Session = {
   readonly lease: KeptLease;
   readonly watch: AssignmentWatch;
@@ -34,6 +37,7 @@ export class ReaderRegistry {
   #lastNumber = 0;
   #session: Session | null = null;
   #isConnected = false;
+  #isTakingPart = true;
   #isClosed = false;
 
   constructor(private readonly parts: RegistryParts) {}
@@ -42,8 +46,8 @@ export class ReaderRegistry {
     const number = (this.#lastNumber += 1);
     let settle = (): void => undefined;
     const attempted = new Promise<void>((resolve) => (settle = resolve));
-    if (this.#isClosed) settle();
-    else this.#entries.set(number, { reader, label, attempted: settle });
+    if (this.#isClosed || !this.#isTakingPart) settle();
+    if (!this.#isClosed) this.#entries.set(number, { reader, label, attempted: settle });
     this.#startSender(number);
     const update = (): void => this.#session?.senders.get(number)?.update();
     const end = (): void => {
@@ -52,6 +56,24 @@ export class ReaderRegistry {
       update();
     };
     return { attempted, update, end };
+  }
+
+  /** Takes this instance out of `status`, checks and roll-outs. Its objects go on following the stored settings. */
+  withdraw(): void {
+    this.#isTakingPart = false;
+    for (const { reader } of this.#entries.values()) reader.participant.dropAll();
+    for (const sender of this.#session?.senders.values() ?? []) sender.update();
+  }
+
+  /** Undoes a `withdraw` that came before the first reader. Resolves when a cluster that responds knows the readers. */
+  async takePart(): Promise<void> {
+    if (this.#isTakingPart) return;
+    this.#isTakingPart = true;
+    const attempts = [...this.#entries].map(([number, entry]) => {
+      this.#startSender(number);
+      return new Promise<void>((resolve) => (entry.attempted = resolve));
+    });
+    if (this.#isConnected) await this.parts.sleeps.outlasts(Promise.all(attempts), REGISTRATION_WAIT_MS);
   }
 
   /** Null: the session is lost, and with it all reports and candidates. */
@@ -92,12 +114,16 @@ export class ReaderRegistry {
     this.sessionChanged(null);
   }
 
+  #readerInUse(number: number): Reader | undefined {
+    return this.#isTakingPart ? this.#entries.get(number)?.reader : undefined;
+  }
+
   #createWatch(lease: KeptLease): AssignmentWatch {
     return new AssignmentWatch({
       ...this.parts,
       lease,
       isWanted: () => this.#isConnected && this.#entries.size > 0 && this.#session?.isRegistered === true,
-      participants: (numbers) => numbers.flatMap((number) => this.#entries.get(number)?.reader.participant ?? []),
+      participants: (numbers) => numbers.flatMap((number) => this.#readerInUse(number)?.participant ?? []),
       dropCandidates: () => {
         for (const { reader } of this.#entries.values()) reader.participant.dropAll();
       },
@@ -107,13 +133,13 @@ export class ReaderRegistry {
   #startSender(number: number): void {
     const session = this.#session;
     const entry = this.#entries.get(number);
-    if (session === null || entry === undefined) return;
+    if (session === null || entry === undefined || !this.#isTakingPart) return;
     const sender = new ReportSender({
       ...this.parts,
       lease: session.lease,
       reader: number,
       label: entry.label,
-      report: () => this.#entries.get(number)?.reader.report() ?? null,
+      report: () => this.#readerInUse(number)?.report() ?? null,
       attempted: (isStored) => {
         session.isRegistered ||= isStored;
         if (isStored) session.watch.open();

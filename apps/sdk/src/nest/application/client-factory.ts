@@ -1,15 +1,13 @@
-import { isDeepStrictEqual } from 'node:util';
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import type { ConnectOptions } from '../../connect-options.js';
 import { connect } from '../../connect.js';
-import { InvalidArgumentError } from '../../errors/latchkey-error.js';
-import type { Latchkey } from '../../latchkey.js';
+import { Latchkey } from '../../latchkey.js';
 import { logConnection } from '../logging.js';
-import { DECLARED_OPTIONS, LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
+import { connectOptionsOf, DECLARED_OPTIONS, LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
 import { TIMED_OUT, withTimeout } from '../waiting.js';
+import { checkSecondRoot } from './second-root.js';
 
-const MAX_SHUTDOWN_TIMEOUT_MS = 24 * 60 * 60 * 1000;
 const OVERRIDE_TIMEOUT_MS = 30_000;
 
 /** The token of `LatchkeyTestingModule`'s `StartBackend`. */
@@ -24,13 +22,16 @@ const factories = new Set<WeakRef<ClientFactory>>();
 @Injectable()
 export class ClientFactory {
   private readonly reference = new WeakRef(this);
-  private declared: LatchkeyModuleOptions | null = null;
+  private onConnect: (options: LatchkeyModuleOptions) => void = () => undefined;
+  private readonly whenConnecting = new Promise<LatchkeyModuleOptions>((resolve) => (this.onConnect = resolve));
   private onDeclared: (options: LatchkeyModuleOptions) => void = () => undefined;
   private readonly whenDeclared = new Promise<LatchkeyModuleOptions>((resolve) => (this.onDeclared = resolve));
   private backend: Promise<Backend> | undefined;
   private client: Promise<Latchkey> | null = null;
   /** Set once the application has bootstrapped. */
   hasStarted = false;
+  /** False if any `forRoot` says so, which lets a script wrap the application's module. */
+  runsJobs = true;
 
   constructor(@Inject(DiscoveryService) private readonly discovery: DiscoveryService) {
     for (const reference of factories) if (reference.deref() === undefined) factories.delete(reference);
@@ -39,9 +40,21 @@ export class ClientFactory {
 
   /** The factory of the application that has this provider. For anything but a provider, that of the newest application. */
   static of(provider: unknown): ClientFactory | undefined {
-    const open = [...factories].flatMap((reference) => reference.deref() ?? []);
+    const open = openFactories();
     if (!('metatype' in Object(provider))) return open.at(-1);
     return open.find(({ discovery }) => discovery.getProviders().some((each) => each === provider));
+  }
+
+  /** The provider of `token` in the application that provides `instance`. */
+  static providerBeside(instance: object, token: unknown): unknown {
+    return openFactories()
+      .map(({ discovery }) => discovery.getProviders())
+      .findLast((providers) => providers.some((each) => each.instance === instance))
+      ?.find((each) => each.token === token)?.instance;
+  }
+
+  get isOpen(): boolean {
+    return factories.has(this.reference);
   }
 
   get hasTestBackend(): boolean {
@@ -51,12 +64,10 @@ export class ClientFactory {
   /** Called once for each `forRoot`. */
   declare(options: LatchkeyModuleOptions): Promise<void> {
     return this.closeIfStartFails(async () => {
-      this.declared ??= options;
       this.onDeclared(options);
-      if (!this.hasTestBackend && !isDeepStrictEqual(options, this.declared))
-        throw new Error(
-          'LatchkeyModule.forRoot() is imported twice with different options; import it once, in the root module',
-        );
+      connectOptionsOf(options);
+      if (options.runJobs === false) this.runsJobs = false;
+      if (!this.hasTestBackend && this.makesClient()) await checkSecondRoot(await this.whenConnecting, options);
     });
   }
 
@@ -74,6 +85,7 @@ export class ClientFactory {
 
   connect(options: LatchkeyModuleOptions): Promise<Latchkey> {
     const own = connectOptionsOf(options);
+    this.onConnect(options);
     const where = this.hasTestBackend ? this.redirection() : Promise.resolve(null);
     this.client = where.then((redirected) => connect({ ...identityOf(own), ...(redirected ?? own) }));
     return this.client.then(logConnection);
@@ -97,21 +109,21 @@ export class ClientFactory {
     await (await this.backend?.catch(() => undefined))?.close();
   }
 
+  /** A test may have replaced the client. */
+  private makesClient(): boolean {
+    return this.discovery
+      .getProviders()
+      .some(({ token, inject }) => token === Latchkey && inject?.includes(ClientFactory));
+  }
+
   /** Not injected as optional, which `useMocker` would fill with a mock. */
   private findBackend(): StartBackend | undefined {
     return this.discovery.getProviders().findLast(({ token }) => token === TEST_BACKEND)?.instance;
   }
 }
 
+const openFactories = (): ClientFactory[] => [...factories].flatMap((reference) => reference.deref() ?? []);
+
 /** A test backend replaces where the application connects, but not what it calls itself. */
 const identityOf = ({ clientName, labels }: ConnectOptions): Pick<ConnectOptions, 'clientName' | 'labels'> =>
   clientName === undefined ? { labels } : { clientName, labels };
-
-function connectOptionsOf({ shutdownTimeoutMs = 0, ...options }: LatchkeyModuleOptions): ConnectOptions {
-  if (!Number.isInteger(shutdownTimeoutMs) || shutdownTimeoutMs < 0 || shutdownTimeoutMs > MAX_SHUTDOWN_TIMEOUT_MS)
-    throw new InvalidArgumentError(
-      `shutdownTimeoutMs must be whole milliseconds from 0 to ${MAX_SHUTDOWN_TIMEOUT_MS}`,
-      { details: { field: 'shutdownTimeoutMs' } },
-    );
-  return options;
-}

@@ -33,11 +33,11 @@ class LatchkeyClosingModule implements OnApplicationBootstrap, OnModuleDestroy, 
   }
 
   onModuleDestroy(): Promise<void> {
-    return this.shutdown.advance();
+    return this.shutdown.advance('last module: destroy');
   }
 
   onApplicationShutdown(): Promise<void> {
-    return this.shutdown.advance();
+    return this.shutdown.advance('last module: shutdown');
   }
 }
 
@@ -73,10 +73,10 @@ export class LatchkeyCoreModule implements OnModuleInit, OnModuleDestroy, OnAppl
   }
 
   onModuleDestroy(): Promise<void> {
-    return this.shutdown.advance();
+    return this.shutdown.advance('first module: destroy');
   }
 
   onApplicationShutdown(): Promise<void> {
-    return this.shutdown.advance();
+    return this.shutdown.advance('first module: shutdown');
   }
 }

@@ -1,10 +1,19 @@
-import { Controller, mixin, Module, Scope, UseGuards } from '@nestjs/common';
+import { Controller, mixin, Module, Scope, UseGuards, type Type } from '@nestjs/common';
 import { LazyModuleLoader } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
+import { createTestCluster } from '@latchkey/testing';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../../../test/support/eventually.js';
-import { PermissionDeniedError } from '../../index.js';
-import { CronOnce, LatchkeyModule, LeaderOnly, Locked, OnConfigChange, type CronOnceOptions } from '../index.js';
+import { Latchkey, PermissionDeniedError } from '../../index.js';
+import {
+  ConfigHealth,
+  CronOnce,
+  LatchkeyModule,
+  LeaderOnly,
+  Locked,
+  OnConfigChange,
+  type CronOnceOptions,
+} from '../index.js';
 import { cluster, logged, startReplica, useAuthentication, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
@@ -30,27 +39,52 @@ class Worker {
   }
 }
 
-describe('a declaration that cannot work', () => {
-  it.each(['two classes', 'one class'])('fails the start: one job name in two modules, from %s', async (source) => {
-    const first = cleanupService();
+describe('the name of a job', () => {
+  const startWith = (first: Type, second: Type) => {
     @Module({ providers: [first] })
     class Users {}
-    @Module({ providers: [source === 'one class' ? first : cleanupService()] })
+    @Module({ providers: [second] })
     class Files {}
-    await expect(startReplica({ imports: [Users, Files] })).rejects.toThrow(
+    return startReplica({ imports: [Users, Files] });
+  };
+
+  it('fails the start if two classes share it and their schedule', async () => {
+    await expect(startWith(cleanupService(), cleanupService())).rejects.toThrow(
       'the same name "CleanupService.run" (in Users and Files)',
     );
   });
 
-  it('fails the start: a job without a name in a mixin', async () => {
-    await expect(startReplica({ providers: [mixin(cleanupService())] })).rejects.toThrow('needs the option "name"');
-    await startReplica({ providers: [mixin(cleanupService({ name: 'cleanup' }))] });
+  it('is logged if their schedules differ, or one class is provided twice', async () => {
+    const Service = cleanupService();
+    await startWith(Service, cleanupService({ timeZone: 'Asia/Tokyo' }));
+    await startWith(Service, Service);
+    expect(logged).toEqual([
+      expect.stringContaining('only one runs when both are due'),
+      expect.stringContaining('runs on the instance in Users, and not on the one in Files'),
+    ]);
   });
 
-  it('fails the start: a request-scoped factory', async () => {
+  it('is the same on every replica for a class from mixin()', async () => {
+    for (const _replica of [1, 2]) await startWith(mixin(cleanupService()), mixin(cleanupService()));
+    expect(logged.map((line) => /called "(.*?)"/.exec(line)?.[1])).toEqual(
+      [1, 2, 1, 2].map((place) => `CleanupService.run#${place}`),
+    );
+  });
+
+  it.each(['e', '_Billing', 'Billing$1'])('is logged if a build has renamed the class to %s', async (value) => {
+    await startReplica({ providers: [Object.defineProperty(cleanupService(), 'name', { value })] });
+    expect(logged).toEqual([expect.stringContaining('the build seems to rename classes')]);
+  });
+});
+
+describe('a declaration that cannot work', () => {
+  it('fails the start in a request-scoped class, and is logged for such a factory', async () => {
     const Service = cleanupService();
-    const provider = { provide: Service, useFactory: () => new Service(), scope: Scope.REQUEST };
-    await expect(startReplica({ providers: [provider] })).rejects.toThrow('CleanupService.run needs a singleton');
+    const scoped = { provide: Service, scope: Scope.REQUEST };
+    const message = 'CleanupService.run needs a singleton';
+    await expect(startReplica({ providers: [{ ...scoped, useClass: Service }] })).rejects.toThrow(message);
+    await startReplica({ providers: [{ ...scoped, useFactory: () => new Service() }] });
+    expect(logged).toEqual([expect.stringContaining(message)]);
   });
 
   it('is logged: a leader method of a class that is provided twice', async () => {
@@ -61,14 +95,14 @@ describe('a declaration that cannot work', () => {
     expect(logged).toEqual([expect.stringContaining('Relay.run runs once for each instance')]);
   });
 
-  it('fails the start, but not a unit test: no LatchkeyModule', async () => {
+  it('is logged: no LatchkeyModule', async () => {
     const Service = cleanupService();
     const module = await Test.createTestingModule({ providers: [Service] }).compile();
-    expect(module.get(Service).run()).toBe('cleaned');
-    await expect(module.init()).rejects.toThrow('@CronOnce on CleanupService.run would never run');
+    expect((await module.init()).get(Service).run()).toBe('cleaned');
+    expect(logged).toEqual([expect.stringContaining('@CronOnce on CleanupService.run will never run')]);
   });
 
-  it('fails the start in a guard, and the load in a lazy module', async () => {
+  it('is logged in a guard and in a lazy module, where a hook fails the load', async () => {
     class Guard extends cleanupService() {
       canActivate() {
         return true;
@@ -77,24 +111,45 @@ describe('a declaration that cannot work', () => {
     @Controller()
     @UseGuards(Guard)
     class Routes {}
-    await expect(startReplica({ controllers: [Routes] })).rejects.toThrow('CleanupService.run would never run');
+    const loader = (await startReplica({ controllers: [Routes] })).get(LazyModuleLoader);
     @Module({ providers: [Worker] })
     class Lazy {}
-    const loader = (await startReplica({})).get(LazyModuleLoader);
-    await expect(loader.load(() => Lazy)).rejects.toThrow('loaded lazily');
+    await loader.load(() => Lazy);
+    expect(logged.map((line) => /on (\S+) will never run/.exec(line)?.[1])).toEqual([
+      'Guard.run',
+      'Worker.relay',
+      'Worker.report',
+      'Worker.changed',
+    ]);
+    class Pool extends cleanupService() {
+      @ConfigHealth('shop') isHealthy() {}
+    }
+    @Module({ providers: [Pool] })
+    class WithHook {}
+    await expect(loader.load(() => WithHook)).rejects.toThrow('Pool.isHealthy will never run');
   });
 
-  it.each([CronOnce('@daily'), OnConfigChange('shop'), LeaderOnly('a'), Locked('a')])(
-    'is refused on a static method and on a property (%#)',
-    (decorator) => {
-      class Jobs {
-        static run() {}
-        arrow = () => {};
+  it.each([
+    ['refused', LeaderOnly('a')],
+    ['refused', Locked('a')],
+    ['refused', ConfigHealth('a')],
+    ['logged', CronOnce('@daily')],
+    ['logged', OnConfigChange('shop')],
+  ])('is %s on a static method and on a property (%#)', (outcome, decorator) => {
+    class Jobs {
+      static run() {}
+      arrow = () => {};
+    }
+    const thrown: string[] = [];
+    for (const [target, key] of [[Jobs, 'run'] as const, [Jobs.prototype, 'arrow'] as const])
+      try {
+        decorator(target, key, Object.getOwnPropertyDescriptor(target, key) ?? {});
+      } catch (error) {
+        thrown.push(String(error));
       }
-      expect(() => decorator(Jobs, 'run', Object.getOwnPropertyDescriptor(Jobs, 'run') ?? {})).toThrow('Jobs.run');
-      expect(() => decorator(Jobs.prototype, 'arrow', {})).toThrow('Jobs.arrow needs an instance method');
-    },
-  );
+    const messages = ['run', 'arrow'].map((key) => expect.stringContaining(`Jobs.${key} needs an instance method`));
+    expect({ refused: thrown, logged }).toEqual({ refused: [], logged: [], [outcome]: messages });
+  });
 
   it('fails the start: a name that the cluster refuses', async () => {
     await expect(startReplica({ providers: [cleanupService({ name: 'x'.repeat(600) })] })).rejects.toThrow(
@@ -134,8 +189,20 @@ describe('forRoot imported twice', () => {
     expect(app.get(Worker)).toMatchObject({ terms: 1, changes: 1 });
   });
 
-  it('fails the start if they differ', async () => {
-    const other = LatchkeyModule.forRoot({ ...cluster.connectOptions, sessionTtlMs: 3_000 });
-    await expect(startReplica({ imports: [other] })).rejects.toThrow('imported twice with different options');
+  it('uses the first, and names the options that it ignores', async () => {
+    const other = LatchkeyModule.forRoot({ ...cluster.connectOptions, clientName: 'other', shutdownTimeoutMs: 5 });
+    const app = await startReplica({ imports: [other] }, { clientName: 'first' });
+    expect(await app.get(Latchkey).instances()).toMatchObject([{ name: 'first' }]);
+    expect(logged).toEqual([expect.stringContaining('ignores the second clientName, shutdownTimeoutMs;')]);
+  });
+
+  it('accepts other nodes of the same cluster, but not another cluster', async () => {
+    const { endpoints } = cluster.connectOptions;
+    const sameCluster = LatchkeyModule.forRoot({ ...cluster.connectOptions, endpoints: endpoints.slice(1) });
+    await startReplica({ imports: [sameCluster] }, { endpoints: endpoints.slice(0, 1) });
+    await using second = await createTestCluster({ nodes: 1 });
+    await expect(startReplica({ imports: [LatchkeyModule.forRoot(second.connectOptions)] })).rejects.toThrow(
+      'for two clusters',
+    );
   });
 });

@@ -1,21 +1,24 @@
 import type { DiscoveryService, MetadataScanner } from '@nestjs/core';
 import { logger } from '../logging.js';
 import { labelOf } from '../method-wrapper.js';
-import { triggersOf, type Trigger } from '../triggers.js';
+import { isHook, reportUnused, triggersOf, type Trigger } from '../triggers.js';
 
-/** The name that Nest's `mixin()` gives a class. */
-const RANDOM_CLASS_NAME = /^[\da-f]{21}$/;
-
-export type Declaration = {
+export type DecoratedMethod = {
   readonly trigger: Trigger;
+  readonly key: string;
   /** `Class.method`. */
   readonly label: string;
+};
+
+export type Declaration = DecoratedMethod & {
   readonly instance: object;
   readonly moduleName: string;
   readonly call: (argument: unknown) => unknown;
 };
 
 type Wrapper = ReturnType<DiscoveryService['getProviders']>[number];
+
+export const describeMethod = ({ trigger, label }: DecoratedMethod): string => `@${trigger.decorator} on ${label}`;
 
 /** The providers and controllers of the application, each instance once. */
 export function instancesOf(discovery: DiscoveryService): ReadonlyMap<object, Wrapper> {
@@ -30,28 +33,36 @@ export function instancesOf(discovery: DiscoveryService): ReadonlyMap<object, Wr
   return instances;
 }
 
+export function decoratedMethodsOf(instance: object, scanner: MetadataScanner): readonly DecoratedMethod[] {
+  const prototype: object = Object.getPrototypeOf(instance);
+  return scanner
+    .getAllMethodNames(prototype)
+    .flatMap((key) => triggersOf(prototype, key).map((trigger) => ({ trigger, key, label: labelOf(prototype, key) })));
+}
+
 /** @throws Error naming a declaration that could not work */
 export function declarationsOf(instances: ReadonlyMap<object, Wrapper>, scanner: MetadataScanner): Declaration[] {
   const declarations: Declaration[] = [];
   for (const [instance, wrapper] of instances) {
-    const prototype: object = Object.getPrototypeOf(instance);
-    for (const key of scanner.getAllMethodNames(prototype)) {
-      for (const trigger of triggersOf(prototype, key)) {
-        const label = labelOf(prototype, key);
-        const needsInstance = trigger.decorator !== 'LeaderOnly' || trigger.autoStart;
-        if (needsInstance && (wrapper.isTransient || !wrapper.isDependencyTreeStatic()))
-          throw new Error(
-            `@${trigger.decorator} on ${label} needs a singleton, not a request-scoped or transient provider`,
-          );
-        const call = (argument: unknown): unknown => wrapper.instance[key](argument);
-        declarations.push({ trigger, label, instance, moduleName: wrapper.host?.name ?? 'a module', call });
+    for (const method of decoratedMethodsOf(instance, scanner)) {
+      const { trigger, key } = method;
+      if (isCalledByModule(trigger) && (wrapper.isTransient || !wrapper.isDependencyTreeStatic())) {
+        const message = `${describeMethod(method)} needs a singleton, not a request-scoped or transient provider`;
+        if (wrapper.instance) throw new Error(message);
+        // An application with such a factory has always been able to start.
+        reportUnused(trigger, message);
+        continue;
       }
+      const call = (argument: unknown): unknown => wrapper.instance[key](argument);
+      declarations.push({ ...method, instance, moduleName: wrapper.host?.name ?? 'a module', call });
     }
   }
-  checkJobNames(declarations);
   warnOfRepeatedLeaders(declarations);
+  warnOfLeaderOnlyHooks(declarations);
   return declarations;
 }
+
+export const isCalledByModule = (trigger: Trigger): boolean => trigger.decorator !== 'LeaderOnly' || trigger.autoStart;
 
 /** Not refused, because the instances may be configured for different work. */
 function warnOfRepeatedLeaders(declarations: readonly Declaration[]): void {
@@ -63,22 +74,10 @@ function warnOfRepeatedLeaders(declarations: readonly Declaration[]): void {
   }
 }
 
-/** A name identifies a job in the whole cluster, so it must be the same on every replica and belong to one method of one instance. */
-function checkJobNames(declarations: readonly Declaration[]): void {
-  const byName = new Map<string, Declaration>();
-  for (const declaration of declarations) {
-    const { trigger, label, instance, moduleName } = declaration;
-    if (trigger.decorator !== 'CronOnce') continue;
-    if (trigger.name === undefined && RANDOM_CLASS_NAME.test(instance.constructor.name))
-      throw new Error(
-        `@CronOnce on ${label} in ${moduleName} needs the option "name": mixin() names the class at random, so every replica would run the job`,
+function warnOfLeaderOnlyHooks(declarations: readonly Declaration[]): void {
+  for (const hook of declarations.filter(({ trigger }) => isHook(trigger)))
+    if (triggersOf(hook.instance, hook.key).some(({ decorator }) => decorator === 'LeaderOnly'))
+      logger.warn(
+        `${describeMethod(hook)} is also @LeaderOnly, so the other replicas pass a roll-out without running it`,
       );
-    const { name = label } = trigger;
-    const other = byName.get(name) ?? declaration;
-    if (other.instance !== instance || other.label !== label)
-      throw new Error(
-        `@CronOnce: ${other.label} and ${label} have the same name "${name}" (in ${other.moduleName} and ${moduleName}), so only one would run; give each its own "name", or provide the class once`,
-      );
-    byName.set(name, declaration);
-  }
 }

@@ -1,10 +1,15 @@
 import { setMaxListeners } from 'node:events';
 import { Inject, Injectable } from '@nestjs/common';
+import { DiscoveryService } from '@nestjs/core';
+import { CORES } from '../../client-internals.js';
 import { UnavailableError } from '../../errors/latchkey-error.js';
 import { Latchkey } from '../../latchkey.js';
 import type { OpenLiveConfig } from '../config/config-source.js';
+import { HOOKED_TOKENS } from '../config/provider-hooks.js';
 import { Problems } from '../health/problems.js';
 import { Campaign } from '../leader/campaign.js';
+import type { TransactionSource } from '../locks/transactions.js';
+import { logger } from '../logging.js';
 import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
 import { RunningWork } from '../waiting.js';
 import { ClientFactory } from './client-factory.js';
@@ -22,6 +27,11 @@ export class LatchkeyRuntime {
   readonly liveConfigs: OpenLiveConfig[] = [];
   /** False once the providers' `onModuleDestroy` hooks may have begun. */
   areProvidersUp = true;
+  /** The providers that know of an open database transaction. */
+  transactionSources: readonly TransactionSource[] = [];
+  /** Such a replica takes part in roll-outs only while its providers are up, so that it never vouches without running their hooks. */
+  readonly #hasHookMethods: boolean;
+  readonly #warnings = new Set<string>();
   readonly #campaigns = new Map<string, Campaign>();
   readonly #stop = new AbortController();
   readonly #stopWaiting = new AbortController();
@@ -29,8 +39,11 @@ export class LatchkeyRuntime {
   constructor(
     @Inject(Latchkey) readonly client: Latchkey,
     @Inject(LATCHKEY_OPTIONS) readonly options: LatchkeyModuleOptions,
-    @Inject(ClientFactory) factory: ClientFactory,
+    @Inject(ClientFactory) private readonly factory: ClientFactory,
+    @Inject(DiscoveryService) discovery: DiscoveryService,
   ) {
+    this.#hasHookMethods = discovery.getProviders().some(({ token }) => HOOKED_TOKENS.has(token));
+    if (this.#hasHookMethods || !this.runsJobs) CORES.get(client)?.config.readers.withdraw();
     this.isUnitTest = factory.hasTestBackend;
     setMaxListeners(0, this.#stop.signal, this.#stopWaiting.signal);
     this.problems = new Problems(this.stopping);
@@ -44,6 +57,29 @@ export class LatchkeyRuntime {
   /** Aborts when shutdown begins. */
   get stopping(): AbortSignal {
     return this.#stop.signal;
+  }
+
+  get runsJobs(): boolean {
+    return this.factory.runsJobs && this.options.runJobs !== false;
+  }
+
+  get hasStarted(): boolean {
+    return this.factory.hasStarted;
+  }
+
+  readonly warnOnce = (message: string): void => {
+    if (!this.#warnings.has(message)) logger.warn(message);
+    this.#warnings.add(message);
+  };
+
+  async joinRollouts(): Promise<void> {
+    const readers = CORES.get(this.client)?.config.readers;
+    await (this.runsJobs && this.areProvidersUp ? readers?.takePart() : readers?.withdraw());
+  }
+
+  providersAreGoingDown(): void {
+    this.areProvidersUp = false;
+    if (this.#hasHookMethods) CORES.get(this.client)?.config.readers.withdraw();
   }
 
   /** Acquire options that cut a wait short during shutdown. */

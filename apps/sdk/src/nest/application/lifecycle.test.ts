@@ -1,8 +1,19 @@
 import { once } from 'node:events';
 import { Global, Module } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../../../../test/support/eventually.js';
-import { CronOnce, LeaderOnly, OnConfigChange, type CronContext, type LeaderContext } from '../index.js';
+import { Latchkey } from '../../index.js';
+import {
+  ApplyConfig,
+  CronOnce,
+  LatchkeyModule,
+  LeaderOnly,
+  Locked,
+  OnConfigChange,
+  type CronContext,
+  type LeaderContext,
+} from '../index.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
@@ -104,5 +115,105 @@ describe("a provider's life", () => {
     await eventually(() => expect([jobs.cancelled.arrivals, jobs.endless !== null]).toEqual([1, true]));
     await app.close();
     expect(logged).toContain('shutdownTimeoutMs has passed; releasing the locks of Jobs.untilLost');
+  });
+});
+
+describe('a bootstrap hook that waits for leader work', () => {
+  const migrations = (startEarly: boolean) => {
+    class Migrations {
+      readonly events: string[] = [];
+      readonly done = new Gate();
+      async onModuleInit() {
+        await cluster.advanceTime(100);
+        this.events.push('init');
+      }
+      @LeaderOnly('db', { startEarly }) async migrate() {
+        this.events.push('migrate');
+        this.done.open();
+      }
+      @LeaderOnly('db') async serve() {
+        this.events.push('serve');
+      }
+      async onApplicationBootstrap() {
+        await this.done.pass();
+        this.events.push('up');
+      }
+    }
+    return Migrations;
+  };
+
+  it('gets it with startEarly, and the other methods of the election still wait', async () => {
+    const Migrations = migrations(true);
+    const { events } = (await startReplica({ providers: [Migrations] })).get(Migrations);
+    expect([events, logged]).toEqual([['init', 'migrate', 'up', 'serve'], []]);
+  });
+
+  it('is logged without it, as is an application that is never initialised', async () => {
+    useFakeTime();
+    const Migrations = migrations(false);
+    const imports = [LatchkeyModule.forRoot(cluster.connectOptions)];
+    const module = await Test.createTestingModule({ imports, providers: [Migrations] }).compile();
+    await passSeconds(6);
+    expect(logged.splice(0)).toEqual([expect.stringMatching(/Migrations.migrate.*call init\(\) or listen\(\)/)]);
+    const starting = module.init();
+    await passSeconds(7);
+    expect(logged).toEqual([expect.stringMatching(/Migrations.migrate.*onApplicationBootstrap.*startEarly/)]);
+    module.get(Migrations).done.open();
+    await (await starting).close();
+  });
+
+  it.each([
+    [true, ['seeded', undefined], []],
+    [false, [undefined, undefined], [1, 2].map(() => expect.stringMatching(/Seeds.seed was skipped.*startEarly/))],
+  ])('can call it on the one replica that leads (startEarly: %s)', async (startEarly, results, warnings) => {
+    class Seeds {
+      result: unknown;
+      @LeaderOnly('db', { autoStart: false, startEarly }) async seed() {
+        return 'seeded';
+      }
+      async onApplicationBootstrap() {
+        this.result = await this.seed();
+      }
+    }
+    const replicas = [await startReplica({ providers: [Seeds] }), await startReplica({ providers: [Seeds] })];
+    expect([replicas.map((replica) => replica.get(Seeds).result), logged]).toEqual([results, warnings]);
+  });
+});
+
+describe('runJobs: false', () => {
+  class Service {
+    readonly events: string[] = [];
+    @LeaderOnly('relay', { startEarly: true }) async relay() {
+      this.events.push('leader');
+    }
+    @CronOnce('* * * * * *') tick() {
+      this.events.push('cron');
+    }
+    @ApplyConfig('shop') apply({ max = 0 }) {
+      this.events.push(`max ${max}`);
+    }
+    @Locked('seed') async seed() {
+      this.events.push('locked');
+    }
+  }
+
+  it.each(['only', 'second'])('in the %s forRoot leaves locks and settings, and nothing else', async (which) => {
+    useFakeTime();
+    const second = which === 'second' ? [LatchkeyModule.forRoot({ ...cluster.connectOptions, runJobs: false })] : [];
+    const imports = [...second, LatchkeyModule.forFeature([{ namespace: 'shop' }])];
+    const script = await startReplica({ imports, providers: [Service] }, { runJobs: which === 'second' });
+    const [service, admin] = [script.get(Service), await cluster.connect()];
+    await script.get(Latchkey).config('shop').live('');
+    await Promise.all([service.seed(), service.relay()]);
+    await admin.config('shop').set('max', 5);
+    await passSeconds(2);
+    expect(service.events).toEqual(['max 0', 'locked', 'max 5']);
+    expect((await admin.config('shop').status()).instances).toEqual([]);
+    expect([await admin.election('relay').leader(), await admin.kv.get('cron/Service.tick')]).toEqual([null, null]);
+    expect(logged).toEqual(['Service.relay was skipped, because runJobs is false']);
+  });
+
+  it('is refused as text', async () => {
+    await expect(startReplica({}, { runJobs: 'false' as never })).rejects.toThrow('runJobs must be true or false');
   });
 });

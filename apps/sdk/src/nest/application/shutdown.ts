@@ -17,7 +17,7 @@ export class Shutdown {
     () => this.drain(),
     () => this.close(),
   ];
-  private stepCount = 0;
+  private readonly stepsByHook = new Map<string, Promise<void> | undefined>();
   private deadline: Promise<void> = Promise.resolve();
   private deadlineTimer: NodeJS.Timeout | undefined;
   private isOverdue = false;
@@ -27,9 +27,14 @@ export class Shutdown {
     @Inject(ClientFactory) private readonly factory: ClientFactory,
   ) {}
 
-  /** Called from two hooks of two modules, whose order depends on the version of Nest. */
-  async advance(): Promise<void> {
-    await this.steps[this.stepCount++]?.();
+  /**
+   * Called from two hooks of two modules, whose order depends on the version of Nest. A hook that is called again waits for its step:
+   * a signal and `close()`, or the parts of a hybrid application, can each run all hooks at the same time.
+   */
+  async advance(hook: string): Promise<void> {
+    const { stepsByHook } = this;
+    if (!stepsByHook.has(hook)) stepsByHook.set(hook, this.steps[stepsByHook.size]?.());
+    await stepsByHook.get(hook);
   }
 
   private async beforeProvidersAreDestroyed(): Promise<void> {
@@ -44,7 +49,7 @@ export class Shutdown {
     // Not the whole time: a method may end only when its provider's `onModuleDestroy` tells it to.
     if ((await withTimeout(runtime.work.settled(), timeoutMs / 2)) === TIMED_OUT)
       logger.warn(`destroying providers although ${runtime.work.labels.join(', ')} is still running`);
-    runtime.areProvidersUp = false;
+    runtime.providersAreGoingDown();
   }
 
   private async drain(): Promise<void> {

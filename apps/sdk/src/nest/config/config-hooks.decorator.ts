@@ -1,15 +1,25 @@
-import { addTrigger } from '../triggers.js';
+import { addTrigger, type HookTrigger } from '../triggers.js';
 import type { Namespaces } from './config-source.js';
+import { getLiveConfigToken } from './live-config.decorator.js';
+import { HOOKED_TOKENS } from './provider-hooks.js';
 
 /**
  * Makes the method an `apply` hook of the settings that `LatchkeyModule.forFeature` has registered under this namespace and path. It gets
- * the present value when the application starts, and then each new one. If it throws, the start fails or the value is rejected.
+ * the present value when the application starts, and then each new one. If it throws, or returns a promise or Observable that fails, the start fails or the value is rejected.
  */
 export function ApplyConfig(namespace: Namespaces, path: string = ''): MethodDecorator {
-  return (target, key) => addTrigger(target, key, { decorator: 'ApplyConfig', namespace, path });
+  return hookDecorator({ decorator: 'ApplyConfig', namespace, path });
 }
 
-/** Makes the method a `health` hook of such settings: while this replica is a canary, false or a throw aborts the roll-out. */
+/**
+ * Makes the method a `health` hook of such settings. While this replica is a canary, the method must return true, nothing or a healthy
+ * result of Terminus, also as a promise or Observable. Anything else aborts the roll-out.
+ */
 export function ConfigHealth(namespace: Namespaces, path: string = ''): MethodDecorator {
-  return (target, key) => addTrigger(target, key, { decorator: 'ConfigHealth', namespace, path });
+  return hookDecorator({ decorator: 'ConfigHealth', namespace, path });
+}
+
+function hookDecorator(trigger: HookTrigger): MethodDecorator {
+  HOOKED_TOKENS.add(getLiveConfigToken(trigger.namespace, trigger.path));
+  return (target, key) => addTrigger(target, key, trigger);
 }

@@ -1,6 +1,7 @@
 import { Injectable, Module, type ModuleMetadata } from '@nestjs/common';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { Min } from 'class-validator';
+import { EMPTY, of, throwError } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Latchkey, type Rollout } from '../../index.js';
 import {
@@ -10,10 +11,11 @@ import {
   latchkeyConfigLoader,
   LatchkeyModule,
   LatchkeyTestingModule,
+  LeaderOnly,
   LiveConfig,
   type LiveConfigOptions,
 } from '../index.js';
-import { cluster, Gate, startReplica, useReplicas } from '../test-support/replicas.js';
+import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
 
@@ -123,18 +125,61 @@ describe('hooks in Nest', () => {
     expect(hook).not.toHaveBeenCalled();
   });
 
-  it('do not vouch for a candidate while the replica shuts down', async () => {
-    const draining = new Gate();
+  it('keep the replica out of roll-outs until its providers are up, and from when they go down', async () => {
+    const [building, draining] = [new Gate(), new Gate()];
     const { imports = [] } = withPool();
-    const providers = [Pool, { provide: 'slow', useValue: { onModuleDestroy: draining.pass } }];
-    const replica = await startReplica({ imports, providers });
+    const useFactory = () => building.pass().then(() => ({ onModuleDestroy: draining.pass }));
+    const slow = { provide: 'slow', inject: [getLiveConfigToken('app', 'limits')], useFactory };
+    const client = await cluster.connect();
+    const readers = async () => (await client.config('app').status()).instances.length;
+    const starting = startReplica({ imports, providers: [Pool, slow] });
+    await building.reachedBy(1);
+    await expect(roll(client, 101)).rejects.toThrow('no running instance');
+    await client.config('app').set('limits/max', 2);
+    await cluster.advanceTime(100);
+    building.open();
+    const replica = await starting;
+    expect(await readers()).toBe(1);
+    const rollout = await roll(client, 3, 60_000);
+    await cluster.advanceTime(2_000);
     const closing = replica.close();
     await draining.reachedBy(1);
-    const rollout = await roll(await cluster.connect(), 2);
-    await cluster.advanceTime(2_000);
-    expect([(await rollout.status()).phase, replica.get(Pool).calls]).toEqual(['bake', ['init', 1]]);
+    await expect(rollout.done()).rejects.toMatchObject({ details: { cause: 'instancesLeft' } });
+    expect([await readers(), replica.get(Pool).calls]).toEqual([0, ['init', 2, 3]]);
     draining.open();
     await closing;
-    await expect(rollout.done()).rejects.toMatchObject({ details: { cause: 'instancesLeft' } });
+  });
+
+  it('are waited for if they return an Observable or a result of Terminus', async () => {
+    const results: { apply?: unknown; health?: unknown } = {};
+    class Checks {
+      @ApplyConfig('app', 'limits') apply({ max }: Limits) {
+        return max === 1 ? undefined : results.apply;
+      }
+      @ConfigHealth('app', 'limits') first() {
+        return results.health;
+      }
+      @ConfigHealth('app', 'limits') second() {
+        return of(true);
+      }
+    }
+    const module = await unitTest({ imports: [LatchkeyModule.forFeature([LIMITS])], providers: [Checks] });
+    const outcome = async (next: typeof results): Promise<string> => {
+      Object.assign(results, { apply: undefined, health: undefined }, next);
+      return (await roll(module.get(Latchkey), 2)).done().then(({ phase }) => phase, String);
+    };
+    expect(await outcome({ apply: throwError(() => new Error('full')) })).toContain('apply failed: full');
+    expect(await outcome({ health: of(false) })).toContain('health returned false');
+    expect(await outcome({ health: EMPTY })).toContain('health returned no value');
+    expect(await outcome({ health: { db: { status: 'down' } } })).toContain('health returned db: down');
+    expect(await outcome({ apply: EMPTY, health: of({ db: { status: 'up' } }) })).toBe('promoted');
+  });
+
+  it('are logged if only the leader would run them', async () => {
+    class Checks {
+      @ConfigHealth('app', 'limits') @LeaderOnly('a', { autoStart: false }) async check() {}
+    }
+    await unitTest({ imports: [LatchkeyModule.forFeature([LIMITS])], providers: [Checks] });
+    expect(logged).toEqual([expect.stringContaining('Checks.check is also @LeaderOnly')]);
   });
 });

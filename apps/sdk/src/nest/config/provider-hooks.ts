@@ -1,8 +1,12 @@
-import { isUnhealthy } from '../../config/live/hooks.js';
+import { unhealthyResult, valuesOf } from '../../config/live/hook-results.js';
+import { DEFAULT_HOOK_TIMEOUT_MS } from '../../config/live/hooks.js';
 import type { LiveOptions } from '../../config/live/live-options.js';
 
 type Method = (value?: object) => unknown;
-type OwnHooks = Pick<LiveOptions<object>, 'apply' | 'health' | 'report'>;
+type OwnHooks = Pick<LiveOptions<object>, 'apply' | 'health' | 'hookTimeoutMs' | 'report'>;
+
+/** The tokens of the settings for which some class declares a hook. Known before any provider is built. */
+export const HOOKED_TOKENS: Set<unknown> = new Set();
 
 /**
  * The hooks of one object of `forFeature`: those of its options, then the decorated methods. The object is loaded before the providers
@@ -12,8 +16,6 @@ export class ProviderHooks {
   readonly #methods = { ApplyConfig: [] as Method[], ConfigHealth: [] as Method[] };
   #latest: object | undefined;
   #starting: Promise<void> | null = null;
-  #markStarted: () => void = () => undefined;
-  readonly #started = new Promise<void>((resolve) => (this.#markStarted = resolve));
 
   constructor(
     private readonly own: OwnHooks,
@@ -23,7 +25,9 @@ export class ProviderHooks {
   /** To pass to `live` in place of the original ones. */
   get options(): OwnHooks {
     const apply = (value: object): Promise<void> => this.#apply(value);
-    return this.own.report === false ? { apply } : { apply, health: () => this.#health() };
+    // `live` reads more kinds of results than its type offers.
+    const health = (): Promise<boolean> => this.#health() as Promise<boolean>;
+    return this.own.report === false ? { apply } : { apply, health };
   }
 
   /** @throws Error if the method would never be called */
@@ -34,13 +38,12 @@ export class ProviderHooks {
   }
 
   /** Gives the methods the present value. */
-  async start(): Promise<void> {
-    await (this.#starting = this.#callMethods(this.#latest));
-    this.#markStarted();
+  start(): Promise<void> {
+    return (this.#starting = this.#callMethods(this.#latest));
   }
 
   async #apply(value: object): Promise<void> {
-    await this.own.apply?.(value);
+    await this.#valuesOf(this.own.apply?.(value));
     this.#latest = value;
     if (this.#starting === null) return;
     await this.#starting;
@@ -48,15 +51,19 @@ export class ProviderHooks {
   }
 
   async #callMethods(value: object | undefined): Promise<void> {
-    for (const method of this.#methods.ApplyConfig) if (this.host.areProvidersUp) await method(value);
+    for (const method of this.#methods.ApplyConfig) if (this.host.areProvidersUp) await this.#valuesOf(method(value));
   }
 
-  async #health(): Promise<boolean> {
-    const { ApplyConfig, ConfigHealth } = this.#methods;
-    // A replica whose methods do not run must not vouch for a candidate. One that shuts down is replaced when its client closes.
-    if (ApplyConfig.length + ConfigHealth.length > 0)
-      await (this.host.areProvidersUp ? this.#started : new Promise<never>(() => undefined));
-    for (const ask of [this.own.health, ...ConfigHealth]) if (isUnhealthy(await ask?.())) return false;
+  /** Gives the values of the first hook that is not healthy, which `live` then describes. */
+  async #health(): Promise<unknown> {
+    for (const ask of [this.own.health, ...this.#methods.ConfigHealth]) {
+      const values = await this.#valuesOf(this.host.areProvidersUp ? ask?.() : undefined);
+      if (unhealthyResult(values) !== null) return values;
+    }
     return true;
+  }
+
+  #valuesOf(returned: unknown): Promise<readonly unknown[]> {
+    return valuesOf(returned, this.own.hookTimeoutMs ?? DEFAULT_HOOK_TIMEOUT_MS);
   }
 }

@@ -1,5 +1,5 @@
-import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
+import { labelOf } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
 import { parseSchedule } from './schedule.js';
 
@@ -18,8 +18,11 @@ const checkOptions = optionCheck<CronOnceOptions>('@CronOnce', { name: true, tim
  */
 export function CronOnce(expression: string, options: CronOnceOptions = {}): MethodDecorator {
   checkOptions(options);
-  if (options.name !== undefined && (typeof options.name !== 'string' || options.name === ''))
-    throw new InvalidArgumentError('@CronOnce: name must be a non-empty string', { details: { field: 'name' } });
-  const schedule = parseSchedule(expression, options.timeZone ?? 'UTC');
-  return (target, key) => addTrigger(target, key, { decorator: 'CronOnce', name: options.name, schedule });
+  const timeZone = options.timeZone ?? 'UTC';
+  const job = {
+    name: options.name,
+    schedule: parseSchedule(expression, timeZone),
+    scheduleText: `${expression} ${timeZone}`,
+  };
+  return (target, key) => addTrigger(target, key, { decorator: 'CronOnce', ...job, declaredAs: labelOf(target, key) });
 }

@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { Catch, HttpStatus, type ArgumentsHost, type ExceptionFilter } from '@nestjs/common';
+import { throwError } from 'rxjs';
 import {
   ClientClosedError,
   LockHeldError,
@@ -29,30 +30,43 @@ type Reply = { status(code: number): Reply; header(name: string, value: string):
   ClientClosedError,
 )
 export class LatchkeyExceptionFilter implements ExceptionFilter<LatchkeyError> {
-  /** Returns nothing, which makes microservices and GraphQL handle the error as they would without the filter. */
-  catch(error: LatchkeyError, host: ArgumentsHost): void {
+  /** GraphQL, microservices and gateways get the same body as an error of their kind. */
+  catch(error: LatchkeyError, host: ArgumentsHost): unknown {
     const body = bodyOf(error);
     // The full message names holders, leases and endpoints, which the application's clients must not see.
     logger.warn(`${body.statusCode}: ${error.message}`);
-    if (host.getType() === 'ws')
-      host
-        .switchToWs()
-        .getClient()
-        .emit?.('exception', { status: 'error', ...body });
-    if (host.getType() !== 'http') return;
-    const response = host.switchToHttp().getResponse<ServerResponse & Partial<Reply> & { raw?: ServerResponse }>();
-    const raw = response.raw ?? response;
-    if (raw.headersSent) return void raw.end();
-    const headers = body.statusCode === 503 ? { 'Retry-After': RETRY_AFTER_SECONDS } : {};
-    // Middleware under Fastify gets Node's own response.
-    const reply = response.status?.(body.statusCode);
-    if (reply === undefined)
-      return void raw
-        .writeHead(body.statusCode, { ...headers, 'Content-Type': 'application/json' })
-        .end(JSON.stringify(body));
-    for (const [name, value] of Object.entries(headers)) reply.header(name, value);
-    reply.send(body);
+    switch (host.getType<string>()) {
+      case 'http':
+        return respond(host, body);
+      case 'graphql':
+        throw Object.assign(new Error(body.message), { extensions: { code: body.code, statusCode: body.statusCode } });
+      case 'rpc':
+        return throwError(() => ({ status: 'error', ...body }));
+      case 'ws':
+        return void host
+          .switchToWs()
+          .getClient()
+          .emit?.('exception', { status: 'error', ...body });
+      default:
+        // Without a result, Nest handles the error as it would without the filter.
+        return undefined;
+    }
   }
+}
+
+function respond(host: ArgumentsHost, body: Body): void {
+  const response = host.switchToHttp().getResponse<ServerResponse & Partial<Reply> & { raw?: ServerResponse }>();
+  const raw = response.raw ?? response;
+  if (raw.headersSent) return void raw.end();
+  const headers = body.statusCode === 503 ? { 'Retry-After': RETRY_AFTER_SECONDS } : {};
+  // Middleware under Fastify gets Node's own response.
+  const reply = response.status?.(body.statusCode);
+  if (reply === undefined)
+    return void raw
+      .writeHead(body.statusCode, { ...headers, 'Content-Type': 'application/json' })
+      .end(JSON.stringify(body));
+  for (const [name, value] of Object.entries(headers)) reply.header(name, value);
+  reply.send(body);
 }
 
 function bodyOf(error: LatchkeyError): Body {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import type { Leadership } from '../../elections/leadership.js';
+import { hasCode } from '../../errors/latchkey-error.js';
 import { checkQueueAccess } from '../application/access.js';
 import { callHolding, type HeldLock } from '../locks/current-lock.js';
 import { logFailure, logger } from '../logging.js';
@@ -12,18 +13,20 @@ const SLOW_STOP_MS = 10_000;
 
 /** Its signal aborts when leadership is lost, when a method of the same election fails, and on shutdown. */
 export type LeaderContext = HeldLock & { readonly leadership: Leadership };
-type Method = (context: LeaderContext) => unknown;
+type Method = { readonly label: string; readonly call: (context: LeaderContext) => unknown };
 
 /** One application's candidacy in one election, shared by all methods that name it. */
 export class Campaign implements Task {
   readonly label: string;
-  readonly #tasks: { readonly label: string; readonly task: Method }[] = [];
+  readonly #methods: Method[] = [];
   readonly #work = new RunningWork();
   #context: LeaderContext | null = null;
   /** Under `LatchkeyTestingModule`: the leadership for calls before `init`. */
   #beforeStart: Promise<Leadership> | null = null;
-  #firstTerm: Promise<void> | null = null;
-  #onTerm: () => void = () => undefined;
+  #term: AbortController | null = null;
+  /** Resolves when the first attempt has ended. Null until the campaign begins. */
+  #firstOutcome: Promise<void> | null = null;
+  #onOutcome: () => void = () => undefined;
 
   constructor(
     private readonly name: string,
@@ -36,64 +39,87 @@ export class Campaign implements Task {
     return checkQueueAccess(this.host.client, 'elections', this.name);
   }
 
-  onElected(label: string, task: Method): void {
-    this.#tasks.push({ label, task });
+  onElected(label: string, call: Method['call']): void {
+    this.#methods.push({ label, call });
+    // Another method has started the campaign early.
+    if (this.#term !== null) this.#startMethod({ label, call }, this.#term);
   }
 
   async ifLeading(label: string, work: (context: LeaderContext) => Promise<unknown>): Promise<unknown> {
-    const context = this.#context ?? (this.host.isUnitTest ? await this.#contextInUnitTest() : null);
+    const context = this.#context ?? (await this.#contextBeforeFirstTerm(label));
     // After a pause of the process, the deadline passes before the signal's timer fires.
     if (context === null || context.signal.aborted || context.leadership.remainingMs <= 0) return undefined;
     return this.#work.track(label, work(context));
   }
 
-  /** The only replica of a unit test must not skip a call because its election is still in progress, or never began. */
-  async #contextInUnitTest(): Promise<LeaderContext | null> {
-    if (this.#firstTerm !== null) return withTimeout(this.#firstTerm, RETRY_DELAY_MS).then(() => this.#context);
-    const leadership = await (this.#beforeStart ??= this.host.client.election(this.name).campaign(null));
-    return { signal: leadership.signal, fencingToken: leadership.fencingToken, leadership };
+  async #contextBeforeFirstTerm(label: string): Promise<LeaderContext | null> {
+    const { client, hasStarted, isUnitTest, runsJobs, warnOnce } = this.host;
+    if (this.#firstOutcome !== null) {
+      // Neither a bootstrap hook nor the only replica of a unit test may skip a call because the election is still in progress.
+      if (isUnitTest) await withTimeout(this.#firstOutcome, RETRY_DELAY_MS);
+      else if (!hasStarted) await this.#firstOutcome;
+      return this.#context;
+    }
+    if (isUnitTest && runsJobs) {
+      const leadership = await (this.#beforeStart ??= client.election(this.name).campaign(null));
+      return { signal: leadership.signal, fencingToken: leadership.fencingToken, leadership };
+    }
+    const advice = hasStarted
+      ? ''
+      : ' yet; to call it during the start, give @LeaderOnly the option { startEarly: true }';
+    warnOnce(
+      `${label} was skipped, because ${runsJobs ? `this replica is no candidate in ${this.label}${advice}` : 'runJobs is false'}`,
+    );
+    return null;
   }
 
   /** Campaigns and leads in turn until shutdown. */
   async run(): Promise<void> {
     const { client, stopping, problems } = this.host;
     const value = { host: hostname(), pid: process.pid };
-    this.#firstTerm = new Promise((resolve) => (this.#onTerm = resolve));
+    this.#firstOutcome = new Promise((resolve) => (this.#onOutcome = resolve));
     if (this.#beforeStart !== null) await (await this.#beforeStart).resign();
-    while (!stopping.aborted) {
+    // An early campaign first asks without waiting, so that a call learns whether another replica leads.
+    for (let limit = this.host.hasStarted ? {} : { waitMs: 0 }; !stopping.aborted; limit = {}) {
       const leadership = await client
         .election(this.name)
-        .campaign(value, { signal: stopping })
-        .catch((error: unknown) => problems.recover(this, error, () => this.prepare()));
+        .campaign(value, { ...limit, signal: stopping })
+        .catch(async (error: unknown) => {
+          this.#onOutcome();
+          if (!hasCode(error, 'LOCK_HELD')) await problems.recover(this, error, () => this.prepare());
+        });
       if (leadership === undefined) continue;
       const hasFailed = await this.#lead(leadership);
       await leadership[Symbol.asyncDispose]();
       if (hasFailed) await sleep(RETRY_DELAY_MS, stopping);
     }
+    this.#onOutcome();
+  }
+
+  #startMethod({ label, call }: Method, term: AbortController): void {
+    this.ifLeading(label, (context) => callHolding({ held: context, label }, () => call(context))).catch(
+      (error: unknown) => {
+        if (!isCausedBy(term.signal, error)) logFailure(`${label} failed`, error);
+        term.abort(error);
+      },
+    );
   }
 
   /** Resolves when the term is over and its methods have returned; to true if one of them ended it by failing. */
   async #lead(leadership: Leadership): Promise<boolean> {
     const { stopping } = this.host;
+    this.#onOutcome();
     if (stopping.aborted || leadership.remainingMs <= 0) return true;
     const { name, fencingToken } = leadership;
-    const term = new AbortController();
+    const term = (this.#term = new AbortController());
     const { signal } = term;
     const ended = once(signal, 'abort');
     const causes = [leadership.signal, stopping];
     const end = (): void => term.abort(causes.find((cause) => cause.aborted)?.reason);
     for (const cause of causes) cause.addEventListener('abort', end);
     this.#context = { signal, fencingToken, leadership };
-    this.#onTerm();
     logger.log(`leading ${name} with fencing token ${fencingToken}`);
-    for (const { label, task } of this.#tasks) {
-      this.ifLeading(label, (context) => callHolding({ held: context, label }, () => task(context))).catch(
-        (error: unknown) => {
-          if (!isCausedBy(signal, error)) logFailure(`${label} failed`, error);
-          term.abort(error);
-        },
-      );
-    }
+    for (const method of this.#methods) this.#startMethod(method, term);
     await ended;
     for (const cause of causes) cause.removeEventListener('abort', end);
     logger.log(`no longer leading ${name}: ${Object(signal.reason).message ?? signal.reason}`);

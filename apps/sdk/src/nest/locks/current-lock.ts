@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { isGenerator, isObservable } from '../../config/live/hook-results.js';
 
 const LOCK_PARAMETERS = 'latchkey:lockParameters';
 
@@ -48,12 +49,7 @@ export const isHoldingLock = (): boolean => storage.getStore()?.held.signal.abor
 
 export async function callHolding(call: Call, method: () => unknown): Promise<unknown> {
   const result = await storage.run(call, method);
-  const { subscribe, pipe, [Symbol.toStringTag]: tag } = Object(result);
-  if (
-    (typeof subscribe === 'function' && typeof pipe === 'function') ||
-    tag === 'Generator' ||
-    tag === 'AsyncGenerator'
-  )
+  if (isObservable(result) || isGenerator(result))
     throw new TypeError(
       `${call.label} returned an Observable or generator, which would run without the lock; return a promise`,
     );

@@ -3,10 +3,11 @@ import type { Latchkey } from '../../latchkey.js';
 import { enclosingFrames } from '../../locks/call-chain.js';
 import type { LockHandle } from '../../locks/lock-handle.js';
 import { optionCheck } from '../../option-warnings.js';
-import { logger } from '../logging.js';
-import { assertMethod, labelOf, wrapMethod } from '../method-wrapper.js';
+import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
+import { isOutermost, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
 import { isHoldingLock, type HeldLock } from './current-lock.js';
-import { compileName } from './name-template.js';
+import { compileName, type Warn } from './name-template.js';
+import { isInTransaction } from './transactions.js';
 
 type Names = string | readonly string[];
 // oxlint-disable-next-line typescript/no-explicit-any -- TypeScript cannot infer a method's parameters for a decorator's argument.
@@ -39,6 +40,15 @@ const DEFAULTS = {
   WithLock: { waitMs: Infinity, reentrant: true, deadlockTimeoutMs: 0 },
 } as const;
 
+const WARNINGS = {
+  reentry:
+    "re-entered its lock because it ran in a holder's async context, which an unrelated caller can inherit from a queue; use @Locked, with { reentrant: true } if the calls are nested",
+  order:
+    'is below another decorator that wraps the method. If that is @Transactional or the like, the lock is released before the commit; put the lock first, above all such decorators',
+  transaction:
+    'was called inside a database transaction, so its lock is released before the commit; take the lock first, and begin the transaction inside it',
+} as const;
+
 const KNOWN_OPTIONS: Record<keyof LockedOptions, true> = {
   mode: true,
   permits: true,
@@ -51,7 +61,8 @@ const KNOWN_OPTIONS: Record<keyof LockedOptions, true> = {
 };
 
 /**
- * Holds a lock during each call of an async method. `currentLock()` returns its signal and fencing token.
+ * Holds a lock during each call of an async method. `currentLock()` returns its signal and fencing token. Put it above
+ * `@Transactional()`, so that the lock is held until the commit.
  * @param name a template such as `orders/:id`, a list of templates to lock together, or a function of the arguments
  */
 export function Locked(name: Names | FromArguments<Names>, options: LockedOptions = {}): MethodDecorator {
@@ -70,17 +81,24 @@ function lockDecorator(
 ): MethodDecorator {
   optionCheck<LockedOptions>(`@${decorator}`, KNOWN_OPTIONS)(given);
   checkKind(Array.isArray(name), given);
-  checkValues(name, given);
   const defaults = DEFAULTS[decorator];
-  const { waitMs = defaults.waitMs, reentrant = defaults.reentrant, weight } = given;
+  const { waitMs: givenWaitMs = defaults.waitMs, reentrant = defaults.reentrant, weight } = given;
+  // Programs that use @WithLock may pass the text of an environment variable, and learn of other wrong values from each call.
+  if (decorator === 'Locked') checkValues(name, given);
+  const waitMs = Math.max(0, Number(givenWaitMs));
   const options = { ...given, reentrant, deadlockTimeoutMs: given.deadlockTimeoutMs ?? defaults.deadlockTimeoutMs };
   return (target, key, descriptor) => {
-    assertMethod(decorator, target, key);
+    const problem = whyNoMethod(decorator, target, key);
+    if (problem !== null) throw new TypeError(problem);
     const label = labelOf(target, key);
     const namesOf = namer(name, target, key);
     const { owner = label } = given;
-    let mustWarnOfReentry = given.reentrant === undefined;
-    wrapMethod({ target, key, descriptor }, async ({ runtime, args, proceed }) => {
+    const checkOrder = ({ warnOnce }: LatchkeyRuntime): boolean => {
+      const isFirst = isOutermost(wrapper, target, key);
+      if (!isFirst) warnOnce(`@${decorator} on ${label} ${WARNINGS.order}`);
+      return isFirst;
+    };
+    const around: Around = async ({ runtime, args, proceed }) => {
       const acquire = {
         owner,
         waitMs,
@@ -93,11 +111,10 @@ function lockDecorator(
         hasRun = true;
         const frames = enclosingFrames();
         const own = frames.at(-1);
-        if (mustWarnOfReentry && frames.some((frame) => frame !== own && frame.entry === own?.entry)) {
-          mustWarnOfReentry = false;
-          logger.warn(
-            `${label} re-entered its lock because it ran in a holder's async context, which an unrelated caller can inherit from a queue; use @Locked, with { reentrant: true } if the calls are nested`,
-          );
+        if (frames.some((frame) => frame !== own && frame.entry === own?.entry)) {
+          if (given.reentrant === undefined) runtime.warnOnce(`${label} ${WARNINGS.reentry}`);
+        } else if (checkOrder(runtime) && isInTransaction(runtime.transactionSources, args)) {
+          runtime.warnOnce(`${label} ${WARNINGS.transaction}`);
         }
         // Programs that use @WithLock may read the signal of a lock that has ended.
         if (decorator === 'WithLock' || own === undefined) return proceed(held);
@@ -109,12 +126,13 @@ function lockDecorator(
       };
       const result = await runtime.work.track(
         label,
-        handleOf(runtime.client, namesOf(args), options).run(work, acquire),
+        handleOf(runtime.client, namesOf(args, runtime.warnOnce), options).run(work, acquire),
       );
       if (!hasRun)
         throw new Error(`${label} did not run, because Latchkey is a mock; import LatchkeyTestingModule instead`);
       return result;
-    });
+    };
+    const wrapper = wrapMethod({ target, key, descriptor }, around, checkOrder);
   };
 }
 
@@ -122,12 +140,12 @@ function namer(
   name: Names | FromArguments<Names>,
   target: object,
   key: string | symbol,
-): (args: readonly unknown[]) => Names {
+): (args: readonly unknown[], warn: Warn) => Names {
   if (typeof name === 'function') return (args) => name(...args);
   if (typeof name === 'string') return compileName(name, target, key);
   if (!Array.isArray(name)) throw invalid('name', 'must be a string, a list of strings or a function');
   const templates = name.map((template) => compileName(template, target, key));
-  return (args) => templates.map((fill) => fill(args));
+  return (args, warn) => templates.map((fill) => fill(args, warn));
 }
 
 function handleOf(client: Latchkey, names: Names, options: LockedOptions): Pick<LockHandle, 'run'> {

@@ -1,12 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
-import { Param, Scope, SetMetadata } from '@nestjs/common';
+import { Scope, SetMetadata } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../../../test/support/eventually.js';
 import { Latchkey, LockHeldError, SessionLostError } from '../../index.js';
-import { CurrentLock, currentLock, Locked, type HeldLock } from '../index.js';
+import { CurrentLock, currentLock, LatchkeyModule, LeaderOnly, Locked, type HeldLock } from '../index.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
-import { compileName } from './name-template.js';
 
 useReplicas();
 
@@ -116,6 +116,14 @@ describe('@Locked', () => {
       expect(await (await app.resolve<Orders>(name)).held()).toBe(true);
   });
 
+  it('works in a factory-built provider before the application is initialised', async () => {
+    const providers = [{ provide: Orders, useFactory: () => new Orders() }];
+    const imports = [LatchkeyModule.forRoot(cluster.connectOptions)];
+    const module = await Test.createTestingModule({ imports, providers }).compile();
+    expect(await module.get(Orders).held()).toBe(true);
+    await module.close();
+  });
+
   it('refuses calls that would run unlocked, and conflicting options', async () => {
     await expect(new Orders().held()).rejects.toThrow('LatchkeyModule.forRoot()');
     await expect((await startOrders()).update(1, () => of(1))).rejects.toThrow('Observable');
@@ -128,39 +136,30 @@ describe('@Locked', () => {
   });
 });
 
-describe('lock name templates', () => {
-  class Routes {
-    handle(
-      { a, b }: Record<string, unknown>,
-      note = String([',', ')']),
-      @Param('key') id: unknown,
-      order: unknown,
-    ): unknown {
-      return [a, b, note, id, order];
-    }
-  }
-  const fill = (template: string, id: unknown): string =>
-    compileName(template, Routes.prototype, 'handle')([{ a: 'first', id: 'other' }, 'n', id, { id: 9n }]);
+describe('a lock that may end before a commit', () => {
+  const ORDER = 'is below another decorator';
 
-  it('finds arguments by name, route parameter, position and property', () => {
-    expect(fill('x:id/:id/:key/:2/:order.id/:a/y::note', 0)).toBe('x:id/0/0/0/9/first/y:n');
+  it('is reported at the start if a foreign decorator encloses it', async () => {
+    class Accounts {
+      @Traced @Locked('a') async wrapped() {}
+      @Locked('a') @Traced @Locked('b') async between() {}
+      @LeaderOnly('a', { autoStart: false }) @Locked('a') @Locked('b') @Traced async fine() {}
+    }
+    const accounts = (await startReplica({ providers: [Accounts, Orders] })).get(Accounts);
+    const expected = ['wrapped', 'between'].map((key) => expect.stringContaining(`Accounts.${key} ${ORDER}`));
+    expect(logged).toEqual(expected);
+    await Promise.all([accounts.wrapped(), accounts.between(), accounts.fine()]);
+    expect(logged).toEqual(expected);
   });
 
-  it('prefers a destructured parameter to a property of the first argument', () => {
-    class Service {
-      pay(user: object, { at = { id: 0, n: [1, 2] }, id: renamed }: Record<string, unknown> = { user: 1 }) {
-        return [user, at, renamed];
-      }
-    }
-    const args = [
-      { id: 'user', n: 'first' },
-      { id: 'order', n: 'second' },
-    ];
-    expect(compileName(':id/:renamed/:n/:user.id', Service.prototype, 'pay')(args)).toBe('order/order/first/user');
-  });
-
-  it.each([undefined, null, '', NaN, {}])('refuses %o in a name', (id) => {
-    expect(() => fill('orders/:id', id)).toThrow('Routes.handle: :id must');
+  it('is reported once if its caller passes an open transaction, unless an outer call holds the lock', async () => {
+    const orders = await startOrders();
+    const manager = (isTransactionActive: boolean) => Object.assign(() => 1, { queryRunner: { isTransactionActive } });
+    await orders.update(1, manager(false));
+    await orders.update(1, () => orders.update(1, manager(true)));
+    expect(logged).toEqual([]);
+    for (const id of [1, 2]) await orders.update(id, manager(true));
+    expect(logged).toEqual([expect.stringContaining('Orders.update was called inside a database transaction')]);
   });
 });
 

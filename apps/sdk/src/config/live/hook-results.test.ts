@@ -1,0 +1,54 @@
+import { BehaviorSubject, concat, delay, EMPTY, of, throwError } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { unhealthyResult, valuesOf } from './hook-results.js';
+
+const [UP, DOWN] = [{ status: 'up' }, { status: 'down', message: 'postgres://user:password@db' }];
+const verdictOf = (returned: unknown): Promise<unknown> => valuesOf(returned, 60_000).then(unhealthyResult, String);
+
+describe('the result of a health hook', () => {
+  it.each<[unknown]>([
+    [true],
+    [undefined],
+    [{ db: UP, cache: { status: 'degraded' } }],
+    [{ status: 'ok', info: {}, details: {} }],
+    [new Response()],
+    [[true, Promise.resolve({ db: UP })]],
+    [Promise.resolve(of(true, true).pipe(delay(1)))],
+  ])('passes as %o', async (returned) => {
+    expect(await verdictOf(returned)).toBeNull();
+  });
+
+  it.each<[string, unknown]>([
+    ['false', false],
+    ['null', null],
+    ['503', 503],
+    ['"down" instead of true', 'down'],
+    ['db: down', { cache: UP, db: DOWN }],
+    ['status: down', { status: DOWN }],
+    ['the status error', { status: 'error', error: { db: DOWN } }],
+    ['the status shutting_down', { status: 'shutting_down' }],
+    ['ok: false', new Response(null, { status: 503 })],
+    ['neither true nor a result of Terminus', { healthy: false }],
+    ['neither true nor a result of Terminus', new Error('returned')],
+    ['neither true nor a result of Terminus', () => true],
+    ['false', [true, Promise.resolve(false)]],
+    ['false', concat(of(true), of(false).pipe(delay(1)), of(true))],
+    ['no value', EMPTY],
+    [
+      'Error: late',
+      concat(
+        of(true).pipe(delay(1)),
+        throwError(() => new Error('late')),
+      ),
+    ],
+    ['Error: it is a generator, whose code never ran; use an async function', (async function* () {})()],
+  ])('fails with "%s" (%#)', async (reason, returned) => {
+    expect(await verdictOf(returned)).toBe(reason);
+  });
+
+  it('fails, and is unsubscribed from, if it never completes', async () => {
+    const subject = new BehaviorSubject(true);
+    await expect(valuesOf(subject, 1)).rejects.toThrow('did not complete within 1 ms');
+    expect(subject.observed).toBe(false);
+  });
+});

@@ -1,0 +1,78 @@
+import { runInNewContext } from 'node:vm';
+import { Param } from '@nestjs/common';
+import { describe, expect, it } from 'vitest';
+import { compileName } from './name-template.js';
+
+const USER = { id: 'user' };
+
+/** From source text, because the test runner's own compiler would change the parameters. */
+function fill(template: string, parameters: string, ...args: unknown[]): string {
+  const prototype = runInNewContext(`(class Orders { async pay(${parameters}) {} }).prototype`);
+  const warnings: string[] = [];
+  const name = compileName(template, prototype, 'pay')(args, (warning) => warnings.push(warning));
+  return [name, ...warnings.map((warning) => /mean (\S+),/.exec(warning)?.[1])].join(' warns of ');
+}
+
+describe('a lock name template', () => {
+  class Routes {
+    handle(
+      { a, b }: Record<string, unknown>,
+      note = String([',', ')']),
+      @Param('key') id: unknown,
+      order: unknown,
+    ): unknown {
+      return [a, b, note, id, order];
+    }
+  }
+  const fillRoute = (template: string, id: unknown): string =>
+    compileName(
+      template,
+      Routes.prototype,
+      'handle',
+    )([{ a: 'first', id: 'other' }, 'n', id, { id: 9n }], (warning) => {
+      throw new Error(warning);
+    });
+
+  it('finds arguments by name, route parameter, position and property', () => {
+    expect(fillRoute('x:id/:id/:key/:2/:order.id/:a/y::note', 0)).toBe('x:id/0/0/0/9/first/y:n');
+  });
+
+  it.each([undefined, null, '', NaN, {}])('refuses %o in a name', (id) => {
+    expect(() => fillRoute('orders/:id', id)).toThrow('Routes.handle: :id must');
+  });
+
+  it('prefers a destructured parameter to a property of the first argument, and warns if both exist', () => {
+    const parameters = 'user, { at = { id: 0, n: [1, 2] }, id: renamed } = { user: 1 }';
+    expect(fill(':renamed/:user.id', parameters, USER, { id: 'order' })).toBe('order/user');
+    expect(fill(':id', parameters, {}, { id: 'order' })).toBe('order');
+    expect(fill(':id', parameters, USER, { id: 'order' })).toBe('order warns of :1.id');
+  });
+
+  it.each(['id2', 'id1', 'id$1', 'id_1'])('finds a parameter that a bundler has renamed to %s, and warns', (name) => {
+    expect(fill(':id', `user, ${name}`, USER, 'order')).toBe('order warns of :1');
+    expect(fill(':id', `user, { orderId: ${name} }`, USER, { orderId: 'order' })).toBe('order warns of :1.orderId');
+  });
+
+  it('warns if renaming may have moved a name to another parameter', () => {
+    expect(fill(':id2', 'id2, id22', 'a', 'b')).toBe('a warns of :0');
+    expect(fill(':id/:id2', 'id, id2', 'a', 'b')).toBe('a/b');
+  });
+
+  it.each([
+    ['e, t', 'order'],
+    ['_x, _x2', 'order'],
+    ['...args', 'order'],
+    ['', 'order'],
+    ['user, orderId', 'order'],
+    ['user, _id', 'order'],
+    ['user, [id]', ['order']],
+    ['user, { order: { id } }', { order: { id: 'order' } }],
+    ['user, order', { id: 'order' }],
+  ])('warns if it takes a property of the first of (%s)', (parameters, second) => {
+    expect(fill(':id', parameters, USER, second)).toBe('user warns of :0.id');
+  });
+
+  it.each(['dto', 'e', 'dto, note', 'dto, tx'])('does not warn for (%s), where nothing else could be meant', (list) => {
+    expect(fill(':id', list, USER, 'note')).toBe('user');
+  });
+});

@@ -1,0 +1,25 @@
+/** TypeORM's `EntityManager`, `Repository` and `QueryRunner`. */
+type Connection = { readonly isTransactionActive?: unknown; readonly queryRunner?: Connection };
+/** TypeORM's `DataSource`, whose manager typeorm-transactional replaces during a transaction, or the `TransactionHost` of nestjs-cls. */
+export type TransactionSource = { readonly manager?: Connection; isTransactionActive?(): boolean };
+
+/** Asks the prototype, because a provider may be a proxy that works only during a request. */
+export function isTransactionSource(provider: object): provider is TransactionSource {
+  const prototype: object = Object.getPrototypeOf(provider) ?? {};
+  return ['createQueryRunner', 'isTransactionActive'].some((name) => name in prototype);
+}
+
+/** Whether the caller has a database transaction open, as far as its async context or its arguments show. */
+export function isInTransaction(sources: readonly TransactionSource[], args: readonly unknown[]): boolean {
+  try {
+    return sources.some((each) => each.isTransactionActive?.() ?? isActive(each.manager)) || args.some(isActive);
+  } catch {
+    // An object that only resembles these must not fail the call.
+    return false;
+  }
+}
+
+function isActive(value: unknown): boolean {
+  const { isTransactionActive, queryRunner }: Connection = Object(value);
+  return (queryRunner?.isTransactionActive ?? isTransactionActive) === true;
+}
