@@ -6,6 +6,7 @@ import { DEFAULT_DEPENDENCIES } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 
 const FILES = {
+  'otel.mjs': `import { instrument } from '@latchkey/sdk/otel'; instrument();`,
   'core.cjs': `console.log(typeof require('@latchkey/sdk').connect, typeof require('latchkey/sdk').connect);`,
   'flags.cjs': `console.log(typeof require('@latchkey/sdk/openfeature').LatchkeyProvider);`,
   'flags.mjs': `import { LatchkeyProvider } from 'latchkey/sdk/openfeature'; console.log(typeof LatchkeyProvider);`,
@@ -27,6 +28,7 @@ it.each([
     await using project = await PackageProject.create({ files: FILES, dependencies });
     await using empty = new PackageProject(await mkdtemp(join(tmpdir(), 'latchkey-bundle-')));
     expect((await project.run('node', ['core.cjs'])).stdout).toBe('function function\n');
+    await expect(project.run('node', ['otel.mjs'])).rejects.toThrow('needs @opentelemetry/api 1.9 or later');
 
     const bundle = join(empty.path, 'bundle.cjs');
     await project.run('esbuild', ['flags.mjs', '--bundle', '--platform=node', `--outfile=${bundle}`]);

@@ -7,6 +7,7 @@ import type {
   Provider,
   ResolutionDetails,
 } from '@openfeature/server-sdk';
+import { inBackground } from '../background.js';
 import type { ConfigClient } from '../config/config-client.js';
 import type { LiveConfig } from '../config/live-config.js';
 import { hasCode } from '../errors/latchkey-error.js';
@@ -21,7 +22,7 @@ export type LatchkeyProviderOptions = {
   readonly namespace: string;
   /** Keeps the flags in this file, and starts from it if the cluster gives no valid ones within a second. */
   readonly lastKnownGoodFile?: string;
-  /** Asked about once a second while this instance is a canary of a roll-out. False or a throw aborts the roll-out. */
+  /** Asked about once a second while this instance is a canary of a roll-out. Anything but true or no result aborts the roll-out. */
   health?(this: void): boolean | void | Promise<boolean | void>;
 };
 
@@ -126,7 +127,8 @@ export class LatchkeyProvider implements Provider {
     } catch (error) {
       if (hasCode(error, 'CLIENT_CLOSED'))
         throw new ProviderFatalError('the Latchkey client is closed', { cause: error });
-      if (!signal.aborted) this.#timer = setTimeout(() => void this.#retry(signal), START_RETRY_MS).unref();
+      if (!signal.aborted)
+        this.#timer = setTimeout(() => void inBackground(() => this.#retry(signal)), START_RETRY_MS).unref();
       throw error;
     }
   }
@@ -152,7 +154,7 @@ export class LatchkeyProvider implements Provider {
     live.on('error', (error) => this.#reportStaleness(live, error instanceof Error ? error.message : String(error)));
     this.#storage.replace(live.value);
     this.#hasFlags = true;
-    this.#timer = setInterval(() => this.#reportStaleness(live), STALENESS_CHECK_MS).unref();
+    this.#timer = inBackground(() => setInterval(() => this.#reportStaleness(live), STALENESS_CHECK_MS).unref());
   }
 
   #reportStaleness(live: LiveConfig<Flags>, cause?: string): void {

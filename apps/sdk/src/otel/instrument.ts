@@ -1,10 +1,11 @@
-import { context, INVALID_SPAN_CONTEXT, trace, type Tracer } from '@opentelemetry/api';
+import type { Tracer } from '@opentelemetry/api';
 // Loaded with this entry point, so that it has no trace even if the rest of the SDK is loaded inside a span.
 import '../background.js';
 import { CONFIG_LIVE, CONFIG_WRITE, CRON_RUN } from '../diagnostics/channels.js';
 import { VERSION } from '../version.js';
 import { followLocks } from './lock-spans.js';
 import { Meters } from './meters.js';
+import { checkApiVersion, context, trace } from './peer.js';
 import { endSpan, SCOPE } from './spans.js';
 
 /** On `globalThis`, because all copies of the SDK (ESM and CommonJS, under either package name) publish on the same channels. */
@@ -18,9 +19,7 @@ type Instrumentation = { readonly users: Set<object>; stop: (() => void) | null 
  * @returns a function that ends it. Spans that are open then still end.
  */
 export function instrument(): () => void {
-  // The peer range is wider, so that an older API in an application does not keep the SDK from installing.
-  if (typeof trace.wrapSpanContext(INVALID_SPAN_CONTEXT).addLink !== 'function')
-    throw new Error('@latchkey/sdk/otel needs @opentelemetry/api 1.9 or later');
+  checkApiVersion();
   const global: typeof globalThis & { [SHARED]?: Instrumentation } = globalThis;
   const shared = (global[SHARED] ??= { users: new Set(), stop: null });
   const user = {};

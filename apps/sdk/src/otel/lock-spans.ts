@@ -1,16 +1,9 @@
 import type { Blocker } from '@latchkey/contracts';
-import {
-  context,
-  isSpanContextValid,
-  trace,
-  type Attributes,
-  type Context,
-  type Span,
-  type Tracer,
-} from '@opentelemetry/api';
+import type { Attributes, Context, Span, Tracer } from '@opentelemetry/api';
 import { LOCK_HOLD, LOCK_WAIT } from '../diagnostics/channels.js';
 import type { LockHoldEvent, LockWaitEvent } from '../diagnostics/events.js';
 import type { Meters } from './meters.js';
+import { context, isSpanContextValid, trace } from './peer.js';
 import { endSpan, errorType } from './spans.js';
 
 const WAIT_OUTCOMES: Readonly<Record<string, string>> = {

@@ -1,14 +1,14 @@
-import {
-  metrics,
-  type Attributes,
-  type Counter,
-  type Histogram,
-  type MeterProvider,
-  type ObservableGauge,
-  type ObservableResult,
+import type {
+  Attributes,
+  Counter,
+  Histogram,
+  MeterProvider,
+  ObservableGauge,
+  ObservableResult,
 } from '@opentelemetry/api';
 import type { ConfigLiveEvent } from '../diagnostics/events.js';
 import { VERSION } from '../version.js';
+import { metrics } from './peer.js';
 import { SCOPE } from './spans.js';
 
 const SECOND_MS = 1_000;

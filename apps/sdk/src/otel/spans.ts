@@ -1,4 +1,5 @@
-import { SpanStatusCode, type Span } from '@opentelemetry/api';
+import type { Span } from '@opentelemetry/api';
+import { SpanStatusCode } from './peer.js';
 
 export const SCOPE = '@latchkey/sdk';
 
