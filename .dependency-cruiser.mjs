@@ -219,6 +219,7 @@ export default {
           'engine\\.io-client',
           'msgpackr',
           '@nestjs',
+          'rxjs',
           '@openfeature',
           'croner',
           '@opentelemetry/api',

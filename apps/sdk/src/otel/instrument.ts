@@ -1,5 +1,5 @@
 import type { Tracer } from '@opentelemetry/api';
-// Loaded with this entry point, so that it has no trace even if the rest of the SDK is loaded inside a span.
+// oxlint-disable-next-line import/no-unassigned-import -- loaded now, so that it has no trace if the rest of the SDK is loaded inside a span.
 import '../background.js';
 import { CONFIG_LIVE, CONFIG_WRITE, CRON_RUN } from '../diagnostics/channels.js';
 import { VERSION } from '../version.js';

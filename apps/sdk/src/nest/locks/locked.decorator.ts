@@ -85,7 +85,7 @@ function lockDecorator(
   const { waitMs: givenWaitMs = defaults.waitMs, reentrant = defaults.reentrant, weight } = given;
   // Programs that use @WithLock may pass the text of an environment variable, and learn of other wrong values from each call.
   if (decorator === 'Locked') checkValues(name, given);
-  const waitMs = Math.max(0, Number(givenWaitMs));
+  const waitMs = Math.max(0, givenWaitMs);
   const options = { ...given, reentrant, deadlockTimeoutMs: given.deadlockTimeoutMs ?? defaults.deadlockTimeoutMs };
   return (target, key, descriptor) => {
     const problem = whyNoMethod(decorator, target, key);
