@@ -73,6 +73,11 @@ describe.each([
       expect(await outputOf('config exec below/db/ -- printenv DB_HOST')).toBe('h\n');
     });
 
+    it("runs a command with a setting whose variable name an object's field also has", async () => {
+      await namespaceWith('clash', { db: { 'max-size': 1 }, 'db/max_size': 2 });
+      expect(await outputOf('config exec clash/db/ -- printenv DB_MAX_SIZE')).toBe('2\n');
+    });
+
     it('stores a change that is mostly empty lists', async () => {
       const changes = ['a', 'b', 'c'].map((key) => ({ key, value: Array.from({ length: 130_000 }, () => []) }));
       const url = `${cluster.url('n1')}/v1/config/dense/-/changes`;

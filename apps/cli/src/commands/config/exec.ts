@@ -42,7 +42,7 @@ export function addExecCommand(config: Command, output: Output): void {
           output.note(
             `warning: ${prefix.slice(0, -1)} is a secret; if it is an object, pass --reveal to set its fields`,
           );
-        return [...listed, ...(fields ?? [])];
+        return withFields(listed, fields ?? [], flags, output);
       });
       if (entries.length === 0) output.note(`warning: no settings under ${path}`);
       const merged = flags.layers === undefined ? withOverriddenFields(entries) : entries;
@@ -61,6 +61,25 @@ export function addExecCommand(config: Command, output: Output): void {
 }
 
 /** @throws CliError (usage) */
+/** A field is left out if its variable name is taken. */
+function withFields(
+  listed: readonly Setting[],
+  fields: readonly Setting[],
+  { keepCase }: ExecFlags,
+  output: Output,
+): readonly Setting[] {
+  const nameOf = (key: string): string => (keepCase === true ? key.replaceAll(/\W/g, '_') : variableName(key));
+  const byName = new Map(listed.map(({ key }) => [nameOf(key), key]));
+  const settings = [...listed];
+  for (const field of fields) {
+    const other = byName.get(nameOf(field.key));
+    if (other === undefined) settings.push(field);
+    else output.note(`warning: ${field.key} is not set, because ${other} has the same variable name`);
+    byName.set(nameOf(field.key), other ?? field.key);
+  }
+  return settings;
+}
+
 function variablesOf(
   entries: readonly Setting[],
   { envPrefix = '', keepCase, reveal }: ExecFlags,
