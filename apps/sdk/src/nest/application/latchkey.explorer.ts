@@ -10,7 +10,7 @@ import { isTransactionSource } from '../locks/transactions.js';
 import { logFailure, logger } from '../logging.js';
 import { bindRuntime } from '../method-wrapper.js';
 import type { Task } from '../task.js';
-import { EXPLORER, reportUnused, watchBuilt, type HookTrigger } from '../triggers.js';
+import { EXPLORER, isHook, reportUnused, watchBuilt, type HookTrigger } from '../triggers.js';
 import { ClientFactory } from './client-factory.js';
 import {
   declarationsOf,
@@ -133,16 +133,27 @@ export class LatchkeyExplorer {
   private watchForUndiscovered(declarations: readonly Declaration[]): void {
     const classes = new Set(declarations.map(({ instance }) => instance.constructor));
     const elections = declarations.flatMap(({ trigger }) => (trigger.decorator === 'LeaderOnly' ? trigger.name : []));
+    const instances = new Set(declarations.map(({ instance }) => instance));
+    // A request-scoped class is built for every request.
+    const reported = new Set<unknown>();
     watchBuilt(this.modules, (instance) => {
-      if (classes.has(instance.constructor)) return;
+      if (instances.has(instance) || reported.has(instance.constructor)) return;
       for (const method of decoratedMethodsOf(instance, this.scanner)) {
         const { trigger } = method;
         if (trigger.decorator === 'LeaderOnly' && !isCalledByModule(trigger) && elections.includes(trigger.name))
           continue;
-        const advice = 'it must be in a provider or controller of a module that is not loaded lazily';
-        reportUnused(trigger, `${describeMethod(method)} will never run: ${advice}`);
+        const name = describeMethod(method);
+        if (!classes.has(instance.constructor))
+          reportUnused(
+            trigger,
+            `${name} will never run: it must be in a provider or controller of a module that is not loaded lazily`,
+          );
+        else if (isHook(trigger))
+          logger.warn(
+            `${name} runs on the provider, but not on the guard, pipe or lazily loaded instance of its class`,
+          );
       }
-      classes.add(instance.constructor);
+      reported.add(instance.constructor);
     });
   }
 

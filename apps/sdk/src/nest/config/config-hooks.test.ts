@@ -1,4 +1,4 @@
-import { Injectable, Module, type ModuleMetadata } from '@nestjs/common';
+import { Controller, Injectable, Module, UseGuards, type ModuleMetadata } from '@nestjs/common';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { Min } from 'class-validator';
 import { EMPTY, of, throwError } from 'rxjs';
@@ -29,6 +29,10 @@ class Pool {
   isHealthy = true;
 
   constructor(@LiveConfig('app', 'limits') readonly limits: LiveConfig<Limits>) {}
+
+  canActivate(): boolean {
+    return true;
+  }
 
   onModuleInit(): void {
     this.calls.push('init');
@@ -173,6 +177,16 @@ describe('hooks in Nest', () => {
     expect(await outcome({ health: EMPTY })).toContain('health returned no value');
     expect(await outcome({ health: { db: { status: 'down' } } })).toContain('health returned db: down');
     expect(await outcome({ apply: EMPTY, health: of({ db: { status: 'up' } }) })).toBe('promoted');
+  });
+
+  it('are logged if a guard has another instance than the provider', async () => {
+    @Controller()
+    @UseGuards(Pool)
+    class Routes {}
+    await startReplica({ ...withPool(), controllers: [Routes] });
+    expect(logged).toEqual(
+      ['resize', 'health'].map((key) => expect.stringContaining(`${key} runs on the provider, but not`)),
+    );
   });
 
   it('are logged if only the leader would run them', async () => {
