@@ -33,7 +33,7 @@ function emittedBy(observable: Observable, limitMs: number): Promise<readonly un
     const subscription = observable.subscribe({ next, error: reject, complete: () => resolve(values) });
     const giveUp = (): void => {
       subscription.unsubscribe();
-      reject(new Error(`its Observable did not complete within ${limitMs} ms (hookTimeoutMs)`));
+      reject(new Error(`its Observable did not complete within ${limitMs} ms`));
     };
     timer = setTimeout(giveUp, Math.min(limitMs, MAX_TIMER_MS)).unref();
   }).finally(() => clearTimeout(timer));

@@ -66,7 +66,7 @@ export class LatchkeyExplorer {
       const byTask = new Map([...waiting].map(([declaration, task]) => [task, describeMethod(declaration)]));
       if (runtime.options.waitForCluster !== false)
         await Promise.all([...byTask].map(([task, declaration]) => checkAtStart(task, declaration)));
-      this.ifStartIsSlow(() => this.warnOfWaitingHook());
+      this.ifStartIsSlow(() => this.warnOfWaitingHook(declarations));
     }));
   }
 
@@ -169,11 +169,21 @@ export class LatchkeyExplorer {
       );
   }
 
-  private warnOfWaitingHook(): void {
-    if (this.waiting.size === 0) return;
-    logger.warn(
-      `${[...this.waiting.keys()].map(describeMethod).join(', ')} cannot start until every onModuleInit and onApplicationBootstrap has finished. A hook that waits for such work waits for ever; give @LeaderOnly the option { startEarly: true }`,
+  private warnOfWaitingHook(declarations: readonly Declaration[]): void {
+    const { runtime, waiting } = this;
+    const elsewhere = declarations.filter(
+      (each) =>
+        each.trigger.decorator === 'LeaderOnly' && !waiting.has(each) && !runtime.campaign(each.trigger.name).isLeading,
     );
+    if (waiting.size > 0)
+      logger.warn(
+        `${[...waiting.keys()].map(describeMethod).join(', ')} cannot start until every onModuleInit and onApplicationBootstrap has finished. A hook that waits for such work waits for ever; give @LeaderOnly the option { startEarly: true }`,
+      );
+    if (elsewhere.length > 0)
+      logger.warn(
+        `the start has not finished, and ${elsewhere.map(describeMethod).join(', ')} does not run here, because ${runtime.runsJobs ? 'this replica is not the leader' : 'runJobs is false'}. A hook must wait for the effect of such work, and not for the method`,
+      );
+    if (waiting.size + elsewhere.length === 0) return;
     // With `bufferLogs`, Nest prints nothing until the start has finished.
     Logger.flush();
   }

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { Global, Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
+import { throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../../../../test/support/eventually.js';
 import { Latchkey } from '../../index.js';
@@ -118,6 +119,26 @@ describe("a provider's life", () => {
   });
 });
 
+it('logs a shutdown that outlasts its time limit in a hook', async () => {
+  const destroy = new Gate();
+  const providers = [{ provide: 'slow', useValue: { onModuleDestroy: destroy.pass } }];
+  const closing = (await startReplica({ providers }, { shutdownTimeoutMs: 10 })).close();
+  await eventually(() => expect(logged).toEqual([expect.stringContaining('a shutdown hook is slow or has thrown')]));
+  destroy.open();
+  await closing;
+});
+
+it('subscribes to the Observable of a change handler, and logs its error', async () => {
+  class Cache {
+    @OnConfigChange('shop') changed() {
+      return throwError(() => new Error('no room'));
+    }
+  }
+  await startReplica({ providers: [Cache] });
+  await (await cluster.connect()).config('shop').set('a', 1);
+  await eventually(() => expect(logged).toEqual(['Cache.changed failed: Error: no room']));
+});
+
 describe('a bootstrap hook that waits for leader work', () => {
   const migrations = (startEarly: boolean) => {
     class Migrations {
@@ -158,6 +179,22 @@ describe('a bootstrap hook that waits for leader work', () => {
     const starting = module.init();
     await passSeconds(7);
     expect(logged).toEqual([expect.stringMatching(/Migrations.migrate.*onApplicationBootstrap.*startEarly/)]);
+    module.get(Migrations).done.open();
+    await (await starting).close();
+  });
+
+  it.each([
+    [true, 'this replica is not the leader'],
+    [false, 'runJobs is false'],
+  ])('is logged where the work does not run (runJobs: %s)', async (runJobs, cause) => {
+    useFakeTime();
+    await (await cluster.connect()).election('db').campaign('another replica');
+    const Migrations = migrations(true);
+    const imports = [LatchkeyModule.forRoot({ ...cluster.connectOptions, runJobs })];
+    const module = await Test.createTestingModule({ imports, providers: [Migrations] }).compile();
+    const starting = module.init();
+    await passSeconds(7);
+    expect(logged.at(-1)).toMatch(new RegExp(`Migrations.migrate.* does not run here, because ${cause}`));
     module.get(Migrations).done.open();
     await (await starting).close();
   });

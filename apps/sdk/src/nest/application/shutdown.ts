@@ -43,6 +43,11 @@ export class Shutdown {
     // On a timer of its own, because a provider's hook may be waiting for a method that ends only when its lock is lost.
     this.deadline = new Promise<void>((resolve) => (this.deadlineTimer = setTimeout(resolve, timeoutMs))).then(() => {
       this.isOverdue = true;
+      // The client stays open for the hooks that are still to come, if any: Nest 10 and 11 skip them all after one has thrown.
+      if (runtime.work.labels.length === 0)
+        logger.warn(
+          'shutdownTimeoutMs has passed, but a shutdown hook is slow or has thrown; the client stays open until the last has run',
+        );
       return this.abandonWork();
     });
     runtime.stop();

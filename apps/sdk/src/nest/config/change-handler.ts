@@ -1,5 +1,7 @@
 import type { ConfigChange } from '../../config/config-watch.js';
 import type { LayeredChange } from '../../config/layers/layered-config.js';
+import { valuesOf } from '../../config/live/hook-results.js';
+import { DEFAULT_HOOK_TIMEOUT_MS } from '../../config/live/hooks.js';
 import { isWithin } from '../../config/live/settings-object.js';
 import type { WatchStream } from '../../watch/watch-stream.js';
 import { isOutage } from '../health/problems.js';
@@ -48,7 +50,7 @@ export class ChangeHandler implements Task {
       await untilAborted(this.#syncLiveConfigs(next.value), stopping);
       if (stopping.aborted) return;
       try {
-        await this.handler.call(next.value);
+        await valuesOf(this.handler.call(next.value), DEFAULT_HOOK_TIMEOUT_MS);
       } catch (error) {
         logFailure(`${this.label} failed`, error);
       }

@@ -35,6 +35,10 @@ export class Campaign implements Task {
     this.label = `election ${name}`;
   }
 
+  get isLeading(): boolean {
+    return this.#context?.signal.aborted === false;
+  }
+
   prepare(): Promise<void> {
     return checkQueueAccess(this.host.client, 'elections', this.name);
   }

@@ -1,3 +1,5 @@
+import { Readable } from 'node:stream';
+import { StreamableFile } from '@nestjs/common';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import type { Latchkey } from '../../latchkey.js';
 import { enclosingFrames } from '../../locks/call-chain.js';
@@ -47,6 +49,7 @@ const WARNINGS = {
     'is below another decorator that wraps the method. If that is @Transactional or the like, the lock is released before the commit; put the lock first, above all such decorators',
   transaction:
     'was called inside a database transaction, so its lock is released before the commit; take the lock first, and begin the transaction inside it',
+  stream: 'returned a stream, which is read after its lock is released; read it in the method if that needs the lock',
 } as const;
 
 const KNOWN_OPTIONS: Record<keyof LockedOptions, true> = {
@@ -130,10 +133,17 @@ function lockDecorator(
       );
       if (!hasRun)
         throw new Error(`${label} did not run, because Latchkey is a mock; import LatchkeyTestingModule instead`);
+      if (isUnreadStream(result)) runtime.warnOnce(`${label} ${WARNINGS.stream}`);
       return result;
     };
     const wrapper = wrapMethod({ target, key, descriptor }, around, checkOrder);
   };
+}
+
+/** Nest's `StreamableFile` puts a buffer into its stream at once. */
+function isUnreadStream(result: unknown): boolean {
+  const stream = result instanceof StreamableFile ? result.getStream() : result;
+  return stream instanceof Readable && stream.readable && stream.readableLength === 0;
 }
 
 function namer(

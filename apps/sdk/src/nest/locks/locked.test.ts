@@ -1,5 +1,6 @@
+import { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
-import { Scope, SetMetadata } from '@nestjs/common';
+import { Scope, SetMetadata, StreamableFile } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -136,7 +137,7 @@ describe('@Locked', () => {
   });
 });
 
-describe('a lock that may end before a commit', () => {
+describe('a lock that may end before its work', () => {
   const ORDER = 'is below another decorator';
 
   it('is reported at the start if a foreign decorator encloses it', async () => {
@@ -150,6 +151,19 @@ describe('a lock that may end before a commit', () => {
     expect(logged).toEqual(expected);
     await Promise.all([accounts.wrapped(), accounts.between(), accounts.fine()]);
     expect(logged).toEqual(expected);
+  });
+
+  it('is reported if the method returns a stream that has no data yet', async () => {
+    const orders = await startOrders();
+    await orders.update(1, () => new StreamableFile(Buffer.from('ready')));
+    expect(logged).toEqual([]);
+    await orders.update(1, () => new StreamableFile(Readable.from(['later'])));
+    expect(logged).toEqual([expect.stringContaining('Orders.update returned a stream')]);
+  });
+
+  it('is reported for a transaction in an options object', async () => {
+    await (await startOrders()).merge({ from: 1, to: 2, manager: { isTransactionActive: true } } as never, token);
+    expect(logged).toEqual([expect.stringContaining('Orders.merge was called inside a database transaction')]);
   });
 
   it('is reported once if its caller passes an open transaction, unless an outer call holds the lock', async () => {

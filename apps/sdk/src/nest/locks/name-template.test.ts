@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
-import { Param } from '@nestjs/common';
-import { describe, expect, it } from 'vitest';
+import { Body, Param } from '@nestjs/common';
+import { describe, expect, it, vi } from 'vitest';
 import { compileName } from './name-template.js';
 
 const USER = { id: 'user' };
@@ -53,6 +53,33 @@ describe('a lock name template', () => {
     expect(fill(':id', `user, { orderId: ${name} }`, USER, { orderId: 'order' })).toBe('order warns of :1.orderId');
   });
 
+  it('follows nested patterns, and warns where a property and a variable compete for the name', () => {
+    const event = { id: 'event', order: { id: 'order' }, orderId: 'order' };
+    expect(fill(':id', '{ order: { id } = {} }', event)).toBe('order warns of :0.order.id');
+    expect(fill(':id', 'user, [, id]', {}, ['a', 'b'])).toBe('b');
+    expect(fill(':id', '{ id: eventId, orderId: id }', event)).toBe('order');
+    expect(fill(':id', '{ id: eventId, order }', event)).toBe('event');
+    expect(fill(':id', '{ id: e, orderId: t }', event)).toBe('event warns of :0.id');
+  });
+
+  it.each([
+    '(user_1, _a) { return __awaiter(this, arguments, void 0, function* (user, { orderId: id }) {}); } rest(',
+    '(_0, _1) { return _async_to_generator(function*(user, { orderId: id }) {}).apply(this, arguments); } rest(',
+  ])('reads the parameters that a compiler has moved: %s', (method) => {
+    expect(fill(':id', method.slice(1), {}, { orderId: 'order' })).toBe('order');
+  });
+
+  it('warns if two route parameters have the name', () => {
+    class Items {
+      add(@Body('id') item: string, @Param('id') order: string) {
+        return [item, order];
+      }
+    }
+    const warn = vi.fn<(warning: string) => void>();
+    expect(compileName(':id', Items.prototype, 'add')(['item', 'order'], warn)).toBe('item');
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('another value could be meant'));
+  });
+
   it('warns if renaming may have moved a name to another parameter', () => {
     expect(fill(':id2', 'id2, id22', 'a', 'b')).toBe('a warns of :0');
     expect(fill(':id/:id2', 'id, id2', 'a', 'b')).toBe('a/b');
@@ -65,8 +92,6 @@ describe('a lock name template', () => {
     ['', 'order'],
     ['user, orderId', 'order'],
     ['user, _id', 'order'],
-    ['user, [id]', ['order']],
-    ['user, { order: { id } }', { order: { id: 'order' } }],
     ['user, order', { id: 'order' }],
   ])('warns if it takes a property of the first of (%s)', (parameters, second) => {
     expect(fill(':id', parameters, USER, second)).toBe('user warns of :0.id');

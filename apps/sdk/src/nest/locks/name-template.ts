@@ -1,16 +1,22 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { labelOf } from '../method-wrapper.js';
 import { lockParameters } from './current-lock.js';
-import { bindingsOf, isRenamed, mayHaveHadName, parametersOf, type Source } from './parameters.js';
+import { areNamesGenerated, bindingsOf, isRenamed, parametersOf, type Source } from './parameters.js';
 
 /** A colon that follows a letter or digit is literal, as in `orders:all`. */
 const PLACEHOLDER = /(?<![\p{L}\d_]):([\p{L}\d_$]+(?:\.[\p{L}\d_$]+)*)/gu;
 /** Where `@Param('id')`, `@Query`, `@Body`, `@Payload` and `@Args` record their arguments. */
 const ROUTE_ARGUMENTS = '__routeArguments__';
 
+const DOUBTS = {
+  renamed: 'the build seems to have renamed that parameter',
+  rival: 'another value could be meant',
+  first: 'the first argument has such a property too, which older versions of Latchkey lock',
+} as const;
+
 export type Warn = (message: string) => void;
 /** Where a placeholder's value is, and why another value could be meant. */
-type Match = Source & { readonly doubt?: string | undefined };
+type Match = Source & { readonly doubt?: string };
 
 /**
  * Returns a function that fills the template's placeholders from a call's arguments, and warns where it has to guess. Call it while
@@ -26,8 +32,8 @@ export function compileName(
   return (args, warn) =>
     template.replaceAll(PLACEHOLDER, (placeholder, path: string) => {
       const [root = '', ...keys] = path.split('.');
-      const { index, property, doubt } = find(root, args);
-      const properties = property === undefined ? keys : [property, ...keys];
+      const { index, path: rootPath, doubt } = find(root, args);
+      const properties = [...rootPath, ...keys];
       const value = properties.reduce(propertyOf, args[index]);
       if (!((typeof value === 'string' && value !== '') || typeof value === 'bigint' || Number.isFinite(value)))
         throw new InvalidArgumentError(
@@ -45,42 +51,48 @@ export function compileName(
 function finderFor(prototype: object, key: string | symbol): (name: string, args: readonly unknown[]) => Match {
   const parameters = parametersOf(Reflect.get(prototype, key));
   const bindings = bindingsOf(parameters);
-  const destructured = bindings.filter(({ property }) => property !== undefined);
+  const isGenerated = areNamesGenerated(bindings);
+  const hidesArguments = parameters.length === 0 || parameters.some((each) => each.startsWith('...'));
 
   /** Whether a name that is taken for a property of the first argument could refer to another argument. */
   const hasRival = (name: string, args: readonly unknown[]): boolean =>
-    args.some(
-      (argument, index) =>
-        index > 0 &&
-        !lockParameters(prototype, key).includes(index) &&
-        (mayHaveHadName(parameters, index, name) || propertyOf(argument, name) !== undefined),
-    );
+    args.some((argument, index) => {
+      if (index === 0 || lockParameters(prototype, key).includes(index)) return false;
+      const parameter = parameters[index]?.toLowerCase();
+      if (parameter !== undefined && (isGenerated || parameter.includes(name.toLowerCase()))) return true;
+      return hidesArguments || propertyOf(argument, name) !== undefined;
+    });
 
   return (name, args) => {
-    if (/^\d+$/.test(name)) return { index: Number(name) };
-    const renamed = bindings.find((binding) => isRenamed(binding.name, name));
-    const exact = bindings.find((binding) => binding.name === name && binding.property === undefined);
+    if (/^\d+$/.test(name)) return { index: Number(name), path: [] };
+    const named = bindings.find((each) => each.name === name);
+    const renamed = bindings.find((each) => isRenamed(each.name, name));
     // `(id, id2)` becomes `(id2, id22)`.
-    const isShifted = renamed !== undefined && /\d$/.test(name);
-    if (exact !== undefined)
-      return { ...exact, doubt: isShifted ? 'a bundler may have renamed the parameters' : undefined };
-    const bound: Record<string, { index: number; data?: unknown }> =
-      Reflect.getMetadata(ROUTE_ARGUMENTS, prototype.constructor, key) ?? {};
-    const indexes = Object.values(bound).flatMap(({ data, index }) => (data === name ? index : []));
-    if (indexes.length > 0) return { index: Math.min(...indexes) };
-    const found =
-      destructured.find((each) => each.name === name) ?? destructured.find((each) => each.property === name);
-    if (found !== undefined) {
-      const isInFirst = found.index > 0 && propertyOf(args[0], name) !== undefined;
-      return {
-        ...found,
-        doubt: isInFirst ? `the first argument has ${name} too, which Latchkey 0.2 locks` : undefined,
-      };
-    }
-    if (renamed !== undefined)
-      return { ...renamed, doubt: `that is called ${renamed.name}, as if a bundler had renamed it` };
-    return { index: 0, property: name, doubt: hasRival(name, args) ? 'another argument could be meant' : undefined };
+    if (named?.path.length === 0) return doubtIf(renamed !== undefined && /\d$/.test(name), named, DOUBTS.renamed);
+    const indexes = routeIndexes(prototype, key, name);
+    if (indexes.length > 0) return doubtIf(indexes.length > 1, { index: Math.min(...indexes), path: [] }, DOUBTS.rival);
+    const keyed = bindings.find(({ path }) => path.length === 1 && path[0] === name);
+    const found = named?.path.length === 1 ? named : (keyed ?? named);
+    if (found === undefined && renamed !== undefined) return doubtIf(true, renamed, DOUBTS.renamed);
+    if (found === undefined) return doubtIf(hasRival(name, args), { index: 0, path: [name] }, DOUBTS.rival);
+    // Another variable has the name, or may have had it.
+    if (found !== named && (named ?? renamed ?? (isGenerated ? bindings[1] : undefined)) !== undefined)
+      return doubtIf(true, found, DOUBTS.rival);
+    return doubtIf(
+      (found.index > 0 || found.path.length > 1) && propertyOf(args[0], name) !== undefined,
+      found,
+      DOUBTS.first,
+    );
   };
+}
+
+const doubtIf = (isDoubtful: boolean, source: Source, doubt: string): Match =>
+  isDoubtful ? { ...source, doubt } : source;
+
+function routeIndexes(prototype: object, key: string | symbol, name: string): readonly number[] {
+  const bound: Record<string, { index: number; data?: unknown }> =
+    Reflect.getMetadata(ROUTE_ARGUMENTS, prototype.constructor, key) ?? {};
+  return Object.values(bound).flatMap(({ data, index }) => (data === name ? index : []));
 }
 
 const describe = (value: unknown): string =>

@@ -2,40 +2,45 @@ const COMMENT_OR_STRING = /\/\*.*?\*\/|\/\/[^\n]*|(["'`])(?:\\.|(?!\1)[^\\])*\1/
 /** What minifiers and compilers for old targets leave of a name: `e`, `_x2`, `_0`, `id_1`. */
 const GENERATED_NAME = /^(.{1,2}|_x?\d+|.+_\d+)$/;
 
-/** An argument, or a property of it. */
-export type Source = { readonly index: number; readonly property?: string };
+/** An argument, or a part of it. */
+export type Source = { readonly index: number; readonly path: readonly string[] };
 /** A variable that a parameter declares. */
 export type Binding = Source & { readonly name: string };
 
 /** The source text of each parameter, without comments and strings. */
 export function parametersOf(method: unknown): readonly string[] {
-  return listAfter('(', String(method).replaceAll(COMMENT_OR_STRING, '')).filter((parameter) => parameter !== '');
+  const code = String(method).replaceAll(COMMENT_OR_STRING, '');
+  const parameters = listAfter('(', code).filter((parameter) => parameter !== '');
+  // For a target without async functions, compilers may move the parameters to a generator, which gets `arguments`.
+  const rest = /^[^{]*\{\s*return\b[^{;]*?function\s*\*(.*)/s.exec(code)?.[1];
+  const isMoved =
+    rest !== undefined && /\barguments\b/.test(code) && parameters.every((each) => GENERATED_NAME.test(each));
+  const moved = isMoved ? listAfter('(', rest).filter((parameter) => parameter !== '') : [];
+  return moved.length > 0 ? moved : parameters;
 }
 
 /** `{ orderId: id }` binds the property `orderId` to the name `id`. */
 export function bindingsOf(parameters: readonly string[]): readonly Binding[] {
-  return parameters.flatMap((parameter, index): Binding[] => {
-    if (!parameter.startsWith('{')) return [{ index, name: nameOf(parameter) }];
-    return listAfter('{', parameter).map((item) => {
-      const [property = '', name = property] = nameOf(item).split(/\s*:\s*/);
-      return { index, property, name };
-    });
+  return parameters.flatMap((parameter, index) => bindingsIn(parameter, { index, path: [] }));
+}
+
+function bindingsIn(pattern: string, { index, path }: Source): readonly Binding[] {
+  const [bracket = ''] = pattern;
+  if (bracket !== '{' && bracket !== '[') return pattern === '' ? [] : [{ index, path, name: nameOf(pattern) }];
+  return listAfter(bracket, pattern).flatMap((item, position) => {
+    const [, key = nameOf(item), inner = item] = /^([^:=]*?)\s*:\s*(.*)$/s.exec(item) ?? [];
+    return bracket === '['
+      ? bindingsIn(item, { index, path: [...path, String(position)] })
+      : bindingsIn(inner, { index, path: [...path, key] });
   });
 }
+
+export const areNamesGenerated = (bindings: readonly Binding[]): boolean =>
+  bindings.every(({ name }) => GENERATED_NAME.test(name));
 
 /** A bundler adds a number to a parameter that hides another variable: `id2` in esbuild, `id1` in SWC, `id$1` in Rollup, `id_1` in tsc. */
 export const isRenamed = (actual: string, name: string): boolean =>
   actual.startsWith(name) && /^[$_]?\d+$/.test(actual.slice(name.length));
-
-/** Whether the parameter resembles the name, or the build has not kept the names. */
-export function mayHaveHadName(parameters: readonly string[], index: number, name: string): boolean {
-  const parameter = parameters[index];
-  if (parameters.length === 0 || parameters.some((each) => each.startsWith('...'))) return true;
-  if (parameter === undefined) return false;
-  const names = parameters.map(nameOf).filter((each) => !/^[{[]/.test(each));
-  const isGenerated = names.length > 0 && names.every((each) => GENERATED_NAME.test(each));
-  return isGenerated || parameter.toLowerCase().includes(name.toLowerCase());
-}
 
 /** The comma-separated items after the first `bracket`, up to the one that closes it. */
 function listAfter(bracket: string, code: string): readonly string[] {

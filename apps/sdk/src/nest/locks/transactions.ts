@@ -12,7 +12,10 @@ export function isTransactionSource(provider: object): provider is TransactionSo
 /** Whether the caller has a database transaction open, as far as its async context or its arguments show. */
 export function isInTransaction(sources: readonly TransactionSource[], args: readonly unknown[]): boolean {
   try {
-    return sources.some((each) => each.isTransactionActive?.() ?? isActive(each.manager)) || args.some(isActive);
+    return (
+      sources.some((each) => each.isTransactionActive?.() ?? isActive(each.manager)) ||
+      args.flatMap(withFields).some(isActive)
+    );
   } catch {
     // An object that only resembles these must not fail the call.
     return false;
@@ -22,4 +25,11 @@ export function isInTransaction(sources: readonly TransactionSource[], args: rea
 function isActive(value: unknown): boolean {
   const { isTransactionActive, queryRunner }: Connection = Object(value);
   return (queryRunner?.isTransactionActive ?? isTransactionActive) === true;
+}
+
+/** Also the fields of an options object, but not those of an entity, whose getters may run queries. */
+function withFields(argument: unknown): readonly unknown[] {
+  if (Object(argument).constructor !== Object) return [argument];
+  const { manager, entityManager, transaction } = Object(argument);
+  return [argument, manager, entityManager, transaction];
 }
