@@ -170,6 +170,6 @@ describe('latchkey without a cluster', () => {
     cpSync(CLI_ENTRY, launcher);
     const ended = spawnSync(process.execPath, [launcher, 'status'], { encoding: 'utf8' });
     expect(ended).toMatchObject({ status: 1, stdout: '' });
-    expect(ended.stderr).toMatch(/^latchkey: not built yet; `npm run build`[^\n]*\n$/);
+    expect(ended.stderr).toMatch(/^latchkey: not built yet; [^\n]*`npm run build`\n$/);
   });
 });

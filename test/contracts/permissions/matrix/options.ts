@@ -42,7 +42,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     dryRun: [{ value: true, needs: (requires) => requires.filter((each) => each !== 'write config') }],
     fileName: plain('app.json'),
     folder: plain('foreign-config/'),
-    'candidate force keysOnly layered mustExist prune reveal snapshot': plain(true),
+    'candidate force keysOnly layered mustExist prune reveal snapshot stayQueued': plain(true),
     format: plain('yaml'),
     'compare failure grants success': plain([]),
     historyId: plain('1'),
@@ -57,6 +57,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     // Only writes use the session.
     session: ['sessionWrite', 'leaseWrite'].includes(Object(OPERATIONS)[id]?.kind) ? leases : plain(lease),
     'limit offset waitMs': plain(1),
+    names: [{ value: 'stored', beside: { format: 'env' } }],
     lockDelayMs: [ofCaller(60_000)],
     mode: [ofCaller('shared')],
     namespace: [{ value: name, needs: also('read config') }],
@@ -91,7 +92,8 @@ export function withOption(call: Call, { place, path, name }: Option, { value, b
       : { ...call, request: merged(call.request, path, fields) };
   if (place === 'header') return { ...call, headers: { ...call.headers, [name]: String(value) } };
   if (place === 'field') return { ...call, body: merged(call.body ?? {}, path, fields) };
-  return { ...call, path: `${call.path}${call.path.includes('?') ? '&' : '?'}${name}=${String(value)}` };
+  const query = Object.entries(fields).flatMap(([key, each]) => (each === undefined ? [] : `${key}=${String(each)}`));
+  return { ...call, path: `${call.path}${call.path.includes('?') ? '&' : '?'}${query.join('&')}` };
 }
 
 function merged<Target extends object>(target: Target, [step, ...rest]: readonly string[], fields: object): Target {
