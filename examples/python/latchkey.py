@@ -547,7 +547,7 @@ class _Nodes:
             connection.request(method, url.path.rstrip("/") + path, data, {**self._headers, **headers})
             with connection.getresponse() as response:
                 if response.status >= 300:
-                    raise _error_of(json.load(response))
+                    raise _error_of(_error_body(response))
                 yield response
         except LatchkeyError as error:
             if error.code in ("UNAVAILABLE", "OVERLOADED", "OUTCOME_UNKNOWN"):
@@ -578,6 +578,13 @@ class _Nodes:
 
 def _lock_path(name: str, action: str) -> str:
     return f"/v1/locks/-/{action}?{urlencode({'name': name})}"
+
+
+def _error_body(response: http.client.HTTPResponse) -> Any:
+    try:
+        return json.load(response)
+    except ValueError:
+        raise ValueError(f"HTTP {response.status} {response.reason}, probably from a proxy") from None
 
 
 def _error_of(body: Any) -> LatchkeyError:

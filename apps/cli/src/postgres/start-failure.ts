@@ -27,6 +27,13 @@ const SYMPTOMS: readonly Symptom[] = [
     mayPass: false,
   },
   {
+    pattern: /lock file "postmaster.pid" is empty/,
+    code: 'dataDirectoryInUse',
+    message: ({ directory }) =>
+      `postmaster.pid in ${directory} is empty, as after a crash; delete it unless a Postgres is starting there`,
+    mayPass: false,
+  },
+  {
     pattern: /could not bind|could not create any TCP\/IP sockets/,
     code: 'portInUse',
     message: ({ port }) => `port ${port} is in use; Postgres needs it`,

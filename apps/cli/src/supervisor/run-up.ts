@@ -114,11 +114,12 @@ type Run = {
 async function runUntilStopped({ supervisor, description, data, options, signals, report }: Run): Promise<void> {
   const startedAt = performance.now();
   const { storage, clusterId } = description;
-  const count = description.nodes.length;
+  const { length } = description.nodes;
+  const nodes = length === 1 ? '1 node' : `${length} nodes`;
   report.progress(
     storage === 'memory'
-      ? `starting ${count} nodes in memory: no data is persisted`
-      : `starting ${count} nodes, each on its own ${storage === 'postgres' ? 'Postgres' : 'embedded store'} under ${data.root}`,
+      ? `starting ${nodes} in memory: no data is persisted`
+      : `starting ${nodes}${length === 1 ? '' : ', each'} on its own ${storage === 'postgres' ? 'Postgres' : 'embedded store'} under ${data.root}`,
   );
   const stop = aborted(signals.requested);
   const lackedKey = hasStoredData(data) && !existsSync(encryptionKeyFile(data));

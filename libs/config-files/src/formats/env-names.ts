@@ -47,7 +47,11 @@ export function withExistingKeys(
     const variable = variableName(name);
     const [key, other] = byVariableName.get(variable) ?? [];
     if (key === undefined || other !== undefined || names.has(storedName(key))) return name;
-    return name === variable || spellings.get(variable)?.length === 1 ? key : name;
+    if (name === variable) return key;
+    if (spellings.get(variable)?.length !== 1) return name;
+    // No export writes this name, so it may be meant as a second setting.
+    file.warn(`${name} updates ${JSON.stringify(key)}; to keep both, first create it with config set`, position);
+    return key;
   };
   return entries.map((entry) => ({ ...entry, key: keyOf(entry) }));
 }

@@ -25,6 +25,14 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
     const held = current.get(key);
     const value = typedLike(held, text);
     warnOfTypeChange(file, { key, held, value }, position);
+    // A version such as 1.10 looks like a number.
+    if (typeof value === 'number' && String(value) !== text.trim()) {
+      const change = file.quote(`${text.trim()} is stored as ${value}`, 'its spelling changes');
+      file.warn(
+        `${JSON.stringify(key)} is a number, so ${change}; to keep the text, first store it with config set --string`,
+        position,
+      );
+    }
     settings.set(key, value);
   }
   return settings;
