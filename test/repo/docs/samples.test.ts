@@ -8,7 +8,10 @@ const PAGES = readDocuments(/^(?!docs\/reference\/sdk\/).*\.md$/);
 
 describe('samples in the documentation', () => {
   it('compile against the current API', () => {
-    const samples = PAGES.flatMap((page) => codeBlocks(page, /^(ts|typescript)$/));
+    // That package needs Nest 11, so test/release/packages/neighbours.deep.test.ts compiles and runs its sample.
+    const samples = PAGES.flatMap((page) => codeBlocks(page, /^(ts|typescript)$/)).filter(
+      ({ text }) => !text.includes("from '@openfeature/nestjs-sdk'"),
+    );
     expect(samples.map(({ path }) => path)).toContain('README.md');
     // The planted error shows that the prelude's types resolve and do not fall back to `any`.
     const planted = { path: 'planted.md', line: 1, text: 'latchkey.noSuchMethod();' };
