@@ -24,6 +24,7 @@ describe('the result of a health hook', () => {
     ['503', 503],
     ['"down" instead of true', 'down'],
     ['db: down', { cache: UP, db: DOWN }],
+    ['db: down', { status: 'ok', details: { db: DOWN } }],
     ['status: down', { status: DOWN }],
     ['the status error', { status: 'error', error: { db: DOWN } }],
     ['the status shutting_down', { status: 'shutting_down' }],

@@ -53,18 +53,27 @@ function unhealthyValue(value: unknown): string | null {
   if (value === undefined || value === true || HEALTHY_STATUSES.includes(value)) return null;
   if (value === false || value === null || typeof value === 'number') return String(value);
   if (typeof value === 'string') return `${JSON.stringify(value)} instead of true`;
-  const { status, ok }: { readonly status?: unknown; readonly ok?: unknown } = Object(value);
+  const { status, ok, details }: Partial<Record<string, unknown>> = Object(value);
   // A response of `fetch`, or a result of Terminus's `check`.
   if (ok === false) return 'ok: false';
-  if (typeof status === 'string') return HEALTHY_STATUSES.includes(status) ? null : `the status ${status}`;
-  if (ok === true) return null;
-  // The result of a Terminus indicator.
-  const statuses = Object.entries<{ status?: unknown } | null>(Object(value)).map(([key, each]) => ({
-    key,
-    status: each?.status,
-  }));
-  if (statuses.length === 0 || statuses.some((each) => typeof each.status !== 'string'))
+  if (typeof status === 'string' && !HEALTHY_STATUSES.includes(status)) return `the status ${status}`;
+  // Terminus 10 says `ok` although an indicator has returned `down`.
+  if (typeof status === 'string' || ok === true) return failingIndicators(details);
+  const indicators = Object.values(Object(value));
+  if (indicators.length === 0 || indicators.some((each) => statusOf(each) === null))
     return 'neither true nor a result of Terminus';
-  const failing = statuses.filter((each) => !HEALTHY_STATUSES.includes(each.status));
-  return failing.map((each) => `${each.key}: ${String(each.status)}`).join(', ') || null;
+  return failingIndicators(value);
+}
+
+function failingIndicators(byKey: unknown): string | null {
+  const failing = Object.entries(Object(byKey)).flatMap(([key, indicator]) => {
+    const status = statusOf(indicator);
+    return status === null || HEALTHY_STATUSES.includes(status) ? [] : `${key}: ${status}`;
+  });
+  return failing.join(', ') || null;
+}
+
+function statusOf(indicator: unknown): string | null {
+  const { status } = Object(indicator);
+  return typeof status === 'string' ? status : null;
 }

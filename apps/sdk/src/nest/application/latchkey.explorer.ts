@@ -10,7 +10,7 @@ import { isTransactionSource } from '../locks/transactions.js';
 import { logFailure, logger } from '../logging.js';
 import { bindRuntime } from '../method-wrapper.js';
 import type { Task } from '../task.js';
-import { EXPLORER, isHook, reportUnused, watchBuilt, type HookTrigger } from '../triggers.js';
+import { EXPLORER, isHook, reportUnused, triggersOf, watchBuilt, type HookTrigger, type Trigger } from '../triggers.js';
 import { ClientFactory } from './client-factory.js';
 import {
   declarationsOf,
@@ -99,7 +99,7 @@ export class LatchkeyExplorer {
 
   /** Returns null for a hook, which its settings call, and for a job that this process or instance does not run. */
   private declare(declaration: Declaration, jobName: string | undefined): Task | null {
-    const { trigger, label, instance, call } = declaration;
+    const { trigger, label, instance, key, call } = declaration;
     const { runtime } = this;
     switch (trigger.decorator) {
       case 'LeaderOnly':
@@ -108,7 +108,12 @@ export class LatchkeyExplorer {
         return runtime.campaign(trigger.name);
       case 'CronOnce':
         if (!runtime.runsJobs || jobName === undefined) return null;
-        return new CronJob(runtime, { name: jobName, schedule: trigger.schedule, call });
+        return new CronJob(runtime, {
+          name: jobName,
+          schedule: trigger.schedule,
+          call,
+          isSkippedHere: () => triggersOf(instance, key).some((each) => this.isLedElsewhere(each)),
+        });
       case 'OnConfigChange':
         return new ChangeHandler(runtime, { ...trigger, label, call });
       case 'ApplyConfig':
@@ -116,6 +121,10 @@ export class LatchkeyExplorer {
         this.addHook(trigger, declaration);
         return null;
     }
+  }
+
+  private isLedElsewhere(trigger: Trigger): boolean {
+    return trigger.decorator === 'LeaderOnly' && !this.runtime.campaign(trigger.name).isLeading;
   }
 
   private addHook({ decorator, namespace, path }: HookTrigger, { label, instance, call }: Declaration): void {
@@ -171,19 +180,26 @@ export class LatchkeyExplorer {
 
   private warnOfWaitingHook(declarations: readonly Declaration[]): void {
     const { runtime, waiting } = this;
-    const elsewhere = declarations.filter(
-      (each) =>
-        each.trigger.decorator === 'LeaderOnly' && !waiting.has(each) && !runtime.campaign(each.trigger.name).isLeading,
+    const leaders = declarations.filter((each) => each.trigger.decorator === 'LeaderOnly' && !waiting.has(each));
+    const elsewhere = leaders.filter(({ trigger }) => this.isLedElsewhere(trigger));
+    const here = leaders.filter((each) => !elsewhere.includes(each));
+    const reason = runtime.runsJobs ? 'this replica is not the leader' : 'runJobs is false';
+    const warn = (methods: readonly Declaration[], problem: string): void => {
+      if (methods.length > 0) logger.warn(`${methods.map(describeMethod).join(', ')} ${problem}`);
+    };
+    warn(
+      [...waiting.keys()],
+      'cannot start until every onModuleInit and onApplicationBootstrap has finished. A hook that waits for such work waits for ever; give @LeaderOnly the option { startEarly: true }',
     );
-    if (waiting.size > 0)
-      logger.warn(
-        `${[...waiting.keys()].map(describeMethod).join(', ')} cannot start until every onModuleInit and onApplicationBootstrap has finished. A hook that waits for such work waits for ever; give @LeaderOnly the option { startEarly: true }`,
-      );
-    if (elsewhere.length > 0)
-      logger.warn(
-        `the start has not finished, and ${elsewhere.map(describeMethod).join(', ')} does not run here, because ${runtime.runsJobs ? 'this replica is not the leader' : 'runJobs is false'}. A hook must wait for the effect of such work, and not for the method`,
-      );
-    if (waiting.size + elsewhere.length === 0) return;
+    warn(
+      elsewhere,
+      `does not run here, because ${reason}. The start has not finished; a hook must wait for the effect of such work, and not for the method`,
+    );
+    warn(
+      here,
+      'leads, although the start has not finished. If it has failed, close the application or exit, so that another replica can lead',
+    );
+    if (waiting.size + leaders.length === 0) return;
     // With `bufferLogs`, Nest prints nothing until the start has finished.
     Logger.flush();
   }

@@ -119,6 +119,28 @@ describe("a provider's life", () => {
   });
 });
 
+it('gives every fire time of a leader-only job to the leader', async () => {
+  useFakeTime();
+  const fireTimes: number[] = [];
+  class Reports {
+    @CronOnce('* * * * * *') @LeaderOnly('reports', { autoStart: false }) async send({ fireTime }: CronContext) {
+      fireTimes.push(fireTime.getTime() / 1_000);
+    }
+  }
+  // The first replica is ahead in the job's queue, but not the leader.
+  const leadership = await (await cluster.connect()).election('reports').campaign(null);
+  const first = await startReplica({ providers: [Reports] });
+  await startReplica({ providers: [Reports] });
+  await cluster.advanceTime(100);
+  await cluster.expireSession(first.get(Latchkey));
+  await cluster.advanceTime(1_000);
+  await leadership.resign();
+  await cluster.advanceTime(100);
+  await passSeconds(4);
+  expect(fireTimes.length).toBeGreaterThanOrEqual(3);
+  expect(fireTimes).toEqual(fireTimes.map((_, index) => (fireTimes[0] ?? 0) + index));
+});
+
 it('logs a shutdown that outlasts its time limit in a hook', async () => {
   const destroy = new Gate();
   const providers = [{ provide: 'slow', useValue: { onModuleDestroy: destroy.pass } }];
@@ -197,6 +219,15 @@ describe('a bootstrap hook that waits for leader work', () => {
     expect(logged.at(-1)).toMatch(new RegExp(`Migrations.migrate.* does not run here, because ${cause}`));
     module.get(Migrations).done.open();
     await (await starting).close();
+  });
+
+  it('is logged if the start has failed and the replica still leads', async () => {
+    useFakeTime();
+    const Migrations = migrations(true);
+    const broken = { provide: 'broken', useValue: { onApplicationBootstrap: () => Promise.reject(new Error('no')) } };
+    await expect(startReplica({ providers: [Migrations, broken] })).rejects.toThrow('no');
+    await passSeconds(6);
+    expect(logged.at(-1)).toContain('Migrations.migrate leads, although the start has not finished');
   });
 
   it.each([

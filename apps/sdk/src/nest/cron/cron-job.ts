@@ -21,7 +21,13 @@ export type CronContext = LockContext & {
   readonly fireTime: Date;
 };
 
-type Job = { readonly name: string; readonly schedule: Schedule; readonly call: (context: CronContext) => unknown };
+type Job = {
+  readonly name: string;
+  readonly schedule: Schedule;
+  readonly call: (context: CronContext) => unknown;
+  /** Whether the method would skip a call, as `@LeaderOnly` does on a follower. */
+  readonly isSkippedHere?: () => boolean;
+};
 
 /**
  * Runs on every replica. A replica starts the job only after it has raised the key `cron/<name>` to the fire time by compare-and-set,
@@ -130,8 +136,8 @@ export class CronJob implements Task {
       logger.warn(
         `${name} has already run for ${timeOf(fireMs)}; check the replicas' clocks, and delete the key ${this.#key} to resume earlier`,
       );
-    // A replica that is shutting down leaves the fire time to the next in the queue.
-    if (fireMs >= dueMs || stopping.aborted) return;
+    // A replica that would not run the method leaves the fire time to the next in the queue.
+    if (fireMs >= dueMs || stopping.aborted || this.job.isSkippedHere?.() === true) return;
     try {
       await client.kv.put(this.#key, timeOf(dueMs), { ifRevision: revision });
     } catch (error) {

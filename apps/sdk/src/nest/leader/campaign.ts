@@ -70,7 +70,7 @@ export class Campaign implements Task {
     }
     const advice = hasStarted
       ? ''
-      : ' yet; to call it during the start, give @LeaderOnly the option { startEarly: true }';
+      : " yet; a call during the start needs { startEarly: true }, and must come after its provider's onModuleInit";
     warnOnce(
       `${label} was skipped, because ${runsJobs ? `this replica is no candidate in ${this.label}${advice}` : 'runJobs is false'}`,
     );

@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm';
-import { Body, Param } from '@nestjs/common';
+import { Body, createParamDecorator, Param } from '@nestjs/common';
 import { describe, expect, it, vi } from 'vitest';
 import { compileName } from './name-template.js';
 
@@ -10,7 +10,9 @@ function fill(template: string, parameters: string, ...args: unknown[]): string 
   const prototype = runInNewContext(`(class Orders { async pay(${parameters}) {} }).prototype`);
   const warnings: string[] = [];
   const name = compileName(template, prototype, 'pay')(args, (warning) => warnings.push(warning));
-  return [name, ...warnings.map((warning) => /mean (\S+),/.exec(warning)?.[1])].join(' warns of ');
+  return [name, ...warnings.map((warning) => /(?<=mean )\S+(?=,)|\S+(?= is plain)/.exec(warning)?.[0])].join(
+    ' warns of ',
+  );
 }
 
 describe('a lock name template', () => {
@@ -69,15 +71,28 @@ describe('a lock name template', () => {
     expect(fill(':id', method.slice(1), {}, { orderId: 'order' })).toBe('order');
   });
 
-  it('warns if two route parameters have the name', () => {
+  it.each([
+    ['twice', ['item', 'order'], true],
+    ['custom', ['user', {}], true],
+    ['body', ['item', { id: 'order' }], true],
+    ['path', ['order', { id: 'item' }], false],
+  ])('warns if a route has another candidate (%s)', (method, args, isDoubtful) => {
+    const User = createParamDecorator(() => 'user');
     class Items {
-      add(@Body('id') item: string, @Param('id') order: string) {
-        return [item, order];
-      }
+      twice(@Body('id') _item: string, @Param('id') _order: string) {}
+      custom(@User('id') _user: string, @Body() _body: object) {}
+      body(@Body('id') _item: string, @Param() _params: object) {}
+      path(@Param('id') _order: string, @Body() _body: object) {}
     }
     const warn = vi.fn<(warning: string) => void>();
-    expect(compileName(':id', Items.prototype, 'add')(['item', 'order'], warn)).toBe('item');
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('another value could be meant'));
+    expect(compileName(':id', Items.prototype, method)(args, warn)).toBe(args[0]);
+    expect(warn.mock.calls.flat()).toEqual(isDoubtful ? [expect.stringContaining('another value could be meant')] : []);
+  });
+
+  it('warns of text that looks like a placeholder', () => {
+    expect(fill('o/{id}', 'id', 'a')).toBe('o/{id} warns of {id}');
+    expect(fill('o/:tenant:id', 'tenant, id', 't', 'a')).toBe('o/t:id warns of :id');
+    expect(fill('{orders}:id/:id:all', 'order', { id: 'a' }).split(' ')).toHaveLength(1);
   });
 
   it('warns if renaming may have moved a name to another parameter', () => {

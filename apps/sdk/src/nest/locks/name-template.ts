@@ -7,6 +7,10 @@ import { areNamesGenerated, bindingsOf, isRenamed, parametersOf, type Source } f
 const PLACEHOLDER = /(?<![\p{L}\d_]):([\p{L}\d_$]+(?:\.[\p{L}\d_$]+)*)/gu;
 /** Where `@Param('id')`, `@Query`, `@Body`, `@Payload` and `@Args` record their arguments. */
 const ROUTE_ARGUMENTS = '__routeArguments__';
+/** How the key of a `@Param` begins there. */
+const PATH_PARAMETER = '5:';
+/** Text that looks like a placeholder: `{id}`, or the second of `:tenant:id`. */
+const LOOKALIKE = /\{(\w+)\}|(?<=(?<!\w):[\w.]+):(\w+)/g;
 
 const DOUBTS = {
   renamed: 'the build seems to have renamed that parameter',
@@ -15,6 +19,7 @@ const DOUBTS = {
 } as const;
 
 export type Warn = (message: string) => void;
+type RouteArgument = { readonly index: number; readonly isPathParameter: boolean };
 /** Where a placeholder's value is, and why another value could be meant. */
 type Match = Source & { readonly doubt?: string };
 
@@ -27,10 +32,16 @@ export function compileName(
   prototype: object,
   key: string | symbol,
 ): (args: readonly unknown[], warn: Warn) => string {
-  const find = finderFor(prototype, key);
+  const parameters = parametersOf(Reflect.get(prototype, key));
+  const find = finderFor(parameters, prototype, key);
+  const names = bindingsOf(parameters).map(({ name }) => name);
+  const [lookalike] =
+    [...template.matchAll(LOOKALIKE)].find((match) => names.includes(match[1] ?? match[2] ?? '')) ?? [];
   const subject = `lock name '${template}' on ${labelOf(prototype, key)}`;
-  return (args, warn) =>
-    template.replaceAll(PLACEHOLDER, (placeholder, path: string) => {
+  return (args, warn) => {
+    if (lookalike !== undefined)
+      warn(`${subject}: ${lookalike} is plain text; a placeholder is written as in orders/:id`);
+    return template.replaceAll(PLACEHOLDER, (placeholder, path: string) => {
       const [root = '', ...keys] = path.split('.');
       const { index, path: rootPath, doubt } = find(root, args);
       const properties = [...rootPath, ...keys];
@@ -46,10 +57,14 @@ export function compileName(
       }
       return String(value);
     });
+  };
 }
 
-function finderFor(prototype: object, key: string | symbol): (name: string, args: readonly unknown[]) => Match {
-  const parameters = parametersOf(Reflect.get(prototype, key));
+function finderFor(
+  parameters: readonly string[],
+  prototype: object,
+  key: string | symbol,
+): (name: string, args: readonly unknown[]) => Match {
   const bindings = bindingsOf(parameters);
   const isGenerated = areNamesGenerated(bindings);
   const hidesArguments = parameters.length === 0 || parameters.some((each) => each.startsWith('...'));
@@ -69,8 +84,14 @@ function finderFor(prototype: object, key: string | symbol): (name: string, args
     const renamed = bindings.find((each) => isRenamed(each.name, name));
     // `(id, id2)` becomes `(id2, id22)`.
     if (named?.path.length === 0) return doubtIf(renamed !== undefined && /\d$/.test(name), named, DOUBTS.renamed);
-    const indexes = routeIndexes(prototype, key, name);
-    if (indexes.length > 0) return doubtIf(indexes.length > 1, { index: Math.min(...indexes), path: [] }, DOUBTS.rival);
+    const [route, secondRoute] = routeArguments(prototype, key, name);
+    if (route !== undefined) {
+      // `@User('id')` also has the name, but seldom is what a route locks.
+      const isOther = (argument: unknown, index: number): boolean =>
+        index !== route.index && ('factory' in route || propertyOf(argument, name) !== undefined);
+      const isDoubtful = secondRoute !== undefined || (!route.isPathParameter && args.some(isOther));
+      return doubtIf(isDoubtful, { index: route.index, path: [] }, DOUBTS.rival);
+    }
     const keyed = bindings.find(({ path }) => path.length === 1 && path[0] === name);
     const found = named?.path.length === 1 ? named : (keyed ?? named);
     if (found === undefined && renamed !== undefined) return doubtIf(true, renamed, DOUBTS.renamed);
@@ -89,10 +110,15 @@ function finderFor(prototype: object, key: string | symbol): (name: string, args
 const doubtIf = (isDoubtful: boolean, source: Source, doubt: string): Match =>
   isDoubtful ? { ...source, doubt } : source;
 
-function routeIndexes(prototype: object, key: string | symbol, name: string): readonly number[] {
+/** Those whose decorator has this name, from left to right. */
+function routeArguments(prototype: object, key: string | symbol, name: string): readonly RouteArgument[] {
   const bound: Record<string, { index: number; data?: unknown }> =
     Reflect.getMetadata(ROUTE_ARGUMENTS, prototype.constructor, key) ?? {};
-  return Object.values(bound).flatMap(({ data, index }) => (data === name ? index : []));
+  return Object.entries(bound)
+    .flatMap(([kind, each]) =>
+      each.data === name ? { ...each, isPathParameter: kind.startsWith(PATH_PARAMETER) } : [],
+    )
+    .toSorted((one, other) => one.index - other.index);
 }
 
 const describe = (value: unknown): string =>
