@@ -18,7 +18,7 @@ type MethodCall = {
   readonly proceed: (held: HeldLock, isCurrent?: () => boolean) => Promise<unknown>;
 };
 export type Around = (call: MethodCall) => Promise<unknown>;
-type Check = (runtime: LatchkeyRuntime) => void;
+type Check = (runtime: LatchkeyRuntime, instance: object) => void;
 
 export const labelOf = (target: object, key: string | symbol): string => `${target.constructor.name}.${String(key)}`;
 
@@ -78,12 +78,18 @@ export function isOutermost(wrapper: object, target: object, key: string | symbo
   return method !== undefined;
 }
 
+/** Whether a subclass replaces the method with one that neither has a decorator of this module nor calls `super`. */
+export function isReplaced(instance: object, target: object, key: string | symbol): boolean {
+  const method: object = Reflect.get(Object.getPrototypeOf(instance), key);
+  return method !== Reflect.get(target, key) && !originals.has(method) && !/super/i.test(String(method));
+}
+
 /** Nest injects no properties into the result of `useFactory` or `useValue`. */
 export function bindRuntime(instance: object, runtime: LatchkeyRuntime): void {
   const checks = checksOf(instance);
   if (checks.length > 0)
     Reflect.defineProperty(instance, RUNTIME, { value: runtime, enumerable: false, configurable: true });
-  for (const check of checks) check(runtime);
+  for (const check of checks) check(runtime, instance);
 }
 
 const checksOf = (target: object): readonly Check[] => Reflect.getMetadata(RUNTIME, target) ?? [];

@@ -1,6 +1,6 @@
 import { BehaviorSubject, concat, delay, EMPTY, of, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { unhealthyResult, valuesOf } from './hook-results.js';
+import { appliedBy, unhealthyResult, valuesOf } from './hook-results.js';
 
 const [UP, DOWN] = [{ status: 'up' }, { status: 'down', message: 'postgres://user:password@db' }];
 const verdictOf = (returned: unknown): Promise<unknown> => valuesOf(returned, 60_000).then(unhealthyResult, String);
@@ -52,4 +52,10 @@ describe('the result of a health hook', () => {
     await expect(valuesOf(subject, 1)).rejects.toThrow('did not complete within 1 ms');
     expect(subject.observed).toBe(false);
   });
+});
+
+it("waits for the Observables in an apply hook's list, but not for the workers that it has started", async () => {
+  const worker = new Promise(() => undefined);
+  await expect(appliedBy([worker, of(1)], 60_000)).resolves.toBeUndefined();
+  await expect(appliedBy([worker, throwError(() => new Error('full'))], 60_000)).rejects.toThrow('full');
 });

@@ -25,6 +25,12 @@ export async function valuesOf(returned: unknown, limitMs: number): Promise<read
   return (await Promise.all(items)).flat();
 }
 
+/** The same for `apply`, except for a list's promises: they may be workers that it has started, and Node reports one that rejects. */
+export async function appliedBy(returned: unknown, limitMs: number): Promise<void> {
+  const result = await returned;
+  await valuesOf(Array.isArray(result) ? result.filter(isObservable) : result, limitMs);
+}
+
 function emittedBy(observable: Observable, limitMs: number): Promise<readonly unknown[]> {
   let timer: NodeJS.Timeout | undefined;
   return new Promise<readonly unknown[]>((resolve, reject) => {
@@ -33,7 +39,7 @@ function emittedBy(observable: Observable, limitMs: number): Promise<readonly un
     const subscription = observable.subscribe({ next, error: reject, complete: () => resolve(values) });
     const giveUp = (): void => {
       subscription.unsubscribe();
-      reject(new Error(`its Observable did not complete within ${limitMs} ms`));
+      reject(new Error(`its Observable did not complete within ${limitMs} ms (hookTimeoutMs)`));
     };
     timer = setTimeout(giveUp, Math.min(limitMs, MAX_TIMER_MS)).unref();
   }).finally(() => clearTimeout(timer));

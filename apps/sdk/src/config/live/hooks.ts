@@ -3,7 +3,7 @@ import { inBackground } from '../../background.js';
 import { SchemaViolationError } from '../../errors/latchkey-error.js';
 import { detached } from '../../locks/call-chain.js';
 import type { ConfigState } from './config-feed.js';
-import { unhealthyResult, valuesOf } from './hook-results.js';
+import { appliedBy, unhealthyResult, valuesOf } from './hook-results.js';
 import { copyOfJson } from './json-copy.js';
 import type { LiveConfigParts } from './live-options.js';
 import { folderOf, objectOf } from './settings-object.js';
@@ -62,7 +62,7 @@ export class Hooks<Value extends object> {
     if (apply === undefined) return;
     await this.#inTime(
       'apply',
-      this.#call('apply', () => apply(value)),
+      this.#call('apply', (limitMs) => appliedBy(apply(value), limitMs)),
       settledLate,
     );
   }
@@ -71,7 +71,12 @@ export class Hooks<Value extends object> {
   async checkHealth(): Promise<void> {
     const { health } = this.parts.options;
     if (health === undefined) return;
-    const result = unhealthyResult(await this.#inTime('health', this.#call('health', health)));
+    const result = unhealthyResult(
+      await this.#inTime(
+        'health',
+        this.#call('health', (limitMs) => valuesOf(health(), limitMs)),
+      ),
+    );
     if (result === null) return;
     const mayQuoteSecret = this.parts.readers.hasSeenSecrets && result !== 'false';
     throw new HookError(mayQuoteSecret ? `health did not return true ${WITHHELD}` : `health returned ${result}`);
@@ -87,10 +92,10 @@ export class Hooks<Value extends object> {
     return asReason(`invalid configuration: ${[...paths].join(', ')} ${WITHHELD}`);
   }
 
-  async #call(name: string, hook: () => unknown): Promise<readonly unknown[]> {
+  async #call<Result>(name: string, hook: (limitMs: number) => Promise<Result>): Promise<Result> {
     const { hookTimeoutMs = DEFAULT_HOOK_TIMEOUT_MS } = this.parts.options;
     try {
-      return await this.#enter(() => valuesOf(hook(), hookTimeoutMs));
+      return await this.#enter(() => hook(hookTimeoutMs));
     } catch (cause) {
       const message = this.parts.readers.hasSeenSecrets ? ` ${WITHHELD}` : `: ${messageOf(cause)}`;
       throw new HookError(`${name} failed${message}`, { cause });

@@ -189,7 +189,7 @@ export class LatchkeyExplorer {
     };
     warn(
       [...waiting.keys()],
-      'cannot start until every onModuleInit and onApplicationBootstrap has finished. A hook that waits for such work waits for ever; give @LeaderOnly the option { startEarly: true }',
+      'cannot start until every onModuleInit and onApplicationBootstrap has finished. A hook that waits for such work waits for ever. Only onApplicationBootstrap can wait, and only for @LeaderOnly with { startEarly: true }',
     );
     warn(
       elsewhere,

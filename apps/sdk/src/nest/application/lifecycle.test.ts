@@ -150,7 +150,7 @@ it('logs a shutdown that outlasts its time limit in a hook', async () => {
   await closing;
 });
 
-it('subscribes to the Observable of a change handler, and logs its error', async () => {
+it('logs a change handler that returns an Observable', async () => {
   class Cache {
     @OnConfigChange('shop') changed() {
       return throwError(() => new Error('no room'));
@@ -158,7 +158,7 @@ it('subscribes to the Observable of a change handler, and logs its error', async
   }
   await startReplica({ providers: [Cache] });
   await (await cluster.connect()).config('shop').set('a', 1);
-  await eventually(() => expect(logged).toEqual(['Cache.changed failed: Error: no room']));
+  await eventually(() => expect(logged).toEqual([expect.stringContaining('Cache.changed returned an Observable')]));
 });
 
 describe('a bootstrap hook that waits for leader work', () => {

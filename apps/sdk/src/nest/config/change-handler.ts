@@ -1,7 +1,6 @@
 import type { ConfigChange } from '../../config/config-watch.js';
 import type { LayeredChange } from '../../config/layers/layered-config.js';
-import { valuesOf } from '../../config/live/hook-results.js';
-import { DEFAULT_HOOK_TIMEOUT_MS } from '../../config/live/hooks.js';
+import { isObservable } from '../../config/live/hook-results.js';
 import { isWithin } from '../../config/live/settings-object.js';
 import type { WatchStream } from '../../watch/watch-stream.js';
 import { isOutage } from '../health/problems.js';
@@ -50,7 +49,8 @@ export class ChangeHandler implements Task {
       await untilAborted(this.#syncLiveConfigs(next.value), stopping);
       if (stopping.aborted) return;
       try {
-        await valuesOf(this.handler.call(next.value), DEFAULT_HOOK_TIMEOUT_MS);
+        if (isObservable(await this.handler.call(next.value)))
+          this.host.warnOnce(`${this.label} returned an Observable, which is not subscribed to; return a promise`);
       } catch (error) {
         logFailure(`${this.label} failed`, error);
       }

@@ -1,4 +1,4 @@
-import { unhealthyResult, valuesOf } from '../../config/live/hook-results.js';
+import { appliedBy, unhealthyResult, valuesOf } from '../../config/live/hook-results.js';
 import { DEFAULT_HOOK_TIMEOUT_MS } from '../../config/live/hooks.js';
 import type { LiveOptions } from '../../config/live/live-options.js';
 
@@ -43,7 +43,7 @@ export class ProviderHooks {
   }
 
   async #apply(value: object): Promise<void> {
-    await this.#valuesOf(this.own.apply?.(value));
+    await appliedBy(this.own.apply?.(value), this.#limitMs);
     this.#latest = value;
     if (this.#starting === null) return;
     await this.#starting;
@@ -51,19 +51,20 @@ export class ProviderHooks {
   }
 
   async #callMethods(value: object | undefined): Promise<void> {
-    for (const method of this.#methods.ApplyConfig) if (this.host.areProvidersUp) await this.#valuesOf(method(value));
+    for (const method of this.#methods.ApplyConfig)
+      if (this.host.areProvidersUp) await appliedBy(method(value), this.#limitMs);
   }
 
   /** Gives the values of the first hook that is not healthy, which `live` then describes. */
   async #health(): Promise<unknown> {
     for (const ask of [this.own.health, ...this.#methods.ConfigHealth]) {
-      const values = await this.#valuesOf(this.host.areProvidersUp ? ask?.() : undefined);
+      const values = await valuesOf(this.host.areProvidersUp ? ask?.() : undefined, this.#limitMs);
       if (unhealthyResult(values) !== null) return values;
     }
     return true;
   }
 
-  #valuesOf(returned: unknown): Promise<readonly unknown[]> {
-    return valuesOf(returned, this.own.hookTimeoutMs ?? DEFAULT_HOOK_TIMEOUT_MS);
+  get #limitMs(): number {
+    return this.own.hookTimeoutMs ?? DEFAULT_HOOK_TIMEOUT_MS;
   }
 }

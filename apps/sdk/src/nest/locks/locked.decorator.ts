@@ -6,7 +6,7 @@ import { enclosingFrames } from '../../locks/call-chain.js';
 import type { LockHandle } from '../../locks/lock-handle.js';
 import { optionCheck } from '../../option-warnings.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
-import { isOutermost, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
+import { isOutermost, isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
 import { isHoldingLock, type HeldLock } from './current-lock.js';
 import { compileName, type Warn } from './name-template.js';
 import { isInTransaction } from './transactions.js';
@@ -48,7 +48,8 @@ const WARNINGS = {
   order:
     'is below another decorator that wraps the method. If that is @Transactional or the like, the lock is released before the commit; put the lock first, above all such decorators',
   transaction:
-    'was called inside a database transaction, so its lock is released before the commit; take the lock first, and begin the transaction inside it',
+    'was called inside a database transaction, so its lock is released before the commit, unless it commits a transaction of its own; take the lock first, and begin the transaction inside it',
+  override: 'without its lock; decorate the override too',
   stream: 'returned a stream, which is read after its lock is released; read it in the method if that needs the lock',
 } as const;
 
@@ -136,7 +137,11 @@ function lockDecorator(
       if (isUnreadStream(result)) runtime.warnOnce(`${label} ${WARNINGS.stream}`);
       return result;
     };
-    const wrapper = wrapMethod({ target, key, descriptor }, around, checkOrder);
+    const wrapper = wrapMethod({ target, key, descriptor }, around, (runtime, instance) => {
+      if (isReplaced(instance, target, key))
+        runtime.warnOnce(`${labelOf(instance, key)} overrides ${label} ${WARNINGS.override}`);
+      else checkOrder(runtime);
+    });
   };
 }
 

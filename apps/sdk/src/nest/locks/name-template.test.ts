@@ -92,7 +92,8 @@ describe('a lock name template', () => {
   it('warns of text that looks like a placeholder', () => {
     expect(fill('o/{id}', 'id', 'a')).toBe('o/{id} warns of {id}');
     expect(fill('o/:tenant:id', 'tenant, id', 't', 'a')).toBe('o/t:id warns of :id');
-    expect(fill('{orders}:id/:id:all', 'order', { id: 'a' }).split(' ')).toHaveLength(1);
+    expect(fill('order_:id', 'id', 'a')).toBe('order_:id warns of :id');
+    expect(fill('{locks}/lock:order::order.id:all', 'order', { id: 'a' })).toBe('{locks}/lock:order:a:all');
   });
 
   it('warns if renaming may have moved a name to another parameter', () => {
@@ -107,6 +108,8 @@ describe('a lock name template', () => {
     ['', 'order'],
     ['user, orderId', 'order'],
     ['user, _id', 'order'],
+    ['user, id256', 'order'],
+    ['user, id2', undefined],
     ['user, order', { id: 'order' }],
   ])('warns if it takes a property of the first of (%s)', (parameters, second) => {
     expect(fill(':id', parameters, USER, second)).toBe('user warns of :0.id');

@@ -3,14 +3,14 @@ import { labelOf } from '../method-wrapper.js';
 import { lockParameters } from './current-lock.js';
 import { areNamesGenerated, bindingsOf, isRenamed, parametersOf, type Source } from './parameters.js';
 
-/** A colon that follows a letter or digit is literal, as in `orders:all`. */
+/** A colon that follows a letter, digit or underscore is literal, as in `orders:all`. */
 const PLACEHOLDER = /(?<![\p{L}\d_]):([\p{L}\d_$]+(?:\.[\p{L}\d_$]+)*)/gu;
 /** Where `@Param('id')`, `@Query`, `@Body`, `@Payload` and `@Args` record their arguments. */
 const ROUTE_ARGUMENTS = '__routeArguments__';
 /** How the key of a `@Param` begins there. */
 const PATH_PARAMETER = '5:';
-/** Text that looks like a placeholder: `{id}`, or the second of `:tenant:id`. */
-const LOOKALIKE = /\{(\w+)\}|(?<=(?<!\w):[\w.]+):(\w+)/g;
+/** Text that looks like a placeholder: `{id}`, `order:id` or `order_:id`. */
+const LOOKALIKE = /\{(\w+)\}|(?<=\w):(\w+)/g;
 
 const DOUBTS = {
   renamed: 'the build seems to have renamed that parameter',
@@ -34,9 +34,7 @@ export function compileName(
 ): (args: readonly unknown[], warn: Warn) => string {
   const parameters = parametersOf(Reflect.get(prototype, key));
   const find = finderFor(parameters, prototype, key);
-  const names = bindingsOf(parameters).map(({ name }) => name);
-  const [lookalike] =
-    [...template.matchAll(LOOKALIKE)].find((match) => names.includes(match[1] ?? match[2] ?? '')) ?? [];
+  const lookalike = lookalikeIn(template, parameters);
   const subject = `lock name '${template}' on ${labelOf(prototype, key)}`;
   return (args, warn) => {
     if (lookalike !== undefined)
@@ -58,6 +56,13 @@ export function compileName(
       return String(value);
     });
   };
+}
+
+/** Finds such text for a parameter that no placeholder uses. */
+function lookalikeIn(template: string, parameters: readonly string[]): string | undefined {
+  const used = [...template.matchAll(PLACEHOLDER)].map(([, path = '']) => path.split('.')[0]);
+  const unused = bindingsOf(parameters).flatMap(({ name }) => (used.includes(name) ? [] : name));
+  return [...template.matchAll(LOOKALIKE)].find(([, braced, other]) => unused.includes(braced ?? other ?? ''))?.[0];
 }
 
 function finderFor(
@@ -94,7 +99,8 @@ function finderFor(
     }
     const keyed = bindings.find(({ path }) => path.length === 1 && path[0] === name);
     const found = named?.path.length === 1 ? named : (keyed ?? named);
-    if (found === undefined && renamed !== undefined) return doubtIf(true, renamed, DOUBTS.renamed);
+    if (found === undefined && renamed !== undefined && args[renamed.index] !== undefined)
+      return doubtIf(true, renamed, DOUBTS.renamed);
     if (found === undefined) return doubtIf(hasRival(name, args), { index: 0, path: [name] }, DOUBTS.rival);
     // Another variable has the name, or may have had it.
     if (found !== named && (named ?? renamed ?? (isGenerated ? bindings[1] : undefined)) !== undefined)

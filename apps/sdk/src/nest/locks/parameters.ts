@@ -40,7 +40,7 @@ export const areNamesGenerated = (bindings: readonly Binding[]): boolean =>
 
 /** A bundler adds a number to a parameter that hides another variable: `id2` in esbuild, `id1` in SWC, `id$1` in Rollup, `id_1` in tsc. */
 export const isRenamed = (actual: string, name: string): boolean =>
-  actual.startsWith(name) && /^[$_]?\d+$/.test(actual.slice(name.length));
+  actual.startsWith(name) && /^[$_]?\d\d?$/.test(actual.slice(name.length));
 
 /** The comma-separated items after the first `bracket`, up to the one that closes it. */
 function listAfter(bracket: string, code: string): readonly string[] {
