@@ -80,7 +80,7 @@ export function isOutermost(wrapper: object, target: object, key: string | symbo
 
 /** Whether a subclass replaces the method with one that neither has a decorator of this module nor calls `super`. */
 export function isReplaced(instance: object, target: object, key: string | symbol): boolean {
-  const method: object = Reflect.get(Object.getPrototypeOf(instance), key);
+  const method: () => unknown = Reflect.get(Object.getPrototypeOf(instance), key);
   return method !== Reflect.get(target, key) && !originals.has(method) && !/super/i.test(String(method));
 }
 

@@ -1,5 +1,6 @@
 import { Inject } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
+import type { LatchkeyRuntime } from './application/latchkey.runtime.js';
 import type { Namespaces } from './config/config-source.js';
 import type { Schedule } from './cron/schedule.js';
 import { logger } from './logging.js';
@@ -45,6 +46,9 @@ export type HookTrigger = {
 
 export const isHook = (trigger: Trigger): trigger is HookTrigger =>
   trigger.decorator === 'ApplyConfig' || trigger.decorator === 'ConfigHealth';
+
+export const isLedElsewhere = (trigger: Trigger, runtime: LatchkeyRuntime): boolean =>
+  trigger.decorator === 'LeaderOnly' && !runtime.campaign(trigger.name).isLeading;
 
 /**
  * Logs a declaration that the module will never call. The rest of the application can work without it.

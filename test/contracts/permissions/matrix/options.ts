@@ -92,7 +92,9 @@ export function withOption(call: Call, { place, path, name }: Option, { value, b
       : { ...call, request: merged(call.request, path, fields) };
   if (place === 'header') return { ...call, headers: { ...call.headers, [name]: String(value) } };
   if (place === 'field') return { ...call, body: merged(call.body ?? {}, path, fields) };
-  const query = Object.entries(fields).flatMap(([key, each]) => (each === undefined ? [] : `${key}=${String(each)}`));
+  const query = Object.entries(fields)
+    .filter(([, each]) => each !== undefined)
+    .map((field) => field.join('='));
   return { ...call, path: `${call.path}${call.path.includes('?') ? '&' : '?'}${query.join('&')}` };
 }
 

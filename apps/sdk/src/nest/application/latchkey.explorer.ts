@@ -1,4 +1,4 @@
-import { Inject, Injectable, Logger, type OnModuleInit } from '@nestjs/common';
+import { Inject, Injectable, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import { inBackground } from '../../background.js';
 import { hasCode } from '../../errors/latchkey-error.js';
@@ -7,20 +7,14 @@ import { getLiveConfigToken } from '../config/live-config.decorator.js';
 import { CronJob } from '../cron/cron-job.js';
 import { nameJobs } from '../cron/job-names.js';
 import { isTransactionSource } from '../locks/transactions.js';
-import { logFailure, logger } from '../logging.js';
+import { logFailure } from '../logging.js';
 import { bindRuntime } from '../method-wrapper.js';
 import type { Task } from '../task.js';
-import { EXPLORER, isHook, reportUnused, triggersOf, watchBuilt, type HookTrigger, type Trigger } from '../triggers.js';
+import { EXPLORER, isLedElsewhere, triggersOf, type HookTrigger } from '../triggers.js';
 import { ClientFactory } from './client-factory.js';
-import {
-  declarationsOf,
-  decoratedMethodsOf,
-  describeMethod,
-  instancesOf,
-  isCalledByModule,
-  type Declaration,
-} from './discovery.js';
+import { declarationsOf, describeMethod, instancesOf, type Declaration } from './discovery.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
+import { warnOfMissingInit, warnOfWaitingHook, watchForUndiscovered } from './start-warnings.js';
 
 const SLOW_START_MS = 5_000;
 /** Refusals that only a person can remove. The tasks outlast other errors by themselves. */
@@ -45,7 +39,7 @@ export class LatchkeyExplorer {
     @Inject(ClientFactory) private readonly factory: ClientFactory,
     @Inject(ModulesContainer) private readonly modules: ModulesContainer,
   ) {
-    if (!runtime.isUnitTest) this.ifStartIsSlow(() => this.warnOfMissingInit());
+    if (!runtime.isUnitTest) this.ifStartIsSlow(() => warnOfMissingInit(runtime, this.discovery, this.scanner));
   }
 
   /** Runs before the `onModuleInit` of all other modules. @throws Error naming a declaration that cannot work */
@@ -57,7 +51,7 @@ export class LatchkeyExplorer {
       for (const instance of instances.keys()) bindRuntime(instance, runtime);
       runtime.transactionSources = [...instances.keys()].filter(isTransactionSource);
       const declarations = declarationsOf(instances, this.scanner);
-      this.watchForUndiscovered(declarations);
+      watchForUndiscovered(this.modules, this.scanner, declarations);
       const jobNames = nameJobs(declarations);
       for (const declaration of declarations) {
         const task = this.declare(declaration, jobNames.get(declaration));
@@ -66,7 +60,7 @@ export class LatchkeyExplorer {
       const byTask = new Map([...waiting].map(([declaration, task]) => [task, describeMethod(declaration)]));
       if (runtime.options.waitForCluster !== false)
         await Promise.all([...byTask].map(([task, declaration]) => checkAtStart(task, declaration)));
-      this.ifStartIsSlow(() => this.warnOfWaitingHook(declarations));
+      this.ifStartIsSlow(() => warnOfWaitingHook(runtime, declarations, [...waiting.keys()]));
     }));
   }
 
@@ -112,7 +106,7 @@ export class LatchkeyExplorer {
           name: jobName,
           schedule: trigger.schedule,
           call,
-          isSkippedHere: () => triggersOf(instance, key).some((each) => this.isLedElsewhere(each)),
+          isSkippedHere: () => triggersOf(instance, key).some((each) => isLedElsewhere(each, runtime)),
         });
       case 'OnConfigChange':
         return new ChangeHandler(runtime, { ...trigger, label, call });
@@ -121,10 +115,6 @@ export class LatchkeyExplorer {
         this.addHook(trigger, declaration);
         return null;
     }
-  }
-
-  private isLedElsewhere(trigger: Trigger): boolean {
-    return trigger.decorator === 'LeaderOnly' && !this.runtime.campaign(trigger.name).isLeading;
   }
 
   private addHook({ decorator, namespace, path }: HookTrigger, { label, instance, call }: Declaration): void {
@@ -138,70 +128,8 @@ export class LatchkeyExplorer {
     chosen?.hooks.add(decorator, label, call);
   }
 
-  /** Nest also builds guards, pipes and lazily loaded modules. */
-  private watchForUndiscovered(declarations: readonly Declaration[]): void {
-    const classes = new Set(declarations.map(({ instance }) => instance.constructor));
-    const elections = declarations.flatMap(({ trigger }) => (trigger.decorator === 'LeaderOnly' ? trigger.name : []));
-    const instances = new Set(declarations.map(({ instance }) => instance));
-    // A request-scoped class is built for every request.
-    const reported = new Set<unknown>();
-    watchBuilt(this.modules, (instance) => {
-      if (instances.has(instance) || reported.has(instance.constructor)) return;
-      for (const method of decoratedMethodsOf(instance, this.scanner)) {
-        const { trigger } = method;
-        if (trigger.decorator === 'LeaderOnly' && !isCalledByModule(trigger) && elections.includes(trigger.name))
-          continue;
-        const name = describeMethod(method);
-        if (!classes.has(instance.constructor))
-          reportUnused(
-            trigger,
-            `${name} will never run: it must be in a provider or controller of a module that is not loaded lazily`,
-          );
-        else if (isHook(trigger))
-          logger.warn(
-            `${name} runs on the provider, but not on the guard, pipe or lazily loaded instance of its class`,
-          );
-      }
-      reported.add(instance.constructor);
-    });
-  }
-
   private ifStartIsSlow(warn: () => void): void {
     this.slowStartTimer = setTimeout(() => this.factory.isOpen && warn(), SLOW_START_MS).unref();
-  }
-
-  private warnOfMissingInit(): void {
-    const methods = [...instancesOf(this.discovery).keys()].flatMap((each) => decoratedMethodsOf(each, this.scanner));
-    if (methods.length > 0 && this.runtime.runsJobs)
-      logger.warn(
-        `${methods.map(describeMethod).join(', ')} cannot start until the application is initialised; startAllMicroservices() does not do that, so also call init() or listen()`,
-      );
-  }
-
-  private warnOfWaitingHook(declarations: readonly Declaration[]): void {
-    const { runtime, waiting } = this;
-    const leaders = declarations.filter((each) => each.trigger.decorator === 'LeaderOnly' && !waiting.has(each));
-    const elsewhere = leaders.filter(({ trigger }) => this.isLedElsewhere(trigger));
-    const here = leaders.filter((each) => !elsewhere.includes(each));
-    const reason = runtime.runsJobs ? 'this replica is not the leader' : 'runJobs is false';
-    const warn = (methods: readonly Declaration[], problem: string): void => {
-      if (methods.length > 0) logger.warn(`${methods.map(describeMethod).join(', ')} ${problem}`);
-    };
-    warn(
-      [...waiting.keys()],
-      'cannot start until every onModuleInit and onApplicationBootstrap has finished. A hook that waits for such work waits for ever. Only onApplicationBootstrap can wait, and only for @LeaderOnly with { startEarly: true }',
-    );
-    warn(
-      elsewhere,
-      `does not run here, because ${reason}. The start has not finished; a hook must wait for the effect of such work, and not for the method`,
-    );
-    warn(
-      here,
-      'leads, although the start has not finished. If it has failed, close the application or exit, so that another replica can lead',
-    );
-    if (waiting.size + leaders.length === 0) return;
-    // With `bufferLogs`, Nest prints nothing until the start has finished.
-    Logger.flush();
   }
 }
 
