@@ -1,5 +1,5 @@
 import { BehaviorSubject, concat, delay, EMPTY, of, throwError } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { appliedBy, unhealthyResult, valuesOf } from './hook-results.js';
 
 const [UP, DOWN] = [{ status: 'up' }, { status: 'down', message: 'postgres://user:password@db' }];
@@ -55,7 +55,9 @@ describe('the result of a health hook', () => {
 });
 
 it("waits for the Observables in an apply hook's list, but not for the workers that it has started", async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   const worker = new Promise(() => undefined);
   await expect(appliedBy([worker, of(1)], 60_000)).resolves.toBeUndefined();
   await expect(appliedBy([worker, throwError(() => new Error('full'))], 60_000)).rejects.toThrow('full');
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('return Promise.all'), expect.anything()]]);
 });

@@ -1,7 +1,8 @@
 import { types } from 'node:util';
+import { warnOnce } from '../../option-warnings.js';
 
 type Observer = { next(value: unknown): void; error(error: unknown): void; complete(): void };
-type Observable = { subscribe(observer: Observer): { unsubscribe(): void } };
+type Observable = { subscribe(observer: Observer): { unsubscribe?(): void } | undefined };
 
 const MAX_TIMER_MS = 2 ** 31 - 1;
 /** Terminus counts `degraded` as serving. */
@@ -25,9 +26,14 @@ export async function valuesOf(returned: unknown, limitMs: number): Promise<read
   return (await Promise.all(items)).flat();
 }
 
-/** The same for `apply`, except for a list's promises: they may be workers that it has started, and Node reports one that rejects. */
+/** The same for `apply`, except for a list's promises: they may be workers that it has started. */
 export async function appliedBy(returned: unknown, limitMs: number): Promise<void> {
   const result = await returned;
+  if (Array.isArray(result) && result.some(types.isPromise))
+    warnOnce(
+      'LATCHKEY_HOOK_RESULT',
+      'an apply hook returned a list of promises, which are not awaited; return Promise.all of them',
+    );
   await valuesOf(Array.isArray(result) ? result.filter(isObservable) : result, limitMs);
 }
 
@@ -38,7 +44,7 @@ function emittedBy(observable: Observable, limitMs: number): Promise<readonly un
     const next = (value: unknown): void => void values.push(value);
     const subscription = observable.subscribe({ next, error: reject, complete: () => resolve(values) });
     const giveUp = (): void => {
-      subscription.unsubscribe();
+      subscription?.unsubscribe?.();
       reject(new Error(`its Observable did not complete within ${limitMs} ms (hookTimeoutMs)`));
     };
     timer = setTimeout(giveUp, Math.min(limitMs, MAX_TIMER_MS)).unref();

@@ -18,7 +18,7 @@ export type Registration = {
 };
 
 type RegistryParts = Omit<SessionParts, 'lease'> & { readonly clock: Clock };
-type Entry = { readonly reader: Reader; readonly label: string; attempted: () => void };
+type Entry = { readonly reader: Reader; readonly label: string; readonly attempted: () => void };
 type Session = {
   readonly lease: KeptLease;
   readonly watch: AssignmentWatch;
@@ -37,6 +37,7 @@ export class ReaderRegistry {
   #lastNumber = 0;
   #session: Session | null = null;
   #isConnected = false;
+  readonly #heldBack = new Set<string>();
   #isTakingPart = true;
   #isClosed = false;
 
@@ -49,7 +50,7 @@ export class ReaderRegistry {
     if (this.#isClosed || !this.#isTakingPart) settle();
     if (!this.#isClosed) this.#entries.set(number, { reader, label, attempted: settle });
     this.#startSender(number);
-    const update = (): void => this.#session?.senders.get(number)?.update();
+    const update = (): void => void this.#session?.senders.get(number)?.update();
     const end = (): void => {
       this.#entries.delete(number);
       settle();
@@ -62,18 +63,20 @@ export class ReaderRegistry {
   withdraw(): void {
     this.#isTakingPart = false;
     for (const { reader } of this.#entries.values()) reader.participant.dropAll();
-    for (const sender of this.#session?.senders.values() ?? []) sender.update();
+    for (const sender of this.#session?.senders.values() ?? []) void sender.update();
   }
 
-  /** Undoes a `withdraw` that came before the first reader. Resolves when a cluster that responds knows the readers. */
-  async takePart(): Promise<void> {
-    if (this.#isTakingPart) return;
-    this.#isTakingPart = true;
-    const attempts = [...this.#entries].map(([number, entry]) => {
-      this.#startSender(number);
-      return new Promise<void>((resolve) => (entry.attempted = resolve));
-    });
-    if (this.#isConnected) await this.parts.sleeps.outlasts(Promise.all(attempts), REGISTRATION_WAIT_MS);
+  /** The readers with this label report no accepted revision for now, because the application has hooks that cannot run yet. */
+  holdBack(label: string): void {
+    this.#heldBack.add(label);
+  }
+
+  /** Undoes `holdBack`. Resolves when a cluster that responds has the new reports. */
+  async reportAll(): Promise<void> {
+    if (this.#heldBack.size === 0) return;
+    this.#heldBack.clear();
+    const sent = Promise.all([...(this.#session?.senders.values() ?? [])].map((sender) => sender.update()));
+    if (this.#isConnected) await this.parts.sleeps.outlasts(sent, REGISTRATION_WAIT_MS);
   }
 
   /** Null: the session is lost, and with it all reports and candidates. */
@@ -139,7 +142,10 @@ export class ReaderRegistry {
       lease: session.lease,
       reader: number,
       label: entry.label,
-      report: () => this.#readerInUse(number)?.report() ?? null,
+      report: () => {
+        const report = this.#readerInUse(number)?.report() ?? null;
+        return report !== null && this.#heldBack.has(entry.label) ? { ...report, revision: 0 } : report;
+      },
       attempted: (isStored) => {
         session.isRegistered ||= isStored;
         if (isStored) session.watch.open();
@@ -148,6 +154,6 @@ export class ReaderRegistry {
       ended: () => session.senders.delete(number),
     });
     session.senders.set(number, sender);
-    sender.update();
+    void sender.update();
   }
 }

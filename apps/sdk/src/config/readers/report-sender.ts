@@ -30,14 +30,15 @@ export class ReportSender {
     this.#retries = new Retries(parts, `${parts.label} is not reported, so checks and roll-outs may miss it`);
   }
 
-  update(): void {
-    void this.#sending.request();
+  /** Resolves when the cluster has the present report, or cannot take one. */
+  update(): Promise<void> {
+    return this.#sending.request();
   }
 
   connected(): void {
     this.#isNodeTooOld = false;
     this.#retries.wake();
-    this.update();
+    void this.update();
   }
 
   stop(): void {

@@ -47,6 +47,8 @@ export class LatchkeyExplorer {
     return (this.prepared ??= this.factory.closeIfStartFails(async () => {
       const { runtime, waiting } = this;
       clearTimeout(this.slowStartTimer);
+      // A second `forRoot` may have said so after the client was made.
+      if (!runtime.runsJobs) runtime.readers?.withdraw();
       const instances = instancesOf(this.discovery);
       for (const instance of instances.keys()) bindRuntime(instance, runtime);
       runtime.transactionSources = [...instances.keys()].filter(isTransactionSource);
@@ -69,7 +71,7 @@ export class LatchkeyExplorer {
     return (this.started ??= this.factory.closeIfStartFails(async () => {
       clearTimeout(this.slowStartTimer);
       for (const { hooks } of this.runtime.liveConfigs) await hooks.start();
-      await this.runtime.joinRollouts();
+      await this.runtime.readers?.reportAll();
       this.factory.hasStarted = true;
       for (const declaration of this.waiting.keys()) this.launch(declaration);
     }));

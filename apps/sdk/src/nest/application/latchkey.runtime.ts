@@ -1,11 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import { Inject, Injectable } from '@nestjs/common';
-import { DiscoveryService } from '@nestjs/core';
 import { CORES } from '../../client-internals.js';
+import type { ReaderRegistry } from '../../config/readers/reader-registry.js';
 import { UnavailableError } from '../../errors/latchkey-error.js';
 import { Latchkey } from '../../latchkey.js';
 import type { OpenLiveConfig } from '../config/config-source.js';
-import { HOOKED_TOKENS } from '../config/provider-hooks.js';
 import { Problems } from '../health/problems.js';
 import { Campaign } from '../leader/campaign.js';
 import type { TransactionSource } from '../locks/transactions.js';
@@ -29,8 +28,6 @@ export class LatchkeyRuntime {
   areProvidersUp = true;
   /** The providers that know of an open database transaction. */
   transactionSources: readonly TransactionSource[] = [];
-  /** Such a replica takes part in roll-outs only while its providers are up, so that it never vouches without running their hooks. */
-  readonly #hasHookMethods: boolean;
   readonly #warnings = new Set<string>();
   readonly #campaigns = new Map<string, Campaign>();
   readonly #stop = new AbortController();
@@ -40,10 +37,8 @@ export class LatchkeyRuntime {
     @Inject(Latchkey) readonly client: Latchkey,
     @Inject(LATCHKEY_OPTIONS) readonly options: LatchkeyModuleOptions,
     @Inject(ClientFactory) private readonly factory: ClientFactory,
-    @Inject(DiscoveryService) discovery: DiscoveryService,
   ) {
-    this.#hasHookMethods = discovery.getProviders().some(({ token }) => HOOKED_TOKENS.has(token));
-    if (this.#hasHookMethods || !this.runsJobs) CORES.get(client)?.config.readers.withdraw();
+    if (!this.runsJobs) this.readers?.withdraw();
     this.isUnitTest = factory.hasTestBackend;
     setMaxListeners(0, this.#stop.signal, this.#stopWaiting.signal);
     this.problems = new Problems(this.stopping);
@@ -72,14 +67,15 @@ export class LatchkeyRuntime {
     this.#warnings.add(message);
   };
 
-  async joinRollouts(): Promise<void> {
-    const readers = CORES.get(this.client)?.config.readers;
-    await (this.runsJobs && this.areProvidersUp ? readers?.takePart() : readers?.withdraw());
+  /** Undefined if a test has replaced the client. */
+  get readers(): ReaderRegistry | undefined {
+    return CORES.get(this.client)?.config.readers;
   }
 
+  /** Without its hook methods, the replica must not vouch for any more settings. */
   providersAreGoingDown(): void {
     this.areProvidersUp = false;
-    if (this.#hasHookMethods) CORES.get(this.client)?.config.readers.withdraw();
+    if (this.liveConfigs.some(({ hooks }) => hooks.hasMethods)) this.readers?.withdraw();
   }
 
   /** Acquire options that cut a wait short during shutdown. */

@@ -129,27 +129,40 @@ describe('hooks in Nest', () => {
     expect(hook).not.toHaveBeenCalled();
   });
 
-  it('keep the replica out of roll-outs until its providers are up, and from when they go down', async () => {
-    const [building, draining] = [new Gate(), new Gate()];
+  it('let a starting replica veto a value, but vouch for none until they have run', async () => {
+    const building = new Gate();
     const { imports = [] } = withPool();
-    const useFactory = () => building.pass().then(() => ({ onModuleDestroy: draining.pass }));
-    const slow = { provide: 'slow', inject: [getLiveConfigToken('app', 'limits')], useFactory };
+    const slow = { provide: 'slow', inject: [getLiveConfigToken('app', 'limits')], useFactory: building.pass };
     const client = await cluster.connect();
-    const readers = async () => (await client.config('app').status()).instances.length;
+    const config = client.config('app');
+    const states = async () => (await config.status()).instances.map(({ state }) => state);
     const starting = startReplica({ imports, providers: [Pool, slow] });
     await building.reachedBy(1);
-    await expect(roll(client, 101)).rejects.toThrow('no running instance');
-    await client.config('app').set('limits/max', 2);
-    await cluster.advanceTime(100);
+    await expect((await roll(client, 0)).done()).rejects.toThrow('max must not be less than 1');
+    await (await config.rollout([{ key: 'limits/max', value: 2 }], { stages: [] })).done();
+    await cluster.advanceTime(1_000);
+    expect(await states()).toEqual(['behind']);
+    const rollout = await roll(client, 3);
+    await cluster.advanceTime(2_000);
+    expect((await rollout.status()).phase).toBe('bake');
     building.open();
     const replica = await starting;
-    expect(await readers()).toBe(1);
+    expect([(await rollout.done()).phase, replica.get(Pool).calls]).toEqual(['promoted', ['init', 3]]);
+    await startReplica(withPool());
+    expect(await states()).toEqual(['current', 'current']);
+  });
+
+  it('take the replica out of roll-outs when its providers go down', async () => {
+    const draining = new Gate();
+    const { imports = [] } = withPool();
+    const providers = [Pool, { provide: 'slow', useValue: { onModuleDestroy: draining.pass } }];
+    const [replica, client] = [await startReplica({ imports, providers }), await cluster.connect()];
     const rollout = await roll(client, 3, 60_000);
     await cluster.advanceTime(2_000);
     const closing = replica.close();
     await draining.reachedBy(1);
     await expect(rollout.done()).rejects.toMatchObject({ details: { cause: 'instancesLeft' } });
-    expect([await readers(), replica.get(Pool).calls]).toEqual([0, ['init', 2, 3]]);
+    expect([(await client.config('app').status()).instances, replica.get(Pool).calls]).toEqual([[], ['init', 1, 3]]);
     draining.open();
     await closing;
   });

@@ -7,7 +7,7 @@ import { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { logFailure, logger } from '../logging.js';
 import { NEEDS_MODULE } from '../method-wrapper.js';
 import { openLive, withoutFile, type LiveConfigOptions, type Namespaces } from './config-source.js';
-import { ProviderHooks } from './provider-hooks.js';
+import { HOOKED_TOKENS, ProviderHooks } from './provider-hooks.js';
 
 /** The injected object. It shares the decorator's name, so one import serves both. */
 export type LiveConfig<Value extends object> = LiveObject<Value>;
@@ -30,12 +30,15 @@ export function liveConfigProvider(options: LiveConfigOptions): FactoryProvider<
     useFactory: async (runtime: LatchkeyRuntime, factory: ClientFactory) => {
       if (!LatchkeyRuntime.isReal(runtime)) throw new Error(`LatchkeyModule.forFeature() ${NEEDS_MODULE}`);
       const source = runtime.isUnitTest ? withoutFile(options) : options;
-      const hooks = new ProviderHooks(options, runtime);
+      const label = `${String(namespace)}/${path}`;
+      const awaitsMethods = HOOKED_TOKENS.has(getLiveConfigToken(namespace, path)) && !runtime.hasStarted;
+      if (awaitsMethods) runtime.readers?.holdBack(label);
+      const hooks = new ProviderHooks(options, runtime, awaitsMethods);
       const live = await factory.closeIfStartFails(() => {
         checkLiveOptions(liveOptions);
         return openLive(runtime.client, { ...source, ...hooks.options });
       });
-      const opened = { label: `${String(namespace)}/${path}`, namespace, path, live, hooks };
+      const opened = { label, namespace, path, live, hooks };
       runtime.liveConfigs.push(opened);
       live.on('change', () => runtime.problems.clear(opened));
       live.on('error', (error) => {

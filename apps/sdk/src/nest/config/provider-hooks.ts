@@ -16,11 +16,19 @@ export class ProviderHooks {
   readonly #methods = { ApplyConfig: [] as Method[], ConfigHealth: [] as Method[] };
   #latest: object | undefined;
   #starting: Promise<void> | null = null;
+  #markStarted: () => void = () => undefined;
+  readonly #started = new Promise<void>((resolve) => (this.#markStarted = resolve));
 
+  /** @param awaitsMethods some may be added before the start */
   constructor(
     private readonly own: OwnHooks,
     private readonly host: { readonly areProvidersUp: boolean },
+    private readonly awaitsMethods: boolean,
   ) {}
+
+  get hasMethods(): boolean {
+    return Object.values(this.#methods).flat().length > 0;
+  }
 
   /** To pass to `live` in place of the original ones. */
   get options(): OwnHooks {
@@ -38,8 +46,9 @@ export class ProviderHooks {
   }
 
   /** Gives the methods the present value. */
-  start(): Promise<void> {
-    return (this.#starting = this.#callMethods(this.#latest));
+  async start(): Promise<void> {
+    await (this.#starting = this.#callMethods(this.#latest));
+    this.#markStarted();
   }
 
   async #apply(value: object): Promise<void> {
@@ -57,6 +66,8 @@ export class ProviderHooks {
 
   /** Gives the values of the first hook that is not healthy, which `live` then describes. */
   async #health(): Promise<unknown> {
+    // A canary must not vouch for a candidate that its methods have not been given.
+    if (this.awaitsMethods) await this.#started;
     for (const ask of [this.own.health, ...this.#methods.ConfigHealth]) {
       const values = await valuesOf(this.host.areProvidersUp ? ask?.() : undefined, this.#limitMs);
       if (unhealthyResult(values) !== null) return values;
