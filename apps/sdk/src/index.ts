@@ -100,7 +100,7 @@ export type {
   ConfigUndoOptions,
   ConfigWrite,
 } from './config/config-changes.js';
-export type { ConfigFormat, EnvNames, RecordedChange, SchemaViolation } from '@latchkey/contracts';
+export type { ConfigFileFormat, ConfigFormat, EnvNames, RecordedChange, SchemaViolation } from '@latchkey/contracts';
 export type { ConsistencyOptions } from './requests/read-consistency.js';
 export type { RevealOptions } from './config/secrets/reveal.js';
 export { SECRET_MASK } from '@latchkey/contracts';

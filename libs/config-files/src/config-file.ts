@@ -1,4 +1,4 @@
-import { CONFIG_FORMATS, type ConfigFormat, type EnvNames } from '@latchkey/contracts';
+import { CONFIG_FORMATS, type ConfigFileFormat, type ConfigFormat, type EnvNames } from '@latchkey/contracts';
 import { readEnv, writeEnv } from './formats/env.js';
 import { readJson, readJsonValue, writeJson } from './formats/json.js';
 import { readProperties, writeProperties } from './formats/properties.js';
@@ -6,16 +6,20 @@ import { readToml, writeToml } from './formats/toml.js';
 import { readYaml } from './formats/yaml.js';
 import { writeYaml } from './formats/yaml-writer.js';
 import { warnOfClashes, warnOfEscapedPath, warnOfTypeChange } from './import-effects.js';
-import { flatten, nest, type Settings, type Tree } from './settings-tree.js';
+import { checkedTree, flatten, nest, type Settings, type Tree } from './settings-tree.js';
 import { SourceFile } from './source-file.js';
 
 export type ConfigFile = {
   /** Shown in messages. */
   readonly name: string;
-  readonly format: ConfigFormat;
+  readonly format: ConfigFileFormat;
   readonly bytes: Uint8Array;
   /** The YAML documents to merge, counted from 1. Required if there are several. */
   readonly documents?: readonly number[] | undefined;
+  /** A map whose key has this many segments is one setting. */
+  readonly depth?: number | undefined;
+  /** What every key of the file must start with. */
+  readonly prefix?: string | undefined;
   /** The file may hold secrets, so messages quote no value. */
   readonly hidesValues?: boolean;
   /** The import deletes the settings that the file lacks. */
@@ -42,23 +46,24 @@ export function formatOfFileName(path: string): ConfigFormat | undefined {
  * @throws ConfigFileError
  */
 export function readConfigFile(
-  { name, format, bytes, documents, hidesValues, prune = false }: ConfigFile,
+  { name, format, bytes, documents, depth, hidesValues, prune = false }: ConfigFile,
   current: Settings,
 ): ParsedConfigFile {
   const file = new SourceFile(name, bytes, format === 'properties', hidesValues);
   if (documents !== undefined && format !== 'yaml') throw file.error('only YAML files have documents to choose from');
   const settingsOf = (tree: Tree): Settings => {
-    const settings = flatten(file, tree, current);
+    const settings = flatten(file, tree, current, depth);
     for (const [key, value] of settings) {
       warnOfTypeChange(file, { key, held: current.get(key), value });
       warnOfEscapedPath(file, key, value);
     }
     return settings;
   };
-  const readers: Record<ConfigFormat, () => Settings> = {
+  const readers: Record<ConfigFileFormat, () => Settings> = {
     json: () => settingsOf(readJson(file)),
     yaml: () => settingsOf(readYaml(file, documents)),
     toml: () => settingsOf(readToml(file)),
+    flagd: () => flatten(file, checkedTree(file, readYaml(file, documents)['flags'], 0), current, 1),
     env: () => readEnv(file, current),
     properties: () => readProperties(file, current),
   };
@@ -80,10 +85,12 @@ export function readJsonFile(
 }
 
 /** The same settings always give the same text. @throws ConfigFileError */
-export function writeConfigFile(settings: Settings, format: ConfigFormat, names: EnvNames = 'variable'): string {
+export function writeConfigFile(settings: Settings, format: ConfigFileFormat, names: EnvNames = 'variable'): string {
   switch (format) {
     case 'json':
       return writeJson(nest(settings));
+    case 'flagd':
+      return writeJson({ flags: Object.fromEntries(settings) });
     case 'yaml':
       return writeYaml(nest(settings));
     case 'toml':

@@ -40,11 +40,12 @@ export function checkedTree(file: SourceFile, root: unknown, offset: number): Tr
 }
 
 /** Turns nested maps into `a/b/c` keys. A map stays one value if it is empty, or if `current` holds it as one. */
-export function flatten(file: SourceFile, root: Tree, current: Settings): Settings {
+export function flatten(file: SourceFile, root: Tree, current: Settings, depth: number = Infinity): Settings {
   const settings = new Map<string, unknown>();
   const isFolder = (key: string, map: Tree): boolean => {
     const held = current.get(key);
     const names = Object.keys(map);
+    if (key.split('/').length >= depth) return false;
     if (names.length === 0 || (isTree(held) && Object.keys(held).length > 0)) return false;
     const odd = names.find((name) => name === '' || name.includes('/'));
     if (odd === undefined) return true;

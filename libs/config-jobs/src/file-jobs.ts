@@ -1,6 +1,12 @@
 import { ConfigFileError, readConfigFile, writeConfigFile, type ConfigFile } from '@latchkey/config-files';
 import { withOverriddenFields } from '@latchkey/config-rules';
-import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS, SECRET_MASK, type ConfigFormat, type EnvNames } from '@latchkey/contracts';
+import {
+  MAX_CHANGE_BYTES,
+  MAX_CHANGE_KEYS,
+  SECRET_MASK,
+  type ConfigFileFormat,
+  type EnvNames,
+} from '@latchkey/contracts';
 import { reconcileFields } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
@@ -12,9 +18,14 @@ const MAX_EXPORT_BYTES = 32 * 1024 * 1024;
 const MAX_DIFFERING_BYTES = 2 * MAX_CHANGE_BYTES;
 const MAX_NAMED_PLACEHOLDERS = 20;
 
+/** `prefix` is within the namespace, and `schema` is JSON text as UTF-8 bytes. */
+export type PrefixSchema = { readonly prefix: string; readonly schema: string };
+
 export type ImportedSettings = PackedSettings & {
   /** For each key, 1 if the namespace has the same value. */
   readonly isSame: Uint8Array;
+  /** Stored keys to delete, because the file gives the object that they are fields of. */
+  readonly replacedKeys: readonly string[];
   readonly settingCount: number;
   readonly warnings: readonly string[];
 };
@@ -29,6 +40,8 @@ export function importSettings({
 }: {
   readonly file: ConfigFile;
   readonly current: PackedSettings;
+  readonly schemas?: readonly PrefixSchema[];
+  readonly secretKeys?: readonly string[];
 }): ImportedSettings | { readonly tooLarge: string } {
   const indexes = new Map(current.keys.map((key, index) => [key, index]));
   const heldAt = (index: number): unknown => valueOf(valueAt(current.values, index));
@@ -65,6 +78,7 @@ export function importSettings({
     keys: imported.map(({ key }) => key),
     values: packValues(imported.map(({ bytes }) => bytes)),
     isSame: Uint8Array.from(imported, ({ isSame }) => Number(isSame)),
+    replacedKeys: [],
     settingCount: settings.size,
     warnings: missing.length === 0 ? warnings : [...warnings, skipped],
   };
@@ -77,7 +91,7 @@ export function exportSettings({
   names,
 }: {
   readonly settings: PackedSettings;
-  readonly format: ConfigFormat;
+  readonly format: ConfigFileFormat;
   readonly names?: EnvNames | undefined;
 }): Uint8Array {
   const stored = keys.map((key, index) => ({ key, value: valueOf(valueAt(values, index)) }));

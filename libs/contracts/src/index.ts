@@ -94,11 +94,12 @@ export { parseFrame } from './validation/parse-frame.js';
 export { parseRequest } from './validation/parse-request.js';
 export type { RequestLimits } from './validation/request-limits.js';
 export { findInexactNumber, isExactNumber } from './validation/exact-number.js';
-export { CONFIG_FORMATS, ENV_NAMES } from './operations/config.js';
+export { CONFIG_FILE_FORMATS, CONFIG_FORMATS, ENV_NAMES } from './operations/config.js';
 export type {
   ChangeContext,
   CONFIG_OPERATIONS,
   ConfigDiffResult,
+  ConfigFileFormat,
   ConfigFormat,
   EnvNames,
   RecordedChange,

@@ -1,4 +1,4 @@
-import type { ChangeContext, ConfigDiffResult, ConfigFormat, RequestOf, RolloutPlan } from '@latchkey/contracts';
+import type { ChangeContext, ConfigDiffResult, ConfigFileFormat, RequestOf, RolloutPlan } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { toJsonBytes } from '../kv/text-codec.js';
@@ -59,11 +59,13 @@ export type ConfigImportOptions = ConfigChangeOptions & {
   /** Reads and prunes only the settings under it. Every key of the file must start with it. */
   readonly prefix?: string;
   /** Default: the one that `fileName` suggests. */
-  readonly format?: ConfigFormat;
+  readonly format?: ConfigFileFormat;
   /** Shown in errors and warnings. */
   readonly fileName?: string;
   /** The YAML documents to merge, counted from 1. Required if the file has several. */
   readonly documents?: readonly number[];
+  /** A map whose key has this many segments is one setting, and replaces the settings below it. */
+  readonly depth?: number;
   /** Deletes the settings that the file lacks. */
   readonly prune?: boolean;
   /** Encrypts every setting of the file. A setting that is secret stays so in any case. */

@@ -1,5 +1,5 @@
 import type {
-  ConfigFormat,
+  ConfigFileFormat,
   EnvNames,
   HistoryResult,
   RecordedChange,
@@ -341,7 +341,7 @@ export class ConfigClient {
   /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. */
   async export(
     options: {
-      readonly format?: ConfigFormat;
+      readonly format?: ConfigFileFormat;
       readonly reveal?: boolean;
       readonly prefix?: string;
       readonly names?: EnvNames;

@@ -1,6 +1,12 @@
 import { ApiProperty } from '@nestjs/swagger';
 import { IsArray } from 'class-validator';
-import { CONFIG_FORMATS, ENV_NAMES, type ConfigFormat, type EnvNames, type RolloutPlan } from '@latchkey/contracts';
+import {
+  CONFIG_FILE_FORMATS,
+  ENV_NAMES,
+  type ConfigFileFormat,
+  type EnvNames,
+  type RolloutPlan,
+} from '@latchkey/contracts';
 import {
   IsBase64Text,
   IsFlag,
@@ -17,7 +23,7 @@ import { GuardedChange, IsGivenJson, IsSecretFlag, OptionalRolloutPlan, RevealQu
 const DRY_RUN = 'Returns the changes without applying them.';
 
 const IsFormat = (): PropertyDecorator =>
-  IsOneOf(CONFIG_FORMATS, `must be one of ${CONFIG_FORMATS.join(', ')}`, 'The file format.');
+  IsOneOf(CONFIG_FILE_FORMATS, `must be one of ${CONFIG_FILE_FORMATS.join(', ')}`, 'The file format.');
 
 export class ConfigChangeBody extends GuardedChange {
   @IsListOf('SettingWrite') changes!: readonly unknown[];
@@ -35,7 +41,7 @@ export class NamespaceRollbackBody extends GuardedChange {
 export class ConfigImportBody extends GuardedChange {
   @OptionalField() @IsText() content?: string;
   @OptionalField() @IsBase64Text('In place of `content`, for a file in any encoding.') contentBase64?: string;
-  @OptionalField() @IsFormat() format?: ConfigFormat;
+  @OptionalField() @IsFormat() format?: ConfigFileFormat;
   @OptionalField() @IsText('Its extension selects the format if `format` is absent.') fileName?: string;
 
   @OptionalField()
@@ -52,10 +58,11 @@ export class ConfigImportBody extends GuardedChange {
   prefix?: string;
 
   @OptionalRolloutPlan() rollout?: RolloutPlan;
+  @OptionalField() @IsPositiveInteger('A map whose key has this many segments is one setting.') depth?: number;
 }
 
 export class ConfigExportQuery extends RevealQuery {
-  @OptionalField() @IsFormat() format?: ConfigFormat;
+  @OptionalField() @IsFormat() format?: ConfigFileFormat;
   @OptionalField() @IsPrefix() prefix?: string;
 
   @OptionalField()

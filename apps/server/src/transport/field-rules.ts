@@ -57,8 +57,8 @@ export const IsFlag = (description?: string): PropertyDecorator =>
 
 export const IsInteger = (description?: string): PropertyDecorator => field(INT64, description, IsInt(INTEGER));
 
-export const IsPositiveInteger = (): PropertyDecorator =>
-  field({ ...INT64, minimum: 1 }, undefined, Min(1, { message: 'must be 1 or more' }), IsInt(INTEGER));
+export const IsPositiveInteger = (description?: string): PropertyDecorator =>
+  field({ ...INT64, minimum: 1 }, description, Min(1, { message: 'must be 1 or more' }), IsInt(INTEGER));
 
 export function IsDurationMs(minimum: number, maximum: number, description: string): PropertyDecorator {
   const range = { message: `must be between ${minimum} and ${maximum} ms` };

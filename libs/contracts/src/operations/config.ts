@@ -34,6 +34,9 @@ import { checkPlan } from '../validation/check-rollout.js';
 
 export type ConfigFormat = 'json' | 'yaml' | 'env' | 'properties' | 'toml';
 export const CONFIG_FORMATS: readonly ConfigFormat[] = ['json', 'yaml', 'env', 'properties', 'toml'];
+/** `flagd` is flagd's file of feature flags, in JSON or YAML. No file name implies it. */
+export type ConfigFileFormat = ConfigFormat | 'flagd';
+export const CONFIG_FILE_FORMATS: readonly ConfigFileFormat[] = [...CONFIG_FORMATS, 'flagd'];
 /** The names in an env export: those that `config exec` sets (`APIKEY`), or the keys wherever they are valid names (`apiKey`). */
 export type EnvNames = 'variable' | 'stored';
 export const ENV_NAMES: readonly EnvNames[] = ['variable', 'stored'];
@@ -133,9 +136,11 @@ type ImportRequest = InNamespace &
   ChangeContext & {
     readonly content: Uint8Array;
     /** Default: the one that `fileName` suggests. */
-    readonly format?: ConfigFormat;
+    readonly format?: ConfigFileFormat;
     readonly fileName?: string;
     readonly documents?: readonly number[];
+    /** A map whose key has this many segments is one setting. */
+    readonly depth?: number;
     readonly prune?: boolean;
     /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
     readonly secret?: boolean;
@@ -147,7 +152,7 @@ type ImportRequest = InNamespace &
   };
 
 const flag = optional(checkBoolean);
-const checkFormat: FieldCheck = (value, field) => checkOneOf(value, field, CONFIG_FORMATS);
+const checkFormat: FieldCheck = (value, field) => checkOneOf(value, field, CONFIG_FILE_FORMATS);
 const ofKeyRollback = (check: FieldCheck): FieldCheck =>
   optional((value, field, request, limits) => {
     if (request['key'] === undefined || request['dryRun'] === true) refuse(field, 'needs a key, and no dry run');
@@ -216,6 +221,7 @@ export const CONFIG_OPERATIONS = {
     format: optional(checkFormat),
     fileName: optional((value, field) => checkText(value, field, MAX_FILE_NAME_BYTES)),
     documents: optional(checkDocuments),
+    depth: optional(checkPositive),
     prune: flag,
     secret: flag,
     dryRun: flag,
@@ -224,7 +230,7 @@ export const CONFIG_OPERATIONS = {
   }),
   configExport: read<
     InNamespace & {
-      readonly format: ConfigFormat;
+      readonly format: ConfigFileFormat;
       readonly reveal?: boolean;
       readonly prefix?: string;
       readonly names?: EnvNames;

@@ -5,8 +5,9 @@ import {
   valueAt,
   type ImportedSettings,
   type PackedSettings,
+  type PrefixSchema,
 } from '@latchkey/config-jobs';
-import { CONFIG_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
+import { CONFIG_FILE_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
 import { isSecretValue, key as toKey, prefixRange, type CommandOrigin } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
@@ -16,6 +17,7 @@ import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { outputOf } from './job-output.js';
 import { applyPlan, SHOWN_KEY_CHARACTERS } from './planned-change.js';
+import { withinNamespace } from './schema-findings.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
@@ -40,24 +42,26 @@ export async function importFile(
   origin: CommandOrigin,
   guard: Guard,
 ): Promise<ResultOf<'configImport'>> {
-  const { namespace, content: bytes, fileName: name = 'file', documents, prune = false } = request;
+  const { namespace, content: bytes, fileName: name = 'file', documents, depth, prefix, prune = false } = request;
   const { format = formatOfFileName(name) } = request;
   if (format === undefined)
     throw wireError(
       'INVALID_ARGUMENT',
-      `${name}: the name does not show the format; give one of ${CONFIG_FORMATS.join(', ')}`,
+      `${name}: the name does not show the format; give one of ${CONFIG_FILE_FORMATS.join(', ')}`,
       { field: 'format' },
     );
   refuseSettingAbove(parts, request);
   const stored = await snapshotAt(parts, request, parts.reader.revision);
-  const { isLarge, hasSecrets } = await pacerOf(parts.clock).run(surveyOf(stored));
-  const hidesValues = request.secret === true || hasSecrets;
+  const { isLarge, secretKeys } = await pacerOf(parts.clock).run(surveyOf(stored));
+  const hidesValues = request.secret === true || secretKeys.length > 0;
   const result = await parts.jobs.run({
     name: 'importSettings',
     group: namespace,
     isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
     input: async () => ({
-      file: { name, format, bytes, documents, hidesValues, prune },
+      file: { name, format, bytes, documents, depth, prefix, hidesValues, prune },
+      schemas: schemasOf(parts, namespace),
+      secretKeys,
       current: await packed(parts, stored, (key, value) => {
         const plain = parts.sealer.open(settingKey(namespace, key), value);
         return plain instanceof WireError ? PLACEHOLDER_JSON : plain;
@@ -82,6 +86,12 @@ export async function importFile(
   const applied = await applyPlan(parts, { request, origin, isExact: prune, targetOf, mayHoldSecrets: hidesValues });
   return { ...applied, warnings: imported.warnings };
 }
+
+const schemasOf = ({ reader }: ConfigParts, namespace: string): readonly PrefixSchema[] =>
+  reader.configSchemas
+    .all()
+    .filter(({ prefix, isCandidate }) => !isCandidate && prefix.startsWith(settingKey(namespace)))
+    .map(({ prefix, schema }) => ({ prefix: withinNamespace(prefix), schema }));
 
 /** Its fields would not be matched with the file's keys, and would be stored as plain text if it is a secret. */
 function refuseSettingAbove({ reader }: ConfigParts, { namespace, prefix = '' }: RequestOf<'configImport'>): void {
@@ -124,6 +134,7 @@ function refusePrunedSiblings(
 function* importTarget(parts: ConfigParts, from: Import, current: Snapshot): Steps<Snapshot> {
   const target = new Map<string, Uint8Array>();
   if (from.request.prune !== true) yield* eachInSteps(current, ([key, value]) => target.set(key, value));
+  yield* eachInSteps(from.imported.replacedKeys, (key) => target.delete(key));
   for (const [index, key] of from.imported.keys.entries()) {
     const value = importedValue(parts, from, current, { key, index });
     if (value !== undefined) target.set(key, value);
@@ -189,14 +200,14 @@ export async function exportFile(
   return { revision, text: Buffer.from(file.buffer, file.byteOffset, file.length).toString() };
 }
 
-function* surveyOf(snapshot: Snapshot): Steps<{ readonly isLarge: boolean; readonly hasSecrets: boolean }> {
+function* surveyOf(snapshot: Snapshot): Steps<{ readonly isLarge: boolean; readonly secretKeys: readonly string[] }> {
   let byteCount = 0;
-  let hasSecrets = false;
+  const secretKeys: string[] = [];
   yield* eachInSteps(snapshot, ([key, value]) => {
     byteCount += key.length + value.length;
-    hasSecrets ||= isSecretValue(value);
+    if (isSecretValue(value)) secretKeys.push(key);
   });
-  return { isLarge: byteCount > MAX_SMALL_NAMESPACE_BYTES || snapshot.size > MAX_SMALL_NAMESPACE_KEYS, hasSecrets };
+  return { isLarge: byteCount > MAX_SMALL_NAMESPACE_BYTES || snapshot.size > MAX_SMALL_NAMESPACE_KEYS, secretKeys };
 }
 
 async function packed(

@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { ENV_NAMES } from '@latchkey/contracts';
-import type { ConfigChangeOptions, ConfigFormat, ConfigImportOptions, ConfigWrite, EnvNames } from '@latchkey/sdk';
+import { CONFIG_FILE_FORMATS, ENV_NAMES } from '@latchkey/contracts';
+import type { ConfigChangeOptions, ConfigFileFormat, ConfigImportOptions, ConfigWrite, EnvNames } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
@@ -13,8 +13,6 @@ import { writtenDiff } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { revealOption } from './secret-flags.js';
 
-const FORMATS: readonly ConfigFormat[] = ['json', 'yaml', 'env', 'properties', 'toml'];
-
 export function addFileCommands(config: Command, output: Output): void {
   addImport(config, output);
   addExport(config, output);
@@ -26,8 +24,9 @@ function addImport(parent: Command, output: Output): void {
     .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
     .argument('<namespace>', 'with a key prefix (payments/limits/), the file may have only keys under it')
     .argument('<file>', 'a path, or - for standard input')
-    .addOption(new Option('--format <format>', 'default: by the file name').choices(FORMATS))
+    .addOption(new Option('--format <format>', 'default: by the file name').choices(CONFIG_FILE_FORMATS))
     .option('--documents <numbers>', 'the YAML documents to merge, such as 1,3', parseDocuments)
+    .option('--depth <n>', 'keep a map as one setting once its key has n segments', parseDepth)
     .option('--secret', 'store every setting of the file encrypted')
     .option('--prune', 'delete the settings that the file lacks')
     .option('--dry-run', 'show the changes and write nothing')
@@ -56,7 +55,7 @@ function addExport(config: Command, output: Output): void {
     .command('export')
     .description('Writes a namespace to standard output.')
     .argument('<namespace>', 'with a key prefix (payments/limits/), only the keys under it')
-    .addOption(new Option('--format <format>', 'the file format').choices(FORMATS).default('json'))
+    .addOption(new Option('--format <format>', 'the file format').choices(CONFIG_FILE_FORMATS).default('json'))
     .addOption(
       new Option('--names <names>', 'for env: variable, the default, writes apiKey as APIKEY; stored keeps it').choices(
         ENV_NAMES,
@@ -66,7 +65,7 @@ function addExport(config: Command, output: Output): void {
     .action(
       async (
         path: string,
-        flags: { readonly format: ConfigFormat; readonly names?: EnvNames; readonly reveal?: true },
+        flags: { readonly format: ConfigFileFormat; readonly names?: EnvNames; readonly reveal?: true },
         command: Command,
       ) => {
         const { namespace, ...scope } = parseFileScope(path);
@@ -110,6 +109,11 @@ function parseFileScope(path: string): { readonly namespace: string; readonly pr
   if (prefix !== '') return { namespace, prefix };
   if (path !== namespace) throw usageError(`"${path}" has no key prefix; for the whole namespace, omit the slash`);
   return { namespace };
+}
+
+function parseDepth(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('expected a number of key segments, 1 or more');
+  return Number(text);
 }
 
 function parseDocuments(text: string): number[] {
