@@ -191,7 +191,6 @@ describe('reading', () => {
     ['toml', 'hosts = "a"', { hosts: ['a'] }, '"hosts" changes from a list to text'],
     ['env', 'HOSTS={}', { hosts: ['a'] }, '"hosts" changes from a list to a map'],
     ['yaml', 'db: {host: a, port: 1}', { db: 'url' }, '"db" is a setting and has settings below it'],
-    ['json', '{"db": "url"}', { 'db/host': 'a' }, '"db" is a setting and has settings below it'],
     ['env', 'VERSION="1.10"', { VERSION: 1.9 }, '"VERSION" is a number, so 1.10 is stored as 1.1'],
     ['env', 'http_proxy=b', { HTTP_PROXY: 'a' }, 'http_proxy updates "HTTP_PROXY"'],
     ['properties', 'log.level=warn', { 'log-level': 'info' }, 'the same variable name LOG_LEVEL'],

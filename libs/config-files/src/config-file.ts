@@ -1,13 +1,16 @@
 import { CONFIG_FORMATS, type ConfigFileFormat, type ConfigFormat, type EnvNames } from '@latchkey/contracts';
 import { readEnv, writeEnv } from './formats/env.js';
+import { looksLikeFlagd, readFlagd, writeFlagd } from './formats/flagd.js';
 import { readJson, readJsonValue, writeJson } from './formats/json.js';
 import { readProperties, writeProperties } from './formats/properties.js';
 import { readToml, writeToml } from './formats/toml.js';
 import { readYaml } from './formats/yaml.js';
 import { writeYaml } from './formats/yaml-writer.js';
 import { warnOfClashes, warnOfEscapedPath, warnOfTypeChange } from './import-effects.js';
-import { checkedTree, flatten, nest, type Settings, type Tree } from './settings-tree.js';
+import { flatten, isMask, nest, type Settings, type Tree } from './settings-tree.js';
 import { SourceFile } from './source-file.js';
+import { replacedKeys, warnOfKeptFlagFields, warnOfPlainImport } from './split-values.js';
+import { WholeValues, withObjects, type NamespaceSchemas } from './whole-values.js';
 
 export type ConfigFile = {
   /** Shown in messages. */
@@ -26,7 +29,22 @@ export type ConfigFile = {
   readonly prune?: boolean;
 };
 
-export type ParsedConfigFile = { readonly settings: Settings; readonly warnings: readonly string[] };
+export type ParsedConfigFile = {
+  readonly settings: Settings;
+  /** Stored keys to delete, because the file gives the object that they are fields of. */
+  readonly replacedKeys: readonly string[];
+  readonly warnings: readonly string[];
+};
+
+type NamespaceRules = { readonly schemas?: NamespaceSchemas; readonly secretKeys?: readonly string[] };
+type PlainImport = {
+  readonly tree: Tree;
+  readonly settings: Settings;
+  readonly current: Settings;
+  readonly schemas: NamespaceSchemas;
+};
+
+const NO_SCHEMAS: NamespaceSchemas = { stanceAt: () => 'silent', hasSchemaBelow: () => false, accepts: () => true };
 
 const FORMAT_OF_EXTENSION: ReadonlyMap<string, ConfigFormat> = new Map([
   ...CONFIG_FORMATS.map((format) => [format, format] as const),
@@ -46,30 +64,58 @@ export function formatOfFileName(path: string): ConfigFormat | undefined {
  * @throws ConfigFileError
  */
 export function readConfigFile(
-  { name, format, bytes, documents, depth, hidesValues, prune = false }: ConfigFile,
+  { name, format, bytes, documents, depth, prefix = '', hidesValues, prune = false }: ConfigFile,
   current: Settings,
+  { schemas = NO_SCHEMAS, secretKeys = [] }: NamespaceRules = {},
 ): ParsedConfigFile {
   const file = new SourceFile(name, bytes, format === 'properties', hidesValues);
-  if (documents !== undefined && format !== 'yaml') throw file.error('only YAML files have documents to choose from');
+  const areFlags = format === 'flagd';
+  const syntax = areFlags ? flagdSyntax(name, file) : format;
+  if (documents !== undefined && syntax !== 'yaml') throw file.error('only YAML files have documents to choose from');
+  if (depth !== undefined && !['json', 'yaml', 'toml'].includes(format))
+    throw file.error(`a depth applies only to the formats json, yaml and toml, not to ${format}`);
+  const whole = new WholeValues(file, { current, schemas, prefix, depth: depth ?? Infinity });
   const settingsOf = (tree: Tree): Settings => {
-    const settings = flatten(file, tree, current, depth);
+    const settings = areFlags ? readFlagd(file, tree) : flatten(file, tree, (key, map) => whole.keeps(key, map));
+    if (!areFlags) hintAtFlagd(file, { tree, settings, current, schemas });
     for (const [key, value] of settings) {
       warnOfTypeChange(file, { key, held: current.get(key), value });
       warnOfEscapedPath(file, key, value);
     }
     return settings;
   };
-  const readers: Record<ConfigFileFormat, () => Settings> = {
+  const readers: Record<ConfigFormat, () => Settings> = {
     json: () => settingsOf(readJson(file)),
     yaml: () => settingsOf(readYaml(file, documents)),
     toml: () => settingsOf(readToml(file)),
-    flagd: () => flatten(file, checkedTree(file, readYaml(file, documents)['flags'], 0), current, 1),
-    env: () => readEnv(file, current),
-    properties: () => readProperties(file, current),
+    env: () => withObjects(readEnv(file, current), schemas),
+    properties: () => withObjects(readProperties(file, current), schemas),
   };
-  const settings = readers[format]();
-  warnOfClashes(file, settings, prune ? new Map([...current].filter(([key]) => settings.has(key))) : current);
-  return { settings, warnings: file.warnings };
+  const settings = readers[syntax]();
+  const wholeKeys = areFlags ? new Set(settings.keys()) : whole.atDepth;
+  const replaced = replacedKeys(file, { settings, current, wholeKeys, secretKeys: new Set(secretKeys), areFlags });
+  const kept = new Map(prune ? [...current].filter(([key]) => settings.has(key)) : current);
+  for (const key of replaced) kept.delete(key);
+  warnOfKeptFlagFields(file, settings, kept);
+  // The provider keeps a flag apart from one below it, and flags are not read as variables.
+  if (areFlags) warnOfPlainImport(file, settings, kept);
+  else warnOfClashes(file, settings, kept);
+  return { settings, replacedKeys: replaced, warnings: file.warnings };
+}
+
+function flagdSyntax(name: string, { text }: SourceFile): 'json' | 'yaml' {
+  return formatOfFileName(name) !== 'yaml' && /^\s*[{/]/.test(text) ? 'json' : 'yaml';
+}
+
+/** A refusal by the schema carries no warnings, so the hint is the error in that case. @throws ConfigFileError */
+function hintAtFlagd(file: SourceFile, { tree, settings, current, schemas }: PlainImport): void {
+  const hasFlagsFolder = (): boolean =>
+    schemas.hasSchemaBelow('flags') || [...current.keys()].some((key) => key.startsWith('flags/'));
+  if (!looksLikeFlagd(tree, hasFlagsFolder)) return;
+  const hint = 'this looks like a flagd file; use --format flagd to store each flag as one setting under its own key';
+  const [refused] = [...settings].find(([key, value]) => !isMask(value) && !schemas.accepts(key, value)) ?? [];
+  if (refused !== undefined) throw file.error(`the schema refuses ${JSON.stringify(refused)}: ${hint}`);
+  file.warn(hint);
 }
 
 /** Reads one JSON value of any type. @throws ConfigFileError */
@@ -90,7 +136,7 @@ export function writeConfigFile(settings: Settings, format: ConfigFileFormat, na
     case 'json':
       return writeJson(nest(settings));
     case 'flagd':
-      return writeJson({ flags: Object.fromEntries(settings) });
+      return writeFlagd(settings);
     case 'yaml':
       return writeYaml(nest(settings));
     case 'toml':

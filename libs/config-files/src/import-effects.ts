@@ -1,10 +1,7 @@
 import { keysAbove, variableName } from '@latchkey/config-rules';
-import { SECRET_MASK } from '@latchkey/contracts';
-import { isTree, type Settings } from './settings-tree.js';
+import { isMask, isTree, type Settings } from './settings-tree.js';
 import type { Position, SourceFile } from './source-file.js';
 import { hasStrayEscape } from './stray-escape.js';
-
-const MASKS: readonly unknown[] = [SECRET_MASK, '<latchkey:secret>'];
 
 function typeOf(value: unknown): string {
   if (value === null) return 'null';
@@ -18,7 +15,7 @@ export function warnOfTypeChange(
   { key, held, value }: { readonly key: string; readonly held: unknown; readonly value: unknown },
   position?: Position,
 ): void {
-  if (held === undefined || held === null || MASKS.includes(held) || MASKS.includes(value)) return;
+  if (held === undefined || held === null || isMask(held) || isMask(value)) return;
   if (typeOf(held) === typeOf(value)) return;
   const change = file.quote(`from ${typeOf(held)} to ${typeOf(value)}`, 'its type');
   file.warn(`${JSON.stringify(key)} changes ${change}`, position);
@@ -46,7 +43,8 @@ export function warnOfClashes(file: SourceFile, imported: Settings, kept: Settin
     const above = keysAbove(key).findLast(
       (each) => all.has(each) && !(kept.has(each) && kept.has(key)) && !isEmptySection(each),
     );
-    if (above !== undefined && !overlapped.has(above)) {
+    // A stored key that hides part of a written value is the node's to report, as for every other write.
+    if (above !== undefined && imported.has(key) && !overlapped.has(above)) {
       overlapped.add(above);
       file.warn(
         `${JSON.stringify(above)} is a setting and has settings below it, such as ${JSON.stringify(key)}, which override it in live and in layers; remove one`,

@@ -1,3 +1,4 @@
+import { SECRET_MASK } from '@latchkey/contracts';
 import { MAX_EXPANDED_CHARACTERS, MAX_FILE_DEPTH } from './limits.js';
 import type { SourceFile } from './source-file.js';
 
@@ -7,6 +8,10 @@ export type Tree = Record<string, unknown>;
 
 export const isTree = (value: unknown): value is Tree =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Stands for a secret in an export. Unlike the mask, it is no value that a file would hold for another reason. */
+export const SECRET_PLACEHOLDER = '<latchkey:secret>';
+export const isMask = (value: unknown): boolean => value === SECRET_PLACEHOLDER || value === SECRET_MASK;
 
 /** An object that has no prototype at all is a hash table, and takes three times the memory. */
 const NO_MEMBERS = Object.freeze(Object.create(null) as object);
@@ -39,22 +44,12 @@ export function checkedTree(file: SourceFile, root: unknown, offset: number): Tr
   return root;
 }
 
-/** Turns nested maps into `a/b/c` keys. A map stays one value if it is empty, or if `current` holds it as one. */
-export function flatten(file: SourceFile, root: Tree, current: Settings, depth: number = Infinity): Settings {
+/** Turns nested maps into `a/b/c` keys. */
+export function flatten(file: SourceFile, root: Tree, isOneValue: (key: string, map: Tree) => boolean): Settings {
   const settings = new Map<string, unknown>();
-  const isFolder = (key: string, map: Tree): boolean => {
-    const held = current.get(key);
-    const names = Object.keys(map);
-    if (key.split('/').length >= depth) return false;
-    if (names.length === 0 || (isTree(held) && Object.keys(held).length > 0)) return false;
-    const odd = names.find((name) => name === '' || name.includes('/'));
-    if (odd === undefined) return true;
-    file.warn(`${JSON.stringify(key)} is stored as one value, because ${JSON.stringify(odd)} cannot be part of a key`);
-    return false;
-  };
   const add = (key: string, value: unknown): void => {
     if (key === '') throw file.error('a key at the top level is empty');
-    if (isTree(value) && isFolder(key, value)) {
+    if (isTree(value) && !isOneValue(key, value)) {
       for (const [name, child] of Object.entries(value)) {
         const below = `${key}/${name}`;
         // As in the export of an object with a setting below it.

@@ -1,4 +1,10 @@
-import { ConfigFileError, readConfigFile, writeConfigFile, type ConfigFile } from '@latchkey/config-files';
+import {
+  ConfigFileError,
+  readConfigFile,
+  SECRET_PLACEHOLDER,
+  writeConfigFile,
+  type ConfigFile,
+} from '@latchkey/config-files';
 import { withOverriddenFields } from '@latchkey/config-rules';
 import {
   MAX_CHANGE_BYTES,
@@ -7,19 +13,23 @@ import {
   type ConfigFileFormat,
   type EnvNames,
 } from '@latchkey/contracts';
+import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
 import { reconcileFields } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
+import { ValidatorCache } from './validator-cache.js';
 
-/** Stands for a secret in an export. Unlike the mask, it is no value that a file would hold for another reason. */
-export const SECRET_PLACEHOLDER = '<latchkey:secret>';
 const MAX_EXPORT_BYTES = 32 * 1024 * 1024;
 /** Below this the node applies the exact limit, and can name a value that is too large. */
 const MAX_DIFFERING_BYTES = 2 * MAX_CHANGE_BYTES;
 const MAX_NAMED_PLACEHOLDERS = 20;
 
-/** `prefix` is within the namespace, and `schema` is JSON text as UTF-8 bytes. */
-export type PrefixSchema = { readonly prefix: string; readonly schema: string };
+type ImportInput = {
+  readonly file: ConfigFile;
+  readonly current: PackedSettings;
+  readonly schemas?: readonly PrefixSchema[];
+  readonly secretKeys?: readonly string[];
+};
 
 export type ImportedSettings = PackedSettings & {
   /** For each key, 1 if the namespace has the same value. */
@@ -34,21 +44,20 @@ export type ImportedSettings = PackedSettings & {
  * Reads a file into JSON values. Leaves out the placeholders of secrets that the namespace does not have.
  * @throws ConfigFileError
  */
-export function importSettings({
-  file,
-  current,
-}: {
-  readonly file: ConfigFile;
-  readonly current: PackedSettings;
-  readonly schemas?: readonly PrefixSchema[];
-  readonly secretKeys?: readonly string[];
-}): ImportedSettings | { readonly tooLarge: string } {
+export function importSettings(
+  { file, current, schemas = [], secretKeys = [] }: ImportInput,
+  cache: ValidatorCache = new ValidatorCache(),
+): ImportedSettings | { readonly tooLarge: string } {
   const indexes = new Map(current.keys.map((key, index) => [key, index]));
   const heldAt = (index: number): unknown => valueOf(valueAt(current.values, index));
-  const { settings, warnings: fileWarnings } = readConfigFile(
-    file,
-    new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])),
-  );
+  const {
+    settings,
+    replacedKeys,
+    warnings: fileWarnings,
+  } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
+    schemas: namespaceSchemas(schemas, cache),
+    secretKeys,
+  });
   const stored = new Set(current.keys);
   const warnings = fileWarnings.concat(
     reconcileFields({ file, settings, stored, heldAt: (key) => heldAt(indexes.get(key) ?? 0) }),
@@ -78,7 +87,7 @@ export function importSettings({
     keys: imported.map(({ key }) => key),
     values: packValues(imported.map(({ bytes }) => bytes)),
     isSame: Uint8Array.from(imported, ({ isSame }) => Number(isSame)),
-    replacedKeys: [],
+    replacedKeys,
     settingCount: settings.size,
     warnings: missing.length === 0 ? warnings : [...warnings, skipped],
   };

@@ -41,17 +41,17 @@ function* overriddenFields({ file, settings, stored, heldAt }: Import): Generato
     return merged.get(key)[0]?.value;
   };
   for (const key of stored) {
-    const isInFile = settings.has(key);
-    if (!isInFile && file.prune === true) continue;
+    // The node reports a stored key that the file lacks, as for every other write.
+    if (!settings.has(key)) continue;
     for (const above of keysAbove(key)) {
       const names = key.slice(above.length + 1).split('/');
       const value = settings.get(above);
       const field = fieldAt(value, names);
       if (field === undefined || !stored.has(above)) continue;
-      if (isInFile && file.format === 'env') overridden.push(() => restoreField(value, heldAt(above), names));
+      if (file.format === 'env') overridden.push(() => restoreField(value, heldAt(above), names));
       // A comparison with a stored secret would confirm a guess.
       const isAsStored = file.hidesValues !== true && isSameJson(field, fieldAt(heldAt(above), names));
-      if (!isInFile || !(isAsStored || isSameJson(field, mergedAt(key))))
+      if (!isAsStored && !isSameJson(field, mergedAt(key)))
         yield `${JSON.stringify(key)} overrides that field of ${JSON.stringify(above)}; change or delete that setting`;
     }
   }

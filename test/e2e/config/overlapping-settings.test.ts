@@ -63,12 +63,11 @@ it('an env import does not copy an overriding secret, or its placeholder, into t
   expect(imported('env', exported(BOTH, 'env'), { ...BOTH, 'db/host': 'rotated' }).changed).toEqual(['db/host']);
 });
 
-it('an import warns of a field that a stored setting overrides', () => {
-  const text = 'db: {host: fromfile, port: 1}';
+it('an import warns of a field that another setting of the file overrides', () => {
+  const text = 'db: {host: fromfile, port: 1}\ndb/host: new';
   expect(imported('yaml', text, BOTH).warnings).toEqual([expect.stringContaining('"db/host" overrides')]);
   const nested = { a: { b: {} }, 'a/b': { c: 1 } };
   expect(imported('env', 'A={"b":{"c":2}}\nA_B={"c":1}', nested).warnings).toHaveLength(1);
-  expect(imported('yaml', text, BOTH, true).warnings).toEqual([]);
 });
 
 it('an import warns of a new key that is named like a field of an object', () => {

@@ -41,7 +41,7 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
 /** Without padding zeros, which may mean an octal number or a code. */
 const DECIMAL = /^[+-]?((0|[1-9]\d*)(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 
-function typedLike(held: unknown, text: string): unknown {
+export function typedLike(held: unknown, text: string): unknown {
   if (held === undefined || typeof held === 'string') return text;
   const word = text.trim();
   if (typeof held === 'number') return DECIMAL.test(word) && isExactNumber(word) ? Number(word) : text;
