@@ -41,10 +41,21 @@ it('shows members, traffic and the quota, and remembers the theme', async () => 
   await ui.page.locator('html[data-mantine-color-scheme=dark]').waitFor();
 });
 
+it('folds the navigation into a menu on a phone', async () => {
+  const ui = await Dashboard.open(`${cluster.url('n1')}/ui/`);
+  await ui.page.setViewportSize({ width: 375, height: 667 });
+  expect((await ui.group('Leader').boundingBox())?.y).toBeLessThan(667 / 5);
+  await ui.activateByKeyboard(ui.button('Menu'));
+  await ui.expectAccessible();
+  await ui.goTo('Locks');
+  await ui.page.getByRole('navigation').waitFor({ state: 'hidden' });
+});
+
 it('works by a known host name behind a path prefix, and names the setting for an unknown one', async () => {
   const port = await startPrefixProxy('/tools/latchkey', cluster.url('n1'));
   const ui = await Dashboard.open(`http://listed.test:${port}/tools/latchkey/ui#/config?name=proxy/key`);
-  await ui.page.getByLabel('Value (JSON)').fill('1');
+  await ui.field('Value of key').fill('1');
+  await ui.button('Review').click();
   await ui.button('Save').click();
   await ui.shows('Saved as revision');
   await ui.goTo('Cluster');
@@ -68,10 +79,10 @@ it('says when a member is down, when there is no leader and when its data is sta
   await ui.shows(`${own} reaches 1 of 3 members`);
   await ui.shows('No leader');
   await ui.expectAccessible();
-  ui.allowFailedRequests(/503.*\/history/);
+  ui.allowFailedRequests(/503.*\/v1\/(config|rollouts)/);
   await ui.goTo('Configuration');
   await ui.link('night/limit').click();
-  await ui.page.getByRole('region', { name: 'night/limit' }).getByText('4711').waitFor();
+  await ui.page.getByRole('region', { name: 'limit' }).getByText('4711').waitFor();
   await ui.shows('This needs a leader');
 
   ui.allowFailedRequests(/ERR_(CONNECTION|EMPTY)_|503/);
@@ -84,5 +95,5 @@ it('says when a member is down, when there is no leader and when its data is sta
   for (const id of cluster.ids) cluster.startNode(id);
   await cluster.leader();
   await ui.shows('Live');
-  expect(await ui.page.getByLabel('Value (JSON)').inputValue()).toBe('4711');
+  expect(await ui.field('Value of limit').inputValue()).toBe('4711');
 });

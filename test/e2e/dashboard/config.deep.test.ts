@@ -1,5 +1,4 @@
 // @module-tag chromium
-import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { TestCluster } from '../../support/test-cluster.js';
@@ -22,96 +21,86 @@ afterAll(async () => {
 
 const openSetting = (name: string): Promise<Dashboard> =>
   Dashboard.open(`${url}?${new URLSearchParams({ name }).toString()}`);
-const editorOf = (ui: Dashboard): Locator => ui.page.getByLabel('Value (JSON)');
+
+async function save(ui: Dashboard): Promise<void> {
+  await ui.button('Review').click();
+  await confirm(ui, 'Save');
+  await ui.shows('Saved as revision');
+}
 
 async function confirm(ui: Dashboard, label: string): Promise<void> {
   await ui.button(label, ui.page.getByRole('dialog')).click();
   await ui.page.getByRole('dialog').waitFor({ state: 'detached' });
 }
 
-it('creates a setting by keyboard, and finds settings in the tree and by search', async () => {
+it('creates a setting by keyboard, and finds settings by namespace and by search', async () => {
   const ui = await Dashboard.open(url);
   const { keyboard } = ui.page;
   await ui.shows('No changes yet');
-  await ui.activateByKeyboard(ui.button('New'));
-  await ui.expectFocus(ui.page.getByLabel('Path'));
+  await ui.field('Open or create').fill('shop');
+  await keyboard.press('Enter');
+  await ui.activateByKeyboard(ui.button('Add'));
+  await ui.expectFocus(ui.field('Key'));
   await ui.expectAccessible();
-  await keyboard.type('shop/limits/max\n');
-  await ui.activateByKeyboard(editorOf(ui));
-  await keyboard.type('100');
-  await keyboard.press('Tab');
-  await keyboard.type('first value\n');
+  for (const text of ['limits/max', 'N']) {
+    await keyboard.type(text);
+    await keyboard.press('Tab');
+  }
+  await keyboard.type('100\n');
+  await ui.activateByKeyboard(ui.button('Review'));
+  await ui.field('Comment').fill('first value');
+  await ui.activateByKeyboard(ui.button('Save'));
   await ui.shows('Saved as revision');
+  await ui.activateByKeyboard(ui.link('limits/max'));
   await ui.shows('dashboard · first value');
   expect((await latchkey.config('shop').get('limits/max'))?.value).toBe(100);
 
   await latchkey.config('text').set(`${MARKUP}/watch`, MARKUP, { author: MARKUP, comment: MARKUP });
-  await ui.activateByKeyboard(ui.button('text 1'));
-  await ui.activateByKeyboard(ui.button(`${MARKUP} 1`));
-  await ui.activateByKeyboard(ui.link('watch'));
+  await ui.link('All namespaces').click();
+  await ui.activateByKeyboard(ui.link('text 1'));
+  await ui.activateByKeyboard(ui.link(`${MARKUP}/watch`));
   await ui.shows(`${MARKUP} · ${MARKUP}`);
-  expect(await editorOf(ui).inputValue()).toBe(`"${MARKUP}"`);
-  await ui.button('Back to recent changes').click();
+  expect(await ui.field(`Value of ${MARKUP}/watch`).inputValue()).toBe(MARKUP);
+  await ui.goTo('Configuration');
   await ui.expectRows('Recent changes', [/text\/<img.* \| "<img.* \| <img/, /shop\/limits\/max \| 100/]);
   await ui.expectAccessible();
+  await ui.expectFitsNarrowWindow();
 
   await ui.page.getByRole('searchbox').fill('LIMITS');
   await ui.expectRows('Recent changes', [/shop\/limits\/max/]);
   await expect.poll(() => ui.page.getByRole('listitem').allInnerTexts(), PATIENT).toEqual(['shop/limits/max']);
 });
 
-it('points at the line that breaks the syntax or the schema, and stores nothing', async () => {
+it('opens the links of the former Workbench page under the one navigation entry', async () => {
+  await latchkey.config('linked').set('max', 1);
+  const ui = await Dashboard.open(url.replace('#/config', '#/workbench?name=empty&tab=compare&with=linked'));
+  await ui.expectRows('Comparison', [/^max \| 1 \| missing here/]);
+  const entries = ui.page.getByRole('navigation').getByRole('link', { name: /Configuration|Workbench/ });
+  expect(await entries.getAttribute('aria-current')).toBe('page');
+  await ui.page.evaluate(`location.hash = '#/workbench'`);
+  await ui.link('linked 1').waitFor();
+});
+
+it('names the line that breaks the syntax or the schema, and stores nothing', async () => {
   const config = latchkey.config('checked');
   await config.setSchema('pool', { properties: { 'a/b': { items: { type: 'integer', minimum: 1 } } } });
   await config.set('pool', {});
   const ui = await openSetting('checked/pool');
-  ui.allowFailedRequests(/(400|422).*\/v1\/config\/checked/);
-  const save = async (text: string): Promise<void> => {
-    await editorOf(ui).fill(text);
-    await ui.button('Save').click();
-  };
-  await save('{\n"host": db\n}');
-  await ui.shows('Line 2: not valid JSON');
-  await save('{"id": 12345678901234567890}');
-  await ui.page.getByRole('alert').getByText('12345678901234567890').waitFor();
-  await save('{\n"a/b": [5,\n-7]\n}');
-  await ui.shows('Line 3: /a~1b/1 must be >= 1');
-  await ui.expectFocus(editorOf(ui));
+  ui.allowFailedRequests(/422.*\/v1\/config\/checked/);
+  const editor = ui.field('Value of pool');
+  await editor.fill('{\n"host": db\n}');
+  await ui.shows('Not valid JSON, in line 2');
+  await editor.fill('{\n"a/b": [5,\n-7]\n}');
+  await ui.button('Review').click();
+  await ui.button('Save').click();
+  await ui.group('pool').getByText('Line 3: /a~1b/1 must be >= 1').waitFor();
+  await ui.page.keyboard.press('Escape');
   await ui.expectAccessible();
   expect((await config.get('pool'))?.value).toEqual({});
 
-  // The refused part is selected, so typing replaces it.
-  await ui.page.keyboard.type('7');
-  await ui.button('Save').click();
-  await ui.shows('Saved as revision');
+  await editor.fill('{"a/b": [5, 7]}');
+  await save(ui);
   expect((await config.get('pool'))?.value).toEqual({ 'a/b': [5, 7] });
-});
-
-it('warns of a concurrent change, and overwrites it only on request', async () => {
-  const config = latchkey.config('race');
-  await config.set('max', 1);
-  const ui = await openSetting('race/max');
-  await editorOf(ui).fill('2');
-  expect(await ui.group('Your change').innerText()).toBe('- 1\n+ 2');
-  await config.set('max', 3, { author: 'deploy' });
-  await ui.shows('deploy made this change');
-  expect(await ui.group('Their change').innerText()).toBe('- 1\n+ 3');
-  expect(await ui.button('Save').isDisabled()).toBe(true);
-  await ui.expectAccessible();
-
-  // A change that the page has not seen yet.
-  await ui.button('Keep my edit').click();
-  await ui.page.route(/\/v1\/config\/race\/-\?/, (route) => config.set('max', 4).then(() => route.continue()), {
-    times: 1,
-  });
-  ui.allowFailedRequests(/412.*\/v1\/config\/race/);
-  await ui.button('Save').click();
-  await ui.group('Their change').getByText('+ 4').waitFor();
-  expect((await config.get('max'))?.value).toBe(4);
-  await ui.button('Keep my edit').click();
-  await ui.button('Save').click();
-  await ui.shows('Saved as revision');
-  expect((await config.get('max'))?.value).toBe(2);
 });
 
 it('rolls back, deletes and undoes a setting, and rolls back a namespace', async () => {
@@ -124,8 +113,8 @@ it('rolls back, deletes and undoes a setting, and rolls back a namespace', async
   await confirm(ui, 'Roll back');
   expect((await config.get('host'))?.value).toBe('db1');
   await ui.shows(`roll back to revision ${revision}`);
-  await ui.button('Delete').click();
-  await confirm(ui, 'Delete');
+  await ui.button('Delete host').click();
+  await save(ui);
   expect(await config.getAll()).toEqual([]);
 
   await ui.goTo('Configuration');
@@ -159,20 +148,31 @@ it('does not receive a secret until it is revealed, and keeps an edited one secr
   });
   await config.set('password', 'hunter2', { secret: true });
   await ui.link('vault/password').click();
-  await ui.shows('The secret is hidden');
+  await ui.page.getByRole('region', { name: 'History' }).getByText('********').waitFor();
   expect(bodies.join()).toContain('********');
   expect(bodies.join()).not.toContain('hunter2');
   await ui.page.unrouteAll({ behavior: 'wait' });
   await ui.expectAccessible();
 
   await ui.button('Reveal').click();
-  await expect.poll(() => editorOf(ui).inputValue(), PATIENT).toBe('"hunter2"');
-  await editorOf(ui).fill('"hunter3"');
-  await ui.button('Save').click();
-  await ui.shows('Saved as revision');
+  const editor = ui.field('Value of password');
+  await expect.poll(() => editor.inputValue(), PATIENT).toBe('hunter2');
+  await editor.fill('hunter3');
+  expect(await ui.page.evaluate('JSON.stringify(sessionStorage)')).not.toContain('hunter');
+  await save(ui);
   expect(await ui.page.content()).not.toContain('hunter');
   expect((await config.get('password'))?.value).toBe('********');
   expect((await config.get('password', { reveal: true }))?.value).toBe('hunter3');
+});
+
+it('turns a plain setting into a secret', async () => {
+  const config = latchkey.config('vault');
+  await config.set('token', 'plain');
+  const ui = await openSetting('vault/token');
+  await ui.field('Secret').check();
+  await save(ui);
+  expect((await config.get('token'))?.value).toBe('********');
+  expect((await config.get('token', { reveal: true }))?.value).toBe('plain');
 });
 
 it('says that a browser cannot address the namespace "..", and sends nothing to another route', async () => {

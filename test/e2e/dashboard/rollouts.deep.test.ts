@@ -62,8 +62,8 @@ it('lists instances, and shows which of them rejected a saved value', async () =
   await ui.expectRows('Sessions', [new RegExp(` \\| orders ${PLACE} \\| `)]);
 
   await operator.config('payments').set('limits/max', 0);
-  await ui.goTo('Workbench');
-  await ui.link('payments').click();
+  await ui.goTo('Configuration');
+  await ui.link('payments 1').click();
   await ui.shows('Read by 2 instances; 2 rejected an update');
   await ui.tab('Instances').click();
   await ui.expectRows('Readers', [
@@ -149,7 +149,7 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
   await ui.button('Review').waitFor({ state: 'detached' });
   await expectInUse([70, 70]);
   expect(await storedMax()).toBe(70);
-  await ui.link('Namespaces').click();
+  await ui.link('All namespaces').click();
   await ui.page.getByRole('row', { name: 'too slow' }).getByRole('link', { name: 'Roll-out' }).click();
   await ui.shows('Aborted, so the change was not saved');
 });
@@ -201,7 +201,6 @@ it('shows another operator the change, and warns before a write aborts it or it 
   await expectWarning(ui.button(/^Undo.*stuck\/max/));
   await ui.link('stuck/max').first().click();
   await ui.shows('Changing max aborts it');
-  await expectWarning(ui.button('Delete'));
   await expectWarning(ui.button(/^Roll back/));
 
   await ui.page.getByRole('link', { name: /^Open roll-out/ }).click();

@@ -127,12 +127,13 @@ it('offers a reader only what its role allows, and signs it out when its token i
   await ui.button('Close').click();
   await ui.goTo('Configuration');
   await ui.expectRows('Recent changes', [/app\/password \| \*{8}/]);
-  expect(await ui.button(/^(New|Undo.*)$/).count()).toBe(0);
+  expect(await ui.button(/^Undo/).count()).toBe(0);
   await ui.link('app/password').click();
-  expect(await ui.page.getByLabel('Value (JSON)').isEditable()).toBe(false);
-  expect(await ui.button(/^(Save|Delete|Reveal)$/).count()).toBe(0);
+  await ui.shows('History');
+  expect(await ui.field('Value of password').count()).toBe(0);
+  expect(await ui.button(/^(Delete.*|Reveal)$/).count()).toBe(0);
   await ui.expectAccessible();
-  await ui.link('Open the namespace').click();
+  await ui.button('Back to all values').click();
   await ui.expectRows('Values', [/^password secret \| \*{8}/]);
   expect(await ui.button(/^(Add|Import|Delete.*)$/).count()).toBe(0);
   await ui.tab('Schemas').click();

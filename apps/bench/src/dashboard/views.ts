@@ -6,7 +6,7 @@ export type View = { readonly title: string; readonly route: string; readonly re
 export const VIEWS: readonly View[] = [
   { title: 'cluster', route: 'cluster', ready: 'main:has(canvas) tbody tr' },
   { title: 'locks', route: 'locks', ready: 'tbody a' },
-  { title: 'configuration', route: 'config', ready: 'main:has(.tree button) tbody a' },
+  { title: 'configuration', route: 'config', ready: 'main:has(.names a) tbody a' },
 ];
 
 /** @returns the time from the start of the navigation until the page has drawn its data and is free for input */

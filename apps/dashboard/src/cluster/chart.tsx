@@ -7,6 +7,11 @@ import { formatCount, formatTime } from '../format.js';
 
 const HEIGHT_PIXELS = 200;
 const MIN_SPAN_MS = 30_000;
+const MINUTE_MS = 60_000;
+/** uPlot's own steps jump from one minute to five, which leaves five minutes of samples with one label. */
+const STEPS_MS = [5, 10, 15, 30, 60, 120, 300, 900, 3_600].map((seconds) => seconds * 1_000);
+/** From this span on, labels are whole minutes, which need less room. */
+const LONG_SPAN_MS = 2 * MINUTE_MS;
 
 export type Series = { readonly field: keyof ActivitySample; readonly label: string; readonly color: string };
 
@@ -64,7 +69,16 @@ function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Om
       y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.1)] },
     },
     axes: [
-      { ...axis, size: 28, space: 90, values: (_plot, ticks) => ticks.map(formatTime) },
+      {
+        ...axis,
+        size: 28,
+        incrs: (_plot, _axis, min, max) => STEPS_MS.filter((step) => max - min < LONG_SPAN_MS || step >= MINUTE_MS),
+        space: (_plot, _axis, min, max) => (max - min < LONG_SPAN_MS ? 56 : 38),
+        values: [
+          [MINUTE_MS, '{HH}:{mm}'],
+          [1, '{HH}:{mm}:{ss}'],
+        ],
+      },
       { ...axis, size: 58, values: (_plot, ticks) => ticks.map(withUnit) },
     ],
     series: [

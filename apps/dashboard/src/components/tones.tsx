@@ -1,5 +1,5 @@
 import { Alert, Badge } from '@mantine/core';
-import { CircleCheck, TriangleAlert } from 'lucide-react';
+import { CircleCheck, Info, TriangleAlert } from 'lucide-react';
 import type { ReactNode } from 'react';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'accent' | 'plain';
@@ -23,14 +23,20 @@ export function Tag({ tone, children }: Props): ReactNode {
   );
 }
 
-export function Notice({ tone, title, children }: Props & { readonly title: string }): ReactNode {
+type NoticeProps = Props & { readonly title: string; readonly onClose?: (() => void) | undefined };
+
+const ICONS = { good: CircleCheck, warn: TriangleAlert, bad: TriangleAlert, accent: Info, plain: Info };
+
+export function Notice({ tone, title, children, onClose }: NoticeProps): ReactNode {
+  const Icon = ICONS[tone];
   return (
     <Alert
       className="tinted wrap"
       data-tone={tone}
       title={title}
       p="sm"
-      icon={tone === 'good' ? <CircleCheck /> : <TriangleAlert />}
+      icon={<Icon />}
+      {...(onClose && { onClose, withCloseButton: true, closeButtonLabel: 'Dismiss' })}
     >
       {children}
     </Alert>

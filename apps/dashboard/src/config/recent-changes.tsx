@@ -25,7 +25,6 @@ export function RecentChanges({ search }: { readonly search: string }): ReactNod
             rows={changes}
             keyOf={({ path }) => path}
             columns={{
-              Time: ({ updatedAtMs }) => formatTime(updatedAtMs),
               Setting: ({ path }) => <NameLink page="config" name={path} />,
               Value: ({ preview }) =>
                 preview === null ? (
@@ -45,6 +44,7 @@ export function RecentChanges({ search }: { readonly search: string }): ReactNod
                   </Text>
                 </>
               ),
+              Time: ({ updatedAtMs }) => formatTime(updatedAtMs),
               Action: (change) =>
                 change.canWrite ? (
                   <Button

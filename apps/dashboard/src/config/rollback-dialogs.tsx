@@ -5,11 +5,12 @@ import type * as z from 'zod';
 import type { Diff as DiffResponse } from '../../../server/src/config/config.schemas.js';
 import { request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
-import { Pager } from '../components/listing.js';
+import { Paged } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
-import { formatCount } from '../format.js';
+import { counted } from '../format.js';
 import { AbortWarning } from '../rollouts/running-notice.js';
 import { Diff } from './diff.js';
+import { useShowSaved } from './saved.js';
 import {
   keyOf,
   namespaceOf,
@@ -19,6 +20,7 @@ import {
   useHistory,
   useNote,
   type Version,
+  type Written,
 } from './settings-api.js';
 
 const PLAN_PAGE_SIZE = 5;
@@ -47,7 +49,8 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
     staleTime: Infinity,
   });
   const shown = plan.data?.changes;
-  const undo = async (): Promise<unknown> => {
+  const showSaved = useShowSaved();
+  const undo = async (): Promise<Written> => {
     if (!isWhole) return restoreSetting({ path, current, note }, target);
     // A namespace rollback takes no precondition, so the plan is compared once more.
     const { data } = await plan.refetch({ throwOnError: true });
@@ -58,7 +61,11 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
     <ConfirmDialog
       title={`Undo the change of ${path}?`}
       confirmLabel="Undo"
-      action={(isWhole ? shown !== undefined : isKnown) ? undo : null}
+      action={
+        (isWhole ? shown !== undefined : isKnown)
+          ? async () => showSaved({ ...(await undo()), namespace: namespaceOf(path) })
+          : null
+      }
       onClose={onClose}
     >
       <Checkbox
@@ -88,13 +95,15 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
 }
 
 export function RestoreDialog({ path, current, target, onClose }: DialogProps & Restoration): ReactNode {
-  const note = useNote(target === undefined ? '' : `roll back to revision ${target.revision}`);
-  const verb = target === undefined ? 'Delete' : 'Roll back';
+  const note = useNote(`roll back to revision ${target?.revision}`);
+  const showSaved = useShowSaved();
   return (
     <ConfirmDialog
-      title={`${verb} ${path}?`}
-      confirmLabel={verb}
-      action={() => restoreSetting({ path, current, note }, target)}
+      title={`Roll back ${path}?`}
+      confirmLabel="Roll back"
+      action={async () =>
+        showSaved({ ...(await restoreSetting({ path, current, note }, target)), namespace: namespaceOf(path) })
+      }
       onClose={onClose}
     >
       <AbortWarning namespace={namespaceOf(path)} keys={[keyOf(path)]} />
@@ -118,19 +127,19 @@ function Preview({ current, target }: Restoration): ReactNode {
 }
 
 function PlanPreview({ changes }: Pick<Plan, 'changes'>): ReactNode {
-  const [offset, setOffset] = useState(0);
   return (
     <>
-      <Text>
-        {formatCount(changes.length)} {changes.length === 1 ? 'setting' : 'settings'} will change, in one revision.
-      </Text>
-      {changes.slice(offset, offset + PLAN_PAGE_SIZE).map(({ key, before, after }) => (
-        <Stack key={key} gap={4}>
-          <Text className="mono wrap">{key}</Text>
-          <Diff label={key} before={textOf({ value: before })} after={textOf({ value: after })} />
-        </Stack>
-      ))}
-      <Pager total={changes.length} offset={offset} size={PLAN_PAGE_SIZE} onChange={setOffset} />
+      <Text>{counted(changes.length, 'setting')} will change, in one revision.</Text>
+      <Paged items={changes} size={PLAN_PAGE_SIZE}>
+        {(page) =>
+          page.map(({ key, before, after }) => (
+            <Stack key={key} gap={4}>
+              <Text className="mono wrap">{key}</Text>
+              <Diff label={key} before={textOf({ value: before })} after={textOf({ value: after })} />
+            </Stack>
+          ))
+        }
+      </Paged>
     </>
   );
 }

@@ -1,49 +1,52 @@
 import type { SettingSummary } from '@latchkey/contracts';
-import { Button, CloseButton, Code, Stack, Text } from '@mantine/core';
+import { Button, Checkbox, CloseButton, Code, Group, Stack, Text } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { useLive } from '../api/queries.js';
 import { Loaded } from '../components/loaded.js';
 import { Panel } from '../components/panel.js';
-import { Notice, Tag } from '../components/tones.js';
-import { hrefOf, navigate } from '../shell/route.js';
+import { Notice } from '../components/tones.js';
+import type { Stored } from '../namespace/edit.js';
+import { lookUp } from '../namespace/namespace-api.js';
+import { editorOf, type Editor } from '../namespace/setting-editor.js';
+import type { Workspace } from '../namespace/workspace.js';
+import { AbortWarning } from '../rollouts/running-notice.js';
+import { navigate } from '../shell/route.js';
 import { RestoreDialog, type Restoration } from './rollback-dialogs.js';
-import { SettingEditor, type Draft } from './setting-editor.js';
 import { SettingHistory } from './setting-history.js';
-import { fetchHistory, namespaceOf, useHistory } from './settings-api.js';
+import { fetchHistory, keyOf, textOf, useHistory, type Version } from './settings-api.js';
 
-export function SettingView({ path }: { readonly path: string }): ReactNode {
-  const query = useLive<{ readonly setting: SettingSummary | null }>('browse/setting', { path });
+type Summary = { readonly setting: SettingSummary | null };
+type Props = { readonly workspace: Workspace; readonly path: string };
+
+/** One setting with its history. Its edits go into the draft of the namespace. */
+export function SettingView(props: Props): ReactNode {
+  const summary = useLive<Summary>('browse/setting', { path: props.path });
   return (
     <Stack>
-      <Loaded query={query}>{({ setting }) => <Setting path={path} setting={setting} />}</Loaded>
+      <Loaded query={summary}>{({ setting }) => <Setting {...props} setting={setting} />}</Loaded>
     </Stack>
   );
 }
 
-function Setting({ path, setting }: { readonly path: string; readonly setting: SettingSummary | null }): ReactNode {
-  const {
-    revision = 0,
-    preview = null,
-    lease = null,
-    secret = false,
-    canWrite = true,
-    canReveal = false,
-  } = setting ?? {};
+function Setting({ workspace, path, setting }: Props & Summary): ReactNode {
+  const { namespace, canWrite, settings } = workspace;
+  const { revision = 0, preview = null, canReveal = false } = setting ?? {};
+  const key = keyOf(path);
   const masked = useHistory(path, revision);
   // Not a query: a reveal is audited, so it must happen only on request. A new revision masks the value again.
   const reveal = useMutation({ mutationFn: (upTo: number) => fetchHistory(path, upTo, true) });
   const revealed = reveal.variables === revision ? reveal.data : undefined;
   const history = revealed ?? masked.data;
   const current = history?.versions.at(-1);
-  // Kept here, so that it survives a failed load of the history.
-  const [draft, setDraft] = useState<Draft | null>(null);
   const [restoration, setRestoration] = useState<Restoration | null>(null);
+  // The listing of a large namespace may not reach the key.
+  const stored = (settings.data && lookUp(settings.data, key)) ?? storedOf(current);
+  const isRevealed = revealed && current?.revision === stored.revision && current.revealError === undefined;
+  const editor = editorOf(workspace, key, stored, { revealedJson: isRevealed ? textOf(current) : null, isLarge: true });
   const actions = (
     <>
-      {secret && <Tag tone="warn">secret</Tag>}
-      {preview === null && <Tag tone="plain">{setting === null ? 'new' : 'deleted'}</Tag>}
-      {!canWrite && <Tag tone="plain">read only</Tag>}
+      {history && editor.tags}
       {canReveal && history?.versions.some((version) => version.secret) && (
         <Button
           size="compact-sm"
@@ -53,33 +56,24 @@ function Setting({ path, setting }: { readonly path: string; readonly setting: S
           {revealed ? 'Hide' : 'Reveal'}
         </Button>
       )}
-      {canWrite && current?.type === 'set' && (
-        <Button size="compact-sm" variant="default" onClick={() => setRestoration({ current, target: undefined })}>
-          Delete
-        </Button>
-      )}
-      <NamespaceLink path={path} />
-      <CloseButton aria-label="Back to recent changes" onClick={() => navigate('config')} />
+      <CloseButton aria-label="Back to all values" onClick={() => navigate('config', namespace)} />
     </>
   );
-  const isMasked = current?.secret === true && (revealed === undefined || current.revealError !== undefined);
   return (
     <>
-      <Panel title={path} actions={actions}>
+      <Panel title={key || '(empty name)'} actions={actions}>
         {reveal.error !== null && (
           <Notice tone="bad" title="Could not reveal">
             {reveal.error.message}
           </Notice>
         )}
-        {lease !== null && <Text c="dimmed">This value ends with the lease {lease}. Saving makes it permanent.</Text>}
+        {canWrite && <AbortWarning namespace={namespace} keys={[key]} />}
         {history === undefined && preview !== null && (
           <Code className="wrap" p="xs">
             {preview}
           </Code>
         )}
-        <Loaded query={masked}>
-          {() => <SettingEditor {...{ path, current, isMasked, canWrite, draft }} onDraft={setDraft} />}
-        </Loaded>
+        <Loaded query={masked}>{() => <Fields editor={editor} stored={stored} />}</Loaded>
       </Panel>
       {history && current && (
         <SettingHistory
@@ -92,10 +86,32 @@ function Setting({ path, setting }: { readonly path: string; readonly setting: S
   );
 }
 
-function NamespaceLink({ path }: { readonly path: string }): ReactNode {
+function Fields({ editor, stored }: { readonly editor: Editor; readonly stored: Stored }): ReactNode {
+  const { value, type, action, secret, setSecret } = editor;
   return (
-    <Button component="a" size="compact-sm" variant="default" href={hrefOf('workbench', namespaceOf(path))}>
-      Open the namespace
-    </Button>
+    <>
+      {editor.notes}
+      {stored.revision === 0 && <Text c="dimmed">This setting does not exist.</Text>}
+      {value}
+      {action && (
+        <Group gap="sm">
+          {type}
+          <Checkbox
+            label="Secret"
+            mr="auto"
+            checked={secret}
+            disabled={stored.secret}
+            onChange={({ target }) => setSecret(target.checked)}
+          />
+          {action}
+        </Group>
+      )}
+    </>
   );
+}
+
+function storedOf(version: Version | undefined): Stored {
+  const { revision = 0, secret = false, type = 'delete' } = version ?? {};
+  if (type === 'delete') return { revision: 0, asOf: revision, json: null, secret: false };
+  return { revision, asOf: revision, json: secret ? null : textOf(version), secret };
 }

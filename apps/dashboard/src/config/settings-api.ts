@@ -3,7 +3,8 @@ import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react
 import type * as z from 'zod';
 import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/config/config.schemas.js';
 import { ownMember, POLL_MS, useAuth, useCluster } from '../api/queries.js';
-import { request, withJson } from '../api/request.js';
+import { request } from '../api/request.js';
+import type { Saved } from './saved.js';
 
 /** The first cluster version that stores authors and comments. */
 const NOTES_VERSION = 5;
@@ -13,6 +14,7 @@ export type Version = z.output<typeof SettingVersion>;
 /** Oldest first. */
 export type History = z.output<typeof GetSettingHistoryResponse>;
 
+export type Written = Omit<Saved, 'namespace'>;
 type Note = Pick<ChangeContext, 'author' | 'comment'>;
 /** `current` is the version that the user saw. The node refuses the change if it is no longer the latest. */
 type Change = { readonly path: string; readonly current: Version | undefined; readonly note: Note };
@@ -63,18 +65,8 @@ export function useNote(comment: string): Note {
   return comment === '' ? { author } : { author, comment };
 }
 
-/** `json` must be valid. It is sent as typed. */
-export function saveSetting(
-  { path, current, note }: Change,
-  json: string,
-  isSecret: boolean,
-): Promise<{ readonly revision: number }> {
-  const body = withJson(isSecret ? { ...note, secret: true } : note, 'value', json);
-  return request(`${routeOf(path)}/-`, { method: 'PUT', query: { key: keyOf(path) }, body, ifMatch: tagOf(current) });
-}
-
 /** Deletes the setting if `target` has no value. */
-export function restoreSetting({ path, current, note }: Change, target: Version | undefined): Promise<unknown> {
+export function restoreSetting({ path, current, note }: Change, target: Version | undefined): Promise<Written> {
   const query = { key: keyOf(path) };
   const ifMatch = tagOf(current);
   if (target?.type !== 'set')

@@ -13,7 +13,7 @@ import { SearchBox } from '../components/search-box.js';
 import { namespaceProblem } from '../config/settings-api.js';
 import { formatCount } from '../format.js';
 import { readersOfKeys, type Readers } from '../rollouts/rollouts-api.js';
-import { useMay } from '../workbench/namespace-api.js';
+import { useMay } from '../namespace/namespace-api.js';
 import { FleetGate } from './fleet-gate.js';
 import { InstanceName, LabelList, matchesInstance } from './instance-name.js';
 
@@ -29,7 +29,7 @@ export function InstancesPage(): ReactNode {
       {useAuth().data?.admin === false && (
         <Text c="dimmed">
           This token sees only the instances of its own identity. Those of other identities need the admin permission.
-          With read on a namespace, its Instances tab in the Workbench shows all that read it.
+          With read on a namespace, its Instances tab under Configuration shows all that read it.
         </Text>
       )}
       <FleetGate>
@@ -94,8 +94,8 @@ function InstanceList({ search }: { readonly search: string }): ReactNode {
             )}
             {found.length === 0 && (
               <Empty title="No matches">
-                To find readers, type a whole namespace or namespace/key. Their states, such as rejected, are in the
-                Workbench.
+                To find readers, type a whole namespace or namespace/key. Their states, such as rejected, are under
+                Configuration.
               </Empty>
             )}
             <Paged key={search} items={found} size={PAGE_SIZE}>

@@ -5,7 +5,7 @@ import { Paged } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
 import { Diff } from '../config/diff.js';
 import { textOf } from '../config/settings-api.js';
-import { MASK } from '../workbench/edit.js';
+import { MASK } from '../namespace/edit.js';
 import { useCandidate } from './rollouts-api.js';
 
 const PAGE_SIZE = 5;

@@ -5,6 +5,7 @@ import { request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { Panel } from '../components/panel.js';
 import { Notice } from '../components/tones.js';
+import { Outcome } from '../config/saved.js';
 import { counted, formatCount, formatDuration, formatTime } from '../format.js';
 import { labelTexts } from '../instances/instance-name.js';
 import { CandidateDiff } from './candidate-diff.js';
@@ -20,7 +21,7 @@ type Decision = 'promote' | 'abort';
 
 /** Give it the roll-out's id as its key, so that a confirmation never applies to the next one. */
 export function RolloutPanel({ rollout, canWrite }: Props): ReactNode {
-  const { phase, stages, abort, endedBy } = rollout;
+  const { namespace, phase, stages, abort, endedBy, revision } = rollout;
   const [decision, setDecision] = useState<Decision | null>(null);
   const canDecide = canWrite && isRunning(rollout);
   const actions = (
@@ -56,12 +57,15 @@ export function RolloutPanel({ rollout, canWrite }: Props): ReactNode {
       {isRunning(rollout) && <CandidateDiff rollout={rollout} />}
       <RolloutSteps rollout={rollout} />
       {isRunning(rollout) && <RolloutProgress rollout={rollout} />}
-      {phase === 'promoted' && (
-        <Notice tone={endedBy === null ? 'good' : 'warn'} title={`Saved as revision ${rollout.revision}`}>
-          {endedBy !== null &&
+      {revision !== null && (
+        <Outcome
+          saved={{ namespace, revision }}
+          caveat={
+            endedBy !== null &&
             `Promoted by hand${endedBy && ` (${endedBy})`} before stage ${rollout.stage} of ${stages.length} had finished. ` +
-              `${formatCount(rollout.appliedCount)} of ${counted(rollout.instanceCount, 'instance')} had applied the change.`}
-        </Notice>
+              `${formatCount(rollout.appliedCount)} of ${counted(rollout.instanceCount, 'instance')} had applied the change.`
+          }
+        />
       )}
       {abort !== null && (
         <Notice tone="bad" title="Aborted, so the change was not saved">

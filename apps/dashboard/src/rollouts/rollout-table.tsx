@@ -14,7 +14,7 @@ const PAGE_SIZE = 10;
 type Props = { readonly rollouts: readonly RolloutSummary[]; readonly showsNamespace: boolean };
 
 const namespaceLink = ({ namespace }: RolloutSummary): ReactNode => (
-  <Anchor href={hrefOf('workbench', namespace, { tab: 'rollouts' })} className="name mono wrap">
+  <Anchor href={hrefOf('config', namespace, { tab: 'rollouts' })} className="name mono wrap">
     {namespace}
   </Anchor>
 );

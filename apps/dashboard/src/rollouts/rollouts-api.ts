@@ -22,7 +22,7 @@ export const rolloutRoute = ({ namespace, id }: RolloutSummary): string =>
   `${namespaceRoute(namespace)}/-/rollouts/${id}`;
 
 export const rolloutHref = ({ namespace, id }: RolloutSummary): string =>
-  hrefOf('workbench', namespace, { tab: 'rollouts', rollout: String(id) });
+  hrefOf('config', namespace, { tab: 'rollouts', rollout: String(id) });
 
 /** Newest first; of all namespaces if none is given. */
 export function useRollouts(namespace?: string): UseQueryResult<Rollouts> {
@@ -58,9 +58,10 @@ export function useRunning(namespace: string): Running | null {
   return { rollout, keys: new Set(keys) };
 }
 
-export function useReaders(namespace: string): UseQueryResult<Readers> {
+/** With `revision`, only the readers that it concerns, and their state with respect to it. */
+export function useReaders(namespace: string, revision?: number): UseQueryResult<Readers> {
   const pollMs = (data: Readers | undefined): number => pollMsOfList(data?.instances);
-  return useLive(`${namespaceRoute(namespace)}/-/status`, {}, { enabled: useHasFleet(), pollMs });
+  return useLive(`${namespaceRoute(namespace)}/-/status`, { revision }, { enabled: useHasFleet(), pollMs });
 }
 
 /** A reader of layers also sees the settings above its path. */

@@ -1,7 +1,7 @@
 import type { AuthInfo } from '@latchkey/contracts';
 import {
   ActionIcon,
-  Box,
+  Burger,
   Group,
   NavLink,
   Stack,
@@ -11,19 +11,8 @@ import {
   useMantineColorScheme,
 } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
-import {
-  Boxes,
-  Crown,
-  Lock,
-  Moon,
-  Plug,
-  ScrollText,
-  Server,
-  SlidersHorizontal,
-  Sun,
-  TableProperties,
-} from 'lucide-react';
-import { useLayoutEffect, useRef, type ReactNode } from 'react';
+import { Boxes, Crown, Lock, Moon, Plug, ScrollText, Server, SlidersHorizontal, Sun } from 'lucide-react';
+import { useLayoutEffect, useRef, useState, type ReactNode } from 'react';
 import { storedToken } from '../api/request.js';
 import { AuditPage } from '../audit/audit-page.js';
 import { ClusterPage } from '../cluster/cluster-page.js';
@@ -31,9 +20,8 @@ import { ConfigPage } from '../config/config-page.js';
 import { InstancesPage } from '../instances/instances-page.js';
 import { QueuesPage } from '../queues/queues-page.js';
 import { SessionsPage } from '../sessions/sessions-page.js';
-import { restoreDrafts, useUnsavedDrafts } from '../workbench/drafts.js';
-import { SentDrafts } from '../workbench/sent-drafts.js';
-import { WorkbenchPage } from '../workbench/workbench-page.js';
+import { restoreDrafts, useUnsavedDrafts } from '../namespace/drafts.js';
+import { SentDrafts } from '../namespace/sent-drafts.js';
 import { Brand } from './brand.js';
 import { FreshnessBadge, FreshnessNotice } from './freshness.js';
 import { hrefOf, useRoute } from './route.js';
@@ -44,7 +32,6 @@ const PAGES = [
   { id: 'locks', title: 'Locks', icon: <Lock />, content: <QueuesPage key="locks" space="locks" /> },
   { id: 'elections', title: 'Elections', icon: <Crown />, content: <QueuesPage key="elections" space="elections" /> },
   { id: 'config', title: 'Configuration', icon: <SlidersHorizontal />, content: <ConfigPage /> },
-  { id: 'workbench', title: 'Workbench', icon: <TableProperties />, content: <WorkbenchPage /> },
   { id: 'instances', title: 'Instances', icon: <Boxes />, content: <InstancesPage /> },
   { id: 'sessions', title: 'Sessions', icon: <Plug />, content: <SessionsPage /> },
   { id: 'audit', title: 'Audit log', icon: <ScrollText />, content: <AuditPage /> },
@@ -53,6 +40,7 @@ const PAGES = [
 export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): ReactNode {
   const route = useRoute();
   const heading = useRef<HTMLHeadingElement>(null);
+  const [isMenuOpen, setMenuOpen] = useState(false);
   const page = PAGES.find(({ id }) => id === route.page) ?? PAGES[0];
   useDocumentTitle(`${page.title} · Latchkey`);
   const identity = auth && (auth.identity ?? '');
@@ -61,10 +49,17 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
   }, [identity]);
   return (
     <div className="shell">
-      <aside className="sidebar">
-        <Box px="xs">
+      <aside className="sidebar" data-open={isMenuOpen || undefined}>
+        <Group px="xs" justify="space-between">
           <Brand />
-        </Box>
+          <Burger
+            size="sm"
+            aria-label="Menu"
+            aria-expanded={isMenuOpen}
+            opened={isMenuOpen}
+            onClick={() => setMenuOpen(!isMenuOpen)}
+          />
+        </Group>
         <nav aria-label="Pages">
           {PAGES.map(({ id, title, icon }) => (
             <NavLink
@@ -72,9 +67,12 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
               href={hrefOf(id)}
               label={title}
               leftSection={icon}
-              rightSection={id === 'workbench' && <DraftDot />}
+              rightSection={id === 'config' && <DraftDot />}
               aria-current={id === page.id ? 'page' : undefined}
-              onClick={() => heading.current?.focus()}
+              onClick={() => {
+                setMenuOpen(false);
+                heading.current?.focus();
+              }}
             />
           ))}
         </nav>

@@ -17,7 +17,8 @@ export function useRoute(): Route {
     .slice('#/'.length)
     .split('?');
   const options = new URLSearchParams(query);
-  return { page, name: options.get('name') ?? '', options };
+  // Links to the former Workbench page have the same parameters.
+  return { page: page === 'workbench' ? 'config' : page, name: options.get('name') ?? '', options };
 }
 
 function subscribe(onChange: () => void): () => void {

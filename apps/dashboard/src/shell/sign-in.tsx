@@ -1,7 +1,7 @@
 import { Button, Center, Paper, Stack, Text, TextInput, Title } from '@mantine/core';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { storeToken } from '../api/request.js';
-import { allowReload } from '../workbench/drafts.js';
+import { allowReload } from '../namespace/drafts.js';
 import { Brand } from './brand.js';
 
 /** Reloads, so that nothing that the previous token read stays in memory. */

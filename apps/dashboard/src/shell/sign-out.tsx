@@ -1,7 +1,7 @@
 import { Button, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
-import { discardAllDrafts, useUnsavedDrafts } from '../workbench/drafts.js';
+import { discardAllDrafts, useUnsavedDrafts } from '../namespace/drafts.js';
 import { switchToken } from './sign-in.js';
 
 async function signOut(): Promise<void> {

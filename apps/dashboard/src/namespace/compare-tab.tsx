@@ -30,7 +30,7 @@ const VERDICTS: Readonly<Record<Verdict, readonly [Tone, string]>> = {
 
 export function CompareTab({ workspace }: { readonly workspace: Workspace }): ReactNode {
   const other = useRoute().options.get('with') ?? '';
-  const choose = (name: string): void => navigate('workbench', workspace.namespace, { tab: 'compare', with: name });
+  const choose = (name: string): void => navigate('config', workspace.namespace, { tab: 'compare', with: name });
   return (
     <Panel
       title="Compare"
@@ -91,7 +91,7 @@ function Differences({
   here,
   there,
 }: Props & Readonly<Record<'here' | 'there', Settings>>): ReactNode {
-  const { namespace, canWrite, draft } = workspace;
+  const { namespace, canEdit, draft } = workspace;
   const [showsSame, setShowsSame] = useState(false);
   const all = useMemo(() => compare(here, there), [here, there]);
   const unequal = all.filter(({ verdict }) => verdict !== 'same');
@@ -110,7 +110,7 @@ function Differences({
           checked={showsSame}
           onChange={({ target }) => setShowsSame(target.checked)}
         />
-        {canWrite && (
+        {canEdit && (
           <Button
             size="compact-sm"
             variant="default"
@@ -136,7 +136,7 @@ function Differences({
               [`Here: ${namespace}`]: (row: Compared) => cell(row.here),
               [`There: ${other}`]: (row: Compared) => cell(row.there),
               Difference: ({ verdict }) => <Tag tone={VERDICTS[verdict][0]}>{VERDICTS[verdict][1]}</Tag>,
-              ...(canWrite ? { Action: (row: Compared) => copyButton(workspace, row.key, copyOf(row, here)) } : {}),
+              ...(canEdit ? { Action: (row: Compared) => copyButton(workspace, row.key, copyOf(row, here)) } : {}),
             }}
           />
         )}

@@ -1,7 +1,8 @@
 import type { RolloutSummary } from '@latchkey/contracts';
-import { Button, CloseButton, Group, Paper, Text } from '@mantine/core';
-import { useState, type ReactNode } from 'react';
+import { Button, Group, Paper, Text } from '@mantine/core';
+import { useEffect, useState, type ReactNode } from 'react';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { SavedNotice, useShowSaved } from '../config/saved.js';
 import { isRunning, nameOf } from '../rollouts/rollouts-api.js';
 import { summaryOf } from './change-list.js';
 import { changesOf, discardDraft, useDrafts } from './drafts.js';
@@ -15,13 +16,17 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
   const { namespace, draft } = workspace;
   const { areKept } = useDrafts();
   const [dialog, setDialog] = useState<'review' | 'discard' | null>(null);
-  const [savedRevision, setSavedRevision] = useState<number | null>(null);
+  const showSaved = useShowSaved();
   const changes = changesOf(draft);
   const sent = workspace.rollouts.data?.rollouts.find(({ id }) => changes.some(({ rolloutId }) => rolloutId === id));
   const close = (): void => setDialog(null);
-  if (savedRevision !== null && changes.length > 0) setSavedRevision(null);
+  // Beside a new edit, the result of an earlier write would pass for the result of that edit.
+  useEffect(() => {
+    if (draft.edits.size > 0) showSaved(null);
+  }, [draft.edits, showSaved]);
   return (
     <section aria-label="Draft" tabIndex={-1} className="draft-bar">
+      <SavedNotice />
       {changes.length > 0 && (
         <Paper withBorder shadow="md" px="md" py="xs">
           <Group gap="xs">
@@ -36,17 +41,7 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
           </Group>
         </Paper>
       )}
-      {savedRevision !== null && (
-        <Paper withBorder shadow="md" px="md" py="xs" className="tinted" data-tone="good" role="status">
-          <Group justify="space-between">
-            <Text fw={600}>Saved as revision {savedRevision}</Text>
-            <CloseButton aria-label="Dismiss" onClick={() => setSavedRevision(null)} />
-          </Group>
-        </Paper>
-      )}
-      {dialog === 'review' && (
-        <ReviewDialog workspace={workspace} onRefusals={onRefusals} onSaved={setSavedRevision} onClose={close} />
-      )}
+      {dialog === 'review' && <ReviewDialog workspace={workspace} onRefusals={onRefusals} onClose={close} />}
       {dialog === 'discard' && (
         <ConfirmDialog
           title={`Discard the draft of ${namespace}?`}

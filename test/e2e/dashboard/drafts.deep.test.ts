@@ -20,7 +20,7 @@ afterAll(async () => {
 
 async function open(namespace: string, values: Record<string, unknown>): Promise<Dashboard> {
   await latchkey.config(namespace).apply(Object.entries(values).map(([key, value]) => ({ key, value })));
-  return Dashboard.open(`${cluster.url('n1')}/ui/#/workbench?name=${namespace}`);
+  return Dashboard.open(`${cluster.url('n1')}/ui/#/config?name=${namespace}`);
 }
 
 async function stored(namespace: string): Promise<Record<string, unknown>> {
@@ -80,9 +80,9 @@ it('saves a draft of typed fields in one revision, and changes a type only with 
   expect(last).toMatchObject({ revision: other?.revision, comment: 'sale' });
 
   await ui.link('enabled').click();
-  await ui.field('Value (JSON)').fill('"false"');
+  await ui.shows('dashboard · sale');
+  await ui.field('Type of enabled').selectOption('Text');
   await ui.shows('The type changes from boolean to text.');
-  await ui.button('Save with the new type').waitFor();
 });
 
 it('keeps a draft over a reload, without its secrets, and resolves concurrent changes key by key', async () => {
@@ -186,6 +186,42 @@ it('imports a file into the draft, and one with secrets directly', async () => {
   expect(await stored('files')).toMatchObject({ TOKEN: 'hunter2' });
 });
 
+it('imports flags whole, switches one, and keeps its targeting', async () => {
+  const targeting = { if: [{ var: 'beta' }, 'on', null] };
+  const flag = { state: 'ENABLED', variants: { on: true, off: false, [MARKUP]: false }, defaultVariant: 'off' };
+  const ui = await open('flags', { plain: flag });
+  const importFile = async (content: object): Promise<void> => {
+    await ui.chooseFile('flags.json', JSON.stringify(content));
+    await ui.shows(/^1 new/);
+    await ui.button('Add to draft').click();
+  };
+  await ui.button('Import').click();
+  await ui.field('Format').selectOption('flagd');
+  await importFile({ flags: { checkout: { ...flag, targeting } } });
+  await ui.button('Import').click();
+  await ui.field('Depth of keys').fill('1');
+  await importFile({ banner: flag });
+
+  const checkout = ui.group('Value of checkout');
+  await checkout.getByText('Targeting can override the default').waitFor();
+  await checkout.getByLabel('Default variant').selectOption('Default: on (true)');
+  await ui.group('Value of banner').getByLabel('Default variant').selectOption('No default variant');
+  await ui.group('Value of plain').getByRole('switch').press('Space');
+  await ui.shows('Every caller gets its own default value');
+  await ui.expectAccessible();
+  await ui.expectFitsNarrowWindow();
+  await ui.button('Edit as JSON', checkout).click();
+  const json = ui.field('Value of checkout');
+  await json.fill((await json.inputValue()).replace('beta', 'staff'));
+  await ui.button('Review').click();
+  await save(ui);
+  expect(await stored('flags')).toEqual({
+    banner: { state: 'ENABLED', variants: flag.variants },
+    checkout: { ...flag, defaultVariant: 'on', targeting: { if: [{ var: 'staff' }, 'on', null] } },
+    plain: { ...flag, state: 'DISABLED' },
+  });
+});
+
 it('compares two namespaces, and copies what differs but no secret', async () => {
   const theirs = { extra: 'x', max: 200, pool: { b: 2, a: 1 }, port: '80' };
   await latchkey
@@ -208,7 +244,7 @@ it('compares two namespaces, and copies what differs but no secret', async () =>
   await ui.button('Copy all to draft').click();
   await ui.button('Revert port').click();
   await ui.expectFitsNarrowWindow();
-  await ui.link('Namespaces').click();
+  await ui.link('All namespaces').click();
   await ui.page.getByRole('region', { name: 'Your drafts' }).getByRole('link', { name: 'production' }).click();
   await ui.button('Review').click();
   await save(ui);

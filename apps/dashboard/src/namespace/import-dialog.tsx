@@ -5,6 +5,7 @@ import { useMutation, useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Notice } from '../components/tones.js';
+import { useShowSaved } from '../config/saved.js';
 import { useNote } from '../config/settings-api.js';
 import { counted } from '../format.js';
 import { navigate } from '../shell/route.js';
@@ -16,7 +17,8 @@ import { SendButtons } from './send-buttons.js';
 import { Refusal } from './violations.js';
 import type { Workspace } from './workspace.js';
 
-const FORMATS = [{ value: '', label: 'By file name' }, 'json', 'yaml', 'toml', 'env', 'properties'];
+const FORMATS = [{ value: '', label: 'By file name' }, 'json', 'yaml', 'toml', 'env', 'properties', 'flagd'];
+const NO_OPTIONS: ImportOptions = { format: '', documents: '', depth: '', prune: false, secret: false };
 const DEBOUNCE_MS = 200;
 
 type Props = { readonly workspace: Workspace; readonly onClose: () => void };
@@ -25,7 +27,7 @@ export function ImportDialog({ workspace, onClose }: Props): ReactNode {
   const { namespace } = workspace;
   // `choice` tells apart two choices of a file with the same name.
   const [{ file, choice }, setFile] = useState<{ file: File | null; choice: number }>({ file: null, choice: 0 });
-  const [typed, setOptions] = useState<ImportOptions>({ format: '', documents: '', prune: false, secret: false });
+  const [typed, setOptions] = useState(NO_OPTIONS);
   const [options] = useDebouncedValue(typed, DEBOUNCE_MS);
   useFocusRestore();
   const plan = useQuery({
@@ -35,6 +37,9 @@ export function ImportDialog({ workspace, onClose }: Props): ReactNode {
     refetchOnWindowFocus: false,
   });
   const set = (changed: Partial<ImportOptions>): void => setOptions({ ...typed, ...changed });
+  const text = (name: 'documents' | 'depth', label: string, placeholder: string): ReactNode => (
+    <TextInput {...{ label, placeholder }} w="8rem" onChange={({ target }) => set({ [name]: target.value })} />
+  );
   const isSettled = options === typed && !plan.isPending;
   return (
     <Modal opened title={`Import a file into ${namespace}`} size="xl" closeOnClickOutside={false} onClose={onClose}>
@@ -52,12 +57,8 @@ export function ImportDialog({ workspace, onClose }: Props): ReactNode {
             onChange={(chosen) => setFile({ file: chosen, choice: choice + 1 })}
           />
           <NativeSelect label="Format" data={FORMATS} onChange={({ target }) => set({ format: target.value })} />
-          <TextInput
-            label="YAML documents"
-            placeholder="1,3"
-            w="8rem"
-            onChange={({ target }) => set({ documents: target.value })}
-          />
+          {text('documents', 'YAML documents', '1,3')}
+          {text('depth', 'Depth of keys', 'Any')}
         </Group>
         <Group>
           <Checkbox
@@ -89,10 +90,12 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
   const { edits, warnings } = plan;
   const [hasConsent, setConsent] = useState(false);
   const note = useNote(comment);
+  const showSaved = useShowSaved();
   const direct = useMutation({
     mutationFn: (rollout: RolloutPlan | undefined) => importDirectly(namespace, plan, { ...note, rollout }),
-    onSuccess: ({ rolloutId }) => {
-      if (rolloutId !== undefined) navigate('workbench', namespace, { tab: 'rollouts' });
+    onSuccess: ({ rolloutId, revision }) => {
+      if (rolloutId === undefined) showSaved({ namespace, revision });
+      else navigate('config', namespace, { tab: 'rollouts' });
       onClose();
     },
     onError: onOutdated,

@@ -1,24 +1,28 @@
-import { Button, Checkbox, Group, Table } from '@mantine/core';
+import { Anchor, Button, Checkbox, Group, Table } from '@mantine/core';
 import { Plus, Upload } from 'lucide-react';
 import { useMemo, useState, type ReactNode } from 'react';
 import { Paged } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
 import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
+import { Tag } from '../components/tones.js';
+import { formatTime } from '../format.js';
 import { keysOf } from '../rollouts/rollout-panel.js';
-import { useRunning, type Running } from '../rollouts/rollouts-api.js';
+import { nameOf, useRunning, type Running } from '../rollouts/rollouts-api.js';
 import { RunningNotice } from '../rollouts/running-notice.js';
+import { hrefOf } from '../shell/route.js';
 import { AddDialog } from './add-dialog.js';
+import { changesNothing } from './edit.js';
 import { ImportDialog } from './import-dialog.js';
-import type { Settings } from './namespace-api.js';
+import { lookUp, type Settings } from './namespace-api.js';
 import { PrefixFilter } from './prefix-filter.js';
-import { SettingRow } from './setting-row.js';
+import { editorOf } from './setting-editor.js';
 import type { Workspace } from './workspace.js';
 
 const PAGE_SIZE = 25;
 
 export function ValuesTab({ workspace }: { readonly workspace: Workspace }): ReactNode {
-  const { canWrite, settings, draft } = workspace;
+  const { canEdit, settings, draft } = workspace;
   const running = useRunning(workspace.namespace);
   const [search, setSearch] = useState('');
   const [wantsDraftOnly, setDraftOnly] = useState(false);
@@ -35,7 +39,7 @@ export function ValuesTab({ workspace }: { readonly workspace: Workspace }): Rea
         />
       )}
       <SearchBox label="Search keys and values" onSearch={setSearch} />
-      {canWrite && (
+      {canEdit && (
         <>
           <Button variant="default" leftSection={<Plus />} onClick={() => setDialog('add')}>
             Add
@@ -81,7 +85,7 @@ type TableProps = {
 };
 
 function ValuesTable({ workspace, settings, running, search, isDraftOnly }: TableProps): ReactNode {
-  const { draft, canWrite, namespace } = workspace;
+  const { draft, canEdit, namespace } = workspace;
   const sought = search.toLowerCase();
   // By the stored value, so that a row does not vanish while it is edited.
   const stored = useMemo(
@@ -98,7 +102,7 @@ function ValuesTable({ workspace, settings, running, search, isDraftOnly }: Tabl
   const keys = [...added.sort(), ...(isDraftOnly ? stored.filter((key) => draft.edits.has(key)) : stored)];
   if (keys.length === 0)
     return search === '' && settings.prefix === '' ? (
-      <Empty title={`${namespace} has no settings`}>{canWrite && 'Add one, or import a file.'}</Empty>
+      <Empty title={`${namespace} has no settings`}>{canEdit && 'Add one, or import a file.'}</Empty>
     ) : (
       <Empty title="No matches" />
     );
@@ -108,7 +112,7 @@ function ValuesTable({ workspace, settings, running, search, isDraftOnly }: Tabl
         <Table aria-label="Values" className="values" verticalSpacing={6}>
           <Table.Thead>
             <Table.Tr>
-              {['Key', 'Value', 'Type', 'Updated', ...(canWrite ? ['Action'] : [])].map((heading) => (
+              {['Key', 'Value', 'Type', 'Updated', ...(canEdit ? ['Action'] : [])].map((heading) => (
                 <Table.Th key={heading}>{heading}</Table.Th>
               ))}
             </Table.Tr>
@@ -121,5 +125,33 @@ function ValuesTable({ workspace, settings, running, search, isDraftOnly }: Tabl
         </Table>
       )}
     </Paged>
+  );
+}
+
+type RowProps = Pick<TableProps, 'workspace' | 'settings' | 'running'> & { readonly name: string };
+
+function SettingRow({ workspace, settings, running, name: key }: RowProps): ReactNode {
+  const edit = workspace.draft.edits.get(key);
+  const current = lookUp(settings, key) ?? edit?.base;
+  if (current === undefined) return null;
+  const { tags, notes, value, type, action } = editorOf(workspace, key, current);
+  const entry = settings.entries.get(key);
+  return (
+    <Table.Tr data-changed={edit === undefined || changesNothing(edit) ? undefined : true}>
+      <Table.Td data-heading="Key">
+        <Group gap={6} pt={5}>
+          <Anchor href={hrefOf('config', `${workspace.namespace}/${key}`)} className="mono wrap">
+            {key || '(empty name)'}
+          </Anchor>
+          {tags}
+          {running?.keys.has(key) === true && <Tag tone="warn">in {nameOf(running.rollout).toLowerCase()}</Tag>}
+        </Group>
+        {notes}
+      </Table.Td>
+      <Table.Td data-heading="Value">{value}</Table.Td>
+      <Table.Td data-heading="Type">{type}</Table.Td>
+      <Table.Td data-heading="Updated">{entry && formatTime(entry.updatedAt)}</Table.Td>
+      {action && <Table.Td data-heading="Action">{action}</Table.Td>}
+    </Table.Tr>
   );
 }

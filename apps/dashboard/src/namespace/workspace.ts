@@ -4,10 +4,12 @@ import type { Draft } from './drafts.js';
 import type { Edit } from './edit.js';
 import type { Schemas, Settings } from './namespace-api.js';
 
-/** What the parts of the workbench know about the open namespace. */
+/** What the parts of the page know about the open namespace. */
 export type Workspace = {
   readonly namespace: string;
   readonly canWrite: boolean;
+  /** A draft needs only the permission `plan`. */
+  readonly canEdit: boolean;
   readonly settings: UseQueryResult<Settings>;
   readonly schemas: UseQueryResult<Schemas>;
   /** These two stay without data on a cluster that is too old. */

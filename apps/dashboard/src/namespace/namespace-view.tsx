@@ -1,7 +1,7 @@
 import { Anchor, Group, Tabs, Text, Title } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
-import { Notice, Tag } from '../components/tones.js';
-import { namespaceProblem } from '../config/settings-api.js';
+import { Tag } from '../components/tones.js';
+import { SettingView } from '../config/setting-view.js';
 import { formatCount } from '../format.js';
 import { instanceCountOf, isRunning, useReaders, useRollouts } from '../rollouts/rollouts-api.js';
 import { hrefOf, navigate, useRoute } from '../shell/route.js';
@@ -9,7 +9,6 @@ import { CompareTab } from './compare-tab.js';
 import { DraftBar } from './draft-bar.js';
 import { useDraft } from './drafts.js';
 import { useMay, useSchemas, useSettings } from './namespace-api.js';
-import { NamespaceList } from './namespace-list.js';
 import { ReadersTab } from './readers-tab.js';
 import { RolloutsTab } from './rollouts-tab.js';
 import { SchemasTab } from './schemas-tab.js';
@@ -25,21 +24,18 @@ const TABS = [
   { id: 'rollouts', title: 'Roll-outs', Content: RolloutsTab },
 ] as const;
 
-export function WorkbenchPage(): ReactNode {
-  const { name } = useRoute();
-  if (name === '') return <NamespaceList />;
-  const problem = namespaceProblem(name);
-  return problem === null ? <Workbench key={name} namespace={name} /> : <Notice tone="bad" title={problem} />;
-}
+type Props = { readonly namespace: string; readonly openKey: string | null };
 
-function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
+export function NamespaceView({ namespace, openKey }: Props): ReactNode {
   const { options } = useRoute();
   const tab = TABS.find(({ id }) => id === options.get('tab')) ?? TABS[0];
   const [prefix, setPrefix] = useState('');
   const [refusals, setRefusals] = useState<Workspace['refusals']>(new Map());
+  const canWrite = useMay('write', namespace);
   const workspace: Workspace = {
     namespace,
-    canWrite: useMay('write', namespace),
+    canWrite,
+    canEdit: canWrite,
     settings: useSettings(namespace, prefix),
     schemas: useSchemas(namespace),
     readers: useReaders(namespace),
@@ -52,12 +48,12 @@ function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
   useCatchUp(workspace);
   const kept = [...options].filter(([name]) => name !== 'rollout');
   const open = (id: string | null): void =>
-    navigate('workbench', namespace, { ...Object.fromEntries(kept), tab: id ?? '' });
+    navigate('config', namespace, { ...Object.fromEntries(kept), tab: id ?? '' });
   return (
     <>
       <Group gap="xs">
-        <Anchor size="sm" href={hrefOf('workbench')}>
-          Namespaces
+        <Anchor size="sm" href={hrefOf('config')}>
+          All namespaces
         </Anchor>
         <Text c="dimmed">/</Text>
         <Title order={2} size="h4" className="wrap">
@@ -75,7 +71,12 @@ function Workbench({ namespace }: { readonly namespace: string }): ReactNode {
         </Tabs.List>
         {TABS.map(({ id, Content }) => (
           <Tabs.Panel key={id} value={id}>
-            {id === tab.id && <Content workspace={workspace} />}
+            {id === tab.id &&
+              (openKey === null ? (
+                <Content workspace={workspace} />
+              ) : (
+                <SettingView key={openKey} workspace={workspace} path={`${namespace}/${openKey}`} />
+              ))}
           </Tabs.Panel>
         ))}
       </Tabs>

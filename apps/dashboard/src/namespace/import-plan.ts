@@ -15,6 +15,8 @@ export type ImportOptions = {
   readonly format: string;
   /** Numbers with commas between them. */
   readonly documents: string;
+  /** Objects below this many levels stay whole. Empty: no limit. */
+  readonly depth: string;
   readonly prune: boolean;
   readonly secret: boolean;
 };
@@ -33,15 +35,17 @@ const postImport = (namespace: string, fields: object): Promise<Imported> =>
 
 /** The node parses the file, so the page reads it exactly as the CLI does. */
 export async function planImport(namespace: string, file: File, options: ImportOptions): Promise<ImportPlan> {
-  const { format, documents, prune, secret } = options;
+  const { format, documents, depth, prune, secret } = options;
   if (file.size > MAX_FILE_BYTES) throw new Error(`${file.name} is larger than 1.5 MiB, the limit of an import.`);
   if (!/^\s*(\d+\s*(,\s*\d+\s*)*)?$/.test(documents)) throw new Error('Give the documents as numbers, such as 1,3.');
+  if (!/^\s*([1-9]\d*\s*)?$/.test(depth)) throw new Error('Give the depth as a number from 1 up.');
   const bytes = new Uint8Array(await file.arrayBuffer());
   return planOf(namespace, {
     contentBase64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')),
     fileName: file.name,
     format: format === '' ? undefined : format,
     documents: documents.trim() === '' ? undefined : documents.split(',').map(Number),
+    depth: depth.trim() === '' ? undefined : Number(depth),
     prune,
     secret,
   });

@@ -5,6 +5,7 @@ import { useState, type ReactNode } from 'react';
 import { hasCode } from '../api/request.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Notice } from '../components/tones.js';
+import { useShowSaved } from '../config/saved.js';
 import { useNote } from '../config/settings-api.js';
 import { inFormTerms } from '../rollouts/plan-text.js';
 import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
@@ -19,21 +20,21 @@ import type { Workspace } from './workspace.js';
 type Props = {
   readonly workspace: Workspace;
   readonly onRefusals: (refusals: Workspace['refusals']) => void;
-  readonly onSaved: (revision: number) => void;
   readonly onClose: () => void;
 };
 
-export function ReviewDialog({ workspace, onRefusals, onSaved, onClose }: Props): ReactNode {
+export function ReviewDialog({ workspace, onRefusals, onClose }: Props): ReactNode {
   const { namespace, draft, refusals } = workspace;
   const review = useReview(workspace, onRefusals);
   const note = useNote(draft.comment);
   const [consentedCount, setConsentedCount] = useState(0);
   const returnToPanel = useFocusRestore();
+  const showSaved = useShowSaved();
   const save = useMutation({
     mutationFn: (plan: RolloutPlan | undefined) => review.send((edits) => sendDraft(workspace, edits, note, plan)),
-    onSuccess: (revision) => {
+    onSuccess: (saved) => {
       returnToPanel();
-      if (revision !== null) onSaved(revision);
+      showSaved(saved);
       onClose();
     },
   });

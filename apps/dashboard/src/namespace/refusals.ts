@@ -1,7 +1,7 @@
 import { ApiError } from '../api/request.js';
 import type { Edit } from './edit.js';
 import { describeViolation, violationsOf } from './namespace-api.js';
-import { jsonOf } from './typed-input.js';
+import { jsonOf, lineOf } from './typed-input.js';
 
 /** Attributes the node's refusal of a request to those of its edits that caused it. */
 export function refusalsOf(error: Error, edits: readonly Edit[]): ReadonlyMap<Edit, string> {
@@ -13,7 +13,12 @@ export function refusalsOf(error: Error, edits: readonly Edit[]): ReadonlyMap<Ed
     if (String(position) === index) return [cause];
     if (literal !== undefined && input !== null && input.type !== 'text' && jsonOf(input).includes(literal))
       return [inexact];
-    return violations.filter((violation) => violation.key === key).map(describeViolation);
+    return violations
+      .filter((violation) => violation.key === key)
+      .map((violation) => {
+        const line = input && lineOf(input, violation.path);
+        return `${line === null ? '' : `Line ${line}: `}${describeViolation(violation)}`;
+      });
   };
   return new Map(
     edits

@@ -1,13 +1,14 @@
-import { Button, Group, Modal, Stack, TextInput } from '@mantine/core';
+import { Button, Group, Input, Modal, Stack, TextInput } from '@mantine/core';
 import { useWindowEvent } from '@mantine/hooks';
 import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { request, withJson } from '../api/request.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Diff } from '../config/diff.js';
-import { JsonField } from '../config/json-field.js';
 import { namespaceRoute, textOf } from '../config/settings-api.js';
 import type { Schemas } from './namespace-api.js';
+import { inputProblem } from './typed-input.js';
+import { ValueField } from './value-field.js';
 import { Refusal } from './violations.js';
 
 export type SchemaText = { readonly prefix: string; readonly json: string };
@@ -53,7 +54,8 @@ export function SchemaDialog({ namespace, base, onClose }: Props): ReactNode {
     event.preventDefault();
     save.mutate();
   };
-  const isSyntax = save.error?.name === 'SyntaxError';
+  const input = { type: 'json', text: json } as const;
+  const problem = inputProblem(input);
   return (
     <Modal
       opened
@@ -75,24 +77,26 @@ export function SchemaDialog({ namespace, base, onClose }: Props): ReactNode {
             setSeen('');
           }}
         />
-        <JsonField
+        <Input.Wrapper
           label="JSON Schema"
-          placeholder='{ "type": "integer", "minimum": 1 }'
-          text={json}
-          readOnly={save.isPending}
-          error={isSyntax ? save.error : null}
-          onChange={(typed) => {
-            if (isSyntax) save.reset();
-            setJson(typed);
-          }}
-        />
+          labelElement="div"
+          description='For example { "type": "integer", "minimum": 1 }'
+        >
+          <ValueField
+            label="JSON Schema"
+            input={input}
+            isLarge
+            problem={json === '' ? null : problem}
+            onChange={({ text }) => setJson(text)}
+          />
+        </Input.Wrapper>
         {isChanged && seen !== '' && <Diff label="Your change" before={seen} after={json} />}
-        <Refusal title="The schema was not saved" error={isSyntax ? null : save.error} />
+        <Refusal title="The schema was not saved" error={save.error} />
         <Group justify="end" gap="xs" className="dialog-footer">
           <Button variant="default" onClick={onClose}>
             Cancel
           </Button>
-          <Button type="submit" disabled={!isChanged} loading={save.isPending}>
+          <Button type="submit" disabled={!isChanged || problem !== null} loading={save.isPending}>
             {save.error instanceof SchemaChanged ? 'Overwrite' : 'Save'}
           </Button>
         </Group>

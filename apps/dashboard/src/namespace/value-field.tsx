@@ -1,22 +1,31 @@
 import { NativeSelect, Switch, Textarea } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { MASK } from './edit.js';
+import { FlagField } from './flag-field.js';
+import { flagOf } from './flag.js';
 import { converted, FIELD_TYPES, type FieldType, type Input } from './typed-input.js';
 
 const MAX_ROWS = 8;
+const MAX_LARGE_ROWS = 18;
 /** Roughly; the field's width varies. */
 const ROW_CHARACTERS = 46;
 const TYPE_OPTIONS = Object.entries(FIELD_TYPES).map(([value, label]) => ({ value, label }));
 
 type Props = { readonly label: string; readonly input: Input; readonly onChange: (input: Input) => void };
 type ValueProps = Props & {
-  readonly isSecret: boolean;
-  readonly choices: readonly string[] | undefined;
+  readonly isSecret?: boolean;
+  readonly isLarge?: boolean;
+  readonly choices?: readonly string[] | undefined;
   readonly problem: string | null;
 };
 
-export function ValueField({ label, input, isSecret, choices, problem, onChange }: ValueProps): ReactNode {
-  const { type, text } = input;
+export function ValueField(props: ValueProps): ReactNode {
+  const { label, input, isSecret = false, isLarge = false, choices, problem, onChange } = props;
+  const { text } = input;
+  const flag = input.type === 'flag' && !isSecret ? flagOf(text) : null;
+  if (flag !== null) return <FlagField {...{ label, flag, text, problem, onChange }} />;
+  // Text that is being typed stays in its box, even once it is a flag.
+  const type = input.type === 'flag' ? 'json' : input.type;
   const shared = {
     'aria-label': label,
     size: 'xs',
@@ -44,11 +53,10 @@ export function ValueField({ label, input, isSecret, choices, problem, onChange 
         onChange={(event) => onChange({ type, text: event.target.value })}
       />
     );
-  const lines = text.split('\n', MAX_ROWS);
-  const rows = Math.min(
-    MAX_ROWS,
-    lines.reduce((sum, line) => sum + 1 + Math.floor(line.length / ROW_CHARACTERS), 0),
-  );
+  const maxRows = isLarge ? MAX_LARGE_ROWS : MAX_ROWS;
+  const lines = text.split('\n', maxRows);
+  const wrapped = lines.reduce((sum, line) => sum + 1 + Math.floor(line.length / ROW_CHARACTERS), 0);
+  const rows = Math.min(maxRows, Math.max(isLarge && type === 'json' ? 3 : 1, wrapped));
   // Not an <input>, which would silently drop the line ends of pasted text.
   return (
     <Textarea

@@ -78,10 +78,12 @@ export function TypeConsent({ count, checked, onChange }: ConsentProps): ReactNo
   );
 }
 
-export function ValuePreview({ text, isStruck }: { readonly text: string; readonly isStruck?: boolean }): ReactNode {
+type PreviewProps = { readonly text: string; readonly isStruck?: boolean; readonly isWhole?: boolean };
+
+export function ValuePreview({ text, isStruck = false, isWhole = false }: PreviewProps): ReactNode {
   return (
-    <Text className="mono wrap preview" lineClamp={8} td={isStruck === true ? 'line-through' : 'none'}>
-      {text.length > MAX_PREVIEW_CHARACTERS ? `${text.slice(0, MAX_PREVIEW_CHARACTERS)}…` : text}
+    <Text className="mono wrap preview" {...(!isWhole && { lineClamp: 8 })} td={isStruck ? 'line-through' : 'none'}>
+      {!isWhole && text.length > MAX_PREVIEW_CHARACTERS ? `${text.slice(0, MAX_PREVIEW_CHARACTERS)}…` : text}
     </Text>
   );
 }
