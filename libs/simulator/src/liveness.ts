@@ -5,7 +5,7 @@ import type { Operator } from './faults/operator.js';
 import { isJoint, isQuorum, isSameMembership, membersOf, voterSetsOf } from './invariants/quorum.js';
 import { freezeFaults, rewriteSettings, type Serving } from './liveness-topology.js';
 import type { SimulatedNode } from './node/simulated-node.js';
-import { nodesBeginAnew } from './plan.js';
+import { hasAuthentication, nodesBeginAnew } from './plan.js';
 import type { World } from './world/world.js';
 
 /** See docs/internals/simulation.md. */
@@ -49,7 +49,7 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   }
   if (!hasLeader) return late(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
   // A bootstrap token waits for the cluster version, which is raised only while the leader reaches every member.
-  if (world.plan.profile === 'secure' && !(await world.runUntil(deadlineMs, () => canInstallTokens(leaders())))) {
+  if (hasAuthentication(world.plan) && !(await world.runUntil(deadlineMs, () => canInstallTokens(leaders())))) {
     const isExcused = leaders().some((leader) => missesMember(world, leader));
     if (isExcused) return world.trace.note(world.nowMs, null, 'liveness excused');
     return late(world, `the cluster version was not raised within ${allowedMs} ms`);

@@ -62,6 +62,9 @@ export function nodesBeginAnew({ profile, faults }: Pick<SimulationPlan, 'profil
   );
 }
 
+/** Whether the nodes have a bootstrap token, which turns authentication on. */
+export const hasAuthentication = ({ profile }: SimulationPlan): boolean => profile === 'secure' || profile === 'fleet';
+
 export const PROFILES = [
   'swarm',
   'stores',

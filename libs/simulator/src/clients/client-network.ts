@@ -37,12 +37,12 @@ const EVENT_BYTES = 200;
 export class ClientNetwork {
   constructor(private readonly world: ClientNetworkWorld) {}
 
-  connector(client: string, machine: ClientMachine): Connector {
+  connector(client: string, machine: ClientMachine, principal: Principal = this.world.principal): Connector {
     return {
       open: (endpoint, listener) => {
         const node = this.world.nodes.find(({ id }) => endpointOf(id) === endpoint);
         if (node === undefined) throw new RangeError(`no node at ${endpoint}`);
-        return new SimulatedConnection(this.world, { client, machine, listener, node });
+        return new SimulatedConnection(this.world, { client, machine, listener, node, principal });
       },
     };
   }
@@ -55,6 +55,7 @@ type Ends = {
   readonly machine: ClientMachine;
   readonly listener: ConnectionListener;
   readonly node: SimulatedNode;
+  readonly principal: Principal;
 };
 
 class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
@@ -132,7 +133,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
       if (this.isClosedByClient) return;
       this.life = life;
       this.toClient(() => this.ends.listener.opened());
-      this.server = life.service.connect(this, this.world.principal);
+      this.server = life.service.connect(this, this.ends.principal);
       life.clients.add(this);
       this.announce([node.id, life.service.node.servingLeaderId]);
     });

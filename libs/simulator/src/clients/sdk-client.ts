@@ -1,4 +1,5 @@
 import type { Labels } from '@latchkey/contracts';
+import type { Principal } from '@latchkey/node-service';
 import { ClientCore, Latchkey, LatchkeyError, MainThreadHeartbeat, type LatchkeyErrorCode } from '@latchkey/sdk-core';
 import type { LeaseId } from '@latchkey/state-machine';
 import type { Random } from '../world/random.js';
@@ -24,6 +25,8 @@ export type SdkClientOptions = {
   readonly nodeClockRateMax: number;
   /** With these, it registers as an instance. */
   readonly labels?: Labels;
+  /** Default: that of the whole workload. */
+  readonly principal?: Principal;
 };
 
 /** What the SDK promises to believe less than a lease's TTL. Not asked of the SDK, which is what is tested. */
@@ -101,7 +104,7 @@ export class SdkClient {
   private newCore(endpoints: readonly string[]): ClientCore {
     const { context, machine, options } = this;
     const { name, labels } = options;
-    const connector = context.network.connector(name, machine);
+    const connector = context.network.connector(name, machine, options.principal);
     const random = (): number => context.random.next();
     const core = new ClientCore(
       {

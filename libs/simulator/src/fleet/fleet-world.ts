@@ -3,6 +3,7 @@ import type { ClientWorld, SdkClient, SdkClientOptions } from '../clients/sdk-cl
 import type { AtomicPromotion } from '../invariants/atomic-promotion.js';
 import type { CanaryReturn } from '../invariants/canary-return.js';
 import type { CandidateExposure } from '../invariants/candidate-exposure.js';
+import type { Identities } from './identities.js';
 import type { RolloutLedger } from './rollout-ledger.js';
 
 /** What faults explain, whatever the request. */
@@ -12,6 +13,7 @@ export type NewClient = (name: string, number: number, options?: Partial<SdkClie
 
 /** What the instances and operators of a run share. */
 export type FleetWorld = ClientWorld & {
+  readonly identities: Identities;
   readonly ledger: RolloutLedger;
   readonly exposure: CandidateExposure;
   readonly promotion: AtomicPromotion;

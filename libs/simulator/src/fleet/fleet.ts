@@ -9,10 +9,10 @@ import { Random } from '../world/random.js';
 import { FleetInstance } from './fleet-instance.js';
 import { FleetOperator } from './fleet-operator.js';
 import type { FleetWorld, NewClient } from './fleet-world.js';
+import { Identities } from './identities.js';
 import { NAMESPACES, ZONES } from './proposal.js';
 import { RolloutLedger } from './rollout-ledger.js';
 
-const FIRST_OPERATOR = 800;
 /** The cluster takes canaries in the order of their lease ids, which begin with the client's number: a random block, then a serial. */
 const NUMBERS_PER_BLOCK = 10_000;
 const MEAN_RESTART_MS = 400;
@@ -36,12 +36,14 @@ export class Fleet {
   ) {
     const as = (invariant: string) => (message: string) => world.violate({ invariant, message });
     const { ledger } = this;
+    const random = new Random(world.plan.seed, 'fleet');
     this.ends = new RolloutEnds(as('rolloutEnds'));
     this.context = {
       world,
       network,
       ledger,
-      random: new Random(world.plan.seed, 'fleet'),
+      random,
+      identities: new Identities({ world, network, random }),
       exposure: new CandidateExposure(as('candidateExposure'), ledger, 1 + world.clockDrift),
       promotion: new AtomicPromotion(as('atomicPromotion'), ledger, state),
       canaryReturn: new CanaryReturn(as('canaryReturn')),
@@ -51,10 +53,9 @@ export class Fleet {
   async run(isOver: () => boolean): Promise<void> {
     const { world, random } = this.context;
     for (let slot = random.integer(3, 7); slot > 0; slot -= 1) void this.supervise(isOver);
-    for (const [position, namespace] of NAMESPACES.entries()) {
-      const sdk = this.newClient(`o-${namespace}`, FIRST_OPERATOR + position);
+    for (const namespace of NAMESPACES) {
       this.operatorCount += 1;
-      void new FleetOperator(this.context, sdk, namespace).run().then(() => (this.operatorCount -= 1));
+      void this.operate(namespace).then(() => (this.operatorCount -= 1));
     }
     void this.strikeUntilFaultsEnd();
     while (!isOver()) await world.sleep(LOOK_MS);
@@ -77,15 +78,29 @@ export class Fleet {
     return [...this.instances].map((instance) => instance.whatDiffers()).find((text) => text !== null) ?? null;
   }
 
+  /** A new operator follows one that has been revoked. */
+  private async operate(namespace: string): Promise<void> {
+    const { world, identities } = this.context;
+    while (!world.areFaultsOver) {
+      const serial = (this.startCount += 1);
+      const name = `o${serial}-${namespace}`;
+      const sdk = this.newClient(name, NUMBERS_PER_BLOCK + serial, {
+        principal: await identities.operator(name, namespace),
+      });
+      await new FleetOperator(this.context, sdk, namespace).run();
+    }
+  }
+
   /** Starts a new process whenever the last has ended. */
   private async supervise(isOver: () => boolean): Promise<void> {
-    const { world, random } = this.context;
+    const { world, random, identities } = this.context;
     const zone = random.pick(ZONES);
+    const principal = await identities.instance(zone);
     while (!isOver()) {
       const serial = (this.startCount += 1);
       const sessionTtlMs = Math.min(world.plan.leaseTtlMs, random.pick([1_000, 2_000, 5_000]));
       const number = random.integer(1, 1_000) * NUMBERS_PER_BLOCK + serial;
-      const sdk = this.newClient(`i${serial}`, number, { sessionTtlMs, labels: { zone } });
+      const sdk = this.newClient(`i${serial}`, number, { sessionTtlMs, labels: { zone }, principal });
       const instance = new FleetInstance(this.context, sdk, zone);
       this.instances.add(instance);
       void instance.run();

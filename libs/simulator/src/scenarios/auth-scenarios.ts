@@ -49,8 +49,9 @@ async function expectRefusal(
   throw new WrongResult(`${request.op} succeeded instead of failing with ${code}`);
 }
 
-function manage<Result>(
-  { world, random }: ScenarioRun,
+/** Calls a random node. @throws Interrupted for a failure that faults explain */
+export function manage<Result>(
+  { world, random }: Pick<ScenarioRun, 'world' | 'random'>,
   call: (auth: AuthAdministration) => Promise<Result>,
 ): Promise<Result> {
   const { life } = random.pick(world.nodes);

@@ -1,7 +1,7 @@
 import { ANONYMOUS, principalOf, type NodeOptions, type Principal } from '@latchkey/node-service';
 import type { NodeId, RaftConfig } from '@latchkey/raft';
 import type { ReplicaOptions } from '@latchkey/replica';
-import { nodesBeginAnew, type SimulationPlan } from '../plan.js';
+import { hasAuthentication, nodesBeginAnew, type SimulationPlan } from '../plan.js';
 import { Random } from './random.js';
 import type { CommandOrigin } from '@latchkey/state-machine';
 
@@ -24,12 +24,12 @@ const BOOTSTRAP_TOKEN = 'the-bootstrap-token-of-a-simulation';
 export const WORKLOAD_PRINCIPAL: Principal = principalOf({ token: BOOTSTRAP_TOKEN });
 
 /** Who the clients of a run are, unless a scenario issues its own token. */
-export const principalIn = ({ profile }: SimulationPlan): Principal =>
-  profile === 'secure' ? WORKLOAD_PRINCIPAL : ANONYMOUS;
+export const principalIn = (plan: SimulationPlan): Principal =>
+  hasAuthentication(plan) ? WORKLOAD_PRINCIPAL : ANONYMOUS;
 
 /** For commands that are proposed directly to a replica. */
-export const originIn = ({ profile }: SimulationPlan): CommandOrigin =>
-  profile === 'secure' ? { type: 'none', ...WORKLOAD_PRINCIPAL } : { type: 'none' };
+export const originIn = (plan: SimulationPlan): CommandOrigin =>
+  hasAuthentication(plan) ? { type: 'none', ...WORKLOAD_PRINCIPAL } : { type: 'none' };
 
 const USUAL = {
   maxInFlightAppends: 256,
@@ -62,7 +62,7 @@ export function nodeSettings(plan: SimulationPlan, ids: readonly NodeId[]): Node
       diskStallTimeoutMs: 2 * plan.electionTimeoutMs,
       ...limits,
     },
-    bootstrapToken: plan.profile === 'secure' ? BOOTSTRAP_TOKEN : '',
+    bootstrapToken: hasAuthentication(plan) ? BOOTSTRAP_TOKEN : '',
     hasTinySteps: plan.faults.tinySteps !== undefined,
     knowsStores: nodesBeginAnew(plan),
     checkpointEveryEntries: plan.checkpoints.everyEntries,
