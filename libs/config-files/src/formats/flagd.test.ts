@@ -42,7 +42,7 @@ describe('a flagd file', () => {
   });
 
   it.each([
-    'flags:\n  a:\n    state: ENABLED\n    variants: {on: true, off: false}\n    defaultVariant: "off"',
+    'flags:\n  a:\n    state: ENABLED\n    variants: {on: true, off: false}\n    defaultVariant: off',
     `// The flags\n${JSON.stringify({ flags: [{ key: 'a', ...FLAG }] })}`,
   ])('may be YAML, have comments or list its flags: %j', (text) => {
     expect(read(text)).toEqual({ settings: { a: FLAG }, warnings: [] });
@@ -63,8 +63,9 @@ describe('a flagd file', () => {
     expect(() => read(file)).toThrow(message);
   });
 
-  it('warns of an unknown section, and of what an import without the format left', () => {
+  it('warns of an unknown section or field, and of what an import without the format left', () => {
     expect(read({ flags: {}, evaluators: {} }).warnings).toEqual([expect.stringContaining('"evaluators" is not part')]);
+    expect(read({ flags: { a: { ...FLAG, rule: {} } } }).warnings).toEqual([expect.stringContaining('field "rule"')]);
     expect(read({ flags: { a: FLAG } }, {}, { 'flags/a/state': 'ENABLED' }).warnings).toEqual([
       expect.stringContaining('"flags/a/state" seems left'),
     ]);
@@ -75,6 +76,11 @@ describe('a flagd file', () => {
     expect(read(file, json).warnings).toEqual([expect.stringContaining('use --format flagd')]);
     expect(read(file, json, { 'flags/a': FLAG }).warnings).toEqual([]);
     expect(read({ flags: { beta: true } }, json).warnings).toEqual([]);
+  });
+
+  it('gets a warning for a YAML word that is not the name of a variant', () => {
+    const text = 'flags: {a: {state: ENABLED, variants: {on: yes}, targeting: {if: [true, on, off]}}}';
+    expect(read(text).warnings.map((warning) => warning.split(' ')[1])).toEqual(['yes', 'off']);
   });
 
   it('is written from flags and masked secrets only', () => {

@@ -41,7 +41,12 @@ export function readFlagd(file: SourceFile, root: Tree): Settings {
       settings.set(key, flag);
       continue;
     }
-    if (!isFlag(flag)) throw file.error(`${name} needs a state, ENABLED or DISABLED, and a map of variants`);
+    if (!isTree(flag) || !isTree(flag['variants'])) throw file.error(`${name} needs a map of variants`);
+    if (!isFlagState(flag['state'])) throw file.error(`${name} needs a state, ENABLED or DISABLED`);
+    for (const field of Object.keys(flag).filter((each) => !FLAG_FIELDS.includes(each)))
+      file.warn(
+        `${name} has the unknown field ${file.quote(JSON.stringify(field))}, for which the provider refuses it`,
+      );
     const value = { ...flag };
     if ('targeting' in flag) value['targeting'] = inline(flag['targeting'], name);
     if (Object.keys(metadata).length > 0)

@@ -1,4 +1,4 @@
-import { isMap, isScalar, type Pair, type Scalar } from 'yaml';
+import { isAlias, isMap, isPair, isScalar, type Pair, type Scalar } from 'yaml';
 import { checkNumber } from '../number-literal.js';
 import { isTree, type Tree } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
@@ -45,6 +45,16 @@ function textPitfall({ value, type, tag, source = '' }: Scalar, following: strin
   return /^[ \t]+#[^\s#]/.test(following)
     ? 'ends where "#" starts a comment; put the value in quotes to keep the rest'
     : null;
+}
+
+/** `defaultVariant: off` in a flag that has the variant `off` means the text. @param path the scalar's ancestors */
+export function namesVariant({ source = '' }: Scalar, path: readonly unknown[]): boolean {
+  if (!WORD_FOR_BOOLEAN.test(source)) return false;
+  return path.some((pair, index) => {
+    const flag = path[index - 1];
+    const isChoice = isPair(pair) && isScalar(pair.key) && /^(defaultVariant|targeting)$/.test(String(pair.key.value));
+    return isChoice && isMap(flag) && (isAlias(flag.get('variants')) || flag.hasIn(['variants', source]));
+  });
 }
 
 /** Warns of a value that YAML reads with a meaning other than its author may expect. @throws ConfigFileError */

@@ -3,7 +3,7 @@ import { checkedTree, emptyTree, isTree, type Tree } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
 import { checkYaml11Value } from './yaml-1-1.js';
 import { yamlDocuments, type YamlDocument } from './yaml-documents.js';
-import { checkYamlValue, dropBlankSections } from './yaml-pitfalls.js';
+import { checkYamlValue, dropBlankSections, namesVariant } from './yaml-pitfalls.js';
 import { yamlValue } from './yaml-value.js';
 
 /** Reads YAML 1.2. @param chosen the documents to merge, counted from 1; later ones win */
@@ -70,10 +70,10 @@ function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
           offsetOf(key),
         );
     },
-    Scalar: (role, scalar) => {
+    Scalar: (role, scalar, path) => {
       anchors.add(scalar.anchor);
       if (role === 'key') return;
-      checkYamlValue(file, scalar);
+      if (!namesVariant(scalar, path)) checkYamlValue(file, scalar);
       if (isYaml11) checkYaml11Value(file, scalar);
       if (scalar.anchor !== undefined && scalar.type === 'PLAIN') unused.set(scalar.anchor, scalar);
     },
