@@ -1,5 +1,5 @@
-import { keysAbove } from '@latchkey/config-rules';
-import { FLAG_FIELDS, isFlagState } from './formats/flagd.js';
+import { FLAG_FIELDS, keysAbove } from '@latchkey/config-rules';
+import { isFlagState } from './formats/flagd.js';
 import { isTree, type Settings } from './settings-tree.js';
 import type { SourceFile } from './source-file.js';
 

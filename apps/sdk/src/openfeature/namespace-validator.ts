@@ -1,6 +1,7 @@
+import { FLAG_FIELDS } from '@latchkey/config-rules';
 import type { ConfigValidator } from '../config/live/validation.js';
 import { isRecord } from './rule-problems.js';
-import { FLAG_FIELDS, validateFlag, type FlagDefinition } from './validate-flag.js';
+import { validateFlag, type FlagDefinition } from './validate-flag.js';
 
 /** By the key of their setting. */
 export type Flags = Readonly<Record<string, FlagDefinition>>;

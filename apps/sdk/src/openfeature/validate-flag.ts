@@ -1,3 +1,4 @@
+import { FLAG_FIELDS } from '@latchkey/config-rules';
 import type { FlagValue } from '@openfeature/server-sdk';
 import { isRecord, missingVariant, ruleProblems, type FlagProblem } from './rule-problems.js';
 
@@ -14,15 +15,6 @@ export type FlagDefinition = {
   readonly metadata?: Readonly<Record<string, string | number | boolean>>;
   readonly description?: string;
 };
-
-export const FLAG_FIELDS: readonly string[] = [
-  'state',
-  'variants',
-  'defaultVariant',
-  'targeting',
-  'metadata',
-  'description',
-];
 
 /**
  * Returns what is wrong with a flag: all that `flagSchema` refuses, variants that are named but missing, and rules that cannot be

@@ -1,17 +1,10 @@
+import { FLAG_FIELDS } from '@latchkey/config-rules';
 import { ConfigFileError } from '../config-file-error.js';
 import { MAX_EXPANDED_CHARACTERS, MAX_FILE_DEPTH } from '../limits.js';
 import { isMask, isTree, sortedEntries, type Settings, type Tree } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
 import { writeJson } from './json.js';
 
-export const FLAG_FIELDS: readonly string[] = [
-  'state',
-  'variants',
-  'defaultVariant',
-  'targeting',
-  'metadata',
-  'description',
-];
 const SECTIONS: readonly string[] = ['$schema', '$evaluators', 'metadata', 'flags'];
 const SCHEMA_URL = 'https://flagd.dev/schema/v0/flags.json';
 
