@@ -10,6 +10,7 @@ import { LivenessProbe } from './connection/liveness-probe.js';
 import { ServiceCheck } from './connection/service-check.js';
 import type { Credentials } from './credentials/credentials.js';
 import { tryCredentials } from './credentials/try-credentials.js';
+import { observeReveals } from './config/secrets/observe-reveals.js';
 import { observeConfigWrites } from './diagnostics/config-writes.js';
 import {
   ClientClosedError,
@@ -130,7 +131,8 @@ export class ClientCore {
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.#sessions, sessionTtlMs });
     const sleeps = new Sleeps(clock);
     const readers = new ReaderRegistry({ requests, sleeps, clock, random });
-    this.config = { requests: observeConfigWrites(requests), watches, sleeps, readers };
+    const observed = observeReveals(observeConfigWrites(requests), () => (readers.hasSeenSecrets = true));
+    this.config = { requests: observed, watches, sleeps, readers };
   }
 
   get session(): KeptLease | null {

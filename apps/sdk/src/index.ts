@@ -28,7 +28,8 @@ export { ElectionHandle } from './elections/election-handle.js';
 export type { Leader } from './elections/election-observer.js';
 export { Leadership } from './elections/leadership.js';
 
-export type { ConfigSetOptions, ConfigWriteOptions } from './config/config-client.js';
+export type { ConfigImportResult, ConfigSetOptions, ConfigWriteOptions } from './config/config-client.js';
+export type { ConfigWritten } from './config/config-writer.js';
 export { ConfigClient } from './config/config-client.js';
 export type { ConfigEntry, ConfigVersion } from './config/config-entry.js';
 export type { ConfigChange, ConfigWatchOptions } from './config/config-watch.js';
@@ -96,11 +97,22 @@ export type {
   ConfigDiff,
   ConfigDifference,
   ConfigImportOptions,
+  ConfigPlan,
   ConfigRollbackOptions,
   ConfigUndoOptions,
   ConfigWrite,
+  ReviewedDiff,
 } from './config/config-changes.js';
-export type { ConfigFileFormat, ConfigFormat, EnvNames, RecordedChange, SchemaViolation } from '@latchkey/contracts';
+export type {
+  ConfigFileFormat,
+  ConfigFormat,
+  ConfigWarning,
+  EnvNames,
+  InstanceVerdict,
+  ReviewOptions,
+  RecordedChange,
+  SchemaViolation,
+} from '@latchkey/contracts';
 export type { ConsistencyOptions } from './requests/read-consistency.js';
 export type { RevealOptions } from './config/secrets/reveal.js';
 export { SECRET_MASK } from '@latchkey/contracts';

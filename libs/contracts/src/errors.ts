@@ -44,6 +44,8 @@ export type ErrorCode =
   | 'UPGRADE_REQUIRED'
   /** No running instance reads the settings that a check or roll-out would change. */
   | 'NO_INSTANCES'
+  /** A write with `strict` has warnings, which `details.warnings` lists. Nothing was written. */
+  | 'STRICT_REFUSED'
   | 'CANCELLED'
   /** Nothing was done: no leader, stopping. */
   | 'UNAVAILABLE'
@@ -82,6 +84,7 @@ export const ERROR_TRAITS: Readonly<Record<ErrorCode, ErrorTraits>> = {
   QUOTA_EXCEEDED: { httpStatus: 507, retry: 'never' },
   UPGRADE_REQUIRED: { httpStatus: 409, retry: 'never' },
   NO_INSTANCES: { httpStatus: 409, retry: 'never' },
+  STRICT_REFUSED: { httpStatus: 422, retry: 'never' },
   CANCELLED: { httpStatus: 499, retry: 'safe' },
   UNAVAILABLE: { httpStatus: 503, retry: 'safe' },
   OVERLOADED: { httpStatus: 503, retry: 'safe' },

@@ -58,6 +58,10 @@ export const MAX_LABEL_VALUE_BYTES = 128;
 
 /** Why an instance rejected a value. */
 export const MAX_REASON_BYTES = 512;
+/** Of the paths in an instance's answer to a check, for each kind of finding. */
+export const MAX_FINDINGS_BYTES = 2_048;
+/** A plan's request stays open while the instances answer. */
+export const MAX_PLAN_TIMEOUT_MS = 60_000;
 export const MAX_ROLLOUT_STAGES = 16;
 export const DEFAULT_BAKE_MS = 60_000;
 export const MAX_BAKE_MS = 24 * 60 * 60 * 1000;

@@ -1,4 +1,5 @@
 import type { InstanceInfo, Labels } from './instance.js';
+import type { ConfigWarning } from './plan.js';
 
 /** How many instances use the candidate once the stage has begun: a count, or a percentage that is rounded up. */
 export type RolloutStage = number | `${number}%`;
@@ -12,6 +13,8 @@ export type RolloutPlan = {
   readonly labels?: Labels;
   /** How long an instance may take to check or apply the change, and how long a canary may be silent. Default: 10 seconds. */
   readonly timeoutMs?: number;
+  /** Stores the change at once if no instance reads its keys, as on a first deploy. */
+  readonly ifRunning?: boolean;
 };
 
 export type RolloutPhase = 'check' | 'stage' | 'bake' | 'promoted' | 'aborted';
@@ -23,6 +26,8 @@ export type RolloutPhase = 'check' | 'stage' | 'bake' | 'promoted' | 'aborted';
  * - `instancesLeft`: no canary is left, or too many have shut down.
  * - `overwritten`, `schemaChanged`, `lockLost`: what the change was based on no longer holds.
  * - `operator`: somebody called `abort`.
+ * - `warning`: it was strict, and the check found something.
+ * - `authorRevoked`: the identity that started it may no longer write the namespace.
  */
 export type RolloutAbortCause =
   | 'rejected'
@@ -34,7 +39,9 @@ export type RolloutAbortCause =
   | 'overwritten'
   | 'schemaChanged'
   | 'lockLost'
-  | 'operator';
+  | 'operator'
+  | 'warning'
+  | 'authorRevoked';
 
 export type RolloutAbort = {
   readonly cause: RolloutAbortCause;
@@ -44,7 +51,7 @@ export type RolloutAbort = {
   readonly instance: (Pick<InstanceInfo, 'name' | 'host' | 'pid'> & { readonly lease: string }) | null;
 };
 
-export type RolloutSummary = Required<RolloutPlan> & {
+export type RolloutSummary = Required<Omit<RolloutPlan, 'ifRunning'>> & {
   /** Unique in the cluster, and growing. */
   readonly id: number;
   readonly namespace: string;
@@ -78,6 +85,8 @@ export type ParticipantState = 'asked' | 'accepted' | 'applying' | 'canary';
 export type RolloutStatus = RolloutSummary & {
   /** The responding node's wall clock. */
   readonly nowMs: number;
+  /** What the check has found, and keys that are hidden after the promotion. Nodes before 0.4 omit it. */
+  readonly warnings?: readonly ConfigWarning[];
   /** The first of them: those that the roll-out waits for, then the canaries. Empty once it has ended. */
   readonly instances: readonly (InstanceInfo & { readonly lease: string; readonly state: ParticipantState })[];
 };
@@ -89,8 +98,10 @@ export type ReaderStatus = InstanceInfo & {
   /** Its layers, or just the one namespace. */
   readonly namespaces: readonly string[];
   readonly state: 'current' | 'behind' | 'rejected' | 'canary';
-  /** At which it last accepted the stored settings. */
+  /** The cluster's revision when it last accepted the stored settings; 0 while it is starting. */
   readonly revision: number;
+  /** For a current reader, that of the last write to its settings, whenever it started. Nodes before 0.4 omit it. */
+  readonly writeRevision?: number;
   /** Why it rejected a newer revision. */
   readonly reason: string | null;
 };
@@ -104,7 +115,9 @@ export type RolloutAssignment = {
   readonly isAnswered: boolean;
   /** The candidate belongs on settings of this revision or a later one. */
   readonly startRevision: number;
-  /** The readers that take part. One that opened later keeps the stored settings. */
+  /** How long the instance has for its answer. Given only by a cluster that takes reports with `readers` and findings. */
+  readonly timeoutMs?: number;
+  /** The readers that take part. The list grows when one opens. */
   readonly readers: readonly number[];
   /** The changes that touch those readers. Values are as they would be stored; null deletes. */
   readonly changes: readonly { readonly key: string; readonly value: Uint8Array | null }[];

@@ -40,7 +40,7 @@ import type { AccessControl } from './auth/access-control.js';
 import { attachAccess } from './auth/attach-access.js';
 import { AuthAdministration } from './auth/auth-administration.js';
 import { ANONYMOUS, type Principal } from './auth/principal.js';
-import { attachRollouts } from './rollouts/attach-rollouts.js';
+import { attachPlans, attachRollouts } from './rollouts/attach-rollouts.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -176,7 +176,18 @@ function configParts(
   return {
     proposer,
     readBarrier,
-    config: { reader, past, proposer, checker, sealer, jobs, limits, clock, running: { count: 0 } },
+    config: {
+      reader,
+      past,
+      proposer,
+      checker,
+      sealer,
+      jobs,
+      limits,
+      clock,
+      plans: attachPlans(core),
+      running: { count: 0 },
+    },
   };
 }
 

@@ -30,12 +30,14 @@ export const BEHAVIOURS = {
   clusterVersion: 5,
   /** Latchkey 0.3: instances, their reports on settings, and roll-outs. */
   fleet: 6,
+  /** Latchkey 0.4: plans, instances that join a running roll-out, and roll-outs that follow changes of grants. */
+  plans: 7,
 } as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];
 
 /** The newest behaviour, and cluster version, that this build supports. */
-export const CURRENT_BEHAVIOUR = BEHAVIOURS.fleet;
+export const CURRENT_BEHAVIOUR = BEHAVIOURS.plans;
 
 /** The version of a cluster that has never raised it: that of Latchkey 0.1. */
 export const BASE_CLUSTER_VERSION = BEHAVIOURS.leavesWithBothKeys;

@@ -42,6 +42,7 @@ const TAGS = {
     rolloutAdvance: 58,
     rolloutEnd: 59,
   },
+  7: { checkStart: 60, rolloutAnswer: 61 },
 };
 
 it('has exactly the recorded commands, with their tags and cluster versions', () => {

@@ -1,11 +1,11 @@
 import { AUTH_COMMANDS } from './auth/commands.js';
 import type { Need } from './auth/needs.js';
-import type { Behaviour } from './behaviour-flags.js';
+import { BEHAVIOURS, type Behaviour } from './behaviour-flags.js';
 import { CLUSTER_COMMANDS } from './cluster/commands.js';
 import type { ByteSink } from './codec/byte-sink.js';
 import { MalformedCommandBatch, type ByteSource } from './codec/byte-source.js';
 import type { CommandDefinition, CommandTable } from './command-definition.js';
-import type { Command } from './commands.js';
+import { isChangeCommand, type Command } from './commands.js';
 import { CONFIG_COMMANDS } from './config/commands.js';
 import { INSTANCE_COMMANDS } from './instances/commands.js';
 import { invariant } from './invariant.js';
@@ -38,9 +38,12 @@ export const definitionOf = <Type extends Command['type']>(type: Type): CommandD
 export const needsOfCommand = (command: Command): readonly Need[] => definitionOf(command.type).needs(command);
 
 /** The cluster version from which a command may be proposed. */
-export const versionOfCommand = (command: Command): Behaviour =>
-  COMMANDS[command.type === 'schemaChecked' && command.command.type === 'rolloutStart' ? 'rolloutStart' : command.type]
-    .since;
+export function versionOfCommand(command: Command): Behaviour {
+  if (command.type === 'schemaChecked' && isChangeCommand(command.command)) return versionOfCommand(command.command);
+  if (command.type === 'authRole' && command.grants.some(({ permission }) => permission === 'plan'))
+    return BEHAVIOURS.plans;
+  return COMMANDS[command.type].since;
+}
 
 export function encodeCommand(sink: ByteSink, command: Command): void {
   const { tag, encode } = definitionOf(command.type);

@@ -4,7 +4,7 @@ import type { ConfigChangeCommand, ConfigCommand, SchemaVerdict } from './config
 import type { LockCommand } from './locks/command-types.js';
 import type { InstanceRegisterCommand } from './instances/instance.js';
 import type { AuthCommand } from './auth/command-types.js';
-import type { RolloutCommand, RolloutStartCommand } from './rollouts/command-types.js';
+import type { RolloutCommand, StartCommand } from './rollouts/command-types.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
 export type QueueSpace = 'locks' | 'elections';
@@ -60,10 +60,10 @@ export type TransactionOperation = {
 export type Operation = PutOperation | DeleteOperation | RangeOperation | TransactionOperation;
 
 /** Commands that list settings to write, now or at the end of a roll-out. */
-export type ChangeCommand = ConfigChangeCommand | RolloutStartCommand;
+export type ChangeCommand = ConfigChangeCommand | StartCommand;
 
 export const isChangeCommand = (command: Command | Operation | undefined): command is ChangeCommand =>
-  command?.type === 'configChange' || command?.type === 'rolloutStart';
+  command?.type === 'configChange' || command?.type === 'rolloutStart' || command?.type === 'checkStart';
 
 export type ValueCommand = PutOperation | TransactionOperation | ChangeCommand;
 

@@ -96,9 +96,32 @@ export {
 export type { Actor, AuthReader } from './auth/auth-state.js';
 export { ADMIN_ONLY, leaseNeed, meets, queueNeed, type Need } from './auth/needs.js';
 export { isChangeCommand, type ChangeCommand } from './commands.js';
-export type { RolloutStartCommand } from './rollouts/command-types.js';
-export { ChangedNames, folderOf, namesOutsideFolder, rangesOfPath, type ReaderView } from './rollouts/reader-view.js';
-export { MAX_READERS, MAX_READERS_PER_SESSION, type Reader } from './rollouts/readers.js';
+export { needsOfAudience, type Audience } from './rollouts/audience.js';
+export type { StartCommand } from './rollouts/command-types.js';
+export {
+  ChangedNames,
+  folderOf,
+  namesOf,
+  namesOutsideFolder,
+  rangesOfPath,
+  type ReaderView,
+} from './rollouts/reader-view.js';
+export {
+  MAX_READERS,
+  MAX_READERS_PER_SESSION,
+  maxReportUnits,
+  unitsOfReport,
+  type Reader,
+} from './rollouts/readers.js';
 export { AWAITED_STATES, hasAllAnswers, isCanary } from './rollouts/rollout.js';
-export type { Participant, Rollout, RolloutAbort } from './rollouts/rollout.js';
-export { MAX_ROLLOUT_PARTS, MAX_RUNNING_ROLLOUTS, type Candidate, type RunningRollout } from './rollouts/rollouts.js';
+export type { FleetFindings, Participant, Rollout, RolloutAbort } from './rollouts/rollout.js';
+export {
+  MAX_ROLLOUT_PARTS,
+  MAX_RUNNING_ROLLOUTS,
+  MAX_RUNNING_PLANS,
+  MAX_PLANS_PER_NAMESPACE,
+  runningWithId,
+  type Candidate,
+  type RunningRollout,
+} from './rollouts/rollouts.js';
+export { mayStillRead } from './rollouts/trust.js';

@@ -44,6 +44,7 @@ export type RefusalCode =
   /** These four refuse the start of a roll-out. `revisionDetail` is the id of the one that runs. */
   | 'ROLLOUT_RUNNING'
   | 'ROLLOUTS_FULL'
+  | 'PLANS_FULL'
   | 'NO_INSTANCES'
   | 'NO_LABELLED_INSTANCES'
   /** These four refuse an operator's promotion or abort. */

@@ -13,6 +13,7 @@ const LAST_FORMAT_WITHOUT: Readonly<Record<Behaviour, number>> = {
   [BEHAVIOURS.leavesWithBothKeys]: 9,
   [BEHAVIOURS.clusterVersion]: 10,
   [BEHAVIOURS.fleet]: 11,
+  [BEHAVIOURS.plans]: 12,
 };
 
 describe('node that is started with an older build', () => {

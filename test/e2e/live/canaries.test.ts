@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { RolloutAbortedError, type Rollout } from '@latchkey/sdk';
+import { RolloutAbortedError, type Rollout, type StartedRollout } from '@latchkey/sdk';
 import { describe, expect, it, vi } from 'vitest';
 import { scratchDirectory } from '../../support/scratch.js';
 import { coreOf, Fleet, gate, Limits } from './fleet.js';
@@ -51,9 +51,9 @@ describe('a check', () => {
       () => config.rollback('limits/max', { toRevision, rollout: CHECK }),
       () => config.rollbackAll({ toRevision: toRevision + 1, rollout: CHECK }),
     ]) {
-      const { rollout } = await fleet.finish(start());
+      const { rollout } = await fleet.finish<StartedRollout>(start());
       expect(await fleet.ended(rollout as Rollout)).toMatchObject({ phase: 'promoted' });
-      expect(await fleet.finish(start())).toMatchObject({ rollout: null });
+      expect(await fleet.finish<StartedRollout>(start())).toMatchObject({ rollout: null });
     }
     expect(changes).toEqual([2, 1, 2]);
     const lists = await fleet.finish(Promise.all([config.rollouts(), fleet.operator.rollouts()]));

@@ -4,7 +4,7 @@ import { reportOf, simulate } from '../../../libs/simulator/src/index.js';
 
 /** The test goes on to more seeds only while an outcome is missing. */
 const SEEDS = { min: 6, max: 40 };
-const OUTCOMES: Readonly<Record<keyof RolloutCounts, true>> = {
+const OUTCOMES: Readonly<Record<Exclude<keyof RolloutCounts, 'warning' | 'authorRevoked'>, true>> = {
   promoted: true,
   rejected: true,
   applyFailed: true,

@@ -1,4 +1,13 @@
-import type { ChangeContext, ConfigDiffResult, ConfigFileFormat, RequestOf, RolloutPlan } from '@latchkey/contracts';
+import type {
+  ChangeContext,
+  ConfigDiffResult,
+  ConfigFileFormat,
+  ConfigWarning,
+  InstanceVerdict,
+  RequestOf,
+  ReviewOptions,
+  RolloutPlan,
+} from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { toJsonBytes } from '../kv/text-codec.js';
@@ -12,10 +21,12 @@ export type ConfigChangeOptions = {
   readonly comment?: string;
   /** A lock of the caller. The change fails with LockNotHeldError unless it is still held when the change is applied. */
   readonly ifLockHeld?: { readonly name: string; readonly fencingToken: number };
+  /** Stores nothing if there is a warning, and fails with the code STRICT_REFUSED. Needs the permission `read` too. */
+  readonly strict?: boolean;
 };
 
-/** One write of an atomic change. `ifRevision`: the entry's revision that must be current; 0 if it must not exist. */
-export type ConfigWrite = { readonly key: string; readonly ifRevision?: number } & (
+/** One write of an atomic change. `ifRevision`: the entry's revision that must be current; 0 if it must not exist. `replace` also deletes the keys below. */
+export type ConfigWrite = { readonly key: string; readonly ifRevision?: number; readonly replace?: boolean } & (
   { readonly value: unknown; readonly secret?: boolean } | { readonly delete: true }
 );
 
@@ -32,56 +43,67 @@ export type ConfigDifference = {
 /** `changes` are in key order. */
 export type ConfigDiff = { readonly revision: number; readonly changes: readonly ConfigDifference[] };
 
-export type ConfigRollbackOptions = ConfigChangeOptions & {
-  readonly toRevision: number;
-  /** Only this key. */
-  readonly key?: string;
-  /** Only the keys that start with this. */
-  readonly prefix?: string;
-  /** Reports the changes and checks the schemas, but writes nothing. */
-  readonly dryRun?: boolean;
-  /** Starts a roll-out of the changes instead of writing them. */
-  readonly rollout?: RolloutPlan;
+/** `instances` and `accepted` are those of a plan, and need the options `dryRun` and `check`. `warnings` is absent if there are none. */
+export type ReviewedDiff = ConfigDiff & Partial<ConfigPlan>;
+
+/** What a change would do. */
+export type ConfigPlan = ConfigDiff & {
+  readonly warnings: readonly ConfigWarning[];
+  /** Every running instance that reads the namespace. */
+  readonly instances: readonly InstanceVerdict[];
+  /** No instance rejects the change or stays silent and, with `strict`, there is no warning. */
+  readonly accepted: boolean;
 };
 
-export type ConfigUndoOptions = ConfigChangeOptions & {
-  /** Only this key. */
-  readonly key?: string;
-  /** Of the change to undo. Default: the last one that changed a value. */
-  readonly revision?: number;
-  /** Reports the changes and checks the schemas, but writes nothing. */
-  readonly dryRun?: boolean;
-  /** Starts a roll-out of the changes instead of storing them. */
-  readonly rollout?: RolloutPlan;
-};
+export type ConfigRollbackOptions = ConfigChangeOptions &
+  ReviewOptions & {
+    readonly toRevision: number;
+    /** Only this key. */
+    readonly key?: string;
+    /** Only the keys that start with this. */
+    readonly prefix?: string;
+    /** Starts a roll-out of the changes instead of writing them. */
+    readonly rollout?: RolloutPlan;
+  };
 
-export type ConfigImportOptions = ConfigChangeOptions & {
-  /** Reads and prunes only the settings under it. Every key of the file must start with it. */
-  readonly prefix?: string;
-  /** Default: the one that `fileName` suggests. */
-  readonly format?: ConfigFileFormat;
-  /** Shown in errors and warnings. */
-  readonly fileName?: string;
-  /** The YAML documents to merge, counted from 1. Required if the file has several. */
-  readonly documents?: readonly number[];
-  /** A map whose key has this many segments is one setting, and replaces the settings below it. */
-  readonly depth?: number;
-  /** Deletes the settings that the file lacks. */
-  readonly prune?: boolean;
-  /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
-  readonly secret?: boolean;
-  /** Reports the changes and checks the schemas, but writes nothing. */
-  readonly dryRun?: boolean;
-  /** Starts a roll-out of the changes instead of writing them. */
-  readonly rollout?: RolloutPlan;
-};
+export type ConfigUndoOptions = ConfigChangeOptions &
+  ReviewOptions & {
+    /** Only this key. */
+    readonly key?: string;
+    /** Of the change to undo. Default: the last one that changed a value. */
+    readonly revision?: number;
+    /** Starts a roll-out of the changes instead of storing them. */
+    readonly rollout?: RolloutPlan;
+  };
+
+export type ConfigImportOptions = ConfigChangeOptions &
+  ReviewOptions & {
+    /** Reads and prunes only the settings under it. Every key of the file must start with it. */
+    readonly prefix?: string;
+    /** Default: the one that `fileName` suggests. */
+    readonly format?: ConfigFileFormat;
+    /** Shown in errors and warnings. */
+    readonly fileName?: string;
+    /** The YAML documents to merge, counted from 1. Required if the file has several. */
+    readonly documents?: readonly number[];
+    /** A map whose key has this many segments is one setting, and replaces the settings below it. */
+    readonly depth?: number;
+    /** Deletes the settings that the file lacks. */
+    readonly prune?: boolean;
+    /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
+    readonly secret?: boolean;
+    /** Starts a roll-out of the changes instead of writing them. */
+    readonly rollout?: RolloutPlan;
+  };
 
 /** Without these, a write is a plain put or delete, which a cluster of any version takes. */
 export const hasChangeOptions = (options: ConfigChangeOptions): boolean =>
-  Object.keys(options).some((name) => ['author', 'comment', 'ifLockHeld'].includes(name));
+  Boolean(options.strict) || Object.keys(options).some((name) => ['author', 'comment', 'ifLockHeld'].includes(name));
 
-/** Reduces a lock to the fields that are sent. */
-export function wireOptions<Options extends ConfigChangeOptions>(options: Options): Options & ChangeContext {
+/** Reduces a lock to the fields that are sent. `strict: false` is left out, so that older nodes take the request. */
+export function wireOptions<Options extends ConfigChangeOptions>(given: Options): Options & ChangeContext {
+  const options = { ...given };
+  if (!options.strict) Reflect.deleteProperty(options, 'strict');
   if (!Object.hasOwn(options, 'ifLockHeld')) return options;
   // `tryAcquire` gives null, which must not pass for "no condition".
   if (!options.ifLockHeld)
@@ -90,8 +112,10 @@ export function wireOptions<Options extends ConfigChangeOptions>(options: Option
   return { ...options, ifLockHeld: { name, fencingToken } };
 }
 
-export function wireWrite(write: ConfigWrite): RequestOf<'configChange'>['changes'][number] {
-  checkConditions(write);
+export function wireWrite(given: ConfigWrite): RequestOf<'configApply'>['changes'][number] {
+  checkConditions(given);
+  const { replace = false, ...plain } = given;
+  const write = replace ? given : plain;
   if ('value' in write) return { ...write, value: toJsonBytes(write.value) };
   const { delete: isDeletion, ...rest } = write;
   if (isDeletion) return { ...rest, value: null };

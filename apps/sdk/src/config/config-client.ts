@@ -1,10 +1,12 @@
-import type {
-  ConfigFileFormat,
-  EnvNames,
-  HistoryResult,
-  RecordedChange,
-  RolloutPlan,
-  RolloutSummary,
+import {
+  warned,
+  type ConfigFileFormat,
+  type ConfigWarning,
+  type EnvNames,
+  type RecordedChange,
+  type ReviewOptions,
+  type RolloutPlan,
+  type RolloutSummary,
 } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
@@ -15,7 +17,7 @@ import { consistencyField, withConsistency, type ConsistencyOptions } from '../r
 import type { RequestPort } from '../requests/request-port.js';
 import type { WatchStream } from '../watch/watch-stream.js';
 import type { ConfigEntry, ConfigVersion } from './config-entry.js';
-import { configEntry, configValue, settingValue } from './config-entry.js';
+import { configEntry, configValue } from './config-entry.js';
 import type { ConfigChange, ConfigWatchOptions } from './config-watch.js';
 import { watchConfig } from './config-watch.js';
 import type { LiveConfig } from './live-config.js';
@@ -25,19 +27,29 @@ import {
   configDiff,
   hasChangeOptions,
   wireOptions,
-  wireWrite,
   type ConfigChangeOptions,
   type ConfigDiff,
   type ConfigImportOptions,
+  type ConfigPlan,
   type ConfigRollbackOptions,
   type ConfigUndoOptions,
   type ConfigWrite,
+  type ReviewedDiff,
 } from './config-changes.js';
+import {
+  applyWrites,
+  callOptions,
+  rehearseWrites,
+  reviewedDiff,
+  startRollout,
+  type ConfigWritten,
+} from './config-writer.js';
 import type { ConfigParts } from './config-parts.js';
 import { rollBackOnOlderNode } from './older-nodes.js';
 import { Rollout, type RolloutOptions, type StartedRollout } from './rollouts/rollout.js';
 import { waitForInstances, type ConfigStatus, type WaitForInstancesOptions } from './rollouts/wait-for-instances.js';
-import { revealRecords, type Revealable, type RevealOptions } from './secrets/reveal.js';
+import { revealRecords, type RevealOptions } from './secrets/reveal.js';
+import { readHistory } from './setting-history.js';
 
 export type ConfigWriteOptions = ConfigChangeOptions & {
   /** The entry's revision that must be current; 0 = it must not exist. */
@@ -47,10 +59,17 @@ export type ConfigWriteOptions = ConfigChangeOptions & {
 export type ConfigSetOptions = ConfigWriteOptions & {
   /** True encrypts the value. False lets plain text replace a secret, which is refused otherwise. */
   readonly secret?: boolean | undefined;
+  /** Also deletes the keys below, in the same revision. Needs the permission `read` too. */
+  readonly replace?: boolean;
 };
 
-/** What is left of `ConfigWriteOptions` when `hasChangeOptions` is false. */
-type PlainOptions = Omit<ConfigWriteOptions, keyof ConfigChangeOptions>;
+/** What is left of the options when `hasChangeOptions` is false. */
+const plain = (options: ConfigWriteOptions): Omit<ConfigWriteOptions, keyof ConfigChangeOptions> =>
+  wireOptions(options);
+
+export type ConfigImportResult = Omit<ReviewedDiff, 'warnings'> &
+  StartedRollout & { readonly warnings: readonly string[]; readonly warningDetails?: readonly ConfigWarning[] };
+
 type HistoryCut = { readonly revision: number; readonly purged: number };
 type RollbackOptions = ConfigChangeOptions & { readonly toRevision: number; readonly rollout?: RolloutPlan };
 
@@ -59,6 +78,7 @@ const checkRollback = optionCheck<RollbackOptions>('config.rollback', {
   author: true,
   comment: true,
   ifLockHeld: true,
+  strict: true,
   rollout: true,
 });
 const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', {
@@ -71,6 +91,7 @@ const checkWatch = optionCheck<ConfigWatchOptions>('config.watch', {
 /** One namespace of settings: JSON values under text keys. A view of the keys `config/<namespace>/…`. */
 export class ConfigClient {
   readonly #keyPrefix: string;
+  readonly #target: ConfigParts & { readonly namespace: string };
   private readonly requests: RequestPort;
 
   constructor(
@@ -83,6 +104,7 @@ export class ConfigClient {
       });
     }
     this.#keyPrefix = `config/${namespace}/`;
+    this.#target = { ...parts, namespace };
     this.requests = parts.requests;
   }
 
@@ -115,30 +137,31 @@ export class ConfigClient {
   async set(
     key: string,
     value: unknown,
-    { secret, ...options }: ConfigSetOptions = {},
-  ): Promise<{ readonly revision: number }> {
+    { secret, replace = false, ...options }: ConfigSetOptions = {},
+  ): Promise<ConfigWritten> {
     checkConditions(options);
-    if (secret !== undefined) return { revision: (await this.#applyOne({ key, value, secret }, options)).revision };
-    if (hasChangeOptions(options)) return { revision: (await this.#applyOne({ key, value }, options)).revision };
-    const plain: PlainOptions = options;
-    const request = { op: 'put', key: this.#fullKey(key), value: toJsonBytes(value), ...plain } as const;
-    const { revision } = await this.requests.call(request);
-    return { revision };
+    const write = { key, value, replace, ...(secret === undefined ? {} : { secret }) };
+    const { revision, warnings } =
+      secret !== undefined || replace || hasChangeOptions(options)
+        ? await this.#applyOne(write, options)
+        : await this.requests.call({
+            op: 'put',
+            key: this.#fullKey(key),
+            value: toJsonBytes(value),
+            ...plain(options),
+          });
+    return { revision, ...warned(warnings) };
   }
 
-  async delete(
-    key: string,
-    options: ConfigWriteOptions = {},
-  ): Promise<{ readonly revision: number; readonly deleted: boolean }> {
+  async delete(key: string, options: ConfigWriteOptions = {}): Promise<ConfigWritten & { readonly deleted: boolean }> {
     checkConditions(options);
     if (hasChangeOptions(options)) {
-      const { revision, changed } = await this.#applyOne({ key, delete: true }, options);
-      return { revision, deleted: changed > 0 };
+      const { changed, ...written } = await this.#applyOne({ key, delete: true }, options);
+      return { ...written, deleted: changed > 0 };
     }
-    const plain: PlainOptions = options;
-    const request = { op: 'delete', range: { key: this.#fullKey(key) }, ...plain } as const;
-    const { revision, deleted } = await this.requests.call(request);
-    return { revision, deleted: deleted > 0 };
+    const request = { op: 'delete', range: { key: this.#fullKey(key) }, ...plain(options) } as const;
+    const { revision, deleted, warnings } = await this.requests.call(request);
+    return { revision, deleted: deleted > 0, ...warned(warnings) };
   }
 
   /**
@@ -148,13 +171,25 @@ export class ConfigClient {
   async apply(
     writes: readonly ConfigWrite[],
     options: ConfigChangeOptions = {},
-  ): Promise<{ readonly revision: number; readonly changed: number }> {
-    return this.requests.call({
-      ...wireOptions(options),
-      op: 'configChange',
-      namespace: this.namespace,
-      changes: writes.map(wireWrite),
-    });
+  ): Promise<ConfigWritten & { readonly changed: number }> {
+    return applyWrites(this.#target, writes, options);
+  }
+
+  /**
+   * Asks the running instances what the writes would do, and stores nothing. A rejection is part of the result. With
+   * `check: false` it asks nobody, and is a dry run.
+   * @throws the errors of `apply`
+   */
+  async plan(
+    writes: readonly ConfigWrite[],
+    options: ConfigChangeOptions & Omit<ReviewOptions, 'dryRun'> = {},
+  ): Promise<ConfigPlan> {
+    return {
+      warnings: [],
+      instances: [],
+      accepted: options.check === false,
+      ...(await rehearseWrites(this.#target, writes, { check: true, ...options })),
+    };
   }
 
   /**
@@ -163,20 +198,7 @@ export class ConfigClient {
    * @throws the errors of `apply`; LatchkeyError with the code NO_INSTANCES, or CONFLICT while another roll-out runs in the namespace
    */
   async rollout(writes: readonly ConfigWrite[], options: RolloutOptions): Promise<Rollout> {
-    const { stages, bakeMs, labels, timeoutMs, ...context } = wireOptions({ ...options });
-    const { id } = await this.requests.call({
-      ...context,
-      op: 'rolloutStart',
-      namespace: this.namespace,
-      changes: writes.map(wireWrite),
-      rollout: {
-        stages,
-        ...(bakeMs === undefined ? {} : { bakeMs }),
-        ...(labels === undefined ? {} : { labels }),
-        ...(timeoutMs === undefined ? {} : { timeoutMs }),
-      },
-    });
-    return new Rollout(this.namespace, id, this.parts);
+    return startRollout(this.#target, writes, options);
   }
 
   /** The roll-out with this id, or the newest of the namespace. Null if there is none, or it is no longer kept. */
@@ -214,55 +236,31 @@ export class ConfigClient {
     key: string,
     { reveal }: RevealOptions = {},
   ): Promise<readonly ConfigVersion<Value>[]> {
-    const versions = await this.#versions(this.#fullKey(key));
-    const shown = await revealRecords(
-      this.requests,
-      versions.map(({ record }) => record),
-      { reveal, arePast: true },
-    );
-    return versions.map(({ revision, record, updatedAtMs, ...note }, index) => {
-      const deletedAt = updatedAtMs === undefined ? null : new Date(updatedAtMs);
-      if (record === null)
-        return { revision, deleted: true, value: undefined, version: 0, updatedAt: deletedAt, ...note };
-      const { revealError, ...stored }: Revealable = shown[index] ?? record;
-      const content = { ...settingValue<Value>(stored), ...(revealError === undefined ? {} : { revealError }) };
-      return {
-        revision,
-        deleted: false,
-        ...content,
-        version: record.version,
-        updatedAt: new Date(record.updatedAtMs),
-        ...note,
-      };
-    });
+    return readHistory<Value>(this.requests, this.#fullKey(key), { reveal });
   }
 
   /**
    * Makes the value as of `toRevision` current again, as a new revision; deletes the entry if it did not exist then.
    * @throws CompactedError when that revision is gone; SchemaViolationError
    */
-  async rollback(key: string, options: RollbackOptions): Promise<{ readonly revision: number } & StartedRollout> {
+  async rollback(key: string, options: RollbackOptions): Promise<ConfigWritten & StartedRollout> {
     checkRollback(options);
     const fullKey = this.#fullKey(key);
     const { toRevision } = options;
     const isPlain = !hasChangeOptions(options) && options.rollout === undefined;
-    const { revision, rollout }: { readonly revision: number } & StartedRollout =
+    const { revision, rollout, warnings }: Partial<ReviewedDiff> & { readonly revision: number } & StartedRollout =
       (isPlain ? await rollBackOnOlderNode(this.requests, fullKey, toRevision) : null) ??
       (await this.rollbackAll({ ...(isPlain ? { toRevision } : options), key: fullKey.slice(this.#keyPrefix.length) }));
-    return rollout === undefined ? { revision } : { revision, rollout };
+    return { revision, ...warned(warnings), ...(rollout === undefined ? {} : { rollout }) };
   }
 
   /**
    * Restores the namespace, or a part of it, as one new revision. Entries that did not exist then are deleted.
    * @throws CompactedError when the history of any entry does not reach back that far; SchemaViolationError
    */
-  async rollbackAll(options: ConfigRollbackOptions): Promise<ConfigDiff & StartedRollout> {
-    const result = await this.requests.call({
-      ...wireOptions(options),
-      op: 'configRollback',
-      namespace: this.namespace,
-    });
-    return { ...configDiff(result), ...this.#started(options, result) };
+  async rollbackAll(options: ConfigRollbackOptions): Promise<ReviewedDiff & StartedRollout> {
+    const request = { ...wireOptions(options), op: 'configRollback', namespace: this.namespace } as const;
+    return reviewedDiff(this.#target, options, await this.requests.call(request, callOptions(this.parts, options)));
   }
 
   /**
@@ -271,13 +269,13 @@ export class ConfigClient {
    */
   async undo(
     options: ConfigUndoOptions = {},
-  ): Promise<ConfigDiff & StartedRollout & { readonly undone: RecordedChange }> {
-    const { rollout, ...change } = wireOptions(options);
-    const request = { ...change, op: 'configUndo', namespace: this.namespace } as const;
+  ): Promise<ReviewedDiff & StartedRollout & { readonly undone: RecordedChange }> {
+    const request = { ...wireOptions(options), op: 'configUndo', namespace: this.namespace } as const;
+    const { rollout: _rollout, strict: _strict, ...lookUp } = request;
     const isNamed = options.revision !== undefined || options.dryRun === true;
-    const last = isNamed ? {} : { revision: (await this.requests.call({ ...request, dryRun: true })).undone.revision };
-    const result = await this.requests.call({ ...request, ...last, ...(rollout === undefined ? {} : { rollout }) });
-    return { ...configDiff(result), undone: result.undone, ...this.#started(options, result) };
+    const last = isNamed ? {} : { revision: (await this.requests.call({ ...lookUp, dryRun: true })).undone.revision };
+    const result = await this.requests.call({ ...request, ...last }, callOptions(this.parts, options));
+    return { ...reviewedDiff(this.#target, options, result), undone: result.undone };
   }
 
   /** How the entries differ between two revisions. `toRevision` defaults to now. */
@@ -324,18 +322,28 @@ export class ConfigClient {
     return schemas.map(({ prefix, schema }) => ({ prefix, schema: configValue(schema) }));
   }
 
-  /** Imports a JSON, YAML, .env, .properties or TOML file as one atomic change. Pass bytes to have the encoding detected. */
-  async import(
-    content: string | Uint8Array,
-    options: ConfigImportOptions,
-  ): Promise<ConfigDiff & StartedRollout & { readonly warnings: readonly string[] }> {
-    const result = await this.requests.call({
+  /**
+   * Imports a JSON, YAML, .env, .properties or TOML file as one atomic change. Pass bytes to have the encoding detected.
+   * `warnings` are sentences, and `warningDetails` the same with their codes and keys.
+   */
+  async import(content: string | Uint8Array, options: ConfigImportOptions): Promise<ConfigImportResult> {
+    const request = {
       ...wireOptions(options),
       op: 'configImport',
       namespace: this.namespace,
       content: toBytes(content),
-    });
-    return { ...configDiff(result), warnings: result.warnings, ...this.#started(options, result) };
+    } as const;
+    const {
+      warnings,
+      warningDetails: details,
+      ...result
+    } = await this.requests.call(request, callOptions(this.parts, options));
+    const warningDetails = details ?? warnings.map((message): ConfigWarning => ({ code: 'FILE', keys: [], message }));
+    return {
+      ...reviewedDiff(this.#target, options, { ...result, warnings: warningDetails }),
+      warnings,
+      ...(warnings.length > 0 && { warningDetails }),
+    };
   }
 
   /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. */
@@ -367,14 +375,6 @@ export class ConfigClient {
     return openLiveConfig<Value>({ ...this.parts, namespaces: [this.namespace], path, options });
   }
 
-  #started(
-    { rollout }: { readonly rollout?: RolloutPlan },
-    { rolloutId }: { readonly rolloutId?: number },
-  ): StartedRollout {
-    if (rollout === undefined) return {};
-    return { rollout: rolloutId === undefined ? null : new Rollout(this.namespace, rolloutId, this.parts) };
-  }
-
   #applyOne(write: ConfigWrite, { ifRevision, ...options }: ConfigWriteOptions): ReturnType<ConfigClient['apply']> {
     return this.apply([ifRevision === undefined ? write : { ...write, ifRevision }], options);
   }
@@ -383,16 +383,5 @@ export class ConfigClient {
   #fullKey(key: string): string {
     if (typeof key === 'string' || Number.isFinite(key)) return this.#keyPrefix + key;
     throw new InvalidArgumentError(`key must be a string, not ${typeof key}`, { details: { field: 'key' } });
-  }
-
-  /** Page by page: an answer holds as many versions as fit. */
-  async #versions(key: string): Promise<HistoryResult['versions']> {
-    let page = await this.requests.call({ op: 'history', key });
-    const pages = [page.versions];
-    for (let oldest = page.versions[0]; page.more && oldest !== undefined; oldest = page.versions[0]) {
-      page = await this.requests.call({ op: 'history', key, beforeRevision: oldest.revision });
-      pages.push(page.versions);
-    }
-    return pages.reverse().flat();
   }
 }

@@ -32,13 +32,16 @@ function eventOf(request: ClientRequest): ConfigWriteEvent | null {
   if (request.op === 'put') return eventOfKey('set', request.key);
   if (request.op === 'delete') return 'key' in request.range ? eventOfKey('delete', request.range.key) : null;
   if (!('namespace' in request) || request.namespace === undefined) return null;
+  if (request.op === 'configApply' && request.dryRun === true) return null;
   const { namespace } = request;
+  const op =
+    request.op !== 'configApply' ? request.op : request.rollout === undefined ? 'configChange' : 'rolloutStart';
   // `set` and `delete` are sent as a change if they have a note or a lock condition.
   const [write, ...others] =
-    request.op === 'configChange' ? request.changes : request.op === 'configSet' ? [request] : [];
+    op === 'configChange' && 'changes' in request ? request.changes : request.op === 'configSet' ? [request] : [];
   if (write !== undefined && others.length === 0)
     return { namespace, operation: write.value === null ? 'delete' : 'set', key: write.key };
-  const operation = request.op.replace(/^config(.)/, (_, first: string) => first.toLowerCase());
+  const operation = op.replace(/^config(.)/, (_, first: string) => first.toLowerCase());
   return { namespace, operation, key: 'key' in request ? request.key : undefined };
 }
 

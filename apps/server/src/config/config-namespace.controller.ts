@@ -1,6 +1,6 @@
 import { Controller, Get, Post, Put } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
-import type { ResultOf } from '@latchkey/contracts';
+import { needsReview, type ResultOf } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import { ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
@@ -15,6 +15,7 @@ import {
   ConfigDiffQuery,
   ConfigExportQuery,
   ConfigImportBody,
+  ConfigPlanBody,
   ConfigPurgeBody,
   ConfigRetentionBody,
   ConfigSchemaBody,
@@ -35,17 +36,47 @@ export class ConfigNamespaceController {
     response: 'ChangeSettingsResponse',
     errors: ['REVISION_MISMATCH', 'DUPLICATE_KEY', ...CHANGE_ERRORS],
   })
-  change(
+  async change(
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
-    @JsonBody() { changes, ...context }: ConfigChangeBody,
+    @JsonBody() { changes, strict = false, ...context }: ConfigChangeBody,
     @IdempotencyKey() idempotencyKey?: string,
-  ): Promise<ResultOf<'configChange'>> {
-    return executeWrites(
+  ): Promise<Json<'ChangeSettingsResponse'>> {
+    const op = needsReview({ strict }, changes) ? 'configApply' : 'configChange';
+    const { revision, changed, warnings } = await executeWrites(
       changes,
-      (writes) => requests.parse('configChange', { ...context, namespace, changes: writes }),
-      (change) => requests.execute('configChange', change, { idempotencyKey }),
+      (writes) => requests.parse(op, { ...context, ...(strict && { strict }), namespace, changes: writes }),
+      (change) => requests.execute(op, change, { idempotencyKey }),
     );
+    return { revision, changed, warnings };
+  }
+
+  @Post('-/plan')
+  @ApiRoute({
+    id: 'planChange',
+    summary: 'Ask the running instances what a change would do, and store nothing',
+    response: 'Plan',
+    errors: ['REVISION_MISMATCH', 'SECRET_UNAVAILABLE', 'SCHEMA_VIOLATION', 'QUOTA_EXCEEDED'],
+  })
+  async plan(
+    @Requests() requests: ApiRequests,
+    @NamespaceParam() namespace: string,
+    @JsonBody() { changes, ...options }: ConfigPlanBody,
+  ): Promise<Json<'Plan'>> {
+    const {
+      warnings = [],
+      instances = [],
+      accepted = false,
+      ...diff
+    } = diffBody(
+      await executeWrites(
+        changes,
+        (writes) =>
+          requests.parse('configApply', { ...options, namespace, changes: writes, dryRun: true, check: true }),
+        (request) => requests.execute('configApply', request),
+      ),
+    );
+    return { ...diff, warnings, instances, accepted };
   }
 
   @Get('-/diff')
@@ -103,8 +134,12 @@ export class ConfigNamespaceController {
     if ((typeof text === 'string') === (typeof contentBase64 === 'string'))
       throw wireError('INVALID_ARGUMENT', 'content: give either content or contentBase64', { field: 'content' });
     const content = typeof text === 'string' ? Buffer.from(text) : Buffer.from(contentBase64 ?? '', 'base64');
-    const result = await requests.execute('configImport', { ...options, namespace, content }, { idempotencyKey });
-    return { ...diffBody(result), warnings: result.warnings };
+    const { warnings, warningDetails, ...result } = await requests.execute(
+      'configImport',
+      { ...options, namespace, content },
+      { idempotencyKey },
+    );
+    return { ...diffBody(result), warnings, warningDetails };
   }
 
   @Get('-/export')

@@ -21,12 +21,18 @@ import {
 import { GuardedChange, IsGivenJson, IsSecretFlag, OptionalRolloutPlan, RevealQuery } from './config.dto.js';
 
 const DRY_RUN = 'Returns the changes without applying them.';
+const CHECK = 'With `dryRun`: also asks the running instances, as a plan does.';
+const TIMEOUT = 'How long an instance may take to answer a plan. Default: 10 seconds.';
 
 const IsFormat = (): PropertyDecorator =>
   IsOneOf(CONFIG_FILE_FORMATS, `must be one of ${CONFIG_FILE_FORMATS.join(', ')}`, 'The file format.');
 
 export class ConfigChangeBody extends GuardedChange {
   @IsListOf('SettingWrite') changes!: readonly unknown[];
+}
+
+export class ConfigPlanBody extends ConfigChangeBody {
+  @OptionalField() @IsPositiveInteger(TIMEOUT) timeoutMs?: number;
 }
 
 // A repeated rollback or import is recognized by a hash of its fields in the order below. Keep it, for rolling upgrades.
@@ -36,6 +42,8 @@ export class NamespaceRollbackBody extends GuardedChange {
   @OptionalField() @IsPrefix() prefix?: string;
   @OptionalField() @IsFlag(DRY_RUN) dryRun?: boolean;
   @OptionalRolloutPlan() rollout?: RolloutPlan;
+  @OptionalField() @IsFlag(CHECK) check?: boolean;
+  @OptionalField() @IsPositiveInteger(TIMEOUT) timeoutMs?: number;
 }
 
 export class ConfigImportBody extends GuardedChange {
@@ -59,6 +67,8 @@ export class ConfigImportBody extends GuardedChange {
 
   @OptionalRolloutPlan() rollout?: RolloutPlan;
   @OptionalField() @IsPositiveInteger('A map whose key has this many segments is one setting.') depth?: number;
+  @OptionalField() @IsFlag(CHECK) check?: boolean;
+  @OptionalField() @IsPositiveInteger(TIMEOUT) timeoutMs?: number;
 }
 
 export class ConfigExportQuery extends RevealQuery {

@@ -11,8 +11,8 @@ import { JsonBody, QueryFields } from '../transport/http/route-parameters.js';
 import type { WriteOptions } from '../transport/write-options.js';
 import { checkedConfigKey, configKey, settingValue } from './config-key.js';
 import {
-  ChangeNote,
   ConfigHistoryQuery,
+  DeleteConfigQuery,
   GetConfigQuery,
   ListConfigQuery,
   PutConfigBody,
@@ -21,7 +21,13 @@ import {
 import { ConfigService } from './config.service.js';
 import { revealIfAsked } from './secrets/reveal.js';
 
-export const CHANGE_ERRORS = ['SECRET_UNAVAILABLE', 'LOCK_NOT_HELD', 'SCHEMA_VIOLATION', 'QUOTA_EXCEEDED'] as const;
+export const CHANGE_ERRORS = [
+  'SECRET_UNAVAILABLE',
+  'LOCK_NOT_HELD',
+  'SCHEMA_VIOLATION',
+  'QUOTA_EXCEEDED',
+  'STRICT_REFUSED',
+] as const;
 export const ROLLOUT_ERRORS = ['NO_INSTANCES', 'CONFLICT'] as const;
 
 @ApiTags('Settings')
@@ -70,15 +76,20 @@ export class ConfigController {
   }
 
   @Delete(':key')
-  @ApiRoute({ id: 'deleteSetting', summary: 'Delete a setting', response: 'Deleted', errors: ['SCHEMA_VIOLATION'] })
+  @ApiRoute({
+    id: 'deleteSetting',
+    summary: 'Delete a setting',
+    response: 'Deleted',
+    errors: ['SCHEMA_VIOLATION', 'STRICT_REFUSED'],
+  })
   delete(
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
     @KeyParam() key: string,
-    @QueryFields() { ...note }: ChangeNote,
+    @QueryFields() { strict, ...note }: DeleteConfigQuery,
     @WriteConditions() options: WriteOptions,
   ): Promise<Json<'Deleted'>> {
-    return this.config.delete(requests, { ...note, namespace, key }, options);
+    return this.config.delete(requests, { ...note, namespace, key, strict: strict === 'true' }, options);
   }
 
   @Get(':key/history')
@@ -128,7 +139,7 @@ export class ConfigController {
     @WriteConditions() { precondition, idempotencyKey }: WriteOptions,
   ): Promise<Json<'RollBackSettingResponse'>> {
     const request = { ...context, namespace, key, toRevision, mustExist: true, precondition };
-    const { revision, rolloutId } = await requests.execute('configRollback', request, { idempotencyKey });
-    return { revision, rolloutId };
+    const { revision, rolloutId, warnings } = await requests.execute('configRollback', request, { idempotencyKey });
+    return { revision, rolloutId, warnings };
   }
 }

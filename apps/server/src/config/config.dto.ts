@@ -45,12 +45,20 @@ export class RevealQuery {
   @OptionalField() @IsFlagText(REVEAL) reveal?: string;
 }
 
+const STRICT = 'Stores nothing if there is a warning. Needs the read permission too.';
+
 export class ChangeNote {
   @OptionalField() @IsText('Recorded in the history.') author?: string;
   @OptionalField() @IsText('Recorded in the history.') comment?: string;
 }
 
+export class DeleteConfigQuery extends ChangeNote {
+  @OptionalField() @IsFlagText(STRICT) strict?: string;
+}
+
 export class GuardedChange extends ChangeNote {
+  @OptionalField() @IsFlag(STRICT) strict?: boolean;
+
   /** The node service validates its fields. Null is refused, so that a guard is never skipped by mistake. */
   @ValidateIf((_, value) => value !== undefined)
   @IsObject({ message: 'must be an object with name and fencingToken' })
@@ -61,6 +69,7 @@ export class GuardedChange extends ChangeNote {
 export class PutConfigBody extends GuardedChange {
   @IsGivenJson() value: unknown;
   @OptionalField() @IsSecretFlag() secret?: boolean;
+  @OptionalField() @IsFlag('Also deletes the keys below, in the same revision.') replace?: boolean;
 }
 
 export class GetConfigQuery extends GetKeyQuery {

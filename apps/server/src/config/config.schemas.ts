@@ -1,5 +1,15 @@
 import * as z from 'zod';
-import { anyJson, fencingToken, JSON_VALUE_FIELDS, more, revision, VERSION_FIELDS } from '../docs/shared-schemas.js';
+import {
+  anyJson,
+  fencingToken,
+  JSON_VALUE_FIELDS,
+  leaseId,
+  more,
+  revision,
+  SettingWarning,
+  VERSION_FIELDS,
+  Written,
+} from '../docs/shared-schemas.js';
 
 const key = z.string();
 const namespace = z.string();
@@ -11,7 +21,14 @@ export const LockGuard = z
   .object({ name: z.string(), fencingToken })
   .describe('Applies the change only while this grant holds the lock.');
 export const SettingWrite = z
-  .object({ key, value: anyJson.optional(), secret, delete: z.boolean().optional(), ifRevision: z.int().optional() })
+  .object({
+    key,
+    value: anyJson.optional(),
+    secret,
+    delete: z.boolean().optional(),
+    ifRevision: z.int().optional(),
+    replace: z.boolean().optional().describe('Also deletes the keys below.'),
+  })
   .describe('Has either a `value` or `delete: true`.');
 
 export const SettingEntry = z.object({
@@ -66,11 +83,33 @@ const rolloutId = z
   .int()
   .optional()
   .describe('Of the roll-out that the request started. Absent if there is nothing to change.');
-export const Diff = z.object({ revision, changes: z.array(Difference), rolloutId });
-export const RollBackSettingResponse = z.object({ revision, rolloutId });
+export const InstanceVerdict = z.object({
+  name: z.string(),
+  host: z.string(),
+  pid: z.int(),
+  lease: leaseId,
+  verdict: z
+    .enum(['accepted', 'unaffected', 'validated', 'rejected', 'silent'])
+    .describe('`validated`: an older SDK, which tells only that its validator passed.'),
+  reason: z.string().nullable(),
+  unused: z.array(key).describe('Written, but neither declared nor kept by its validator.'),
+  defaulted: z.array(key).describe('Removed, and replaced by a default.'),
+});
+const warnings = z.array(SettingWarning);
+const instances = z.array(InstanceVerdict).describe('Of a plan: every instance that reads the namespace.');
+const accepted = z
+  .boolean()
+  .describe('Of a plan: none rejects it or stays silent and, with `strict`, there is no warning.');
+const changes = z.array(Difference);
+export const Plan = z.object({ revision, changes, warnings, instances, accepted });
+export const Diff = Plan.partial({ warnings: true, instances: true, accepted: true }).extend({ rolloutId });
+export const RollBackSettingResponse = Written.extend({ rolloutId });
 export const Purged = z.object({ revision, purged: z.int().describe('The number of versions removed.') });
-export const ChangeSettingsResponse = z.object({ revision, changed: z.int() });
-export const ImportNamespaceResponse = Diff.extend({ warnings: z.array(z.string()) });
+export const ChangeSettingsResponse = Written.extend({ changed: z.int() });
+export const ImportNamespaceResponse = Diff.extend({
+  warnings: z.array(z.string()),
+  warningDetails: warnings.optional().describe('The same warnings, with their codes and keys.'),
+});
 export const ExportNamespaceResponse = z.object({ revision, text: z.string() });
 export const ListSchemasResponse = z.object({
   revision,

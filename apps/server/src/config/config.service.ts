@@ -1,5 +1,5 @@
 import { Injectable } from '@nestjs/common';
-import type { ChangeContext, Consistency } from '@latchkey/contracts';
+import { onlyRevision, type ChangeContext, type Consistency } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import type { Json } from '../docs/api-schemas.js';
 import { LazyList } from '../json/json-chunks.js';
@@ -16,7 +16,8 @@ type SettingRead = InNamespace & {
   readonly revision?: number | undefined;
   readonly consistency?: Consistency | undefined;
 };
-type SettingChange = ChangeContext & { readonly namespace: string; readonly key: string };
+type SettingChange = ChangeContext & { readonly namespace: string; readonly key: string; readonly strict?: boolean };
+type SettingWrite = SettingChange & { readonly secret?: boolean; readonly replace?: boolean };
 
 /** Settings as JSON, for the HTTP and Socket.IO APIs. Each method may throw a `WireError`. */
 @Injectable()
@@ -48,21 +49,51 @@ export class ConfigService {
     return { namespace, revision, more, entries: new LazyList(shown, (record) => configEntry(record, base)) };
   }
 
-  set(
+  async set(
     requests: ApiRequests,
-    { value, ...change }: SettingChange & { readonly value: unknown; readonly secret?: boolean },
-    { precondition, idempotencyKey }: WriteOptions,
+    { value, ...change }: SettingWrite & { readonly value: unknown },
+    options: WriteOptions,
   ): Promise<Json<'Written'>> {
-    return requests.execute('configSet', { ...change, value: configBytes(value), precondition }, { idempotencyKey });
+    const { revision, warnings } = await this.write(requests, { ...change, value: configBytes(value) }, options);
+    return { revision, warnings };
   }
 
-  async delete(
+  delete(requests: ApiRequests, change: SettingChange, options: WriteOptions): Promise<Json<'Deleted'>> {
+    return this.write(requests, { ...change, value: null }, options);
+  }
+
+  private async write(
     requests: ApiRequests,
-    change: SettingChange,
+    { strict = false, replace = false, ...write }: SettingWrite & { readonly value: Uint8Array | null },
     { precondition, idempotencyKey }: WriteOptions,
   ): Promise<Json<'Deleted'>> {
-    const request = { ...change, value: null, precondition };
-    const { revision, deleted = 0 } = await requests.execute('configSet', request, { idempotencyKey });
-    return { revision, deleted };
+    if (!strict && !replace)
+      return {
+        deleted: 0,
+        ...(await requests.execute('configSet', { ...write, precondition }, { idempotencyKey })),
+      };
+    const ifRevision = precondition && onlyRevision(precondition);
+    if (precondition !== undefined && ifRevision === undefined)
+      throw wireError(
+        'INVALID_ARGUMENT',
+        'If-Match: with strict or replace, use If-Match with one revision, or If-None-Match: *',
+        { field: 'If-Match' },
+      );
+    const { key, value, secret, ...context } = write;
+    const changes = [
+      {
+        key,
+        value,
+        replace,
+        ...(secret === undefined ? {} : { secret }),
+        ...(ifRevision === undefined ? {} : { ifRevision }),
+      },
+    ];
+    const { revision, changed, warnings } = await requests.execute(
+      'configApply',
+      { ...context, strict, changes },
+      { idempotencyKey },
+    );
+    return { revision, deleted: changed, warnings };
   }
 }

@@ -6,7 +6,7 @@ import { shownValue, type Revealable } from './config-key.js';
 
 /** Secrets are masked unless they are among `revealed`. */
 export function diffBody(
-  { revision, changes, rolloutId }: ConfigDiffResult,
+  { revision, changes, rolloutId, warnings, instances, accepted }: ConfigDiffResult,
   revealed: readonly Revealable[] = [],
 ): Json<'Diff'> {
   const sides = new Map(revealed.map((side) => [side.value, side]));
@@ -17,7 +17,14 @@ export function diffBody(
     const secret = isSecret(before) || isSecret(after) ? true : undefined;
     return { key, type, before: shown(before), after: shown(after), secret };
   });
-  return { revision, changes: differences, rolloutId };
+  return {
+    revision,
+    changes: differences,
+    rolloutId,
+    warnings,
+    instances: instances && new LazyList(instances, (each) => each),
+    accepted,
+  };
 }
 
 export const isSecret = (value: Uint8Array | null): value is Uint8Array => value !== null && isSecretValue(value);

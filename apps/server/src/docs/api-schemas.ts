@@ -10,7 +10,7 @@ import * as kv from '../kv/kv.schemas.js';
 import * as leases from '../leases/leases.schemas.js';
 import * as locks from '../locks/locks.schemas.js';
 import * as rollouts from '../rollouts/rollouts.schemas.js';
-import { ApiError, Deleted, Written } from './shared-schemas.js';
+import { ApiError, Deleted, SettingWarning, Written } from './shared-schemas.js';
 
 /**
  * The document's components, apart from the DTOs. The name of each export of a `*.schemas.ts` is a type name in generated
@@ -19,6 +19,7 @@ import { ApiError, Deleted, Written } from './shared-schemas.js';
 export const API_SCHEMAS = {
   ApiError,
   Deleted,
+  SettingWarning,
   Written,
   ...auth,
   ...browse,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { ERROR_TRAITS } from '@latchkey/contracts';
+import { ERROR_TRAITS, WARNING_CODES } from '@latchkey/contracts';
 
 export const revision = z.int().describe('The revision of the cluster after the operation.');
 export const more = z.boolean().describe('The response was truncated.');
@@ -36,8 +36,11 @@ export const instance = z
 export const HOLDING_FIELDS = { sinceMs: z.int().describe('How long it has been held.') };
 export const WAITING_FIELDS = { position: z.int(), waitedMs: z.int() };
 
-export const Written = z.object({ revision });
-export const Deleted = z.object({ revision, deleted: z.int() });
+export const SettingWarning = z
+  .object({ code: z.enum(WARNING_CODES), keys: z.array(z.string()), message: z.string() })
+  .describe('Why a write of settings may not do what its author expects.');
+export const Written = z.object({ revision, warnings: z.array(SettingWarning).optional() });
+export const Deleted = Written.extend({ deleted: z.int() });
 
 export const ApiError = z.object({
   code: z.string().describe(`Stable, but releases may add codes: ${Object.keys(ERROR_TRAITS).join(', ')}.`),

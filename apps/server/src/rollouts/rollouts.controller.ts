@@ -1,6 +1,6 @@
 import { Controller, Get, Post } from '@nestjs/common';
 import { ApiBody, ApiTags } from '@nestjs/swagger';
-import type { ResultOf } from '@latchkey/contracts';
+import { needsReview } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import { CHANGE_ERRORS, ROLLOUT_ERRORS } from '../config/config.controller.js';
 import { diffBody } from '../config/diff-body.js';
@@ -49,17 +49,21 @@ export class RolloutsController {
     isAccepted: true,
     errors: ['REVISION_MISMATCH', 'DUPLICATE_KEY', ...CHANGE_ERRORS, ...ROLLOUT_ERRORS],
   })
-  start(
+  async start(
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
-    @JsonBody() { changes, ...fields }: StartRolloutBody,
+    @JsonBody() { changes, strict = false, ...fields }: StartRolloutBody,
     @IdempotencyKey() idempotencyKey?: string,
-  ): Promise<ResultOf<'rolloutStart'>> {
-    return executeWrites(
+  ): Promise<Json<'StartRolloutResponse'>> {
+    // `rolloutStart` refuses an empty list.
+    const isReviewed = changes.length > 0 && needsReview({ strict }, changes);
+    const op = isReviewed ? 'configApply' : 'rolloutStart';
+    const { revision, warnings, ...started } = await executeWrites(
       changes,
-      (writes) => requests.parse('rolloutStart', { ...fields, namespace, changes: writes }),
-      (request) => requests.execute('rolloutStart', request, { idempotencyKey }),
+      (writes) => requests.parse(op, { ...fields, ...(isReviewed && { strict }), namespace, changes: writes }),
+      (request) => requests.execute(op, request, { idempotencyKey }),
     );
+    return { id: 'id' in started ? started.id : (started.rolloutId ?? 0), revision, warnings };
   }
 
   @Get('rollouts')

@@ -17,7 +17,7 @@ export class NamespaceStatusQuery {
 }
 
 export class GetRolloutQuery {
-  @OptionalField() @IsFlagText('Adds what a running roll-out would change. Secrets are masked.') candidate?: string;
+  @OptionalField() @IsFlagText('Adds the values that it tries, or has tried. Secrets are masked.') candidate?: string;
 }
 
 export class ListRolloutsQuery {

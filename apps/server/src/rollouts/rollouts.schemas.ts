@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Difference } from '../config/config.schemas.js';
-import { INSTANCE_FIELDS, leaseId, revision } from '../docs/shared-schemas.js';
+import { INSTANCE_FIELDS, leaseId, revision, SettingWarning, Written } from '../docs/shared-schemas.js';
 
 const id = z.int().describe('Unique in the cluster, and growing.');
 const labels = z.record(z.string(), z.string()).describe('The first stage takes only instances with all of these.');
@@ -18,6 +18,7 @@ export const RolloutPlan = z.object({
   bakeMs: bakeMs.optional(),
   labels: labels.optional(),
   timeoutMs: timeoutMs.optional(),
+  ifRunning: z.boolean().optional().describe('Stores the change at once if no instance reads its keys.'),
 });
 
 const RolloutAbort = z.object({
@@ -32,6 +33,8 @@ const RolloutAbort = z.object({
     'schemaChanged',
     'lockLost',
     'operator',
+    'warning',
+    'authorRevoked',
   ]),
   message: z.string().describe('May contain text from an instance.'),
   instance: z.object({ lease: leaseId, name: z.string(), host: z.string(), pid: z.int() }).nullable(),
@@ -66,6 +69,10 @@ export const RolloutSummary = z.object({
 
 export const RolloutStatus = RolloutSummary.extend({
   nowMs: z.int().describe("The responding node's wall clock."),
+  warnings: z
+    .array(SettingWarning)
+    .optional()
+    .describe('What the check has found, and keys that are hidden after the promotion.'),
   instances: z
     .array(z.object({ ...OF_SESSION, state: z.enum(['asked', 'accepted', 'applying', 'canary']) }))
     .describe('The first of them, starting with those that it waits for. Empty once it has ended.'),
@@ -75,7 +82,7 @@ export const RolloutStatus = RolloutSummary.extend({
       omittedKeys: z.array(z.string()).describe('These change too, but their values exceed the size limit.'),
     })
     .optional()
-    .describe('Only on request, and while it runs.'),
+    .describe('Only on request. An ended roll-out keeps the values of its first 20 keys, up to 8 KiB.'),
 });
 
 export const ReaderStatus = z
@@ -84,11 +91,12 @@ export const ReaderStatus = z
     path: z.string(),
     namespaces: z.array(z.string()).describe('Its layers, or just the one namespace.'),
     state: z.enum(['current', 'behind', 'rejected', 'canary']),
-    revision: z.int().describe('At which it last accepted the stored settings.'),
+    revision: z.int().describe('At which it last accepted the stored settings; 0 while it is starting.'),
+    writeRevision: z.int().optional().describe('For a current reader, that of the last write to its settings.'),
     reason: z.string().nullable().describe('Why it rejected a newer revision.'),
   })
   .describe('One live setting of one instance.');
 
 export const GetNamespaceStatusResponse = z.object({ revision, instances: z.array(ReaderStatus) });
-export const StartRolloutResponse = z.object({ id, revision });
+export const StartRolloutResponse = Written.extend({ id });
 export const ListRolloutsResponse = z.object({ revision, rollouts: z.array(RolloutSummary) });

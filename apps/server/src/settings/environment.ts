@@ -194,6 +194,10 @@ export class Environment {
 
   @IsInt({ message: 'must be an integer' })
   @Min(0, { message: 'must be 0 (unlimited) or more' })
+  LATCHKEY_IDENTITY_MAX_REPORTS: number = DEFAULT_IDENTITY_LIMITS.reports;
+
+  @IsInt({ message: 'must be an integer' })
+  @Min(0, { message: 'must be 0 (unlimited) or more' })
   LATCHKEY_IDENTITY_MAX_REQUEST_RATE: number = DEFAULT_IDENTITY_LIMITS.requestRate;
 
   @IsInt({ message: 'must be an integer' })

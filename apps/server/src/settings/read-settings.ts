@@ -160,6 +160,7 @@ function identityLimitsOf(environment: Environment): NonNullable<NodeSettings['i
     connections: environment.LATCHKEY_IDENTITY_MAX_CONNECTIONS,
     leases: environment.LATCHKEY_IDENTITY_MAX_LEASES,
     watches: environment.LATCHKEY_IDENTITY_MAX_WATCHES,
+    reports: environment.LATCHKEY_IDENTITY_MAX_REPORTS,
     requestRate: environment.LATCHKEY_IDENTITY_MAX_REQUEST_RATE,
     unauthenticatedConnections: environment.LATCHKEY_MAX_UNAUTHENTICATED_CONNECTIONS,
   };

@@ -1,6 +1,6 @@
 // Tokens, roles and certificate subjects are managed over HTTP only, by the node service's `AuthAdministration`.
 
-export const GRANT_PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'admin'] as const;
+export const GRANT_PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'plan', 'admin'] as const;
 export const GRANT_RESOURCES = ['key', 'config', 'lock', 'election'] as const;
 
 /**

@@ -5,7 +5,10 @@ import {
   MAX_CONFIG_FILE_BYTES,
   MAX_FILE_NAME_BYTES,
   MAX_KEPT_VERSIONS,
+  MAX_PLAN_TIMEOUT_MS,
+  MIN_ROLLOUT_TIMEOUT_MS,
 } from '../limits.js';
+import type { ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from '../plan.js';
 import type { Precondition } from '../precondition.js';
 import {
   checkChanges,
@@ -63,11 +66,14 @@ export type WireDifference = {
   readonly before: Uint8Array | null;
   readonly after: Uint8Array | null;
 };
-export type ConfigDiffResult = {
+export type ConfigDiffResult = Warned & {
   readonly revision: number;
   readonly changes: readonly WireDifference[];
   /** Of the roll-out that was started for the changes. Absent if there is nothing to change. */
   readonly rolloutId?: number;
+  /** Only with `check`: every instance that reads the namespace, and whether the change would pass. */
+  readonly instances?: readonly InstanceVerdict[];
+  readonly accepted?: boolean;
 };
 
 /** An entry of `details.violations` of a SCHEMA_VIOLATION. */
@@ -100,13 +106,27 @@ type SetRequest = InNamespace &
   ChangeContext &
   Omit<WireSettingWrite, 'ifRevision'> & { readonly precondition?: Precondition };
 
+/** `replace` also deletes the keys below. */
+type ApplyRequest = InNamespace &
+  ReviewOptions &
+  ChangeContext & {
+    readonly changes: readonly (WireSettingWrite & { readonly replace?: boolean })[];
+    readonly rollout?: RolloutPlan;
+  };
+
+/** `warnings` has been a list of sentences since 0.2, so the same warnings with their codes need another name. */
+type ImportResult = Omit<ConfigDiffResult, 'warnings'> & {
+  readonly warnings: readonly string[];
+  readonly warningDetails?: readonly ConfigWarning[];
+};
+
 /** Of one `key`, of the keys under `prefix`, or of the whole namespace. */
 type RollbackRequest = InNamespace &
+  ReviewOptions &
   ChangeContext & {
     readonly key?: string;
     readonly prefix?: string;
     readonly toRevision: number;
-    readonly dryRun?: boolean;
     /** Refuses with KEY_NOT_FOUND instead of deleting `key`. Latchkey 0.2 lacks this field and `precondition`. */
     readonly mustExist?: boolean;
     readonly precondition?: Precondition;
@@ -116,11 +136,11 @@ type RollbackRequest = InNamespace &
 
 /** Of one `key`, or of the whole namespace. */
 type UndoRequest = InNamespace &
+  ReviewOptions &
   ChangeContext & {
     readonly key?: string;
     /** Of the change. A dry run may omit it, to find the last one. */
     readonly revision?: number;
-    readonly dryRun?: boolean;
     readonly rollout?: RolloutPlan;
   };
 
@@ -133,6 +153,7 @@ export type RecordedChange = {
 };
 
 type ImportRequest = InNamespace &
+  ReviewOptions &
   ChangeContext & {
     readonly content: Uint8Array;
     /** Default: the one that `fileName` suggests. */
@@ -144,7 +165,6 @@ type ImportRequest = InNamespace &
     readonly prune?: boolean;
     /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
     readonly secret?: boolean;
-    readonly dryRun?: boolean;
     /** Starts a roll-out instead of writing. Needs cluster version 6. */
     readonly rollout?: RolloutPlan;
     /** Reads and prunes only the settings under it. Every key of the file must start with it. */
@@ -158,6 +178,19 @@ const ofKeyRollback = (check: FieldCheck): FieldCheck =>
     if (request['key'] === undefined || request['dryRun'] === true) refuse(field, 'needs a key, and no dry run');
     check(value, field, request, limits);
   });
+const REVIEW: Readonly<Record<keyof ReviewOptions, FieldCheck>> = {
+  dryRun: flag,
+  strict: flag,
+  check: optional((value, field, { dryRun }) => {
+    checkBoolean(value, field);
+    if (value === true && dryRun !== true)
+      refuse(field, 'needs dryRun; to check and then write, give a rollout without stages');
+  }),
+  timeoutMs: optional((value, field, { check }) => {
+    if (check !== true) refuse(field, 'needs check');
+    checkInteger(value, field, { min: MIN_ROLLOUT_TIMEOUT_MS, max: MAX_PLAN_TIMEOUT_MS });
+  }),
+};
 export const CHANGE_CONTEXT = {
   author: optional((value, field) => checkText(value, field, MAX_AUTHOR_BYTES)),
   comment: optional((value, field) => checkText(value, field, MAX_COMMENT_BYTES)),
@@ -167,7 +200,7 @@ export const CHANGE_CONTEXT = {
 /** Keys and prefixes are relative to the namespace. */
 export const CONFIG_OPERATIONS = {
   /** `deleted` is present for a deletion. */
-  configSet: sessionWrite<SetRequest, { readonly revision: number; readonly deleted?: number }>({
+  configSet: sessionWrite<SetRequest, Warned & { readonly revision: number; readonly deleted?: number }>({
     namespace: checkNamespace,
     key: checkSettingKey,
     value: (value, field, { secret }, limits) => checkStoredValue(value, field, secret, limits),
@@ -177,8 +210,16 @@ export const CONFIG_OPERATIONS = {
   }),
   configChange: sessionWrite<
     InNamespace & ChangeContext & { readonly changes: readonly WireSettingWrite[] },
-    { readonly revision: number; readonly changed: number }
+    Warned & { readonly revision: number; readonly changed: number }
   >({ namespace: checkNamespace, changes: checkChanges, ...CHANGE_CONTEXT }),
+  /** A change or the start of a roll-out, with the options that need a look at the settings first. Latchkey 0.3 lacks it. */
+  configApply: sessionWrite<ApplyRequest, ConfigDiffResult & { readonly changed: number }>({
+    namespace: checkNamespace,
+    changes: checkChanges,
+    ...CHANGE_CONTEXT,
+    ...REVIEW,
+    rollout: optional(checkPlan),
+  }),
   configDiff: read<
     InNamespace & { readonly prefix?: string; readonly fromRevision: number; readonly toRevision?: number },
     ConfigDiffResult
@@ -197,7 +238,7 @@ export const CONFIG_OPERATIONS = {
     ...CHANGE_CONTEXT,
     key: optional(checkSettingKey),
     prefix: optional(checkPrefix),
-    dryRun: flag,
+    ...REVIEW,
     mustExist: ofKeyRollback(checkBoolean),
     precondition: ofKeyRollback(checkPrecondition),
     rollout: optional(checkPlan),
@@ -211,10 +252,10 @@ export const CONFIG_OPERATIONS = {
       if (value !== undefined || dryRun !== true) checkPositive(value, field);
     },
     ...CHANGE_CONTEXT,
-    dryRun: flag,
+    ...REVIEW,
     rollout: optional(checkPlan),
   }),
-  configImport: sessionWrite<ImportRequest, ConfigDiffResult & { readonly warnings: readonly string[] }>({
+  configImport: sessionWrite<ImportRequest, ImportResult>({
     namespace: checkNamespace,
     content: (value, field) => checkBytes(value, field, MAX_CONFIG_FILE_BYTES),
     ...CHANGE_CONTEXT,
@@ -224,7 +265,7 @@ export const CONFIG_OPERATIONS = {
     depth: optional(checkPositive),
     prune: flag,
     secret: flag,
-    dryRun: flag,
+    ...REVIEW,
     rollout: optional(checkPlan),
     prefix: optional(checkPrefix),
   }),

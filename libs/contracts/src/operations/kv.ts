@@ -1,3 +1,4 @@
+import type { Warned } from '../plan.js';
 import type { Consistency, WireRange, WireRecord } from '../records.js';
 import { checkGet, checkKeyDelete, checkPut, checkRange, checkRangeRequest } from '../validation/check-kv.js';
 import { checkTxn } from '../validation/check-txn.js';
@@ -92,8 +93,8 @@ export type HistoryResult = {
 };
 
 export const KV_OPERATIONS = {
-  put: sessionWrite<PutRequest, PutResult>((request, limits) => checkPut(request, '', limits)),
-  delete: sessionWrite<DeleteRequest, DeleteResult>((request) => checkKeyDelete(request, '')),
+  put: sessionWrite<PutRequest, PutResult & Warned>((request, limits) => checkPut(request, '', limits)),
+  delete: sessionWrite<DeleteRequest, DeleteResult & Warned>((request) => checkKeyDelete(request, '')),
   txn: sessionWrite<TxnRequest, TxnResult>((request, limits) => checkTxn(request, '', limits)),
   compact: sessionWrite<{ readonly revision: number }, { readonly revision: number; readonly compactRevision: number }>(
     { revision: checkPositive },

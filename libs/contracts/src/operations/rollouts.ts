@@ -1,7 +1,8 @@
 import { MAX_COMMENT_BYTES, MAX_KEY_BYTES, MAX_REASON_BYTES } from '../limits.js';
+import type { Warned } from '../plan.js';
 import type { ReaderStatus, RolloutAssignment, RolloutPlan, RolloutStatus, RolloutSummary } from '../rollout.js';
 import { checkChanges, checkNamespace } from '../validation/check-config.js';
-import { checkLayers, checkPlan } from '../validation/check-rollout.js';
+import { checkLayers, checkPaths, checkPlan } from '../validation/check-rollout.js';
 import {
   checkBoolean,
   checkCount,
@@ -31,7 +32,7 @@ type OfReader = OfLease & { readonly reader: number };
 type OfRollout = { readonly namespace: string; readonly id: number };
 type AtRevision = { readonly revision: number };
 
-/** What a running roll-out would change. `omittedKeys` change too, but their values exceed the size limit. */
+/** What a roll-out tries, or has tried. `omittedKeys` change too, but their values exceed the size limit. */
 export type CandidateDiff = { readonly changes: readonly WireDifference[]; readonly omittedKeys: readonly string[] };
 
 type ReportRequest = OfReader & {
@@ -45,6 +46,20 @@ type ReportRequest = OfReader & {
   readonly rejectedRevision?: number;
   readonly reason?: string;
 };
+
+type VerdictRequest = OfLease & {
+  readonly id: number;
+  readonly verdict: (typeof ROLLOUT_VERDICTS)[number];
+  readonly reason?: string;
+  /** Those that the verdict is for. This and the findings need cluster version 7. */
+  readonly readers?: readonly number[];
+  readonly unused?: readonly string[];
+  readonly defaulted?: readonly string[];
+  /** `unused` has only the first paths. */
+  readonly isCut?: boolean;
+};
+
+const MAX_READERS_PER_REPORT = 1_000;
 
 const checkReason: FieldCheck = (value, field) => checkText(value, field, MAX_REASON_BYTES);
 
@@ -74,7 +89,7 @@ export const ROLLOUT_OPERATIONS = {
       readonly changes: readonly WireSettingWrite[];
       readonly rollout: RolloutPlan;
     },
-    AtRevision & { readonly id: number }
+    AtRevision & Warned & { readonly id: number }
   >({
     namespace: checkNamespace,
     changes: (value, field, request, limits) => {
@@ -111,14 +126,19 @@ export const ROLLOUT_OPERATIONS = {
     lease: checkLeaseId,
   }),
   /** One verdict for all readers of the assignment. It has no effect if the roll-out no longer asks for it. */
-  rolloutReport: leaseWrite<
-    OfLease & { readonly id: number; readonly verdict: (typeof ROLLOUT_VERDICTS)[number]; readonly reason?: string },
-    AtRevision
-  >({
+  rolloutReport: leaseWrite<VerdictRequest, AtRevision>({
     lease: checkLeaseId,
     id: checkPositive,
     verdict: (value, field) => checkOneOf(value, field, ROLLOUT_VERDICTS),
     reason: optional(checkReason),
+    readers: optional((list, field) => {
+      if (!Array.isArray(list) || list.length > MAX_READERS_PER_REPORT)
+        refuse(field, `must list at most ${MAX_READERS_PER_REPORT} readers`);
+      for (const reader of list) checkCount(reader, field);
+    }),
+    unused: optional(checkPaths),
+    defaulted: optional(checkPaths),
+    isCut: optional(checkBoolean),
   }),
   /** Tells the leader that a canary is healthy. This makes no log entry. */
   rolloutHealth: idempotentWrite<OfLease & { readonly id: number }, NoFields>({

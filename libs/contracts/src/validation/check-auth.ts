@@ -19,7 +19,7 @@ const ROLE_NAME = /^\w[\w.:@-]{0,63}$/;
 const GRANT_FIELDS = new Set(['permission', 'resource', 'name']);
 const PERMISSIONS_BY_RESOURCE: Readonly<Record<string, readonly string[]>> = {
   key: ['read', 'write'],
-  config: ['read', 'write', 'reveal'],
+  config: ['read', 'write', 'reveal', 'plan'],
   lock: ['read', 'write', 'lock'],
   election: ['read', 'write', 'lock'],
 };

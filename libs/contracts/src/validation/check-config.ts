@@ -27,6 +27,7 @@ import { refuse, refuseTooLarge } from './invalid-request.js';
 import type { RequestLimits } from './request-limits.js';
 
 const WRITE_FIELDS = new Set(['key', 'value', 'ifRevision', 'secret']);
+const REVIEWED_WRITE_FIELDS = new Set([...WRITE_FIELDS, 'replace']);
 const SECRET_FIELDS = new Set(['key', 'value']);
 const PRECONDITION_FIELDS = new Set(['type', 'revisions']);
 const LOCK_FIELDS = new Set(['name', 'fencingToken']);
@@ -52,12 +53,13 @@ export const checkChanges: FieldCheck = (list, field, request, limits) => {
   for (const [index, each] of list.entries()) {
     const path = `${field}[${index}]`;
     const write = checkObject(each, path);
-    checkNoOthers(write, WRITE_FIELDS, `${path}.`);
+    checkNoOthers(write, request['op'] === 'configApply' ? REVIEWED_WRITE_FIELDS : WRITE_FIELDS, `${path}.`);
     checkKeyWithin(write['key'], `${path}.key`, maxKeyBytes);
     const name = String(write['key']);
     if (keys.has(name)) refuse(`${path}.key`, `${JSON.stringify(name)} is written twice`);
     keys.add(name);
-    const { value, ifRevision, secret } = write;
+    const { value, ifRevision, secret, replace } = write;
+    if (replace !== undefined) checkBoolean(replace, `${path}.replace`);
     const storedBytes = checkStoredValue(value, `${path}.value`, secret, limits);
     if (ifRevision !== undefined) checkCount(ifRevision, `${path}.ifRevision`);
     if (secret !== undefined) checkBoolean(secret, `${path}.secret`);

@@ -1,6 +1,8 @@
 import { checkLabels } from '../instance.js';
 import {
   MAX_BAKE_MS,
+  MAX_FINDINGS_BYTES,
+  MAX_KEY_BYTES,
   MAX_LAYERS,
   MAX_ROLLOUT_STAGES,
   MAX_ROLLOUT_TIMEOUT_MS,
@@ -9,17 +11,18 @@ import {
 import type { FieldCheck } from '../operations/operation.js';
 import type { RolloutStage } from '../rollout.js';
 import { checkNamespace, checkPrefix } from './check-config.js';
-import { checkInteger, checkNoOthers, checkObject } from './field-checks.js';
+import { checkBoolean, checkInteger, checkNoOthers, checkObject, checkText } from './field-checks.js';
 import { refuse } from './invalid-request.js';
 
-const PLAN_FIELDS = new Set(['stages', 'bakeMs', 'labels', 'timeoutMs']);
+const PLAN_FIELDS = new Set(['stages', 'bakeMs', 'labels', 'timeoutMs', 'ifRunning']);
 const PERCENTAGE = /^(?:100|[1-9]\d?)%$/;
 
 export const checkPlan: FieldCheck = (value, field, request) => {
   const plan = checkObject(value, field);
   checkNoOthers(plan, PLAN_FIELDS, `${field}.`);
   if (request['dryRun'] === true) refuse(field, 'cannot be combined with a dry run');
-  const { stages, bakeMs, labels, timeoutMs } = plan;
+  const { stages, bakeMs, labels, timeoutMs, ifRunning } = plan;
+  if (ifRunning !== undefined) checkBoolean(ifRunning, `${field}.ifRunning`);
   checkStages(stages, `${field}.stages`);
   for (const name of ['bakeMs', 'labels']) {
     if (plan[name] !== undefined && stages.length === 0) refuse(`${field}.${name}`, 'needs at least one stage');
@@ -59,4 +62,10 @@ export const checkLayers: FieldCheck = (list, field, request, limits) => {
     checkNamespace(namespace, `${field}[${index}]`);
     checkPrefix(request['path'], 'path', { namespace }, limits);
   }
+};
+
+export const checkPaths: FieldCheck = (list, field) => {
+  if (!Array.isArray(list) || list.length > MAX_FINDINGS_BYTES) refuse(field, 'must be a short list');
+  for (const path of list) checkText(path, field, MAX_KEY_BYTES);
+  checkText(list.join(), field, MAX_FINDINGS_BYTES);
 };

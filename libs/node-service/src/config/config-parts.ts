@@ -4,6 +4,7 @@ import type { Clock } from '@latchkey/replica';
 import type { Command, CommandOrigin, Outcome, StateReader } from '@latchkey/state-machine';
 import type { PastValues } from '../history/past-values.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
+import type { PlanWaits } from '../rollouts/plan-waits.js';
 import type { SchemaChecker } from './schema-checker.js';
 import type { ValidatingProposer } from './validating-proposer.js';
 import type { SecretSealer } from '../secrets/secret-sealer.js';
@@ -17,6 +18,7 @@ export type ConfigParts = {
   readonly jobs: ConfigJobs;
   readonly limits: RequestLimits;
   readonly clock: Clock;
+  readonly plans: PlanWaits;
   /** Requests in flight that may each hold a whole namespace. */
   readonly running: { count: number };
 };

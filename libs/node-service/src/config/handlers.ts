@@ -13,7 +13,8 @@ import { wireError } from '../wire/wire-error.js';
 import { changeCommandOf, settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { exportFile, importFile } from './import-export.js';
-import { applyPlan } from './planned-change.js';
+import { applyWrites } from './planner/apply-writes.js';
+import { applyPlan } from './planner/planned-change.js';
 import { rollBackKey } from './roll-back-key.js';
 import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
@@ -30,16 +31,19 @@ type Work<Name extends OperationName> = (
   call: RunCall,
 ) => Promise<ResultOf<Name>>;
 
-const onNamespace = (namespace: string, ...permissions: readonly ('read' | 'write' | 'reveal')[]): readonly Need[] =>
-  permissions.map((permission) => ({ permission, range: prefixRange(settingKey(namespace)) }));
+const onNamespace = (
+  namespace: string,
+  ...permissions: readonly ('read' | 'write' | 'reveal' | 'plan')[]
+): readonly Need[] => permissions.map((permission) => ({ permission, range: prefixRange(settingKey(namespace)) }));
 
 /** The response shows the values that are replaced. A refusal may come before the command, so the lock is authorized here too. */
 function plannedChange({
   namespace,
   dryRun,
+  check,
   ifLockHeld,
-}: RequestOf<'configImport' | 'configRollback' | 'configUndo'>): readonly Need[] {
-  if (dryRun === true) return onNamespace(namespace, 'read');
+}: RequestOf<'configApply' | 'configImport' | 'configRollback' | 'configUndo'>): readonly Need[] {
+  if (dryRun === true) return onNamespace(namespace, check === true ? 'plan' : 'read');
   const needs = onNamespace(namespace, 'read', 'write');
   return ifLockHeld === undefined ? needs : [...needs, queueNeed('read', 'locks', bytesOfText(ifLockHeld.name))];
 }
@@ -48,13 +52,20 @@ const historyCut = (outcome: Outcome): ResultOf<'configPurge'> | null =>
   outcome.type === 'configChanged' ? { revision: outcome.revision, purged: outcome.count } : null;
 
 export const CONFIG_HANDLERS = {
-  configSet: { toCommand: settingCommandOf, toResult: settingResult, isConditional: isConditionalSetting },
+  configSet: {
+    toCommand: settingCommandOf,
+    toResult: settingResult,
+    isConditional: isConditionalSetting,
+    settingsOf: (request) => ({ namespace: request.namespace, writes: [request] }),
+  },
   configChange: {
     toCommand: (request) => changeCommandOf(request),
     toResult: (outcome) =>
       outcome.type === 'configChanged' ? { revision: outcome.revision, changed: outcome.count } : null,
     isConditional: isConditionalChange,
+    settingsOf: ({ namespace, changes }) => ({ namespace, writes: changes }),
   },
+  configApply: { needs: plannedChange, run: limited<'configApply'>(applyWrites) },
   configPurge: {
     toCommand: ({ namespace, key = '' }) => ({
       type: 'configPurge',
@@ -77,18 +88,20 @@ export const CONFIG_HANDLERS = {
     run: async (parts, request, call) => {
       const { key } = request;
       if (key === undefined) return limited<'configRollback'>(rollBackAll)(parts, request, call);
+      const run = (config: ConfigParts) => rollBackKey(config, { ...request, key }, call);
+      if (request.check === true) return limited<'configRollback'>(run)(parts, request, call);
       await parts.readBarrier();
       throwIfDenied(call.guard.denial());
-      return rollBackKey(parts.config, { ...request, key }, call.origin);
+      return run(parts.config);
     },
   },
   configUndo: {
     needs: plannedChange,
-    run: limited<'configUndo'>((parts, request, { origin }) => undoChange(parts, request, origin)),
+    run: limited<'configUndo'>(undoChange),
   },
   configImport: {
     needs: plannedChange,
-    run: limited<'configImport'>((parts, request, { origin, guard }) => importFile(parts, request, origin, guard)),
+    run: limited<'configImport'>(importFile),
   },
   configExport: {
     needs: ({ namespace, reveal }) => onNamespace(namespace, reveal === true ? 'reveal' : 'read'),
@@ -155,10 +168,16 @@ async function diff(parts: ConfigParts, request: RequestOf<'configDiff'>): Promi
 async function rollBackAll(
   parts: ConfigParts,
   request: RequestOf<'configRollback'>,
-  { origin }: RunCall,
+  call: RunCall,
 ): Promise<ResultOf<'configRollback'>> {
   const target = await snapshotAt(parts, request, request.toRevision);
-  return applyPlan(parts, { request, origin, isExact: true, targetOf: () => target });
+  return applyPlan(parts, {
+    request,
+    call,
+    isExact: true,
+    targetOf: () => target,
+    names: (key) => key.startsWith(request.prefix ?? ''),
+  });
 }
 
 async function listSchemas(

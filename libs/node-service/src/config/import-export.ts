@@ -8,15 +8,15 @@ import {
   type PrefixSchema,
 } from '@latchkey/config-jobs';
 import { CONFIG_FILE_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
-import { isSecretValue, key as toKey, prefixRange, type CommandOrigin } from '@latchkey/state-machine';
-import type { Guard } from '../auth/principal.js';
+import { isSecretValue, key as toKey, prefixRange } from '@latchkey/state-machine';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
 import { eachInSteps } from '../pacing/steps.js';
+import type { RunCall } from '../requests/handler.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { outputOf } from './job-output.js';
-import { applyPlan, SHOWN_KEY_CHARACTERS } from './planned-change.js';
+import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
 import { withinNamespace } from './schema-findings.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
 
@@ -39,8 +39,7 @@ type Import = {
 export async function importFile(
   parts: ConfigParts,
   request: RequestOf<'configImport'>,
-  origin: CommandOrigin,
-  guard: Guard,
+  call: RunCall,
 ): Promise<ResultOf<'configImport'>> {
   const { namespace, content: bytes, fileName: name = 'file', documents, depth, prefix, prune = false } = request;
   const { format = formatOfFileName(name) } = request;
@@ -80,11 +79,32 @@ export async function importFile(
     throw wireError('INVALID_ARGUMENT', `${name}: the file has no settings; refusing to prune the whole namespace`, {
       field: 'content',
     });
-  const mayReveal = guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
+  const mayReveal = call.guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
   const targetOf = (current: Snapshot): Snapshot | Promise<Snapshot> =>
     pacerOf(parts.clock).run(importTarget(parts, { request, mayReveal, stored, imported }, current));
-  const applied = await applyPlan(parts, { request, origin, isExact: prune, targetOf, mayHoldSecrets: hidesValues });
-  return { ...applied, warnings: imported.warnings };
+  const { warnings = [], ...applied } = await applyPlan(parts, {
+    request,
+    call,
+    isExact: prune,
+    targetOf,
+    names: await pacerOf(parts.clock).run(namesOf(request, imported)),
+    mayHoldSecrets: hidesValues,
+    fileWarnings: imported.warnings,
+  });
+  const sentences = warnings.map(({ code, message }) => (code === 'FILE' ? message : `${code}: ${message}`));
+  return { ...applied, warnings: sentences, ...(warnings.length > 0 && { warningDetails: warnings }) };
+}
+
+/** The keys whose values the import decides. The placeholder of a secret decides nothing. */
+function* namesOf(
+  { prune = false, prefix = '' }: RequestOf<'configImport'>,
+  { keys, values }: ImportedSettings,
+): Steps<(key: string) => boolean> {
+  const named = new Map<string, boolean>();
+  yield* eachInSteps(keys.entries(), ([index, key]) =>
+    named.set(key, !PLACEHOLDER_JSON.equals(valueAt(values, index))),
+  );
+  return (key) => named.get(key) ?? (prune && key.startsWith(prefix));
 }
 
 const schemasOf = ({ reader }: ConfigParts, namespace: string): readonly PrefixSchema[] =>

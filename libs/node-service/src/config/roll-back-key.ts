@@ -10,7 +10,6 @@ import {
   isSecretValue,
   key as toKey,
   revision as toRevision,
-  settingValuesOf,
   type CommandOrigin,
   type Key,
   type PastRecord,
@@ -19,11 +18,12 @@ import {
 import { errorOfRefused, usedBefore } from '../wire/recalled-outcome.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
-import type { ConfigParts } from './config-parts.js';
+import { untilUndisturbed, type ConfigParts } from './config-parts.js';
+import { submit } from './planner/submit.js';
 import { isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
-import { rolloutCommandOf, startRollout } from '../rollouts/start-rollout.js';
+import type { RunCall } from '../requests/handler.js';
 
 /**
  * Writes what one setting was at a revision as a new version, or deletes it if it did not exist then. Unlike the rollback of a
@@ -33,10 +33,20 @@ import { rolloutCommandOf, startRollout } from '../rollouts/start-rollout.js';
 export async function rollBackKey(
   parts: ConfigParts,
   request: RequestOf<'configRollback'> & { readonly key: string },
-  origin: CommandOrigin,
+  call: RunCall,
 ): Promise<ConfigDiffResult> {
-  const { reader, past, checker } = parts;
-  const { toRevision: targetRevision, mustExist = false, dryRun, rollout, ...fields } = request;
+  const { reader, past } = parts;
+  const { origin } = call;
+  const {
+    toRevision: targetRevision,
+    mustExist = false,
+    dryRun,
+    check,
+    strict: _strict,
+    timeoutMs: _timeoutMs,
+    rollout,
+    ...fields
+  } = request;
   const key = toKey(settingKey(request.namespace, request.key));
   const valueAt = async (revision: number): Promise<Snapshot> => {
     const record = recordAt(reader, key, revision, mustExist);
@@ -52,29 +62,35 @@ export async function rollBackKey(
   const write = {
     ...fields,
     value,
-    ...(rollout !== undefined || needsChange(reader, key, origin) ? { secret: false } : {}),
+    ...(rollout !== undefined || check === true || needsChange(reader, key, origin) ? { secret: false } : {}),
   };
   const checked = parseRequest({ ...write, op: 'configSet' }, parts.limits);
   if (checked instanceof InvalidRequest) throw new WireError(checked.body);
-  if (dryRun === true) {
-    const [check] = await checker.check([settingValuesOf(settingCommandOf(write))]);
-    if (check?.verdict === 'invalid') throw new WireError(check.error());
-    return { revision, changes: differences(current, target) };
-  }
-  if (rollout !== undefined) {
-    const command = settingCommandOf(write);
-    // `secret` makes it a change.
-    if (command.type !== 'configChange') throw wireError('INTERNAL', 'the rollback is not a change of settings');
-    const changes = differences(current, target);
-    const writes = changes.length === 0 ? [] : command.writes;
-    const started = await startRollout(parts, rolloutCommandOf({ ...command, writes }, rollout), origin);
-    return { revision, ...started, changes };
-  }
-  const written = await commitWrite(parts, write, origin);
-  if (written.deleted === 0) return { revision: written.revision, changes: [] };
-  // For a repeated request, report what the first attempt changed, if that can still be read.
-  const before = written.revision > revision ? current : await valueAt(written.revision - 1).catch(() => target);
-  return { revision: written.revision, changes: differences(before, target) };
+  const changes = differences(current, target);
+  const command = settingCommandOf(write);
+  const writes = [{ key: request.key, value }];
+  const store = async (): Promise<ConfigDiffResult> => {
+    const written = await commitWrite(parts, write, origin);
+    if (written.deleted === 0) return { revision: written.revision, changes: [] };
+    // For a repeated request, report what the first attempt changed, if that can still be read.
+    const before = written.revision > revision ? current : await valueAt(written.revision - 1).catch(() => target);
+    return { revision: written.revision, changes: differences(before, target) };
+  };
+  // `secret` has made it a change, if it is to be checked.
+  const isEmpty = changes.length === 0 && (rollout !== undefined || dryRun === true);
+  const submitted = isEmpty && command.type === 'configChange' ? { ...command, writes: [] } : command;
+  const settings = { namespace: request.namespace, ...(isEmpty ? { writes: [], kept: writes } : { writes }) };
+  return untilUndisturbed(() =>
+    submit(parts, {
+      request,
+      call,
+      settings,
+      changes,
+      command: submitted,
+      store,
+      names: (name) => name === request.key,
+    }),
+  );
 }
 
 /** Reaches further back than a read: a compaction keeps the version that is current then, however old it is. @throws WireError */

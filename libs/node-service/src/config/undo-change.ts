@@ -1,14 +1,15 @@
 import type { RecordedChange, RequestOf, ResultOf } from '@latchkey/contracts';
-import { key as toKey, type CommandOrigin, type Key, type StateReader } from '@latchkey/state-machine';
+import { key as toKey, type Key, type StateReader } from '@latchkey/state-machine';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
 import { keysWithHistory } from '../pacing/pages.js';
+import type { RunCall } from '../requests/handler.js';
 import { keyIdOf } from '../secrets/secret-sealer.js';
 import { REENCRYPTION_COMMENT } from '../secrets/key-rotation.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
-import { applyPlan } from './planned-change.js';
+import { applyPlan } from './planner/planned-change.js';
 import { withinNamespace } from './schema-checker.js';
 import type { Snapshot } from './snapshots.js';
 
@@ -29,11 +30,7 @@ type Step = {
  * and a repeated request gets the outcome of its first attempt.
  * @throws WireError
  */
-export async function undoChange(
-  parts: ConfigParts,
-  request: Request,
-  origin: CommandOrigin,
-): Promise<ResultOf<'configUndo'>> {
+export async function undoChange(parts: ConfigParts, request: Request, call: RunCall): Promise<ResultOf<'configUndo'>> {
   const { reader, clock } = parts;
   const steps = await pacerOf(clock).run(stepsOfChange(reader, request));
   const undone = recordedChange(reader, request, steps);
@@ -48,7 +45,14 @@ export async function undoChange(
       comment: request.comment ?? `undo of revision ${undone.revision}`,
       keys: [...ifRevisions.keys()],
     };
-    const plan = { request: planned, origin, isExact: false, targetOf: () => target, ifRevisions };
+    const plan = {
+      request: planned,
+      call,
+      isExact: false,
+      targetOf: () => target,
+      ifRevisions,
+      names: (key: string) => ifRevisions.has(key),
+    };
     return { ...(await applyPlan(parts, plan)), undone };
   } catch (error) {
     throw error instanceof WireError && error.body.code === 'REVISION_MISMATCH'

@@ -83,6 +83,12 @@ export class ValidatingProposer {
       : this.proposer.propose(commands, origin, options);
   }
 
+  /** Fails as the write would for its schemas and secrets, and proposes nothing. @throws WireError */
+  async rehearse(command: Command): Promise<void> {
+    const [check] = (await this.validate([command], NO_ORIGIN)).checks;
+    if (check?.verdict === 'invalid') throw new WireError(check.error());
+  }
+
   private validate(commands: readonly Command[], origin: CommandOrigin): Validated | Promise<Validated> {
     return andThen(this.parts.secrets.prepare(commands, origin), (prepared) => {
       if (origin.type !== 'session' && prepared.length === 1 && prepared[0] instanceof WireError) throw prepared[0];

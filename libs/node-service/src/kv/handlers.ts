@@ -1,5 +1,6 @@
 import type { KV_OPERATIONS, WireRange } from '@latchkey/contracts';
 import { revision, type Need } from '@latchkey/state-machine';
+import { settingAt } from '../config/planner/review.js';
 import { anyIdentity, type Handlers } from '../requests/handler.js';
 import { rangeOfWire } from '../wire/key-text.js';
 import { deleteOf, deleteResult, putOf, putResult, transactionOf, txnResult } from './operations.js';
@@ -12,10 +13,12 @@ export const KV_HANDLERS = {
   put: {
     toCommand: putOf,
     toResult: (outcome, request) => (isOutcomeOfPut(outcome, request) ? putResult(request, outcome) : null),
+    settingsOf: ({ key, value }) => (value === undefined ? null : settingAt(key, value)),
   },
   delete: {
     toCommand: deleteOf,
     toResult: (outcome, request) => (isOutcomeOfDelete(outcome, request) ? deleteResult(request, outcome) : null),
+    settingsOf: ({ range }) => ('key' in range ? settingAt(range.key, null) : null),
   },
   txn: {
     toCommand: transactionOf,

@@ -1,42 +1,68 @@
 import type { ErrorBody } from '@latchkey/contracts';
-import type { Command, StateReader } from '@latchkey/state-machine';
+import { maxReportUnits, unitsOfReport, type Command, type StateReader } from '@latchkey/state-machine';
 import type { AccessControl } from '../auth/access-control.js';
 import type { Principal } from '../auth/principal.js';
-import { limitReached, type IdentityLimitOptions } from './limit-options.js';
+import { bytesOfText } from '../wire/key-text.js';
+import { DEFAULT_IDENTITY_LIMITS, limitReached, type IdentityLimitOptions } from './limit-options.js';
 
-/** Limits the leases and watches of each identity. */
+/** What a command adds to a replicated count of its identity. */
+type Claim = {
+  readonly limit: 'leases' | 'reports';
+  readonly size: number;
+  readonly used: number;
+  readonly max: number;
+};
+
+/** Limits the leases, reports and watches of each identity. */
 export class IdentityQuotas {
   private readonly watchCounts = new Map<string, number>();
-  /** Grants that this node has proposed, which the replicated count does not include yet. */
-  private readonly grants = new Map<Command, string>();
-  private readonly grantCounts = new Map<string, number>();
+  /** What this node has proposed, which the replicated counts do not include yet. */
+  private readonly claims = new Map<Command, { readonly account: string; readonly size: number }>();
+  private readonly claimed = new Map<string, number>();
 
   constructor(
     private readonly access: Pick<AccessControl, 'identityOf' | 'leaseCountOf'>,
-    private readonly reader: Pick<StateReader, 'lease'>,
+    private readonly reader: Pick<StateReader, 'lease' | 'readers' | 'quotaBytes'>,
     private readonly limits: IdentityLimitOptions,
   ) {}
 
-  /** Refuses a lease grant, or holds room for it until `settle`. Other commands pass, and so does the retry of an applied grant. */
+  /** Refuses a lease grant or a report, or holds room for it until `settle`. Other commands pass, and so does a retry. */
   reserve(principal: Principal, command: Command): ErrorBody | null {
-    if (command.type !== 'leaseGrant') return null;
-    const max = this.limits.leases;
+    if (command.type !== 'leaseGrant' && command.type !== 'readerReport') return null;
     const identity = this.access.identityOf(principal);
-    if (identity === null || max === 0 || this.reader.lease(command.leaseId) !== null) return null;
-    if (this.access.leaseCountOf(identity) + (this.grantCounts.get(identity) ?? 0) >= max)
-      return limitReached(identity, 'leases', max);
-    this.grants.set(command, identity);
-    add(this.grantCounts, identity, 1);
+    if (identity === null) return null;
+    const { limit, size, used, max } = this.claimOf(identity, command);
+    if (size <= 0) return null;
+    const account = `${limit} ${identity}`;
+    if (used + (this.claimed.get(account) ?? 0) + size > max) return limitReached(identity, limit, max);
+    this.claims.set(command, { account, size });
+    add(this.claimed, account, size);
     return null;
   }
 
   settle(writes: readonly { readonly command: Command }[]): void {
-    if (this.grants.size === 0) return;
+    if (this.claims.size === 0) return;
     for (const { command } of writes) {
-      const identity = this.grants.get(command);
-      if (identity !== undefined) add(this.grantCounts, identity, -1);
-      this.grants.delete(command);
+      const claim = this.claims.get(command);
+      if (claim !== undefined) add(this.claimed, claim.account, -claim.size);
+      this.claims.delete(command);
     }
+  }
+
+  private claimOf(identity: string, command: Extract<Command, { type: 'leaseGrant' | 'readerReport' }>): Claim {
+    const { reader, access } = this;
+    const { leases, reports = DEFAULT_IDENTITY_LIMITS.reports } = this.limits;
+    if (command.type === 'leaseGrant') {
+      const size = Number(reader.lease(command.leaseId) === null);
+      return { limit: 'leases', size, used: access.leaseCountOf(identity), max: leases || Infinity };
+    }
+    const known = reader.readers.get(command.leaseId, command.readerId);
+    return {
+      limit: 'reports',
+      size: (command.report === null ? 0 : unitsOfReport(command.report)) - (known ? unitsOfReport(known) : 0),
+      used: reader.readers.unitsOf(bytesOfText(identity)),
+      max: Math.min(reports || Infinity, maxReportUnits(reader.quotaBytes)),
+    };
   }
 
   /** Null if there is room for one more watch. */

@@ -1,20 +1,23 @@
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
 
-/** What each identity may use while authentication is on; 0 = unlimited. Leases count across the cluster, the others per node. */
+/** What each identity may use while authentication is on; 0 = unlimited. Leases and reports count across the cluster, the others per node. */
 export type IdentityLimitOptions = {
   readonly connections: number;
   readonly leases: number;
   readonly watches: number;
+  /** Of live objects. A large one counts as several. */
+  readonly reports?: number;
   /** Per second, with bursts of as many. */
   readonly requestRate: number;
   /** Of all callers together. */
   readonly unauthenticatedConnections: number;
 };
 
-export const DEFAULT_IDENTITY_LIMITS: IdentityLimitOptions = {
+export const DEFAULT_IDENTITY_LIMITS: Required<IdentityLimitOptions> = {
   connections: 4_000,
   leases: 10_000,
   watches: 20_000,
+  reports: 20_000,
   requestRate: 50_000,
   unauthenticatedConnections: 1_000,
 };
@@ -23,6 +26,7 @@ const DESCRIPTIONS = {
   connections: 'connections to this node (LATCHKEY_IDENTITY_MAX_CONNECTIONS)',
   leases: 'leases (LATCHKEY_IDENTITY_MAX_LEASES)',
   watches: 'watches on this node (LATCHKEY_IDENTITY_MAX_WATCHES)',
+  reports: 'reports of live objects (LATCHKEY_IDENTITY_MAX_REPORTS, and an eighth of the quota)',
   requestRate: 'requests per second (LATCHKEY_IDENTITY_MAX_REQUEST_RATE)',
 } as const;
 

@@ -26,10 +26,13 @@ export function answerBytes(result: ClientResult): number {
   if ('fencingTokens' in result) return 8 * (result.fencingTokens?.length ?? 0);
   if ('locks' in result) return sum(result.locks, lockBytes);
   if ('leases' in result) return sum(result.leases, ({ instance }) => RECORD_OVERHEAD_BYTES + instanceBytes(instance));
-  if ('instances' in result) return sum(result.instances, listedBytes);
   if ('keys' in result) return keysBytes(result.keys);
   if ('changes' in result)
-    return sum(result.changes, ({ key, before, after }) => key.length + (before?.length ?? 0) + (after?.length ?? 0));
+    return (
+      sum(result.changes, ({ key, before, after }) => key.length + (before?.length ?? 0) + (after?.length ?? 0)) +
+      ownerBytes(result.instances)
+    );
+  if ('instances' in result) return sum(result.instances, listedBytes);
   if ('schemas' in result) return sum(result.schemas, ({ schema }) => schema.length);
   if ('secrets' in result)
     return sum(result.secrets, (secret) => ('value' in secret ? secret.value.length : RECORD_OVERHEAD_BYTES));

@@ -27,6 +27,7 @@ function batchWeight(command: Command): number {
       return OVERHEAD_BYTES + command.key.length + command.value.byteLength;
     case 'configChange':
     case 'rolloutStart':
+    case 'checkStart':
       return command.writes.reduce(
         (sum, { name, value }) => sum + OVERHEAD_BYTES + name.length + (value?.byteLength ?? 0),
         OVERHEAD_BYTES + command.prefix.length + command.comment.length + labelBytes(command),
@@ -71,8 +72,7 @@ function batchWeight(command: Command): number {
   }
 }
 
-const labelBytes = (command: Command): number =>
-  command.type === 'rolloutStart' ? command.plan.labels.flat().join().length : 0;
+const labelBytes = (command: Command): number => ('plan' in command ? command.plan.labels.flat().join().length : 0);
 
 /** Of an operation on a range, whose bounds are in the entry. */
 function rangeWeight(range: KeyRange, limit: number): number {

@@ -4,6 +4,7 @@ import type { Clock } from '@latchkey/replica';
 import type { Command, CommandOrigin, LeaseId, Need, Outcome, StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import type { ConfigParts } from '../config/config-parts.js';
+import type { SettingsWrite } from '../config/planner/review.js';
 import type { PastValues } from '../history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
 import type { Steps } from '../pacing/pacer.js';
@@ -44,6 +45,8 @@ export type CommandHandler<Name extends OperationName> = {
   ) => ResultOf<Name> | WireError | null;
   /** Whether the request can be refused as REVISION_MISMATCH. Default: if it has `ifRevision`. */
   readonly isConditional?: (request: RequestOf<Name>) => boolean;
+  /** The settings that it writes, if any. The result then has their warnings. */
+  readonly settingsOf?: (request: RequestOf<Name>) => SettingsWrite | null;
 };
 
 /** What the caller's roles must allow. An empty list admits any valid identity. */

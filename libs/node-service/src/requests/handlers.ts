@@ -40,7 +40,7 @@ export const isHandledBy = <Key extends Member>(key: Key, request: ClientRequest
 /** The compiler cannot see that a request goes to the handler of its own operation, so this is the one cast. */
 export const handlerOf = <Key extends Member>({
   op,
-}: RequestWith<Key>): Pick<AnyHandler<OperationName>, Key | 'isConditional'> =>
+}: RequestWith<Key>): Pick<AnyHandler<OperationName>, Key | 'isConditional' | 'settingsOf'> =>
   HANDLERS[op as OperationName] as unknown as AnyHandler<OperationName>;
 
 export const needsOfRequest = (request: RequestWith<'needs'>): readonly Need[] =>

@@ -1,4 +1,4 @@
-import { errorBody, type ClientRequest, type ClientResult, type ErrorBody } from '@latchkey/contracts';
+import { errorBody, warned, type ClientRequest, type ClientResult, type ErrorBody } from '@latchkey/contracts';
 import {
   leaseNeed,
   MAX_LEASES,
@@ -26,6 +26,9 @@ import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
 import type { ReadSink } from './read-sink.js';
+import { Review } from '../config/planner/review.js';
+import { pacerOf } from '../pacing/pacer.js';
+import { andThen } from '../pacing/steps.js';
 import { endOfBatch } from './end-of-batch.js';
 import { bodyOf, keepAliveBody, leaseNotFound } from './failures.js';
 
@@ -51,6 +54,8 @@ type Prepared = {
   readonly request: WriteRequest;
   readonly command: Command;
   readonly acquisition: Acquisition | null;
+  /** Of a write of settings. */
+  readonly review: Review | null;
 };
 
 export type ExecutorParts = HandlerParts & {
@@ -130,8 +135,12 @@ export class RequestExecutor {
     { sink, principal }: Caller,
   ): Prepared {
     const command = commandOf(request, newLeaseId);
-    if (request.op !== 'acquire') return { id, request, command, acquisition: null };
-    const { access, proposer } = this.parts;
+    const { access, proposer, reader } = this.parts;
+    if (request.op !== 'acquire') {
+      const settings = handlerOf<'toCommand'>(request).settingsOf?.(request) ?? null;
+      const review = settings && new Review(reader, settings, access.guard(principal, []).may);
+      return { id, request, command, acquisition: null, review };
+    }
     const acquisition = new Acquisition(this.parts.acquisitions, request, {
       granted: (result) => sink.succeed(id, result),
       failed: (error) => sink.fail(id, error),
@@ -140,7 +149,7 @@ export class RequestExecutor {
       propose: (commands) => proposer.propose(commands, access.originOf(principal)),
     });
     sink.waits(id, acquisition);
-    return { id, request, command, acquisition };
+    return { id, request, command, acquisition, review: null };
   }
 
   /** A denied write stays out of the log, but this node may not have applied the grant yet. */
@@ -163,7 +172,7 @@ export class RequestExecutor {
         // A batch that is refused as a whole (malformed) has one outcome for all.
         const outcome = outcomes[index] ?? outcomes[0];
         if (write === undefined || outcome === undefined) continue;
-        const { id, request, command, acquisition } = write;
+        const { id, request, command, acquisition, review } = write;
         if (outcome.type === 'refused' && outcome.code === 'QUOTA_EXCEEDED') {
           const error = quotaExceeded(this.parts.reader);
           if (acquisition === null) sink.fail(id, error);
@@ -187,7 +196,8 @@ export class RequestExecutor {
         const answer = answerOf(request, outcome, (ttlMs) => remainingSince(this.parts.clock, sentAtMs, ttlMs));
         if ('error' in answer)
           sink.fail(id, this.isLeaseLimit(request, answer.error, origin) ? TOO_MANY_LEASES : answer.error);
-        else sink.succeed(id, answer.result);
+        else if (review === null) sink.succeed(id, answer.result);
+        else this.succeedWithWarnings({ id, result: answer.result, review }, sink);
       }
     } catch (error) {
       const body = bodyOf(error);
@@ -198,6 +208,15 @@ export class RequestExecutor {
     } finally {
       this.parts.quotas?.settle(writes);
     }
+  }
+
+  private succeedWithWarnings(
+    { id, result, review }: { readonly id: number; readonly result: ClientResult; readonly review: Review },
+    sink: AnswerSink,
+  ): void {
+    void andThen(pacerOf(this.parts.clock).share(review.warnings('stored')), (warnings) =>
+      sink.succeed(id, { ...result, ...warned(warnings) }),
+    );
   }
 
   /** The state machine has one code for the lease limit and for a session's full window. */

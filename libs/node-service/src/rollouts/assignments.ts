@@ -1,7 +1,8 @@
 import type { ResultOf, RolloutAssignment } from '@latchkey/contracts';
 import {
-  ChangedNames,
+  BEHAVIOURS,
   key,
+  namesOf,
   singleKey,
   type Candidate,
   type LeaseId,
@@ -15,10 +16,10 @@ import { textOfBytes } from '../wire/key-text.js';
 import { roleOf } from './rollout-watches.js';
 import { namespaceOfPrefix } from './wire-rollout.js';
 
-type Assigned = Omit<RolloutAssignment, 'changes'> & { readonly prefix: string; readonly candidate: Candidate };
-
-/** A whole fleet asks about one candidate. */
-const indexes = new WeakMap<Candidate, ChangedNames>();
+type Assigned = Required<Omit<RolloutAssignment, 'changes'>> & {
+  readonly prefix: string;
+  readonly candidate: Candidate;
+};
 
 /** What the running roll-outs ask of one session, as of one revision. */
 export function* assignmentsOf(
@@ -28,10 +29,10 @@ export function* assignmentsOf(
 ): Steps<ResultOf<'rolloutAssignments'>> {
   const { revision } = reader;
   const assigned = [...reader.rollouts.running.values()].flatMap((running) => assignedBy(running, leaseId) ?? []);
+  const takesFindings = reader.clusterVersion >= BEHAVIOURS.plans;
   const assignments: RolloutAssignment[] = [];
-  for (const { prefix, candidate, ...assignment } of assigned) {
-    const index = indexes.get(candidate) ?? new ChangedNames(candidate.keys());
-    indexes.set(candidate, index);
+  for (const { prefix, candidate, timeoutMs, ...assignment } of assigned) {
+    const index = namesOf(candidate);
     const names = new Set<string>();
     for (const readerId of assignment.readers) {
       const view = reader.readers.get(leaseId, readerId);
@@ -43,8 +44,8 @@ export function* assignmentsOf(
       isAllowed &&= may({ permission: 'read', range: singleKey(key(prefix + name)) });
       return { key: textOfBytes(name), value: candidate.get(name) ?? null };
     });
-    // An instance that has lost a permission must not accept part of a change. Its silence aborts the roll-out.
-    if (isAllowed) assignments.push({ ...assignment, changes });
+    // An instance that has lost a permission must not accept part of a change.
+    if (isAllowed) assignments.push({ ...assignment, ...(takesFindings && { timeoutMs }), changes });
   }
   return { revision, assignments };
 }
@@ -53,7 +54,7 @@ function assignedBy(running: RunningRollout, leaseId: LeaseId): Assigned | null 
   const participant = running.participants.get(leaseId);
   const role = participant === undefined ? null : roleOf(running, participant);
   if (participant === undefined || role === null) return null;
-  const { id, prefix, startRevision } = running.rollout;
+  const { id, prefix, startRevision, plan } = running.rollout;
   return {
     id,
     prefix,
@@ -61,6 +62,7 @@ function assignedBy(running: RunningRollout, leaseId: LeaseId): Assigned | null 
     role,
     isAnswered: participant.state === 'accepted' || participant.state === 'canary',
     startRevision,
+    timeoutMs: plan.timeoutMs,
     readers: participant.readerIds,
     candidate: running.candidate,
   };

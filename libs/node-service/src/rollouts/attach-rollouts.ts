@@ -3,6 +3,7 @@ import { leaseId, type LeaseId } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import type { Proposer } from '../cluster/proposer.js';
+import { PlanWaits } from './plan-waits.js';
 import { RolloutDriver } from './rollout-driver.js';
 import { RolloutWatches } from './rollout-watches.js';
 
@@ -34,4 +35,12 @@ export function attachRollouts({ node, events, clock, proposer }: Parts): Rollou
     return new Uint8Array();
   });
   return watches;
+}
+
+export function attachPlans({ node, clock }: Parts): PlanWaits {
+  const plans = new PlanWaits(node.state.reader, clock);
+  node.state.onApply(() => plans.applied());
+  node.state.onReplaced(() => plans.applied());
+  node.awaitCommitsWhile(() => !plans.isEmpty);
+  return plans;
 }

@@ -1,5 +1,5 @@
 import type { CandidateDiff, WireDifference } from '@latchkey/contracts';
-import { key, type RunningRollout, type StateReader } from '@latchkey/state-machine';
+import { key, type Rollout, type RunningRollout, type StateReader } from '@latchkey/state-machine';
 import type { Steps } from '../pacing/pacer.js';
 import { eachInSteps } from '../pacing/steps.js';
 import { textOfBytes } from '../wire/key-text.js';
@@ -23,3 +23,9 @@ export function* candidateDiff(reader: StateReader, { rollout, candidate }: Runn
   });
   return { changes, omittedKeys };
 }
+
+/** What an ended roll-out has kept of its candidate. */
+export const triedDiff = ({ keys, tried }: Rollout): CandidateDiff => ({
+  changes: tried.map(({ name, before, after }) => ({ key: textOfBytes(name), before, after })),
+  omittedKeys: keys.filter((each) => !tried.some(({ name }) => name === each)).map(textOfBytes),
+});

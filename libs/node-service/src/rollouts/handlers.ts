@@ -1,7 +1,17 @@
 import type { OperationName, RequestOf, ResultOf, ROLLOUT_OPERATIONS } from '@latchkey/contracts';
-import { BEHAVIOURS, leaseId, leaseNeed, prefixRange, type Need, type Outcome } from '@latchkey/state-machine';
+import {
+  BEHAVIOURS,
+  leaseId,
+  leaseNeed,
+  prefixRange,
+  runningWithId,
+  type Need,
+  type Outcome,
+  type Rollout,
+} from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import { changeCommandOf, settingKey } from '../config/config-command.js';
+import { warningsOfRollout } from '../config/planner/review.js';
 import { isConditionalChange } from '../config/set-setting.js';
 import { pacerOf, type Steps } from '../pacing/pacer.js';
 import { mapInSteps } from '../pacing/steps.js';
@@ -9,7 +19,7 @@ import type { HandlerParts, Handlers, ReadHandler } from '../requests/handler.js
 import { bytesOfText } from '../wire/key-text.js';
 import { assignmentsOf } from './assignments.js';
 import { healthReport } from './attach-rollouts.js';
-import { candidateDiff } from './candidate-diff.js';
+import { candidateDiff, triedDiff } from './candidate-diff.js';
 import { configStatus } from './reader-status.js';
 import { rolloutCommandOf } from './start-rollout.js';
 import { rolloutStatus, rolloutSummary } from './wire-rollout.js';
@@ -52,13 +62,14 @@ export const ROLLOUT_HANDLERS = {
   },
   configStatus: {
     needs: readsNamespace,
-    read: upgraded<'configStatus'>(({ reader }, request, may) => configStatus(reader, request, may)),
+    read: upgraded<'configStatus'>(configStatus),
   },
   rolloutStart: {
     toCommand: (request) => rolloutCommandOf(changeCommandOf(request), request.rollout),
     toResult: (outcome) =>
       outcome.type === 'rolloutChanged' && outcome.id > 0 ? { revision: outcome.revision, id: outcome.id } : null,
     isConditional: isConditionalChange,
+    settingsOf: ({ namespace, changes }) => ({ namespace, writes: changes, startsRollout: true }),
   },
   rolloutPromote: {
     toCommand: ({ namespace, id }) => ({
@@ -91,13 +102,12 @@ export const ROLLOUT_HANDLERS = {
     read: upgraded<'rolloutAssignments'>(({ reader }, { lease }, may) => assignmentsOf(reader, leaseId(lease), may)),
   },
   rolloutReport: {
-    toCommand: ({ lease, id, verdict, reason = '' }) => ({
-      type: 'rolloutReport',
-      leaseId: leaseId(lease),
-      id,
-      verdict,
-      reason: bytesOfText(reason),
-    }),
+    toCommand: ({ lease, id, verdict, reason = '', readers, unused = [], defaulted = [], isCut = false }) => {
+      const report = { leaseId: leaseId(lease), id, verdict, reason: bytesOfText(reason) };
+      if (readers === undefined) return { ...report, type: 'rolloutReport' };
+      const findings = { unused: unused.map(bytesOfText), defaulted: defaulted.map(bytesOfText), isCut };
+      return { ...report, type: 'rolloutAnswer', readerIds: readers, findings };
+    },
     toResult: atRevision,
   },
   rolloutHealth: {
@@ -124,15 +134,23 @@ function upgraded<Name extends OperationName>(
 function* statusOf(
   { reader, clock }: HandlerParts,
   { namespace, id, candidate }: RequestOf<'rolloutStatus'>,
+  may: Guard['may'],
 ): Steps<ResultOf<'rolloutStatus'>> {
   const prefix = settingKey(namespace);
   const { revision } = reader;
   const { all } = reader.rollouts;
-  const found = id === undefined ? [...all.values()].findLast((each) => each.prefix === prefix) : all.get(id);
-  const rollout = found?.prefix === prefix ? rolloutStatus(reader, found, clock.wallTimeMs()) : null;
-  const running = reader.rollouts.running.get(prefix);
-  if (candidate !== true || running === undefined || running.rollout.id !== rollout?.id) return { revision, rollout };
-  return { revision, rollout, candidate: yield* candidateDiff(reader, running) };
+  const isWanted = (each: Rollout): boolean => each.prefix === prefix && !each.isPlan;
+  const found = id === undefined ? [...all.values()].findLast(isWanted) : all.get(id);
+  if (found === undefined || !isWanted(found)) return { revision, rollout: null };
+  const status = rolloutStatus(reader, found, clock.wallTimeMs(), may);
+  const running = runningWithId(reader.rollouts, found.id);
+  const rollout = { ...status, warnings: yield* warningsOfRollout(reader, found, may) };
+  if (candidate !== true) return { revision, rollout };
+  return {
+    revision,
+    rollout,
+    candidate: running === undefined ? triedDiff(found) : yield* candidateDiff(reader, running),
+  };
 }
 
 function* list(
@@ -142,8 +160,8 @@ function* list(
 ): Steps<ResultOf<'rolloutList'>> {
   const { revision } = reader;
   const wanted = namespace === undefined ? null : settingKey(namespace);
-  const visible = [...reader.rollouts.all.values()].filter(({ prefix }) =>
-    wanted === null ? may(readsPrefix(prefix)) : prefix === wanted,
+  const visible = [...reader.rollouts.all.values()].filter(
+    ({ prefix, isPlan }) => !isPlan && (wanted === null ? may(readsPrefix(prefix)) : prefix === wanted),
   );
-  return { revision, rollouts: yield* mapInSteps(visible.reverse(), rolloutSummary) };
+  return { revision, rollouts: yield* mapInSteps(visible.reverse(), (each) => rolloutSummary(reader, each, may)) };
 }

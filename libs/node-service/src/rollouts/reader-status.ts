@@ -3,7 +3,7 @@ import {
   folderOf,
   key as toKey,
   namesOutsideFolder,
-  rangesOfPath,
+  mayStillRead,
   type Key,
   type Reader,
   type ReaderView,
@@ -14,16 +14,17 @@ import { settingKey } from '../config/config-command.js';
 import type { Steps } from '../pacing/pacer.js';
 import { currentKeys, keysWithHistory } from '../pacing/pages.js';
 import { eachInSteps, ITEMS_PER_STEP, sortInSteps } from '../pacing/steps.js';
+import type { HandlerParts } from '../requests/handler.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
+import { shownReason } from './shown-reason.js';
 import { describedSession, namespaceOfPrefix } from './wire-rollout.js';
 
 const MAX_LISTED_READERS = 10_000;
-const HIDDEN_REASON = '(hidden: the instance also reads layers that you may not read)';
 
 /** Compares each reader's report with the last write to its settings. Nothing is kept for this, so that writes pay nothing. @throws WireError */
 export function* configStatus(
-  reader: StateReader,
+  { reader, clock }: HandlerParts,
   request: RequestOf<'configStatus'>,
   may: Guard['may'],
 ): Steps<ResultOf<'configStatus'>> {
@@ -34,9 +35,15 @@ export function* configStatus(
   let count = 0;
   for (const each of reader.readers.inNamespace(prefix)) {
     if ((count += 1) % (ITEMS_PER_STEP / 8) === 0) yield;
-    const view = `${Number(each.isLayered)}${each.path}`;
-    const lastWrite = lastWrites.get(view) ?? (yield* lastWriteOf(reader, prefix, each));
-    lastWrites.set(view, lastWrite);
+    if (!mayStillRead(reader.auth, each, clock.wallTimeMs())) continue;
+    let [lastWrite, lastOfLayers] = [0, 0];
+    for (const layer of each.prefixes) {
+      const view = `${Number(each.isLayered)}${layer}${each.path}`;
+      const last = lastWrites.get(view) ?? (yield* lastWriteOf(reader, layer, each));
+      lastWrites.set(view, last);
+      lastOfLayers = Math.max(lastOfLayers, last);
+      if (layer === prefix) lastWrite = last;
+    }
     if (lastWrite < (request.revision ?? 0)) continue;
     if (instances.length === MAX_LISTED_READERS)
       throw wireError(
@@ -50,7 +57,8 @@ export function* configStatus(
       namespaces: each.prefixes.map(namespaceOfPrefix),
       state: state === 'current' && usesCandidate(reader, prefix, each) ? 'canary' : state,
       revision: each.revision,
-      reason: reasonOf(each, may),
+      writeRevision: Math.min(each.revision, lastOfLayers),
+      reason: each.rejectedRevision > each.revision ? shownReason(reader, each, may) : null,
     });
   }
   return { revision, instances: yield* sortInSteps(instances, byInstance) };
@@ -68,13 +76,6 @@ const presentState = (each: Reader, lastWrite: number): ReaderStatus['state'] =>
 function usesCandidate({ rollouts }: StateReader, prefix: string, { leaseId, readerId }: Reader): boolean {
   const participant = rollouts.running.get(prefix)?.participants.get(leaseId);
   return participant?.state === 'canary' && participant.readerIds.includes(readerId);
-}
-
-/** A reason may quote a value of any layer. */
-function reasonOf({ revision, rejectedRevision, reason, prefixes, path }: Reader, may: Guard['may']): string | null {
-  if (rejectedRevision <= revision) return null;
-  const ranges = prefixes.flatMap((prefix) => rangesOfPath(prefix, path));
-  return ranges.every((range) => may({ permission: 'read', range })) ? textOfBytes(reason) : HIDDEN_REASON;
 }
 
 /** A deletion is known from the settings' history. */

@@ -2,6 +2,7 @@ import { ReplicaError, type Clock, type Timer } from '@latchkey/replica';
 import {
   AWAITED_STATES,
   hasAllAnswers,
+  runningWithId,
   type Command,
   type LeaseId,
   type RunningRollout,
@@ -22,6 +23,8 @@ type Phase = {
   readonly step: number;
   readonly sinceMs: number;
   readonly healthyAtMs: Map<LeaseId, number>;
+  /** When this leader first saw that a newcomer was asked. */
+  readonly askedAtMs: Map<LeaseId, number>;
   isProposing: boolean;
   /** A bake that began under an earlier leader. */
   isInherited: boolean;
@@ -56,15 +59,14 @@ export class RolloutDriver {
     if (this.term === null || running.size === 0) return;
     for (const each of running.values()) {
       const phase = this.phaseOf(each);
-      if (each.rollout.phase === 'bake' ? phase.isInherited : hasAllAnswers(each.rollout)) this.end(each, phase, null);
+      const isComplete = hasAllAnswers(each.rollout) && each.rollout.vacancies.length === 0;
+      if (each.rollout.phase === 'bake' ? phase.isInherited : isComplete) this.end(each, phase, null);
     }
     this.timer ??= this.parts.clock.setTimer(TICK_MS, () => this.tick());
   }
 
   healthy(id: number, leaseId: LeaseId): void {
-    const { all, running } = this.parts.reader.rollouts;
-    const baking = running.get(all.get(id)?.prefix ?? '');
-    if (baking?.rollout.id === id && baking.participants.get(leaseId)?.state === 'canary')
+    if (runningWithId(this.parts.reader.rollouts, id)?.participants.get(leaseId)?.state === 'canary')
       this.phases.get(id)?.healthyAtMs.set(leaseId, this.parts.clock.nowMs());
   }
 
@@ -78,17 +80,25 @@ export class RolloutDriver {
   }
 
   private checkDeadlines(running: RunningRollout, phase: Phase): void {
-    const { plan, phase: name } = running.rollout;
+    const { plan, phase: name, vacancies } = running.rollout;
     const nowMs = this.parts.clock.nowMs();
     let isBaked = name === 'bake';
-    for (const [leaseId, { state }] of running.participants) {
+    for (const [leaseId, { state, joinNumber }] of running.participants) {
+      if (state !== 'asked') phase.askedAtMs.delete(leaseId);
+      else if (joinNumber > 0 || name !== 'check') {
+        const askedAtMs = phase.askedAtMs.get(leaseId) ?? nowMs;
+        if (nowMs - askedAtMs >= plan.timeoutMs) return this.end(running, phase, leaseId);
+        phase.askedAtMs.set(leaseId, askedAtMs);
+        isBaked = false;
+        continue;
+      }
       if (state !== AWAITED_STATES[name]) continue;
       const healthyAtMs = phase.healthyAtMs.get(leaseId);
       if (nowMs - (healthyAtMs ?? phase.sinceMs) >= plan.timeoutMs) return this.end(running, phase, leaseId);
       // A report from after the bake time, because a canary that has just crashed still has its session.
       isBaked &&= healthyAtMs !== undefined && healthyAtMs >= phase.sinceMs + plan.bakeMs;
     }
-    if (isBaked) this.end(running, phase, null);
+    if (isBaked || (vacancies.length > 0 && nowMs - phase.sinceMs >= plan.timeoutMs)) this.end(running, phase, null);
   }
 
   private phaseOf({ rollout: { id, step } }: RunningRollout): Phase {
@@ -98,6 +108,7 @@ export class RolloutDriver {
       step,
       sinceMs: this.parts.clock.nowMs(),
       healthyAtMs: new Map(),
+      askedAtMs: new Map(),
       isProposing: false,
       isInherited: false,
     };

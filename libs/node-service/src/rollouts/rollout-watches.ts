@@ -1,6 +1,7 @@
 import { errorBody, type ErrorBody, type ResultOf, type RolloutAssignment } from '@latchkey/contracts';
 import {
   isCanary,
+  runningWithId,
   type ApplyResult,
   type LeaseId,
   type Participant,
@@ -11,21 +12,22 @@ import { SharedMessage } from '../watch/shared-message.js';
 
 export type RolloutWatch = { readonly leaseId: LeaseId; readonly deliver: (message: SharedMessage) => void };
 
-type Roles = ReadonlyMap<LeaseId, RolloutAssignment['role']>;
+/** A role, and the number of readers that it is for. */
+type Roles = ReadonlyMap<LeaseId, `${RolloutAssignment['role']} ${number}`>;
 
 const RESYNC = errorBody('UNAVAILABLE', 'this node has skipped entries; open the watch again');
 const NO_ROLES: Roles = new Map();
 
 export function roleOf({ rollout }: RunningRollout, participant: Participant): RolloutAssignment['role'] | null {
-  if (rollout.phase === 'check') return 'check';
+  if (rollout.phase === 'check' || participant.state === 'asked') return 'check';
   return isCanary(participant) ? 'canary' : null;
 }
 
 /** Tells instances when to read their assignments again. The message has no content, so it needs no permission. */
 export class RolloutWatches {
   private readonly byLease = new Map<LeaseId, Set<RolloutWatch>>();
-  /** By roll-out. Participants get another role only when a phase begins. */
-  private readonly told = new Map<number, { readonly step: number; readonly roles: Roles }>();
+  /** By roll-out. Participants get another role only when a phase begins or a reader joins. */
+  private readonly told = new Map<number, { readonly changeCount: number; readonly roles: Roles }>();
 
   constructor(private readonly reader: Pick<StateReader, 'rollouts' | 'revision'>) {}
 
@@ -50,20 +52,23 @@ export class RolloutWatches {
     for (const { type, leaseId } of leaseChanges)
       if (type === 'ended' && this.byLease.has(leaseId))
         this.end(leaseId, errorBody('LEASE_NOT_FOUND', 'the lease has ended'));
-    const { all, running } = this.reader.rollouts;
+    const { running } = this.reader.rollouts;
     if (running.size === 0 && this.told.size === 0) return;
     for (const [id, { roles }] of this.told) {
-      if (running.get(all.get(id)?.prefix ?? '')?.rollout.id === id) continue;
+      if (runningWithId(this.reader.rollouts, id) !== undefined) continue;
       this.told.delete(id);
       this.signal(roles, NO_ROLES);
     }
     for (const each of running.values()) {
-      const { id, step } = each.rollout;
-      const before = this.told.get(id);
-      if (before?.step === step) continue;
+      const { id, step, joinCount } = each.rollout;
+      const { changeCount, roles: before = NO_ROLES } = this.told.get(id) ?? {};
+      if (changeCount === step + joinCount) continue;
       const roles = rolesOf(each);
-      this.told.set(id, { step, roles });
-      this.signal(roles, before?.roles ?? NO_ROLES);
+      this.told.set(id, { changeCount: step + joinCount, roles });
+      // A canary that has lost its grant has no role now, and must leave the candidate.
+      const dismissed = [...before].filter(([leaseId, role]) => role.startsWith('canary') && !roles.has(leaseId));
+      this.signal(roles, before);
+      this.signal(new Map(dismissed), NO_ROLES);
     }
   }
 
@@ -91,10 +96,10 @@ export class RolloutWatches {
 }
 
 function rolesOf(running: RunningRollout): Roles {
-  const roles = new Map<LeaseId, RolloutAssignment['role']>();
+  const roles = new Map<LeaseId, `${RolloutAssignment['role']} ${number}`>();
   for (const [leaseId, participant] of running.participants) {
     const role = roleOf(running, participant);
-    if (role !== null) roles.set(leaseId, role);
+    if (role !== null) roles.set(leaseId, `${role} ${participant.readerIds.length}`);
   }
   return roles;
 }

@@ -1,15 +1,22 @@
 import { DEFAULT_BAKE_MS, DEFAULT_ROLLOUT_TIMEOUT_MS, type RolloutPlan } from '@latchkey/contracts';
-import type { CommandOrigin, ConfigChangeCommand, RolloutStartCommand } from '@latchkey/state-machine';
+import type { CommandOrigin, ConfigChangeCommand, StartCommand } from '@latchkey/state-machine';
 import type { ConfigParts } from '../config/config-parts.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { usedBefore } from '../wire/recalled-outcome.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 
-export function rolloutCommandOf(change: ConfigChangeCommand, plan: RolloutPlan): RolloutStartCommand {
-  const { stages, labels = {}, timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS } = plan;
+export function rolloutCommandOf(
+  change: ConfigChangeCommand,
+  plan: RolloutPlan,
+  { isPlan = false, isStrict = false }: { readonly isPlan?: boolean; readonly isStrict?: boolean } = {},
+): StartCommand {
+  const { stages, labels = {}, timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS, ifRunning = false } = plan;
   return {
     ...change,
-    type: 'rolloutStart',
+    // Without options, it needs only cluster version 6.
+    ...(isPlan || isStrict || ifRunning
+      ? { type: 'checkStart', isPlan, isStrict, ifRunning }
+      : { type: 'rolloutStart' }),
     plan: {
       stages: stages.map((stage) => ({
         size: Number.parseInt(String(stage), 10),
@@ -29,7 +36,7 @@ export function rolloutCommandOf(change: ConfigChangeCommand, plan: RolloutPlan)
  */
 export async function startRollout(
   { proposer }: ConfigParts,
-  command: RolloutStartCommand,
+  command: StartCommand,
   origin: CommandOrigin,
 ): Promise<{ readonly revision: number; readonly rolloutId?: number } | null> {
   const [outcome] = (await proposer.propose([command], origin)).outcomes;

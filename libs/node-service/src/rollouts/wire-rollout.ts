@@ -7,8 +7,11 @@ import {
   type RolloutAbort,
   type StateReader,
 } from '@latchkey/state-machine';
+import type { Guard } from '../auth/principal.js';
+import { findingWarnings } from '../config/planner/warning-text.js';
 import { instanceOf } from '../instances/wire-instance.js';
 import { textOfBytes } from '../wire/key-text.js';
+import { shownReason } from './shown-reason.js';
 
 const MAX_LISTED_PARTICIPANTS = 200;
 /** Those that the roll-out waits for come first. */
@@ -23,7 +26,7 @@ export const describedSession = (reader: StateReader, lease: LeaseId): InstanceI
   lease,
 });
 
-export function rolloutSummary(rollout: Rollout): RolloutSummary {
+export function rolloutSummary(reader: StateReader, rollout: Rollout, may: Guard['may']): RolloutSummary {
   const { id, phase, stage, keyCount, startedAtMs, phaseSinceMs, revision, plan, abort } = rollout;
   const { instanceCount, acceptedCount, canaryCount, appliedCount } = rollout;
   const endedBy = rollout.endedBy === null ? null : textOfBytes(rollout.endedBy);
@@ -47,19 +50,37 @@ export function rolloutSummary(rollout: Rollout): RolloutSummary {
     canaryCount,
     appliedCount,
     revision,
-    abort: abort === null ? null : wireAbort(abort, plan.timeoutMs, endedBy),
+    abort:
+      abort === null
+        ? null
+        : wireAbort({ ...abort, detail: detailOf(reader, rollout, abort, may) }, plan.timeoutMs, endedBy),
     endedBy,
   };
 }
 
-export function rolloutStatus(reader: StateReader, rollout: Rollout, nowMs: number): RolloutStatus {
+function detailOf(
+  reader: StateReader,
+  rollout: Rollout,
+  { cause, detail, instance }: RolloutAbort,
+  may: Guard['may'],
+): string {
+  if (cause === 'warning')
+    return findingWarnings(rollout)
+      .map(({ message }) => message)
+      .join('. ');
+  if (instance === null || (cause !== 'rejected' && cause !== 'applyFailed' && cause !== 'unhealthy'))
+    return textOfBytes(detail);
+  return shownReason(reader, { leaseId: instance.leaseId, reason: detail, audience: rollout.audience }, may);
+}
+
+export function rolloutStatus(reader: StateReader, rollout: Rollout, nowMs: number, may: Guard['may']): RolloutStatus {
   const running = reader.rollouts.running.get(rollout.prefix);
   const participants = running?.rollout.id === rollout.id ? [...running.participants] : [];
   const listed = LISTED_STATES.flatMap((wanted) => participants.filter(([, { state }]) => state === wanted));
   const instances = listed
     .slice(0, MAX_LISTED_PARTICIPANTS)
     .map(([leaseId, { state }]) => ({ ...describedSession(reader, leaseId), state }));
-  return { ...rolloutSummary(rollout), nowMs, instances };
+  return { ...rolloutSummary(reader, rollout, may), nowMs, instances };
 }
 
 function wireAbort(
@@ -78,7 +99,7 @@ function wireAbort(
     cause,
     message: abortMessage(cause, {
       who: cause === 'operator' ? (endedBy ?? '') : who,
-      detail: textOfBytes(detail),
+      detail,
       timeoutMs,
     }),
     instance,
@@ -115,6 +136,10 @@ function abortMessage(
       return `the schema of ${detail === '' ? 'the namespace' : `${detail}*`} was changed`;
     case 'lockLost':
       return `lock ${detail} was no longer held at the promotion`;
+    case 'warning':
+      return `it is strict, and the check warned: ${detail}`;
+    case 'authorRevoked':
+      return 'its author may no longer write the namespace';
     case 'operator':
       return `aborted on request${who && ` of ${who}`}${because}`;
   }

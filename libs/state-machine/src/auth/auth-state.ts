@@ -11,7 +11,7 @@ export type Actor = StoredCredential & { readonly credential: string; readonly p
 
 export type AuthReader = Pick<
   AuthState,
-  'isEnabled' | 'changeCount' | 'actor' | 'grantsOf' | 'leaseOwner' | 'leaseCountOf' | 'isSpent'
+  'isEnabled' | 'changeCount' | 'actor' | 'grantsOf' | 'leaseOwner' | 'leaseCountOf' | 'isSpent' | 'actorsOf'
 > & {
   readonly credentials: Pick<RowTable<StoredCredential>, 'all'>;
   readonly roles: Pick<RowTable<readonly StoredGrant[]>, 'all'>;
@@ -39,6 +39,7 @@ export class AuthState {
   readonly #leaseCounts = new Map<string, number>();
   readonly #actors = new Map<string, Actor>();
   readonly #permissionsByRoles = new Map<string, Permissions>();
+  #credentialsByIdentity: Map<string, string[]> | null = null;
   #isEnabled = false;
   #changeCount = 0;
   #frozen: Frozen | null = null;
@@ -74,6 +75,7 @@ export class AuthState {
   changed(): void {
     this.#actors.clear();
     this.#permissionsByRoles.clear();
+    this.#credentialsByIdentity = null;
     this.#changeCount += 1;
   }
 
@@ -81,6 +83,15 @@ export class AuthState {
   actor(credential: string, atMs: number): Actor | null {
     const actor = this.#actors.get(credential) ?? this.#compile(credential);
     return actor === null || isExpired(actor, atMs) ? null : actor;
+  }
+
+  /** The valid credentials of an identity, in no fixed order. */
+  *actorsOf(identity: string, atMs: number): IterableIterator<Actor> {
+    this.#credentialsByIdentity ??= byIdentity(this.credentials.all);
+    for (const credential of this.#credentialsByIdentity.get(identity) ?? []) {
+      const actor = this.actor(credential, atMs);
+      if (actor !== null) yield actor;
+    }
   }
 
   grantsOf(role: string): readonly StoredGrant[] | undefined {
@@ -165,6 +176,13 @@ export class AuthState {
   }
 }
 
+function byIdentity(credentials: ReadonlyMap<string, StoredCredential>): Map<string, string[]> {
+  const index = new Map<string, string[]>();
+  for (const [credential, { identity }] of credentials)
+    if (index.get(identity)?.push(credential) === undefined) index.set(identity, [credential]);
+  return index;
+}
+
 function readerOf(auth: AuthState, frozen: () => Frozen | null): AuthReader {
   return {
     credentials: auth.credentials,
@@ -177,6 +195,7 @@ function readerOf(auth: AuthState, frozen: () => Frozen | null): AuthReader {
       return auth.changeCount;
     },
     actor: (credential, atMs) => auth.actor(credential, atMs),
+    actorsOf: (identity, atMs) => auth.actorsOf(identity, atMs),
     grantsOf: (role) => auth.grantsOf(role),
     isSpent: (credential) => auth.isSpent(credential),
     leaseOwner: (leaseId) => {

@@ -1,5 +1,5 @@
 /** The positions in these four lists stand in logs and rows: never reordered. */
-export const PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'admin'] as const;
+export const PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'admin', 'plan'] as const;
 export const RESOURCES = ['key', 'config', 'lock', 'election'] as const;
 export const ROLE_STEPS = ['create', 'set', 'grant', 'revoke', 'delete'] as const;
 /** `bootstrap` and `recover` come from a node's settings, and work once per token. */

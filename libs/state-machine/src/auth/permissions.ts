@@ -24,7 +24,13 @@ export class Permissions {
     const compile = (wanted: RangePermission): readonly KeyRange[] =>
       merged(grants.filter((grant) => gives(grant, wanted)).flatMap(rangesOf));
     this.isAdmin = grants.some(({ permission }) => permission === 'admin');
-    this.#ranges = { read: compile('read'), write: compile('write'), lock: compile('lock'), reveal: compile('reveal') };
+    this.#ranges = {
+      read: compile('read'),
+      write: compile('write'),
+      lock: compile('lock'),
+      reveal: compile('reveal'),
+      plan: compile('plan'),
+    };
     this.#parentQueues = grants.flatMap(parentQueuesOf);
   }
 
@@ -37,8 +43,10 @@ export class Permissions {
   }
 
   /** Whether every possible key of the range is covered, not only those that exist. */
-  covers(permission: RangePermission, { start, end }: KeyRange): boolean {
+  covers(permission: RangePermission, range: KeyRange): boolean {
     if (this.isAdmin) return true;
+    if (permission === 'plan' && this.covers('write', range)) return this.covers('read', range);
+    const { start, end } = range;
     for (const granted of this.#ranges[permission]) {
       if (granted.start > start) return false;
       if (granted.end === null || (end !== null && end <= granted.end)) return true;
@@ -50,10 +58,13 @@ export class Permissions {
 function gives({ permission, resource }: StoredGrant, wanted: RangePermission): boolean {
   if (permission === wanted) return true;
   // Acquiring or forcing a lock shows its holder anyway.
-  return wanted === 'read' && (permission === 'reveal' || resource === 'lock' || resource === 'election');
+  return (
+    wanted === 'read' &&
+    (permission === 'reveal' || permission === 'plan' || resource === 'lock' || resource === 'election')
+  );
 }
 
-function rangesOf({ resource, name }: StoredGrant): readonly KeyRange[] {
+export function rangesOf({ resource, name }: StoredGrant): readonly KeyRange[] {
   const isOpen = name.endsWith('*');
   const stem = isOpen ? name.slice(0, -1) : name;
   if (resource === 'key') return PLAIN_KEYS.flatMap((plain) => intersection(plain, prefixRange(stem)) ?? []);

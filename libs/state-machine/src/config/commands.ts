@@ -106,6 +106,7 @@ const VALUE_COMMANDS: CommandTable<ValueCommand['type']> = {
   transaction: KV_COMMANDS.transaction,
   configChange: CONFIG_COMMANDS.configChange,
   rolloutStart: ROLLOUT_COMMANDS.rolloutStart,
+  checkStart: ROLLOUT_COMMANDS.checkStart,
 };
 
 const wrapped = <Type extends ValueCommand['type']>(type: Type): CommandDefinition<Type> => VALUE_COMMANDS[type];

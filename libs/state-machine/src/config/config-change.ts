@@ -75,6 +75,7 @@ export function* executeHistoryCut(
     count += dropped;
     if (pace.isDue(1 + dropped)) yield;
   }
+  if (isPurge) state.rollouts.forgetTried(prefix, command.name);
   hash.mixText(prefix);
   hash.mixNumber(keptVersions);
   hash.mixNumber(count);

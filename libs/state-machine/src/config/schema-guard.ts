@@ -20,6 +20,7 @@ export function settingValuesOf(command: Command | Operation): readonly SettingV
       return [...command.success, ...command.failure].flatMap(settingValuesOf);
     case 'configChange':
     case 'rolloutStart':
+    case 'checkStart':
       return command.writes.flatMap(({ name, value }) => (value === null ? [] : { key: command.prefix + name, value }));
     default:
       return NO_VALUES;
@@ -35,7 +36,8 @@ export function enforceSchemas(state: ReplicatedState, command: Command): Refusa
   }
   if (command.schemaRevision !== schemas.revision) return refusal('SCHEMA_CHANGED');
   if (command.verdict === 'invalid') return refusal('SCHEMA_VIOLATION');
-  if (command.verdict === 'breaksCandidate')
+  const isPlan = command.command.type === 'checkStart' && command.command.isPlan;
+  if (command.verdict === 'breaksCandidate' && !isPlan)
     withdrawCandidateSchemas(
       state,
       settingValuesOf(command.command).map(({ key }) => key),

@@ -1,6 +1,7 @@
 // A canary proves something only if the candidate changes its values, and only for its own service. Ties go by lease id, which is
 // random and the same on every node.
-import type { ReplicatedState } from '../apply/apply-context.js';
+import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { LeaseId } from '../ids.js';
 import { isCanary, type Participant, type RolloutPlan, type RolloutStage } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
@@ -12,18 +13,30 @@ export function hasLabels({ instances }: ReplicatedState, leaseId: LeaseId, { la
   return labels.every(([name, value]) => own.some((label) => label[0] === name && label[1] === value));
 }
 
-const isEligible = (state: ReplicatedState, { rollout }: RunningRollout, leaseId: LeaseId): boolean =>
+export const isEligible = (state: ReplicatedState, { rollout }: RunningRollout, leaseId: LeaseId): boolean =>
   rollout.stage !== 1 || hasLabels(state, leaseId, rollout.plan);
 
 const nameOf = ({ instances }: ReplicatedState, leaseId: LeaseId): string => instances.get(leaseId)?.name ?? '';
 
+/** Empty without authentication. */
+export const identityOf = ({ auth }: ReplicatedState, leaseId: LeaseId): string => auth.leaseOwner(leaseId) ?? '';
+
+/** An instance that is still starting reports no accepted revision. Its hooks cannot run yet, so it would fail as a canary. */
+export const isReady = ({ state, behaviour }: ApplyContext, [leaseId, participant]: Entry): boolean =>
+  behaviour < BEHAVIOURS.plans ||
+  (participant.state !== 'asked' &&
+    participant.readerIds.every((id) => state.readers.get(leaseId, id)?.revision !== 0));
+
+/** A deploy stops the newest instances last. */
+const newestFirst = ([leaseId, one]: Entry, [otherId, other]: Entry): number =>
+  other.joinNumber - one.joinNumber || (leaseId < otherId ? -1 : 1);
+
 /** The participants that the present stage adds: affected ones first, and in turns from the instances of each name. */
-export function canariesOfStage(
-  state: ReplicatedState,
-  running: RunningRollout,
-  stage: RolloutStage,
-): readonly Entry[] {
-  const eligible = [...running.participants].filter(([leaseId]) => isEligible(state, running, leaseId));
+export function canariesOfStage(context: ApplyContext, running: RunningRollout, stage: RolloutStage): readonly Entry[] {
+  const { state } = context;
+  const labelled = [...running.participants].filter(([leaseId]) => isEligible(state, running, leaseId));
+  const ready = labelled.filter((entry) => isCanary(entry[1]) || isReady(context, entry));
+  const eligible = ready.length > 0 ? ready : labelled;
   const size = stage.isPercentage ? Math.ceil((stage.size * eligible.length) / 100) : stage.size;
   const turns = new Map<string, number>();
   const takeTurn = ([leaseId, { isAffected }]: Entry): number => {
@@ -36,26 +49,50 @@ export function canariesOfStage(
   for (const entry of eligible) if (isCanary(entry[1])) takeTurn(entry);
   return eligible
     .filter(([, participant]) => !isCanary(participant))
-    .sort(([left], [right]) => (left < right ? -1 : 1))
+    .sort(newestFirst)
     .map((entry) => ({ entry, turn: takeTurn(entry) }))
     .sort((left, right) => left.turn - right.turn)
     .slice(0, Math.max(0, size - running.rollout.canaryCount))
     .map(({ entry }) => entry);
 }
 
-/** At most one: an affected one, and of the same name, if possible. Without a sort, because thousands of canaries may close at once. */
-export function replacementOf(state: ReplicatedState, running: RunningRollout, closed: LeaseId): readonly Entry[] {
+/**
+ * At most one: an affected one, and of the same name, if possible. Without a sort, because thousands of canaries may close at once.
+ * @param isWanted narrows the choice
+ */
+export function replacementOf(
+  state: ReplicatedState,
+  running: RunningRollout,
+  closed: LeaseId,
+  isWanted: (entry: Entry) => boolean = () => true,
+): Entry | null {
   const name = nameOf(state, closed);
   let best: Entry | null = null;
   let bestRank = Infinity;
   for (const entry of running.participants) {
     const [leaseId, participant] = entry;
-    const isBehindBest = best !== null && best[0] < leaseId;
-    if (isCanary(participant) || (isBehindBest && bestRank === 0)) continue;
+    if (isCanary(participant)) continue;
+    const isBehindBest = best !== null && newestFirst(best, entry) < 0;
+    if (isBehindBest && bestRank === 0) continue;
     const rank = participant.isAffected ? Number(nameOf(state, leaseId) !== name) : 2;
-    if (rank > bestRank || (rank === bestRank && isBehindBest) || !isEligible(state, running, leaseId)) continue;
+    if (rank > bestRank || (rank === bestRank && isBehindBest)) continue;
+    if (!isEligible(state, running, leaseId) || !isWanted(entry)) continue;
     best = entry;
     bestRank = rank;
   }
-  return best === null ? [] : [best];
+  return best;
+}
+
+/** One affected instance of each identity that has no affected canary. No identity can answer for another. */
+export function untriedIdentities(context: ApplyContext, { participants }: RunningRollout): readonly Entry[] {
+  const rankOf = (entry: Entry): number => (isCanary(entry[1]) ? 0 : isReady(context, entry) ? 1 : 2);
+  const best = new Map<string, Entry>();
+  for (const entry of participants) {
+    if (!entry[1].isAffected) continue;
+    const identity = identityOf(context.state, entry[0]);
+    const known = best.get(identity);
+    if (known === undefined || (rankOf(entry) - rankOf(known) || newestFirst(entry, known)) < 0)
+      best.set(identity, entry);
+  }
+  return [...best.values()].filter(([, participant]) => !isCanary(participant)).sort(newestFirst);
 }

@@ -1,16 +1,36 @@
 import { Unfinished } from '../apply/steps.js';
 import { ADMIN_ONLY, leaseNeed, readNeed, writeNeed } from '../auth/needs.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
-import { decodeChoice, decodeFlag, encodePresence, NAME_LENGTH, TEXT_LENGTH } from '../codec/fields.js';
+import type { ByteSink } from '../codec/byte-sink.js';
+import type { ByteSource } from '../codec/byte-source.js';
+import { decodeChoice, decodeFlag, decodeList, encodePresence, NAME_LENGTH, TEXT_LENGTH } from '../codec/fields.js';
 import type { CommandTable } from '../command-definition.js';
+import type { CommandOf } from '../commands.js';
 import { decodeChange, encodeChange } from '../config/change-codec.js';
 import { needsOfChange } from '../config/config-change.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import { ROLLOUT_VERDICTS, type RolloutCommand } from './command-types.js';
-import { executeAdvance, executeEnd, executeReaderReport, executeRolloutReport, executeStart } from './execute.js';
+import { executeAdvance, executeEnd, executeReaderReport, executeRolloutReport } from './execute.js';
 import { rangesOfPath } from './reader-view.js';
 import { decodeReport, encodeReport } from './readers.js';
-import { decodePlan, encodePlan } from './rollout-codec.js';
+import { decodeFindings, decodePlan, encodeFindings, encodePlan } from './rollout-codec.js';
+import { executeStart } from './start.js';
+
+type Verdict = Omit<CommandOf<'rolloutReport'>, 'type'>;
+
+function encodeVerdict(sink: ByteSink, { leaseId, id, verdict, reason }: Verdict): void {
+  sink.leaseId(leaseId);
+  sink.varint(id);
+  sink.byte(ROLLOUT_VERDICTS.indexOf(verdict));
+  sink.text(reason);
+}
+
+const decodeVerdict = (source: ByteSource): Verdict => ({
+  leaseId: source.leaseId(),
+  id: source.varint(),
+  verdict: decodeChoice(source, ROLLOUT_VERDICTS),
+  reason: source.text(TEXT_LENGTH),
+});
 
 /** They write their own audit notes, which name the roll-out's id. */
 export const ROLLOUT_COMMANDS: CommandTable<RolloutCommand['type']> = {
@@ -55,18 +75,51 @@ export const ROLLOUT_COMMANDS: CommandTable<RolloutCommand['type']> = {
     since: BEHAVIOURS.fleet,
     needs: ({ leaseId }) => [leaseNeed(leaseId)],
     audit: null,
-    encode: (sink, { leaseId, id, verdict, reason }) => {
-      sink.leaseId(leaseId);
-      sink.varint(id);
-      sink.byte(ROLLOUT_VERDICTS.indexOf(verdict));
-      sink.text(reason);
+    encode: encodeVerdict,
+    decode: (source) => ({ type: 'rolloutReport', ...decodeVerdict(source) }),
+    execute: executeRolloutReport,
+    work: () => 1,
+  },
+  checkStart: {
+    tag: 60,
+    since: BEHAVIOURS.plans,
+    needs: (command) =>
+      command.isPlan
+        ? [{ permission: 'plan', range: prefixRange(command.prefix) }]
+        : [...needsOfChange(command), readNeed(prefixRange(command.prefix))],
+    audit: null,
+    encode: (sink, command) => {
+      encodeChange(sink, command);
+      encodePlan(sink, command.plan);
+      for (const flag of [command.isPlan, command.isStrict, command.ifRunning]) sink.byte(Number(flag));
     },
     decode: (source) => ({
-      type: 'rolloutReport',
-      leaseId: source.leaseId(),
-      id: source.varint(),
-      verdict: decodeChoice(source, ROLLOUT_VERDICTS),
-      reason: source.text(TEXT_LENGTH),
+      ...decodeChange(source),
+      type: 'checkStart',
+      plan: decodePlan(source),
+      isPlan: decodeFlag(source),
+      isStrict: decodeFlag(source),
+      ifRunning: decodeFlag(source),
+    }),
+    execute: (context, command) => new Unfinished(executeStart(context, command)),
+    work: () => Infinity,
+  },
+  rolloutAnswer: {
+    tag: 61,
+    since: BEHAVIOURS.plans,
+    needs: ({ leaseId }) => [leaseNeed(leaseId)],
+    audit: null,
+    encode: (sink, command) => {
+      encodeVerdict(sink, command);
+      sink.varint(command.readerIds.length);
+      for (const readerId of command.readerIds) sink.varint(readerId);
+      encodeFindings(sink, command.findings);
+    },
+    decode: (source) => ({
+      type: 'rolloutAnswer',
+      ...decodeVerdict(source),
+      readerIds: decodeList(source, () => source.varint()),
+      findings: decodeFindings(source),
     }),
     execute: executeRolloutReport,
     work: () => 1,

@@ -1,118 +1,20 @@
-import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
+import type { ApplyContext } from '../apply/apply-context.js';
 import type { Steps } from '../apply/steps.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
 import { isOverQuota } from '../cluster/quota.js';
 import type { CommandOf } from '../commands.js';
-import { refuseChange } from '../config/config-change.js';
-import { revision, type LeaseId } from '../ids.js';
+import type { LeaseId } from '../ids.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
-import { hasLabels } from './canary-choice.js';
-import type { RolloutStartCommand } from './command-types.js';
-import { ChangedNames } from './reader-view.js';
-import { MAX_READERS, MAX_READERS_PER_SESSION } from './readers.js';
-import { AWAITED_STATES, hasAllAnswers, isCanary, type Participant, type Rollout } from './rollout.js';
-import { MAX_ROLLOUT_PARTS, MAX_RUNNING_ROLLOUTS } from './rollouts.js';
-import {
-  abort,
-  advance,
-  asCluster,
-  auditRollout,
-  enter,
-  inParts,
-  leave,
-  listedWrites,
-  promote,
-} from './transitions.js';
-
-const KEPT_KEYS = 20;
-const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
-
-const done = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
-  type: 'rolloutChanged',
-  revision: keySpace.revision,
-  id,
-});
-
-export function* executeStart(context: ApplyContext, command: RolloutStartCommand): Steps<Outcome> {
-  const { state } = context;
-  const { rollouts, hash } = state;
-  // A planned change names its keys relative to a folder.
-  const prefix = command.prefix.slice(0, command.prefix.indexOf('/', 'config/'.length) + 1);
-  if (!NAMESPACE_PREFIX.test(prefix)) return refusal('MALFORMED');
-  const refused = refuseChange(state, command);
-  if (refused !== null) return refused;
-  if (command.writes.length === 0) return done(state, 0);
-  const other = rollouts.running.get(prefix);
-  if (other !== undefined) return refusal('ROLLOUT_RUNNING', revision(other.rollout.id));
-  const folder = command.prefix.slice(prefix.length);
-  // Copies: a value may be a view that keeps a whole log entry in memory.
-  const candidate = new Map(command.writes.map(({ name, value }) => [folder + name, value && new Uint8Array(value)]));
-  const participants = yield* participantsOf(context, prefix, new ChangedNames(candidate.keys()));
-  if (participants.length === 0) return refusal('NO_INSTANCES');
-  if (!participants.some(([leaseId]) => hasLabels(state, leaseId, command.plan)))
-    return refusal('NO_LABELLED_INSTANCES');
-  const partCount = rollouts.partCount + candidate.size + participants.length;
-  if (rollouts.running.size >= MAX_RUNNING_ROLLOUTS || partCount > MAX_ROLLOUT_PARTS) return refusal('ROLLOUTS_FULL');
-  if (context.pace.isDue(candidate.size + participants.length)) yield;
-  const running = rollouts.start(recordOf(context, { ...command, prefix }, [...candidate.keys()]), candidate);
-  yield* inParts(context, participants, (some) => rollouts.setParticipants(running, some));
-  const { id } = running.rollout;
-  for (const number of [id, candidate.size, participants.length]) hash.mixNumber(number);
-  auditRollout(context, running.rollout, 'rollout.start', `${id}: ${listedWrites(running)}`);
-  return done(state, id);
-}
-
-function* participantsOf(
-  { state, pace }: ApplyContext,
-  prefix: string,
-  changed: ChangedNames,
-): Steps<readonly (readonly [LeaseId, Participant])[]> {
-  const touched = new Map<LeaseId, number[]>();
-  for (const reader of state.readers.inNamespace(prefix)) {
-    if (pace.isDue()) yield;
-    if (!changed.touches(reader)) continue;
-    const readerIds = touched.get(reader.leaseId) ?? [];
-    readerIds.push(reader.readerId);
-    touched.set(reader.leaseId, readerIds);
-  }
-  // Sorted, because a node that has restored a checkpoint meets the readers in another order.
-  return Array.from(touched, ([leaseId, ids]) => [
-    leaseId,
-    { state: 'asked', isAffected: true, readerIds: ids.sort((a, b) => a - b) },
-  ]);
-}
-
-function recordOf(
-  { state, actor, proposedAtMs }: ApplyContext,
-  { prefix, plan, lock, author, comment }: RolloutStartCommand,
-  keys: readonly string[],
-): Rollout {
-  const nowMs = Math.floor(proposedAtMs);
-  return {
-    id: state.rollouts.nextId,
-    prefix,
-    plan,
-    lock,
-    author: actor?.identity ?? author,
-    comment,
-    keys: keys.slice(0, KEPT_KEYS),
-    keyCount: keys.length,
-    startRevision: state.keySpace.revision,
-    startedAtMs: nowMs,
-    phase: 'check',
-    phaseSinceMs: nowMs,
-    step: 0,
-    stage: 0,
-    closedCount: 0,
-    instanceCount: 0,
-    acceptedCount: 0,
-    canaryCount: 0,
-    appliedCount: 0,
-    revision: null,
-    abort: null,
-    endedBy: null,
-  };
-}
+import { audienceOf } from './audience.js';
+import { dismiss, fillVacancy, giveUpVacancies, join, leave } from './membership.js';
+import type { ReaderReport } from './reader-view.js';
+import { MAX_READERS, MAX_READERS_PER_SESSION, NO_REPORTER, type Reporter } from './readers.js';
+import { AWAITED_STATES, hasAllAnswers, isCanary, type Participant } from './rollout.js';
+import type { RunningRollout } from './rollouts.js';
+import { done } from './start.js';
+import { abort, advance, asCluster, enter, promote } from './transitions.js';
+import { hasLostAuthor, isExcused } from './trust.js';
 
 export function executeReaderReport(context: ApplyContext, command: CommandOf<'readerReport'>): Outcome {
   const { state } = context;
@@ -127,8 +29,14 @@ export function executeReaderReport(context: ApplyContext, command: CommandOf<'r
   }
   hash.mixText(leaseId);
   for (const number of [readerId, report?.revision ?? 0, report?.rejectedRevision ?? 0]) hash.mixNumber(number);
-  if (report !== null) readers.set({ ...report, leaseId, readerId });
-  else if (known !== undefined) {
+  if (report !== null) {
+    const reader = { ...report, ...reporterOf(context, leaseId, report), leaseId, readerId };
+    readers.set(reader);
+    for (const prefix of context.behaviour >= BEHAVIOURS.plans ? report.prefixes : []) {
+      const running = rollouts.running.get(prefix);
+      if (running !== undefined) join(context, running, reader);
+    }
+  } else if (known !== undefined) {
     readers.delete(known);
     for (const running of rollouts.running.values()) {
       const participant = running.participants.get(leaseId);
@@ -141,7 +49,17 @@ export function executeReaderReport(context: ApplyContext, command: CommandOf<'r
   return done(state, 0);
 }
 
-export function executeRolloutReport(context: ApplyContext, command: CommandOf<'rolloutReport'>): Outcome {
+function reporterOf(context: ApplyContext, leaseId: LeaseId, { reason, prefixes }: ReaderReport): Reporter {
+  const { actor, behaviour } = context;
+  if (actor === null || behaviour < BEHAVIOURS.plans) return NO_REPORTER;
+  const { identity, credential } = actor;
+  return { identity, credential, audience: reason === '' ? null : audienceOf(context, leaseId, prefixes) };
+}
+
+export function executeRolloutReport(
+  context: ApplyContext,
+  command: CommandOf<'rolloutReport' | 'rolloutAnswer'>,
+): Outcome {
   const { state } = context;
   const { id, leaseId, verdict, reason } = command;
   const running = state.rollouts.runningWithId(id);
@@ -151,12 +69,23 @@ export function executeRolloutReport(context: ApplyContext, command: CommandOf<'
   state.hash.mixText(verdict);
   const change = (changed: Partial<Participant>): void =>
     state.rollouts.setParticipants(running, [[leaseId, { ...participant, ...changed }]]);
+  const answer = command.type === 'rolloutAnswer' ? command : null;
+  const answered = new Set(answer?.readerIds ?? participant.readerIds);
+  const isWhole = participant.readerIds.every((readerId) => answered.has(readerId));
   if (verdict === 'accepted' || verdict === 'unaffected') {
-    if (participant.state === 'asked') change({ state: 'accepted', isAffected: verdict === 'accepted' });
+    if (participant.state !== 'asked' || !isWhole) return done(state, id);
+    change({ state: 'accepted', isAffected: verdict === 'accepted', findings: answer?.findings ?? null });
+    fillVacancy(context, running, leaseId);
   } else if (verdict === 'applied') {
-    if (participant.state === 'applying') change({ state: 'canary' });
-  } else if (verdict === 'rejected' || isCanary(participant))
-    abort(asCluster(context), running, { cause: verdict, detail: reason, leaseId });
+    if (participant.state === 'applying' && isWhole) change({ state: 'canary' });
+  } else if (verdict === 'rejected' || isCanary(participant)) {
+    const audience = audienceOf(context, leaseId, []);
+    if (running.rollout.isPlan) change({ state: 'accepted', rejection: { reason, audience } });
+    else {
+      state.rollouts.update(running, { audience });
+      abort(asCluster(context), running, { cause: verdict, detail: reason, leaseId });
+    }
+  }
   return done(state, id);
 }
 
@@ -164,19 +93,34 @@ export function* executeAdvance(context: ApplyContext, command: CommandOf<'rollo
   const { id, step, leaderTerm, silentLeaseId: leaseId } = command;
   const running = context.state.rollouts.runningWithId(id);
   if (running?.rollout.step !== step || leaderTerm !== context.term) return done(context.state, id);
-  if (command.restartsBake) {
+  // A token expires without a log entry.
+  if (hasLostAuthor(context, running.rollout)) abort(asCluster(context), running, { cause: 'authorRevoked' });
+  else if (command.restartsBake) {
     if (running.rollout.phase === 'bake') enter(context, running, { phase: 'bake' });
-  } else if (leaseId === null) {
-    if (hasAllAnswers(running.rollout)) yield* advance(context, running);
-  } else if (running.participants.get(leaseId)?.state === AWAITED_STATES[running.rollout.phase])
-    abort(asCluster(context), running, { cause: 'silent', detail: running.rollout.phase, leaseId });
+  } else if (leaseId !== null) yield* endBySilence(context, running, leaseId);
+  else if (running.rollout.vacancies.length > 0) giveUpVacancies(context, running);
+  else if (hasAllAnswers(running.rollout)) yield* advance(context, running);
   return done(context.state, id);
+}
+
+function* endBySilence(context: ApplyContext, running: RunningRollout, leaseId: LeaseId): Steps<undefined> {
+  const { phase, isPlan } = running.rollout;
+  const state = running.participants.get(leaseId)?.state;
+  if (state === undefined || (state !== 'asked' && state !== AWAITED_STATES[phase])) return undefined;
+  const suspects = isPlan ? [...running.participants].filter(([, each]) => each.state === 'asked') : [[leaseId]];
+  const excused = suspects.flatMap(([each]) => (each && isExcused(context, running, each) ? [each] : []));
+  dismiss(context, running, excused);
+  if (isPlan) yield* advance(context, running);
+  else if (excused.length === 0)
+    abort(asCluster(context), running, { cause: 'silent', detail: state === 'asked' ? 'check' : phase, leaseId });
+  return undefined;
 }
 
 export function* executeEnd(context: ApplyContext, command: CommandOf<'rolloutEnd'>): Steps<Outcome> {
   const { rollouts } = context.state;
   const { prefix, id, promotes, comment } = command;
-  if (rollouts.all.get(id)?.prefix !== prefix) return refusal('ROLLOUT_NOT_FOUND');
+  const found = rollouts.all.get(id);
+  if (found?.prefix !== prefix || found.isPlan) return refusal('ROLLOUT_NOT_FOUND');
   const running = rollouts.runningWithId(id);
   if (running !== undefined) {
     if (promotes && running.rollout.phase === 'check') return refusal('ROLLOUT_UNCHECKED');

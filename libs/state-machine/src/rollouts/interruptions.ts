@@ -1,20 +1,28 @@
 // What other commands do to roll-outs. They are never blocked by one.
 import type { ApplyContext } from '../apply/apply-context.js';
 import { stepsOf, type Steps, type Work } from '../apply/steps.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { CONFIG_PREFIX } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
+import { isSingleKey, type KeyRange } from '../mvcc/key-range.js';
 import type { Outcome } from '../outcomes.js';
-import { abort, asCluster, leave } from './transitions.js';
+import { dismiss, leave } from './membership.js';
+import { foldersOf } from './reader-view.js';
+import { abort, asCluster } from './transitions.js';
+import { hasLostAuthor, isExcused, isShutOut } from './trust.js';
 
 /** Before the session's instance is removed, because an abort names it. */
 export function endReaders(context: ApplyContext, leaseId: LeaseId, reason: 'revoked' | 'expired'): void {
   const { readers, rollouts } = context.state;
+  for (const running of rollouts.running.values()) {
+    if (reason === 'expired' && isExcused(context, running, leaseId)) dismiss(context, running, [leaseId]);
+    else leave(context, running, leaseId, reason === 'revoked');
+  }
   readers.deleteSession(leaseId);
-  for (const running of rollouts.running.values()) leave(context, running, leaseId, reason === 'revoked');
 }
 
-/** Executes a command, and aborts the roll-outs whose keys it wrote or whose schemas it changed. */
+/** Executes a command, and aborts the roll-outs whose keys it named, whose schemas it changed or whose author it disowned. */
 export function* abortingOutdated(
   context: ApplyContext,
   command: Command,
@@ -31,7 +39,38 @@ export function* abortingOutdated(
   const isChange = outcome.type === 'configChanged' && outcome.count > 0;
   if (isChange && command.type === 'configSchema' && (command.step === 'activate' || command.step === 'remove'))
     abortCovered(context, command.prefix);
+  if (context.behaviour < BEHAVIOURS.plans || outcome.type === 'refused') return outcome;
+  // The deletion of a key that only a candidate has makes no event.
+  const written = command.type === 'schemaChecked' ? command.command : command;
+  if (written.type === 'delete') abortDeleted(context, written.range);
+  if (written.type === 'configChange')
+    for (const { name, value } of written.writes) if (value === null) abortOverwritten(context, written.prefix + name);
+  if (command.type === 'authRole' || command.type === 'authRevoke') yield* followGrants(context);
   return outcome;
+}
+
+function* followGrants(context: ApplyContext): Steps<undefined> {
+  for (const running of context.state.rollouts.running.values()) {
+    if (context.pace.isDue(1 + running.participants.size)) yield;
+    if (hasLostAuthor(context, running.rollout)) abort(asCluster(context), running, { cause: 'authorRevoked' });
+    else
+      dismiss(
+        context,
+        running,
+        [...running.participants.keys()].filter((leaseId) => isShutOut(context, running, leaseId)),
+      );
+  }
+  return undefined;
+}
+
+function abortDeleted(context: ApplyContext, range: KeyRange): void {
+  if (isSingleKey(range)) return abortOverwritten(context, range.start);
+  const contains = (key: string): boolean => key >= range.start && (range.end === null || key < range.end);
+  for (const { rollout, candidate } of context.state.rollouts.running.values()) {
+    if (rollout.isPlan || !(contains(rollout.prefix) || range.start.startsWith(rollout.prefix))) continue;
+    const name = [...candidate.keys()].find((each) => contains(rollout.prefix + each));
+    if (name !== undefined) abortOverwritten(context, rollout.prefix + name);
+  }
 }
 
 const namespacePrefixOf = (key: string): string => key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
@@ -41,7 +80,11 @@ function abortOverwritten(context: ApplyContext, key: string): void {
   const prefix = namespacePrefixOf(key);
   const running = context.state.rollouts.running.get(prefix);
   const name = key.slice(prefix.length);
-  if (running?.candidate.has(name) === true) abort(asCluster(context), running, { cause: 'overwritten', detail: name });
+  if (running === undefined) return;
+  // A key below the candidate would hide a part of it, which a strict roll-out must not store.
+  const above = running.rollout.isStrict ? foldersOf(name).map((folder) => folder.slice(0, -1)) : [];
+  if ([name, ...above].some((each) => running.candidate.has(each)))
+    abort(asCluster(context), running, { cause: 'overwritten', detail: name });
 }
 
 function abortCovered(context: ApplyContext, schemaPrefix: string): void {

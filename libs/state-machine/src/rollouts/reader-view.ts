@@ -7,7 +7,7 @@ export type ReaderView = { readonly path: string; readonly isLayered: boolean };
 export const folderOf = (path: string): string => (path === '' || path.endsWith('/') ? path : `${path}/`);
 
 /** The folders that contain a key, outermost first, each with its slash. */
-function foldersOf(name: string): readonly string[] {
+export function foldersOf(name: string): readonly string[] {
   const folders: string[] = [];
   for (let end = name.indexOf('/'); end >= 0; end = name.indexOf('/', end + 1)) folders.push(name.slice(0, end + 1));
   return folders;
@@ -65,6 +65,15 @@ export class ChangedNames {
     }
     return low;
   }
+}
+
+const indexes = new WeakMap<object, ChangedNames>();
+
+/** The index of a candidate, which a whole fleet asks about. */
+export function namesOf(candidate: ReadonlyMap<string, unknown>): ChangedNames {
+  const index = indexes.get(candidate) ?? new ChangedNames(candidate.keys());
+  indexes.set(candidate, index);
+  return index;
 }
 
 export type ReaderReport = ReaderView & {

@@ -5,15 +5,23 @@ import { decodeFlag, decodeNames, encodeNames, NAME_LENGTH, TEXT_LENGTH } from '
 import type { LeaseId } from '../ids.js';
 import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
+import { audienceBytes, decodeAudience, encodeAudience, type Audience } from './audience.js';
 import type { ReaderReport } from './reader-view.js';
 
 export const MAX_READERS = 200_000;
 export const MAX_READERS_PER_SESSION = 1_000;
 
-/** One `live` of a session. */
-export type Reader = ReaderReport & { readonly leaseId: LeaseId; readonly readerId: number };
+const BYTES_PER_UNIT = 512;
 
-export type ReadersReader = Pick<Readers, 'get' | 'inNamespace'>;
+/** Who sent a report. Empty without authentication, and before cluster version 7. */
+export type Reporter = { readonly identity: string; readonly credential: string; readonly audience: Audience };
+
+export const NO_REPORTER: Reporter = { identity: '', credential: '', audience: null };
+
+/** One `live` of a session. */
+export type Reader = ReaderReport & Reporter & { readonly leaseId: LeaseId; readonly readerId: number };
+
+export type ReadersReader = Pick<Readers, 'get' | 'inNamespace' | 'byView' | 'unitsOf'>;
 
 export function encodeReport(sink: ByteSink, report: ReaderReport): void {
   encodeNames(sink, report.prefixes);
@@ -35,8 +43,22 @@ export const decodeReport = (source: ByteSource): ReaderReport => ({
 
 const nameOf = (leaseId: LeaseId, readerId: number): string => `${leaseId}${readerId}`;
 
-const bytesOf = ({ prefixes, path, reason }: Reader): number =>
-  prefixes.reduce((sum, prefix) => sum + prefix.length, RECORD_OVERHEAD_BYTES + path.length + reason.length);
+type Sized = ReaderReport & Partial<Reporter>;
+
+const bytesOf = ({ prefixes, path, reason, audience = null }: Sized): number =>
+  prefixes.reduce(
+    (sum, prefix) => sum + prefix.length,
+    RECORD_OVERHEAD_BYTES + path.length + reason.length + audienceBytes(audience),
+  );
+
+/** What a report counts against the limit of its identity. */
+export const unitsOfReport = (report: Sized): number => Math.ceil(bytesOf(report) / BYTES_PER_UNIT);
+
+/** So that no identity can take more than an eighth of the quota. */
+export const maxReportUnits = (quotaBytes: number): number =>
+  quotaBytes === 0 ? Infinity : Math.ceil(quotaBytes / 8 / BYTES_PER_UNIT);
+
+const viewOf = ({ prefixes, isLayered, path }: Reader): string => JSON.stringify([prefixes, isLayered, path]);
 
 /** What each session's readers last reported. Readers of the state see the reports of an unfinished entry early, which is harmless. */
 export class Readers {
@@ -45,11 +67,28 @@ export class Readers {
       sink.leaseId(reader.leaseId);
       sink.varint(reader.readerId);
       encodeReport(sink, reader);
+      if (reader.credential === '') return;
+      sink.text(reader.identity);
+      sink.text(reader.credential);
+      encodeAudience(sink, reader.audience);
     },
-    decode: (source) => ({ leaseId: source.leaseId(), readerId: source.varint(), ...decodeReport(source) }),
+    decode: (source) => ({
+      leaseId: source.leaseId(),
+      readerId: source.varint(),
+      ...decodeReport(source),
+      ...(source.remaining === 0
+        ? NO_REPORTER
+        : {
+            identity: source.text(TEXT_LENGTH),
+            credential: source.text(TEXT_LENGTH),
+            audience: decodeAudience(source),
+          }),
+    }),
   });
   readonly #byLease = new Map<string, Map<string, Reader>>();
-  readonly #byPrefix = new Map<string, Map<string, Reader>>();
+  /** By prefix, then by view. */
+  readonly #byPrefix = new Map<string, Index>();
+  readonly #units = new Map<string, number>();
   #byteCount = 0;
 
   get size(): number {
@@ -70,30 +109,42 @@ export class Readers {
   }
 
   /** In no fixed order. */
-  inNamespace(prefix: string): Iterable<Reader> {
+  ofSession(leaseId: LeaseId): Iterable<Reader> {
+    return this.#byLease.get(leaseId)?.values() ?? [];
+  }
+
+  /** In no fixed order. */
+  *inNamespace(prefix: string): IterableIterator<Reader> {
+    for (const readers of this.byView(prefix)) yield* readers.values();
+  }
+
+  /** The readers of a namespace, in groups that have the same layers and path. A large fleet has few groups. */
+  byView(prefix: string): Iterable<ReadonlyMap<string, Reader>> {
     return this.#byPrefix.get(prefix)?.values() ?? [];
+  }
+
+  unitsOf(identity: string): number {
+    return this.#units.get(identity) ?? 0;
   }
 
   set(reader: Reader): void {
     const previous = this.get(reader.leaseId, reader.readerId);
     this.#table.set(nameOf(reader.leaseId, reader.readerId), reader);
-    this.#index(reader);
-    if (previous === undefined) return;
     // An entry that stays keeps its place, so that a listing in progress meets it once.
-    this.#byteCount -= bytesOf(previous);
-    for (const prefix of previous.prefixes)
-      if (!reader.prefixes.includes(prefix)) remove(this.#byPrefix, prefix, previous);
+    if (previous !== undefined && viewOf(previous) !== viewOf(reader)) this.#removeView(previous);
+    if (previous !== undefined) this.#count(previous, -1);
+    this.#index(reader);
   }
 
   delete(reader: Reader): void {
     this.#table.delete(nameOf(reader.leaseId, reader.readerId));
-    this.#byteCount -= bytesOf(reader);
+    this.#count(reader, -1);
     remove(this.#byLease, reader.leaseId, reader);
-    for (const prefix of reader.prefixes) remove(this.#byPrefix, prefix, reader);
+    this.#removeView(reader);
   }
 
   deleteSession(leaseId: LeaseId): void {
-    for (const reader of this.#byLease.get(leaseId)?.values() ?? []) this.delete(reader);
+    for (const reader of this.ofSession(leaseId)) this.delete(reader);
   }
 
   takeChanges(): readonly (() => StateRowChange)[] {
@@ -106,9 +157,30 @@ export class Readers {
   }
 
   #index(reader: Reader): void {
-    this.#byteCount += bytesOf(reader);
+    this.#count(reader, 1);
     add(this.#byLease, reader.leaseId, reader);
-    for (const prefix of reader.prefixes) add(this.#byPrefix, prefix, reader);
+    const view = viewOf(reader);
+    for (const prefix of reader.prefixes) {
+      const views: Index = this.#byPrefix.get(prefix) ?? new Map();
+      this.#byPrefix.set(prefix, views);
+      add(views, view, reader);
+    }
+  }
+
+  #removeView(reader: Reader): void {
+    const view = viewOf(reader);
+    for (const prefix of reader.prefixes) {
+      const views = this.#byPrefix.get(prefix);
+      if (views !== undefined) remove(views, view, reader);
+      if (views?.size === 0) this.#byPrefix.delete(prefix);
+    }
+  }
+
+  #count(reader: Reader, sign: number): void {
+    this.#byteCount += sign * bytesOf(reader);
+    const units = this.unitsOf(reader.identity) + sign * unitsOfReport(reader);
+    if (units === 0) this.#units.delete(reader.identity);
+    else this.#units.set(reader.identity, units);
   }
 }
 

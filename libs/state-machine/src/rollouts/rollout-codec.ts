@@ -11,7 +11,17 @@ import {
   TEXT_LENGTH,
 } from '../codec/fields.js';
 import { decodeHeldLock, encodeHeldLock } from '../config/change-codec.js';
-import { ABORT_CAUSES, ROLLOUT_PHASES, type Rollout, type RolloutAbort, type RolloutPlan } from './rollout.js';
+import { decodeAudience, encodeAudience } from './audience.js';
+import {
+  ABORT_CAUSES,
+  NO_EXTRAS,
+  ROLLOUT_PHASES,
+  type Findings,
+  type Rollout,
+  type RolloutAbort,
+  type RolloutExtras,
+  type RolloutPlan,
+} from './rollout.js';
 
 export function encodePlan(sink: ByteSink, { stages, bakeMs, timeoutMs, labels }: RolloutPlan): void {
   sink.varint(stages.length);
@@ -46,6 +56,7 @@ export function encodeRollout(sink: ByteSink, rollout: Rollout): void {
   if (encodePresence(sink, revision)) sink.varint(revision);
   if (encodePresence(sink, abort)) encodeAbort(sink, abort);
   if (encodePresence(sink, endedBy)) sink.text(endedBy);
+  encodeExtras(sink, rollout);
 }
 
 export const decodeRollout = (source: ByteSource): Rollout => ({
@@ -71,6 +82,67 @@ export const decodeRollout = (source: ByteSource): Rollout => ({
   revision: decodeFlag(source) ? source.varint() : null,
   abort: decodeFlag(source) ? decodeAbort(source) : null,
   endedBy: decodeFlag(source) ? source.text(TEXT_LENGTH) : null,
+  ...(source.remaining === 0 ? NO_EXTRAS : decodeExtras(source)),
+});
+
+export function encodeFindings(sink: ByteSink, { unused, defaulted, isCut }: Findings): void {
+  encodeNames(sink, unused);
+  encodeNames(sink, defaulted);
+  sink.byte(Number(isCut));
+}
+
+export const decodeFindings = (source: ByteSource): Findings => ({
+  unused: decodeNames(source),
+  defaulted: decodeNames(source),
+  isCut: decodeFlag(source),
+});
+
+function encodeExtras(sink: ByteSink, extras: RolloutExtras): void {
+  const { isPlan, isStrict, isAuthenticated, joinCount, renewedCount, relapseCount } = extras;
+  const { vacancies, findings, tried, audience } = extras;
+  const numbers = [isPlan, isStrict, isAuthenticated, joinCount, renewedCount, relapseCount].map(Number);
+  if (![...numbers, vacancies.length, findings, tried.length, audience].some(Boolean)) return;
+  for (const number of [...numbers, vacancies.length]) sink.varint(number);
+  for (const { identity, count, leaseId } of vacancies) {
+    sink.text(identity);
+    sink.varint(count);
+    sink.leaseId(leaseId);
+  }
+  if (encodePresence(sink, findings)) {
+    encodeFindings(sink, findings);
+    sink.byte(Number(findings.hasNoEffect));
+  }
+  sink.varint(tried.length);
+  for (const { name, before, after } of tried) {
+    sink.text(name);
+    for (const value of [before, after]) if (encodePresence(sink, value)) sink.bytes(value);
+  }
+  encodeAudience(sink, audience);
+}
+
+/** A copy: the row may be a view of a whole page. */
+export const decodeValue = (source: ByteSource): Uint8Array | null =>
+  decodeFlag(source) ? new Uint8Array(source.bytes()) : null;
+
+const decodeExtras = (source: ByteSource): RolloutExtras => ({
+  isPlan: decodeFlag(source),
+  isStrict: decodeFlag(source),
+  isAuthenticated: decodeFlag(source),
+  joinCount: source.varint(),
+  renewedCount: source.varint(),
+  relapseCount: source.varint(),
+  vacancies: decodeList(source, () => ({
+    identity: source.text(TEXT_LENGTH),
+    count: source.varint(),
+    leaseId: source.leaseId(),
+  })),
+  findings: decodeFlag(source) ? { ...decodeFindings(source), hasNoEffect: decodeFlag(source) } : null,
+  tried: decodeList(source, () => ({
+    name: source.text(NAME_LENGTH),
+    before: decodeValue(source),
+    after: decodeValue(source),
+  })),
+  audience: decodeAudience(source),
 });
 
 function encodeAbort(sink: ByteSink, { cause, detail, instance }: RolloutAbort): void {

@@ -1,5 +1,6 @@
 import type { ChangeNote, ConfigChangeCommand } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
+import type { Audience } from './audience.js';
 
 // The positions in these lists stand in logs and checkpoints: never reordered. All texts are UTF-8 bytes.
 export const ROLLOUT_PHASES = ['check', 'stage', 'bake', 'promoted', 'aborted'] as const;
@@ -15,6 +16,8 @@ export const ABORT_CAUSES = [
   'schemaChanged',
   'lockLost',
   'operator',
+  'warning',
+  'authorRevoked',
 ] as const;
 
 export type RolloutStage = { readonly size: number; readonly isPercentage: boolean };
@@ -41,6 +44,62 @@ export type RolloutAbort = {
   } | null;
 };
 
+/** Paths within the namespace. They may lead into a value. */
+export type Findings = {
+  /** Written, but neither declared nor kept by the validator. */
+  readonly unused: readonly string[];
+  /** Removed, and filled in by the validator. */
+  readonly defaulted: readonly string[];
+  /** `unused` has only the first paths. */
+  readonly isCut: boolean;
+};
+
+export type FleetFindings = Findings & { readonly hasNoEffect: boolean };
+
+/** Canaries of one identity that have shut down and wait for a replacement. `leaseId` is that of the last. */
+export type Vacancy = { readonly identity: string; readonly count: number; readonly leaseId: LeaseId };
+
+/** A secret is kept as its marker alone. */
+export type TriedValue = {
+  readonly name: string;
+  readonly before: Uint8Array | null;
+  readonly after: Uint8Array | null;
+};
+
+/** What cluster version 7 adds to a roll-out. A row omits it while it equals `NO_EXTRAS`, so that 0.3 can read the row. */
+export type RolloutExtras = {
+  readonly isPlan: boolean;
+  /** A finding aborts it. */
+  readonly isStrict: boolean;
+  /** `author` is an identity, which must keep its right to write. */
+  readonly isAuthenticated: boolean;
+  /** How often an instance has been asked after the start. */
+  readonly joinCount: number;
+  /** Closed canaries of this stage that a newcomer has replaced, and such newcomers that have closed too. */
+  readonly renewedCount: number;
+  readonly relapseCount: number;
+  readonly vacancies: readonly Vacancy[];
+  /** Null before the end of the check. */
+  readonly findings: FleetFindings | null;
+  /** Those of `keys` whose values are small enough to keep. */
+  readonly tried: readonly TriedValue[];
+  /** Of an instance's reason for the abort. */
+  readonly audience: Audience;
+};
+
+export const NO_EXTRAS: RolloutExtras = {
+  isPlan: false,
+  isStrict: false,
+  isAuthenticated: false,
+  joinCount: 0,
+  renewedCount: 0,
+  relapseCount: 0,
+  vacancies: [],
+  findings: null,
+  tried: [],
+  audience: null,
+};
+
 /** Each count includes those after it. */
 export type ParticipantCounts = {
   readonly instanceCount: number;
@@ -51,7 +110,8 @@ export type ParticipantCounts = {
 
 /** A roll-out without its candidate and participants, which are kept only while it runs. */
 export type Rollout = ChangeNote &
-  ParticipantCounts & {
+  ParticipantCounts &
+  RolloutExtras & {
     readonly id: number;
     /** `config/<namespace>/` */
     readonly prefix: string;
@@ -79,12 +139,29 @@ export type Rollout = ChangeNote &
 
 export type ParticipantState = (typeof PARTICIPANT_STATES)[number];
 
-/** A session that had a reader of the changed settings when the roll-out started. */
+/** A session that reads the changed settings. */
 export type Participant = {
   readonly state: ParticipantState;
   readonly readerIds: readonly number[];
   /** False if the check has shown that the candidate leaves its values as they are, as when a later layer overrides it. */
   readonly isAffected: boolean;
+  /** 0 if it ran at the start. A newcomer has the roll-out's `joinCount`. */
+  readonly joinNumber: number;
+  /** A newcomer that has taken the place of a closed canary. */
+  readonly isRenewal: boolean;
+  /** Null until it answers, and for an SDK that only validates. */
+  readonly findings: Findings | null;
+  /** Only in a plan, which collects every answer. It counts as `accepted`. */
+  readonly rejection: { readonly reason: string; readonly audience: Audience } | null;
+};
+
+export const ASKED: Omit<Participant, 'readerIds'> = {
+  state: 'asked',
+  isAffected: true,
+  joinNumber: 0,
+  isRenewal: false,
+  findings: null,
+  rejection: null,
 };
 
 export const isCanary = ({ state }: Participant): boolean => state === 'applying' || state === 'canary';

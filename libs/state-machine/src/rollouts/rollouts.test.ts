@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
 import { versionOfCommand } from '../command-table.js';
 import type { Command } from '../commands.js';
 import { key } from '../ids.js';
@@ -25,8 +25,12 @@ const schema = (step: 'announce' | 'activate', prefix: string, candidateRevision
 });
 
 /** In the first bake. */
-function baking(count: number, stages: (number | string)[] = [1, '100%']): Fleet {
-  const fleet = new Fleet().join(count);
+function baking(
+  count: number,
+  stages: (number | string)[] = [1, '100%'],
+  behaviour: Behaviour = CURRENT_BEHAVIOUR,
+): Fleet {
+  const fleet = Object.assign(new Fleet(), { behaviour }).join(count);
   fleet.do(starting(CHANGE, stages));
   fleet.pass(2);
   return fleet;
@@ -127,8 +131,8 @@ describe('a roll-out', () => {
     expect(fleet.rollout?.phase).toBe('bake');
   });
 
-  it('leaves out an instance that starts later', () => {
-    const fleet = baking(1);
+  it('leaves out an instance that starts later, under cluster version 6', () => {
+    const fleet = baking(1, [1, '100%'], BEHAVIOURS.fleet);
     fleet.run(...joining(2), fleet.reporting(2, 'rejected'));
     fleet.pass();
     expect(fleet.rollout).toMatchObject({ phase: 'stage', instanceCount: 1, canaryCount: 1 });
@@ -145,7 +149,8 @@ describe('a roll-out', () => {
     ['operator', (fleet) => [fleet.ending(false)]],
   ])('aborts as %s, and can then no longer be promoted', (cause, commands) => {
     const fleet = baking(2);
-    fleet.run(...commands(fleet), fleet.advancing());
+    fleet.run(...commands(fleet));
+    fleet.do(fleet.advancing());
     expect(fleet.rollout).toMatchObject({ phase: 'aborted', abort: { cause } });
     expect(fleet.do(fleet.ending(true))).toMatchObject({ code: 'ROLLOUT_ABORTED' });
     expect(valueOf(fleet)).toBeNull();
@@ -164,21 +169,32 @@ describe('a roll-out', () => {
     expect(fleet.rollout?.abort).toMatchObject({ cause: 'sessionExpired', instance: { name: 'app-2', pid: 2 } });
   });
 
-  it('replaces a canary that closes and bakes again, but not through the whole fleet', () => {
-    const fleet = baking(6);
-    fleet.do(reading(1, null));
-    expect([fleet.rollout?.phase, fleet.inState('applying')]).toEqual(['stage', [2]]);
-    fleet.do(revoke(2));
-    expect(fleet.rollout?.abort).toMatchObject({ cause: 'instancesLeft', detail: '2', instance: { name: 'app-2' } });
-  });
+  it.each([BEHAVIOURS.fleet, BEHAVIOURS.plans])(
+    'replaces a canary that closes and bakes again, but not through the whole fleet (version %i)',
+    (behaviour) => {
+      const fleet = baking(6, [1, '100%'], behaviour);
+      fleet.do(reading(1, null));
+      expect([fleet.rollout?.phase, fleet.inState('applying')]).toEqual(['stage', [2]]);
+      fleet.do(revoke(2));
+      expect(fleet.inState('applying')).toEqual([]);
+      if (behaviour === BEHAVIOURS.plans) fleet.do(fleet.advancing());
+      expect(fleet.rollout?.abort).toMatchObject({ cause: 'instancesLeft', detail: '2', instance: { name: 'app-2' } });
+    },
+  );
 
-  it('is not promoted by the survivors when half of its canaries have shut down', () => {
-    const fleet = baking(6, ['100%']);
-    fleet.run(revoke(1), revoke(2));
-    expect(fleet.rollout?.phase).toBe('bake');
-    fleet.run(revoke(3), fleet.advancing());
-    expect([fleet.rollout?.abort?.cause, valueOf(fleet)]).toEqual(['instancesLeft', null]);
-  });
+  it.each([BEHAVIOURS.fleet, BEHAVIOURS.plans])(
+    'is not promoted by the survivors when half of its canaries have shut down (version %i)',
+    (behaviour) => {
+      const fleet = baking(6, ['100%'], behaviour);
+      fleet.run(revoke(1), revoke(2));
+      // The wait for replacements ends, and then the stage.
+      if (behaviour === BEHAVIOURS.plans) fleet.pass(2);
+      expect(fleet.rollout?.phase).toBe('bake');
+      fleet.do(revoke(3));
+      fleet.do(fleet.advancing());
+      expect([fleet.rollout?.abort?.cause, valueOf(fleet)]).toEqual(['instancesLeft', null]);
+    },
+  );
 
   it('is promoted by an operator only after the check, and withdraws a schema that never saw its values', () => {
     const fleet = new Fleet().join(1);

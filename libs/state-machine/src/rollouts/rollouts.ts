@@ -3,12 +3,16 @@ import { invariant } from '../invariant.js';
 import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
+import { audienceBytes } from './audience.js';
 import { rolloutTables, rowName } from './rollout-rows.js';
 import { PARTICIPANT_STATES, type Participant, type ParticipantCounts, type Rollout } from './rollout.js';
 
 export const MAX_RUNNING_ROLLOUTS = 100;
 /** Keys and instances of all running roll-outs together. One write can abort them all, and must do so without a pause. */
 export const MAX_ROLLOUT_PARTS = 20_000;
+/** Plans have limits of their own, so that they never keep a roll-out from starting. They have as many parts again. */
+export const MAX_RUNNING_PLANS = 64;
+export const MAX_PLANS_PER_NAMESPACE = 8;
 const KEPT_ROLLOUTS = 1_000;
 const KEPT_ROLLOUTS_PER_NAMESPACE = 20;
 
@@ -23,11 +27,22 @@ export type RunningRollout = {
 };
 
 export type RolloutsReader = {
-  /** Running and recent ones, oldest first. */
+  /** Running and recent ones, plans among them, oldest first. */
   readonly all: ReadonlyMap<number, Rollout>;
-  /** By prefix, oldest first. */
+  /** By `slotOf`, oldest first. */
   readonly running: ReadonlyMap<string, RunningRollout>;
+  /** The newest one is never forgotten, so ids are not used again. */
+  readonly nextId: number;
 };
+
+/** A roll-out runs under the prefix of its namespace, and a plan under a name that no prefix has. */
+const slotOf = ({ isPlan, prefix, id }: Rollout): string => (isPlan ? `${id}` : prefix);
+
+export function runningWithId({ all, running }: RolloutsReader, id: number): RunningRollout | undefined {
+  const rollout = all.get(id);
+  const found = rollout && running.get(slotOf(rollout));
+  return found?.rollout.id === id ? found : undefined;
+}
 
 type Running = {
   rollout: Rollout;
@@ -60,7 +75,6 @@ export class Rollouts implements RolloutsReader {
     return this.#frozen ?? this;
   }
 
-  /** The newest roll-out is never forgotten, so ids are not used again. */
   get nextId(): number {
     return this.#lastId + 1;
   }
@@ -76,7 +90,7 @@ export class Rollouts implements RolloutsReader {
 
   freeze(): void {
     const running = new Map(Array.from(this.#running, ([prefix, each]) => [prefix, { ...each }]));
-    this.#frozen = { all: new Map(this.#all), running };
+    this.#frozen = { all: new Map(this.#all), running, nextId: this.nextId };
   }
 
   thaw(): void {
@@ -84,8 +98,7 @@ export class Rollouts implements RolloutsReader {
   }
 
   runningWithId(id: number): RunningRollout | undefined {
-    const running = this.#running.get(this.#all.get(id)?.prefix ?? '');
-    return running?.rollout.id === id ? running : undefined;
+    return runningWithId(this, id);
   }
 
   start(rollout: Rollout, candidate: Candidate): RunningRollout {
@@ -109,8 +122,8 @@ export class Rollouts implements RolloutsReader {
   /** Adds, changes or (null) removes participants, and keeps the roll-out's counts. */
   setParticipants(of: RunningRollout, changes: Iterable<readonly [LeaseId, Participant | null]>): void {
     const running = this.#mutable(of);
-    const { id, prefix, instanceCount, acceptedCount, canaryCount, appliedCount } = running.rollout;
-    if (this.#frozen?.running.get(prefix)?.participants === running.participants)
+    const { id, instanceCount, acceptedCount, canaryCount, appliedCount } = running.rollout;
+    if (this.#frozen?.running.get(slotOf(running.rollout))?.participants === running.participants)
       running.participants = new Map(running.participants);
     const counts = { instanceCount, acceptedCount, canaryCount, appliedCount };
     for (const [leaseId, participant] of changes) {
@@ -130,13 +143,24 @@ export class Rollouts implements RolloutsReader {
   /** Drops the candidate and the participants. The record stays, with the counts that it had. */
   end(of: RunningRollout, outcome: Partial<Rollout>): void {
     this.update(of, outcome);
-    const { id, prefix } = of.rollout;
+    const { id } = of.rollout;
     for (const [index, [name, value]] of [...of.candidate].entries()) {
       this.#tables.writes.delete(rowName(id) + rowName(index));
       this.#byteCount -= name.length + (value?.length ?? 0);
     }
     for (const leaseId of of.participants.keys()) this.#tables.participants.delete(rowName(id) + leaseId);
-    this.#running.delete(prefix);
+    this.#running.delete(slotOf(of.rollout));
+  }
+
+  /** A purge also drops the values that roll-outs keep: of one setting, or of all if `name` is empty. */
+  forgetTried(prefix: string, name: string): void {
+    for (const rollout of this.#all.values()) {
+      if (rollout.prefix !== prefix || rollout.tried.length === 0) continue;
+      const tried = rollout.tried.filter((each) => name !== '' && each.name !== name);
+      const running = this.runningWithId(rollout.id);
+      if (running === undefined) this.#store({ ...rollout, tried });
+      else this.update(running, { tried });
+    }
   }
 
   takeChanges(): readonly (() => StateRowChange)[] {
@@ -167,14 +191,14 @@ export class Rollouts implements RolloutsReader {
   }
 
   #mutable(of: RunningRollout): Running {
-    const running = this.#running.get(of.rollout.prefix);
+    const running = this.#running.get(slotOf(of.rollout));
     invariant(running === of, 'a roll-out was changed after its end');
     return running;
   }
 
   #begin(rollout: Rollout): Running {
     const running: Running = { rollout, candidate: new Map(), participants: new Map() };
-    this.#running.set(rollout.prefix, running);
+    this.#running.set(slotOf(rollout), running);
     return running;
   }
 
@@ -194,17 +218,20 @@ export class Rollouts implements RolloutsReader {
     this.#lastId = Math.max(this.#lastId, rollout.id);
   }
 
-  /** One roll-out was added, so at most one is too many. */
+  /** One was added, so at most one roll-out is too many. An ended plan was kept only for its id. */
   #forgetOld(prefix: string): void {
-    const all = [...this.#all.values()];
+    const isOver = ({ id }: Rollout): boolean => this.runningWithId(id) === undefined;
+    const all = [...this.#all.values()].filter(({ isPlan }) => !isPlan);
     const ofNamespace = all.filter((rollout) => rollout.prefix === prefix);
     const crowded =
       ofNamespace.length > KEPT_ROLLOUTS_PER_NAMESPACE ? ofNamespace : all.length > KEPT_ROLLOUTS ? all : [];
-    const oldest = crowded.find(({ id }) => this.runningWithId(id) === undefined);
-    if (oldest === undefined) return;
-    this.#tables.records.delete(rowName(oldest.id));
-    this.#all.delete(oldest.id);
-    this.#byteCount -= bytesOf(oldest);
+    const oldest = crowded.find(isOver);
+    for (const rollout of this.#all.values()) {
+      if (rollout.isPlan ? !isOver(rollout) : rollout !== oldest) continue;
+      this.#tables.records.delete(rowName(rollout.id));
+      this.#all.delete(rollout.id);
+      this.#byteCount -= bytesOf(rollout);
+    }
   }
 }
 
@@ -216,7 +243,11 @@ function count(counts: Record<keyof ParticipantCounts, number>, participant: Par
 
 function bytesOf(rollout: Rollout | undefined): number {
   if (rollout === undefined) return 0;
-  const { prefix, author, comment, keys, plan, abort } = rollout;
-  const texts = [prefix, author, comment, abort?.detail ?? '', ...keys, ...plan.labels.flat()];
-  return texts.reduce((sum, text) => sum + text.length, RECORD_OVERHEAD_BYTES);
+  const { prefix, author, comment, keys, plan, abort, findings, tried, audience } = rollout;
+  const parts = [
+    ...[prefix, author, comment, abort?.detail ?? '', ...keys, ...plan.labels.flat()],
+    ...(findings === null ? [] : [...findings.unused, ...findings.defaulted]),
+    ...tried.flatMap(({ before, after }) => [before ?? '', after ?? '']),
+  ];
+  return parts.reduce((sum, part) => sum + part.length, RECORD_OVERHEAD_BYTES + audienceBytes(audience));
 }

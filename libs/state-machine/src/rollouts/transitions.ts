@@ -2,18 +2,15 @@ import type { ApplyContext } from '../apply/apply-context.js';
 import type { Steps } from '../apply/steps.js';
 import { audit, listed, SETTING_KEY } from '../auth/audit-trail.js';
 import { CLUSTER_IDENTITY } from '../auth/command-types.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
 import { isHeld, writeSettings } from '../config/config-change.js';
 import { withdrawCandidateSchemas } from '../config/schema-guard.js';
 import type { LeaseId } from '../ids.js';
-import { canariesOfStage, replacementOf, type Entry } from './canary-choice.js';
-import { isCanary, type Rollout, type RolloutAbort } from './rollout.js';
+import { canariesOfStage, untriedIdentities, type Entry } from './canary-choice.js';
+import { fleetFindings, hasFindings } from './fleet-findings.js';
+import type { Rollout, RolloutAbort } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
 
-/**
- * A value can make instances shut down cleanly. It must then neither take the fleet one by one, nor be promoted by the survivors. So a stage
- * fails once as many of its canaries have closed as are left, but not for fewer than these.
- */
-const MIN_SUSPECT_CLOSES = 2;
 const PARTICIPANTS_AT_ONCE = 1_024;
 
 /** The roll-out's own decisions are audited as the cluster's, whichever request caused them. */
@@ -45,17 +42,32 @@ export function* inParts(
   return undefined;
 }
 
-/** Ends a check, stage or bake that has succeeded. */
+/** Ends a check, stage or bake that has succeeded, or a plan. */
 export function* advance(context: ApplyContext, running: RunningRollout): Steps<undefined> {
-  const { phase, stage, plan } = running.rollout;
+  const { phase, stage, plan, isPlan, isStrict } = running.rollout;
   if (phase === 'stage') return enter(context, running, { phase: 'bake' });
   const next = plan.stages[stage];
-  if (next === undefined) return yield* promote(asCluster(context), running);
-  enter(context, running, { phase: 'stage', stage: stage + 1, closedCount: 0 });
-  const canaries = canariesOfStage(context.state, running, next);
+  const hasPlans = context.behaviour >= BEHAVIOURS.plans;
+  // Again before the promotion, because a deploy may have brought other validators.
+  if (hasPlans && (phase === 'check' || next === undefined)) {
+    const findings = yield* fleetFindings(context, running);
+    context.state.rollouts.update(running, { findings });
+    if (isPlan) return endPlan(context, running);
+    if (isStrict && hasFindings(findings)) return abort(asCluster(context), running, { cause: 'warning' });
+  }
+  const untried = hasPlans && next === undefined && stage > 0 ? untriedIdentities(context, running) : [];
+  if (next === undefined && untried.length === 0) return yield* promote(asCluster(context), running);
+  // The untried identities get the last stage again.
+  const fresh = next && { stage: stage + 1, closedCount: 0, renewedCount: 0, relapseCount: 0 };
+  enter(context, running, { phase: 'stage', ...fresh });
+  const canaries = next === undefined ? untried : canariesOfStage(context, running, next);
   yield* inParts(context, canaries, (some) => addCanaries(context, running, some));
   if (running.rollout.canaryCount === 0) abort(asCluster(context), running, { cause: 'instancesLeft' });
   return undefined;
+}
+
+function endPlan(context: ApplyContext, running: RunningRollout): undefined {
+  context.state.rollouts.end(running, phaseChange(context, running, 'aborted'));
 }
 
 /** Writes the candidate and ends the roll-out, under one revision. A change of its keys or schemas would have aborted it already. */
@@ -89,41 +101,16 @@ export function abort(
   }: Pick<RolloutAbort, 'cause'> & { readonly detail?: string; readonly leaseId?: LeaseId },
 ): undefined {
   const { instances, rollouts, hash } = context.state;
-  const { name = '', host = '', pid = 0 } = (leaseId && instances.get(leaseId)) ?? {};
+  // A vacancy is given up after its canary's session has ended.
+  const lastKnown = (id: LeaseId) => (context.behaviour >= BEHAVIOURS.plans ? instances.reader.lastKnown(id) : null);
+  const { name = '', host = '', pid = 0 } = (leaseId && (instances.get(leaseId) ?? lastKnown(leaseId))) ?? {};
   const instance = leaseId === undefined ? null : { leaseId, name, host, pid };
   rollouts.end(running, { ...phaseChange(context, running, 'aborted'), abort: { cause, detail, instance } });
   hash.mixText(cause);
   auditRollout(context, running.rollout, 'rollout.abort', `${running.rollout.id}: ${cause}`);
 }
 
-/** An instance has closed its session or its last reader, or has lost its session. */
-export function leave(context: ApplyContext, running: RunningRollout, leaseId: LeaseId, isClean: boolean): void {
-  const participant = running.participants.get(leaseId);
-  if (participant === undefined) return;
-  // The candidate may be what killed it.
-  if (!isClean && participant.state !== 'accepted')
-    return abort(asCluster(context), running, { cause: 'sessionExpired', leaseId });
-  context.state.rollouts.setParticipants(running, [[leaseId, null]]);
-  if (isCanary(participant)) replaceCanary(context, running, leaseId);
-  else if (running.rollout.instanceCount === 0) abort(asCluster(context), running, { cause: 'instancesLeft' });
-}
-
-function replaceCanary(context: ApplyContext, running: RunningRollout, leaseId: LeaseId): void {
-  const { state } = context;
-  const { canaryCount } = running.rollout;
-  const closedCount = running.rollout.closedCount + 1;
-  const isSuspect = closedCount >= Math.max(MIN_SUSPECT_CLOSES, canaryCount);
-  const next = isSuspect ? [] : replacementOf(state, running, leaseId);
-  if (isSuspect || canaryCount + next.length === 0)
-    return abort(asCluster(context), running, { cause: 'instancesLeft', detail: `${closedCount}`, leaseId });
-  state.rollouts.update(running, { closedCount });
-  if (next.length === 0) return;
-  addCanaries(context, running, next);
-  // The new canary gets a whole bake.
-  enter(context, running, { phase: 'stage' });
-}
-
-function addCanaries({ state }: ApplyContext, running: RunningRollout, chosen: readonly Entry[]): void {
+export function addCanaries({ state }: ApplyContext, running: RunningRollout, chosen: readonly Entry[]): void {
   for (const [leaseId] of chosen) state.hash.mixText(leaseId);
   state.rollouts.setParticipants(
     running,

@@ -23,7 +23,12 @@ export async function tourRollouts(api: CheckedApi): Promise<void> {
   const { revision } = await api.ok('setSetting', { namespace, key: 'max', body: { value: 1 } });
   const start = { namespace, body: { changes, rollout } };
   await api.fails('NO_INSTANCES', 'startRollout', start);
+  expect(await api.ok('planChange', { namespace, body: { changes } })).toMatchObject({ accepted: true, instances: [] });
   const report = await joinFleet(api);
+  const unchanged = { changes: [{ key: 'other', delete: true }], timeoutMs: 2_000 };
+  expect(await api.ok('planChange', { namespace, body: unchanged })).toMatchObject({
+    instances: [{ verdict: 'silent' }],
+  });
   expect(await api.ok('getNamespaceStatus', { namespace, revision })).toMatchObject({
     instances: [{ state: 'behind' }],
   });
@@ -31,6 +36,7 @@ export async function tourRollouts(api: CheckedApi): Promise<void> {
   const { id } = await api.ok('startRollout', { ...start, 'idempotency-key': 'roll' }, 202);
   expect(await api.ok('startRollout', { ...start, 'idempotency-key': 'roll' }, 202)).toMatchObject({ id });
   await api.fails('CONFLICT', 'startRollout', start);
+  await api.fails('STRICT_REFUSED', 'setSetting', { namespace, key: 'max', body: { value: 1, strict: true } });
   await api.fails('CONFLICT', 'promoteRollout', { namespace, id });
   await api.fails('NOT_FOUND', 'getRollout', { namespace: 'other', id });
   await api.fails('INVALID_ARGUMENT', 'getRollout', { namespace, id: '0x1' });

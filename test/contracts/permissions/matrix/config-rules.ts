@@ -36,6 +36,11 @@ export function configReadRules({ name: namespace, revision }: Scene): readonly 
       http(`GET /v1/browse/setting?path=${namespace}/x`),
     ),
     rule(
+      ['plan config'],
+      binary({ op: 'configApply', namespace, changes: [{ key, value }], dryRun: true, check: true }),
+      http(`POST ${base}/-/plan`, { changes: [{ key, value: 2 }] }),
+    ),
+    rule(
       ['read config *'],
       http(`GET /v1/layers?namespaces=${namespace},other`),
       http(`GET /v1/layers/watch?namespaces=${namespace},other`),
@@ -49,6 +54,7 @@ export function configWriteRules({ name: namespace, revision, fencingToken }: Sc
     rule(
       ['read config', 'write config'],
       binary({ op: 'configChange', namespace, changes: [{ key, value, ifRevision: 1 }] }),
+      binary({ op: 'configApply', namespace, changes: [{ key, value }] }),
       binary({ op: 'configRollback', namespace, toRevision: revision }),
       binary({ op: 'configRollback', namespace, key, toRevision: revision }),
       binary({ op: 'configImport', namespace, format: 'json', content: Buffer.from('{"x":2}') }),

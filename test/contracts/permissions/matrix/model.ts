@@ -2,7 +2,11 @@ import type { Grant } from '@latchkey/contracts';
 
 /** A permission on a kind of resource. */
 export type Right =
-  `${'read' | 'write'} ${'key' | 'config' | 'lock' | 'election'}` | 'reveal config' | 'lock lock' | 'lock election';
+  | `${'read' | 'write'} ${'key' | 'config' | 'lock' | 'election'}`
+  | 'reveal config'
+  | 'plan config'
+  | 'lock lock'
+  | 'lock election';
 
 /** A right on the case's target or, with ` *`, on other names too. `nothing` is for public routes, `connection` for ending what a socket began. */
 export type Requirement = Right | `${Right} *` | 'admin' | 'nothing' | 'connection';
@@ -27,11 +31,13 @@ const RIGHTS: readonly Right[] = [
   'write lock',
   'write election',
   'reveal config',
+  'plan config',
   'lock lock',
   'lock election',
 ];
 const INCLUDES: Readonly<Partial<Record<string, Right>>> = {
   'reveal config': 'read config',
+  'plan config': 'read config',
   'lock lock': 'read lock',
   'write lock': 'read lock',
   'lock election': 'read election',
@@ -70,6 +76,7 @@ export function verdictOf(
   if (requirements.includes('connection') && credential !== 'none') return 'allowed';
   if (credential !== 'valid') return 'UNAUTHENTICATED';
   const held = rights.flatMap((right) => [right, INCLUDES[right]]);
+  if (held.includes('read config') && held.includes('write config')) held.push('plan config');
   const isMet = (required: Requirement): boolean =>
     held.some(
       (right) => (required === right && scope === target) || (scope === '*' && required.replace(' *', '') === right),
@@ -91,7 +98,10 @@ export function borderCallersOf(requirements: readonly Requirement[]): readonly 
   const lacking = unique.map((missing) =>
     caller(
       `lacking ${missing}`,
-      RIGHTS.filter((right) => right !== missing && INCLUDES[right] !== missing),
+      RIGHTS.filter(
+        (right) =>
+          right !== missing && INCLUDES[right] !== missing && !(missing === 'plan config' && right === 'write config'),
+      ),
       { scope: missing.endsWith('*') ? 'app' : '*' },
     ),
   );

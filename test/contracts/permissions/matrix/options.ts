@@ -18,6 +18,7 @@ const alsoRead: Needs = (requires) => [
   ...requires,
   ...requires.flatMap((each) => (each.startsWith('write') ? [each.replace('write', 'read') as Requirement] : [])),
 ];
+const planning: Needs = () => ['plan config'];
 const plain = (...values: readonly unknown[]): Sample[] => values.map((value) => ({ value }));
 const reading = (...values: readonly unknown[]): Sample[] => values.map((value) => ({ value, needs: alsoRead }));
 /** The scene's lease already holds the lock on other terms. */
@@ -35,6 +36,9 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     after: plain(lease),
     'action author caller comment identity reason search': plain('someone'),
     'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision': revisions,
+    check: [{ value: true, beside: { dryRun: true }, needs: planning }],
+    timeoutMs: [{ value: 2_000, beside: /plan$/.test(id) ? {} : { dryRun: true, check: true }, needs: planning }],
+    'replace strict': [{ value: true, needs: alsoRead }],
     consistency: plain('serializable'),
     contentBase64: [{ value: btoa('{"x":3}'), beside: { content: undefined } }],
     delete: [{ value: true, beside: { value: undefined } }],
@@ -42,9 +46,9 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     dryRun: [{ value: true, needs: (requires) => requires.filter((each) => each !== 'write config') }],
     fileName: plain('app.json'),
     folder: plain('foreign-config/'),
-    'candidate force keysOnly layered mustExist prune reveal snapshot stayQueued': plain(true),
+    'candidate force isCut keysOnly layered mustExist prune reveal snapshot stayQueued': plain(true),
     format: plain('yaml'),
-    'compare failure grants success': plain([]),
+    'compare defaulted failure grants readers success unused': plain([]),
     historyId: plain('1'),
     holding: [...plain([fencingToken]), ofCaller([fencingToken])],
     id: plain(id === 'rolloutStatus' ? 1 : `1${randomBytes(8).toString('hex').slice(1)}`),

@@ -120,6 +120,24 @@ export const ROLLOUT_CASES: readonly LimitCase[] = [
     },
   },
   {
+    name: 'plan',
+    drives: ['configApply', 'POST /v1/config/{}/-/plan'],
+    unit: 'settings, to as many silent instances',
+    sizes: { tenfold: 1_000, limit: MAX_LISTED_READERS },
+    prepare: async ({ caller }, size) => {
+      const wire = await caller.wire();
+      await join(wire, size);
+      const keys = times(size, (index) => keyOf('k', index));
+      const body = { changes: keys.map((key) => ({ key, value: 'x'.repeat(100) })), timeoutMs: 2_000 };
+      const changes = keys.map((key) => ({ key, value: VALUE, replace: true }));
+      return async () => {
+        const { instances } = await caller.http<{ instances: unknown[] }>(`POST /v1/config/{${APP}}/-/plan`, body);
+        expectCount('verdicts', instances.length, size);
+        await wire.ask({ op: 'configApply', namespace: APP, changes, strict: true });
+      };
+    },
+  },
+  {
     name: 'rollouts-http',
     drives: [
       'GET /v1/config/{}/-/status',

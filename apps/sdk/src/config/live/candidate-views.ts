@@ -1,5 +1,5 @@
 import { CoalescedTask } from '../coalesced-task.js';
-import type { CanaryCandidate, Candidate, RolloutParticipant } from '../readers/reader.js';
+import type { CanaryCandidate, Candidate, RolloutParticipant, Validation } from '../readers/reader.js';
 import { isOutage, OUTAGE_PAUSE_MS } from '../readers/retries.js';
 import type { Sleeps } from '../sleeps.js';
 import { contentOf, isLater, type FeedState, type Position } from './config-feed.js';
@@ -56,26 +56,32 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
     await this.parts.value.idle;
   }
 
-  async check(candidate: Candidate, onAffected: () => void): Promise<string | null> {
+  async check(candidate: Candidate): Promise<Validation> {
     const { source, hooks } = this.parts;
     // A roll-out in another layer may end either way.
     const others = this.#candidates;
-    const combinations = others.length === 0 ? [[candidate]] : [[candidate], [...others, candidate]];
-    let states: readonly FeedState[];
+    let stored: FeedState, alone: FeedState, combined: FeedState | false;
     try {
       const views = await source.read();
-      const stored = contentOf(await views([]));
-      states = await Promise.all(combinations.map(views));
-      if (states.some((state) => contentOf(state) !== stored)) onAffected();
+      [stored, alone, combined] = await Promise.all([
+        views([]),
+        views([candidate]),
+        others.length > 0 && views([...others, candidate]),
+      ]);
     } catch (error) {
       if (isOutage(error)) throw error;
-      return unreadable(error);
+      return { reason: unreadable(error) };
     }
     try {
-      for (const state of states) await hooks.validateInTime(state);
-      return null;
+      const output = await hooks.validateInTime(alone);
+      if (combined) await hooks.validateInTime(combined);
+      return {
+        reason: null,
+        isAffected: [alone, combined].some((state) => state && contentOf(state) !== contentOf(stored)),
+        findings: (signal) => hooks.findings({ candidate, stored, state: alone, output }, signal),
+      };
     } catch (error) {
-      return hooks.reasonOf(error);
+      return { reason: hooks.reasonOf(error) };
     }
   }
 

@@ -2,15 +2,25 @@ import { MAX_REASON_BYTES } from '@latchkey/contracts';
 import { inBackground } from '../../background.js';
 import { SchemaViolationError } from '../../errors/latchkey-error.js';
 import { detached } from '../../locks/call-chain.js';
+import type { Candidate, Findings } from '../readers/reader.js';
 import type { ConfigState } from './config-feed.js';
+import { findingsOf } from './findings.js';
 import { appliedBy, unhealthyResult, valuesOf } from './hook-results.js';
 import { copyOfJson } from './json-copy.js';
 import type { LiveConfigParts } from './live-options.js';
 import { folderOf, objectOf } from './settings-object.js';
-import { validated } from './validation.js';
+import { undeclaredFields, validated } from './validation.js';
+import type { Outcome } from './value-paths.js';
 
 export const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
 const WITHHELD = '(the message is withheld, because it may quote a secret)';
+
+type Validated<Value> = {
+  readonly candidate: Candidate;
+  readonly stored: ConfigState;
+  readonly state: ConfigState;
+  readonly output: Value;
+};
 
 /** An `apply` or `health` hook failed, or took too long. `cause` is what it threw. The message contains no secret. */
 export class HookError extends Error {
@@ -22,7 +32,6 @@ export class HookError extends Error {
  * encoding, so searching it would not do: once the code has been given a secret, its messages stay in the process.
  */
 export class Hooks<Value extends object> {
-  #hasSeenSecrets = false;
   /** The first value belongs to the trace of the call that waits for it. */
   #enter: <Result>(hook: () => Result) => Result = detached;
 
@@ -35,17 +44,29 @@ export class Hooks<Value extends object> {
 
   /** @throws SchemaViolationError, or what the validator throws */
   async validate({ settings }: ConfigState): Promise<Value> {
-    const { path, namespaces, options, readers } = this.parts;
-    const { validate } = options;
+    const { path, namespaces } = this.parts;
     // Later values are built from the same settings, so neither a validator nor a caller may get hold of them.
     const input = copyOfJson(objectOf(path, settings, namespaces));
     const secretPaths = settings
       .filter(({ secret }) => secret)
       .map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
-    this.#hasSeenSecrets ||= options.reveal === true && secretPaths.length > 0;
-    readers.hasSeenSecrets ||= this.#hasSeenSecrets;
-    // Without a validator the caller only names the shape.
-    return validate === undefined ? (input as Value) : this.#enter(() => validated(validate, input, path, secretPaths));
+    return this.#validateInput(input, secretPaths);
+  }
+
+  /** What a candidate does, whose `state` the validator has turned into `output`. */
+  async findings({ candidate, stored, state, output }: Validated<Value>, signal: AbortSignal): Promise<Findings> {
+    const { path, namespaces, options } = this.parts;
+    const [before, input] = [stored, state].map(({ settings }) => copyOfJson(objectOf(path, settings, namespaces)));
+    const run = async (each: unknown): Promise<Outcome | null> => {
+      signal.throwIfAborted();
+      return this.#validateInput(copyOfJson(each), []).then(
+        (result) => ({ input: each, output: result }),
+        () => null,
+      );
+    };
+    const undeclared = await this.#enter(() => undeclaredFields(options.validate, output));
+    const reveals = options.reveal === true;
+    return findingsOf({ path, candidate, stored, before, after: { input, output }, run, undeclared, reveals });
   }
 
   /** With a time limit, so that a candidate can neither hold up the stored settings nor outstay its roll-out. */
@@ -85,11 +106,20 @@ export class Hooks<Value extends object> {
   /** One line within the limit of a report. */
   reasonOf(error: unknown): string {
     if (error instanceof HookError) return asReason(error.message);
-    if (!this.#hasSeenSecrets) return asReason(messageOf(error));
+    if (!this.parts.readers.hasSeenSecrets) return asReason(messageOf(error));
     if (!(error instanceof SchemaViolationError)) return `validate failed ${WITHHELD}`;
     // These paths end at a secret, and never lead into one.
     const paths = new Set(error.violations.map(({ key, path }) => key + path));
     return asReason(`invalid configuration: ${[...paths].join(', ')} ${WITHHELD}`);
+  }
+
+  async #validateInput(input: unknown, secretPaths: readonly string[]): Promise<Value> {
+    const {
+      path,
+      options: { validate },
+    } = this.parts;
+    // Without a validator the caller only names the shape.
+    return validate === undefined ? (input as Value) : this.#enter(() => validated(validate, input, path, secretPaths));
   }
 
   async #call<Result>(name: string, hook: (limitMs: number) => Promise<Result>): Promise<Result> {

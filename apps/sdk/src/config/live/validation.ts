@@ -49,6 +49,24 @@ export async function validated<Value extends object>(
   throw violation(key, withoutSecrets(problemsOfErrors(errors, ''), secretPaths));
 }
 
+/** class-transformer copies every field into the instance. Those without a decorator or an initializer are unknown to the class. */
+export async function undeclaredFields<Value extends object>(
+  validator: ConfigValidator<Value> | undefined,
+  instance: Value,
+): Promise<readonly (readonly string[])[]> {
+  if (validator === undefined || '~standard' in validator) return [];
+  const [{ validate }, { plainToInstance }] = classLibraries();
+  const fieldsOf = (errors: readonly ValidationError[], parent: readonly string[]): (readonly string[])[] =>
+    errors.flatMap(({ target, property, constraints = {}, children = [] }) => {
+      const path = [...parent, property];
+      const isKnown =
+        !('whitelistValidation' in constraints) ||
+        property in plainToInstance(target?.constructor as new () => object, {});
+      return isKnown ? fieldsOf(children, path) : [path];
+    });
+  return fieldsOf(await validate(instance, { whitelist: true, forbidNonWhitelisted: true }), []);
+}
+
 function classLibraries(): [typeof import('class-validator'), typeof import('class-transformer')] {
   // Bundlers and Jest tolerate a missing package only for a `require` inside `try`.
   try {

@@ -1,13 +1,15 @@
 import type { RequestOf, RolloutAssignment } from '@latchkey/contracts';
 import type { Clock } from '../../ports/clock.js';
-import type { CanaryCandidate, RolloutParticipant } from './reader.js';
+import { mergeFindings } from './merge-findings.js';
+import type { CanaryCandidate, Findings, RolloutParticipant, Validation } from './reader.js';
 import { OUTAGE_PAUSE_MS, Retries, type SessionParts } from './retries.js';
 
 const HEALTH_INTERVAL_MS = 1_000;
 /** An older sign of health must not reach a new leader. */
 const HEALTH_DEADLINE_MS = 2_000;
 
-type Verdict = Pick<RequestOf<'rolloutReport'>, 'verdict' | 'reason'>;
+type Verdict = Omit<RequestOf<'rolloutReport'>, 'lease' | 'id'>;
+type Passed = Extract<Validation, { readonly reason: null }>;
 
 export type TaskParts = SessionParts & {
   readonly clock: Clock;
@@ -20,17 +22,21 @@ export type TaskParts = SessionParts & {
 export class AssignmentTask implements CanaryCandidate {
   readonly id: number;
   readonly namespace: string;
-  readonly changes: RolloutAssignment['changes'];
   readonly #ended = new AbortController();
   readonly #retries: Retries;
   #hasFailed = false;
+  #adopted: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly parts: TaskParts,
-    private readonly assignment: RolloutAssignment,
+    private assignment: RolloutAssignment,
   ) {
-    ({ id: this.id, namespace: this.namespace, changes: this.changes } = assignment);
+    ({ id: this.id, namespace: this.namespace } = assignment);
     this.#retries = new Retries(parts, `roll-outs of ${this.namespace} get no response from this instance`);
+  }
+
+  get changes(): RolloutAssignment['changes'] {
+    return this.assignment.changes;
   }
 
   get isActive(): boolean {
@@ -39,6 +45,14 @@ export class AssignmentTask implements CanaryCandidate {
 
   start(): void {
     void (this.assignment.role === 'check' ? this.#check() : this.#bake());
+  }
+
+  /** A reader that has opened since the last assignment is asked too. */
+  extend(assignment: RolloutAssignment): void {
+    const added = assignment.readers.filter((reader) => !this.assignment.readers.includes(reader));
+    if (added.length === 0 || !this.isActive) return;
+    this.assignment = assignment;
+    void (assignment.role === 'check' ? this.#check() : this.#adopt(added));
   }
 
   /** The assignment is gone. */
@@ -71,10 +85,18 @@ export class AssignmentTask implements CanaryCandidate {
   async #check(): Promise<void> {
     while (this.isActive) {
       try {
-        let verdict: Verdict['verdict'] = 'unaffected';
-        const reason = await this.#firstReason((participant) => participant.check(this, () => (verdict = 'accepted')));
-        if (reason !== null) await this.#report({ verdict: 'rejected', reason });
-        else if (this.#mayVouch()) await this.#report({ verdict });
+        const { readers, timeoutMs } = this.assignment;
+        const startedAtMs = this.parts.clock.nowMs();
+        const passed: Passed[] = [];
+        const reason = await this.#firstReason(async (participant) => {
+          const validation = await participant.check(this);
+          if (validation.reason === null) passed.push(validation);
+          return validation.reason;
+        });
+        if (reason !== null) return await this.#report({ verdict: 'rejected', reason });
+        const findings = timeoutMs === undefined ? null : await this.#findings(passed, startedAtMs + timeoutMs / 2);
+        const verdict = (findings ?? passed).some(({ isAffected }) => isAffected) ? 'accepted' : 'unaffected';
+        if (this.#mayVouch()) await this.#report({ verdict, ...(findings && { readers, ...mergeFindings(findings) }) });
         return;
       } catch {
         await this.parts.sleeps.sleep(OUTAGE_PAUSE_MS, this.#ended.signal);
@@ -82,10 +104,26 @@ export class AssignmentTask implements CanaryCandidate {
     }
   }
 
+  /** Null if the validators are too slow for it. The instance is then listed as having validated only. */
+  async #findings(passed: readonly Passed[], deadlineMs: number): Promise<readonly Findings[] | null> {
+    const { sleeps, clock } = this.parts;
+    const late = new AbortController();
+    const all = Promise.all(passed.map(({ findings }) => findings(late.signal))).catch(() => null);
+    if (!(await sleeps.outlasts(all, Math.max(0, deadlineMs - clock.nowMs())))) return all;
+    late.abort();
+    return null;
+  }
+
+  async #adopt(added: readonly number[]): Promise<void> {
+    const { readers, timeoutMs } = this.assignment;
+    const adoptions = this.parts.participants(added).map((participant) => participant.adopt(this));
+    await (this.#adopted = Promise.all([this.#adopted, ...adoptions]));
+    if (this.#mayVouch()) await this.#report({ verdict: 'applied', ...(timeoutMs !== undefined && { readers }) });
+  }
+
   async #bake(): Promise<void> {
     const { requests, sleeps, clock, lease } = this.parts;
-    await Promise.all(this.#participants().map((participant) => participant.adopt(this)));
-    if (this.#mayVouch()) await this.#report({ verdict: 'applied' });
+    await this.#adopt(this.assignment.readers);
     while (this.#mayVouch()) {
       const reason = await this.#firstReason((participant) => participant.health());
       if (reason !== null) return this.fail('unhealthy', reason);

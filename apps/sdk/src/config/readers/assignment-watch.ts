@@ -96,6 +96,7 @@ export class AssignmentWatch {
       task.end();
     }
     for (const [key, assignment] of byKey) {
+      this.#tasks.get(key)?.extend(assignment);
       if (this.#tasks.has(key)) continue;
       const task = new AssignmentTask({ ...this.parts, confirm: () => this.#reading.request() }, assignment);
       this.#tasks.set(key, task);

@@ -30,7 +30,7 @@ type Session = {
 
 /** The `live` objects of one client. Registers them under each session, and passes them that session's assignments. */
 export class ReaderRegistry {
-  /** Some reader has held a revealed secret, which the message of any hook may quote. */
+  /** The client has revealed a secret, which the message of any validator or hook may quote. */
   hasSeenSecrets = false;
   readonly #entries = new Map<number, Entry>();
   /** Never reused, so that no assignment can name a later reader. */

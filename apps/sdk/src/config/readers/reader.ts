@@ -15,14 +15,32 @@ export interface CanaryCandidate extends Candidate {
   fail(verdict: 'rejected' | 'applyFailed' | 'unhealthy', reason: string): void;
 }
 
+/** What a candidate does to one live object. The paths are within the namespace. */
+export type Findings = {
+  /** Of the live object. */
+  readonly path: string;
+  readonly isAffected: boolean;
+  readonly unused: readonly string[];
+  readonly defaulted: readonly string[];
+};
+
+export type Validation =
+  | { readonly reason: string }
+  | {
+      readonly reason: null;
+      /** The candidate changes the reader's settings, if not its value. */
+      readonly isAffected: boolean;
+      /** Runs the validator some more times, until the signal aborts. */
+      readonly findings: (signal: AbortSignal) => Promise<Findings>;
+    };
+
 /** How a reader takes part in roll-outs. A reason is free of secrets, and within the limit. */
 export interface RolloutParticipant {
   /**
-   * Validates the candidate without using it. Returns the reason for a rejection, or null.
-   * @param onAffected called if the candidate changes the reader's settings
+   * Validates the candidate without using it.
    * @throws the errors of an outage
    */
-  check(candidate: Candidate, onAffected: () => void): Promise<string | null>;
+  check(candidate: Candidate): Promise<Validation>;
   /** Resolves when the candidate is in use, or never will be. */
   adopt(candidate: CanaryCandidate): Promise<void>;
   /** The roll-out has ended. The reader catches up before it leaves the candidate, which may have been promoted. */

@@ -1,9 +1,10 @@
-import type { RolloutPlan, RolloutStatus } from '@latchkey/contracts';
+import type { ConfigWarning, RolloutPlan, RolloutStatus } from '@latchkey/contracts';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
-import type { ConfigChangeOptions } from '../config-changes.js';
+import { configDiff, type ConfigChangeOptions, type ConfigDifference } from '../config-changes.js';
 import type { ConfigParts } from '../config-parts.js';
 import { poll } from './poll.js';
+import { waitForInstances } from './wait-for-instances.js';
 
 /** How long `progress` and `done` wait for a cluster that does not respond. */
 const MAX_OUTAGE_MS = 60_000;
@@ -38,6 +39,8 @@ export class Rollout {
     readonly namespace: string,
     readonly id: number,
     private readonly parts: ConfigParts,
+    /** Those that the node knew of when this call started the roll-out. `status` has what the instances find. */
+    readonly warnings: readonly ConfigWarning[] = [],
   ) {
     this.#historyEpoch = parts.watches.history.epoch;
   }
@@ -49,6 +52,17 @@ export class Rollout {
     const { id, namespace } = this.#address();
     if (rollout !== null) return rollout;
     throw new LatchkeyError('NOT_FOUND', `roll-out ${id} of ${namespace} is no longer kept`);
+  }
+
+  /** The values that it tries. Once it has ended, only those of its first 20 keys that fit in 8 KiB. Secrets are masked. */
+  async changes(): Promise<{ readonly changes: readonly ConfigDifference[]; readonly omittedKeys: readonly string[] }> {
+    const { revision, candidate } = await this.parts.requests.call({
+      op: 'rolloutStatus',
+      ...this.#address(),
+      candidate: true,
+    });
+    const { changes = [], omittedKeys = [] } = candidate ?? {};
+    return { changes: configDiff({ revision, changes }).changes, omittedKeys };
   }
 
   /**
@@ -68,13 +82,24 @@ export class Rollout {
   }
 
   /**
-   * Resolves with the last status, once the change is stored.
-   * @throws RolloutAbortedError; UnavailableError after a minute without a response
+   * Resolves with the last status, once the change is stored. With `applied`, only once the running instances have applied it too.
+   * @throws RolloutAbortedError; NotAcceptedError; UnavailableError after a minute without a response
    */
-  async done(options: FollowOptions = {}): Promise<RolloutStatus> {
+  async done({
+    applied = false,
+    ...options
+  }: FollowOptions & { readonly applied?: boolean } = {}): Promise<RolloutStatus> {
     for await (const status of this.progress(options)) {
-      if (status.phase === 'aborted') throw new RolloutAbortedError(status);
-      if (status.phase === 'promoted') return status;
+      const { phase, revision, timeoutMs } = status;
+      if (phase === 'aborted') throw new RolloutAbortedError(status);
+      if (revision === null) continue;
+      if (applied)
+        await waitForInstances(
+          this.parts,
+          { namespace: this.namespace, revision },
+          { ...options, timeoutMs, skipStarting: true },
+        );
+      return status;
     }
     throw new LatchkeyError('INTERNAL', `roll-out ${this.id} ended without an outcome`);
   }

@@ -1,0 +1,53 @@
+import { isDeepStrictEqual, types } from 'node:util';
+
+export type Path = readonly string[];
+
+/** What a validator was given, and what it made of it. */
+export type Outcome = { readonly input: unknown; readonly output: unknown };
+
+const MAX_DEPTH = 64;
+
+export const isContainer = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null;
+
+export const startsWith = (path: Path, start: Path): boolean => start.every((name, index) => path[index] === name);
+
+export const fieldAt = (value: unknown, path: Path): unknown =>
+  path.reduce((parent, name) => (isContainer(parent) && Object.hasOwn(parent, name) ? parent[name] : undefined), value);
+
+const isBuiltIn = (value: unknown): boolean =>
+  types.isDate(value) || types.isMap(value) || types.isSet(value) || types.isRegExp(value) || ArrayBuffer.isView(value);
+
+/** A function, or an instance such as a URL, whose state cannot be seen. The prototypes of Jest's realm are not ours. */
+function isOpaque(value: unknown): boolean {
+  if (!isContainer(value)) return typeof value === 'function';
+  const isPlain = Array.isArray(value) || Object.getPrototypeOf(Object.getPrototypeOf(value) ?? {}) === null;
+  return !isPlain && Object.getPrototypeOf(value) !== null && Object.keys(value).length === 0;
+}
+
+/**
+ * Where two outputs differ. An opaque part may differ unless it was made from the same input.
+ * @param isCertain leaves out the parts that only may differ
+ */
+export function changedPaths(one: Outcome, other: Outcome, { isCertain = false } = {}): readonly Path[] {
+  const changed: Path[] = [];
+  const seen = new Set<unknown>();
+  const compare = (left: unknown, right: unknown, path: Path): void => {
+    if (Object.is(left, right) || seen.has(left)) return;
+    if (isBuiltIn(left)) {
+      if (!isDeepStrictEqual(left, right)) changed.push(path);
+    } else if (isOpaque(left) || path.length > MAX_DEPTH) {
+      const input = fieldAt(one.input, path);
+      if (!isCertain && (input === undefined || !isDeepStrictEqual(input, fieldAt(other.input, path))))
+        changed.push(path);
+    } else if (!isContainer(left) || !isContainer(right) || Array.isArray(left) !== Array.isArray(right))
+      changed.push(path);
+    else {
+      seen.add(left);
+      for (const name of new Set([...Object.keys(left), ...Object.keys(right)]))
+        compare(fieldAt(left, [name]), fieldAt(right, [name]), [...path, name]);
+    }
+  };
+  compare(one.output, other.output, []);
+  return changed;
+}

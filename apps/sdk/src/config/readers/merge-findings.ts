@@ -1,0 +1,31 @@
+import { MAX_FINDINGS_BYTES, MAX_KEY_BYTES, type RequestOf } from '@latchkey/contracts';
+import { folderOf, isWithin } from '../live/settings-object.js';
+import type { Findings } from './reader.js';
+
+/** One report for all live objects of an instance. A path is unused only if none of those that read it keeps it. */
+export function mergeFindings(
+  all: readonly Findings[],
+): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'isCut'> {
+  const keeps = ({ path, unused }: Findings, key: string): boolean =>
+    (isWithin(path, key) || isWithin(key, folderOf(path))) && !unused.some((each) => isWithin(each, key));
+  const unused = all.flatMap((own) =>
+    own.unused.filter((key) => !all.some((each) => each !== own && keeps(each, key))),
+  );
+  const listed = fitting(unused);
+  return {
+    unused: listed,
+    defaulted: fitting(all.flatMap(({ defaulted }) => defaulted)),
+    isCut: listed.length < new Set(unused).size,
+  };
+}
+
+function fitting(paths: readonly string[]): readonly string[] {
+  let room = MAX_FINDINGS_BYTES;
+  return [...new Set(paths)].sort().flatMap((path) => {
+    // A field's name can be longer than any key, and need not be well-formed text.
+    const bytes = new Uint8Array(MAX_KEY_BYTES);
+    const { written } = new TextEncoder().encodeInto(path, bytes);
+    room -= written + 1;
+    return room < 0 ? [] : new TextDecoder().decode(bytes.subarray(0, written));
+  });
+}

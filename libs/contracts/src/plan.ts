@@ -1,0 +1,64 @@
+import type { InstanceInfo } from './instance.js';
+
+/**
+ * - `SHADOWED`: part of a written value stays hidden, by keys below it or by a later layer of every instance that reads it.
+ * - `ROLLOUT_RUNNING`: the namespace has a roll-out, which this write may have aborted.
+ * - `SECRET_DELETED`: the write deletes a secret that it does not name.
+ * - `UNUSED`: no instance's validator declares or keeps the key.
+ * - `DEFAULTED`: after a deletion, an instance falls back to a default.
+ * - `NO_EFFECT`: no instance's value changes.
+ * - `FILE`: an imported file has valid text that is probably a mistake.
+ */
+export const WARNING_CODES = [
+  'SHADOWED',
+  'ROLLOUT_RUNNING',
+  'SECRET_DELETED',
+  'UNUSED',
+  'DEFAULTED',
+  'NO_EFFECT',
+  'FILE',
+] as const;
+
+/** Why a write may not do what its author expects. */
+export type ConfigWarning = {
+  readonly code: (typeof WARNING_CODES)[number];
+  /** The first of the keys concerned. One may lead into an object. */
+  readonly keys: readonly string[];
+  readonly message: string;
+};
+
+/** `warnings` is absent if there are none. A node before 0.4 gives none. */
+export type Warned = { readonly warnings?: readonly ConfigWarning[] };
+
+export const warned = (warnings: readonly ConfigWarning[] = []): Warned => (warnings.length === 0 ? {} : { warnings });
+
+/** What one instance makes of a planned change. */
+export type InstanceVerdict = Pick<InstanceInfo, 'name' | 'host' | 'pid'> & {
+  readonly lease: string;
+  /** `unaffected`: its values stay as they are. `validated`: its SDK is older than 0.4, and tells only that the validator passed. */
+  readonly verdict: 'accepted' | 'unaffected' | 'validated' | 'rejected' | 'silent';
+  /** Why it rejected the change. */
+  readonly reason: string | null;
+  /** Written paths that its validator neither declares nor keeps. */
+  readonly unused: readonly string[];
+  /** Removed paths for which it falls back to a default. */
+  readonly defaulted: readonly string[];
+};
+
+export type ReviewOptions = {
+  /** Stores nothing if there is a warning. */
+  readonly strict?: boolean;
+  /** Reports the changes and their warnings, and checks the schemas, but writes nothing. */
+  readonly dryRun?: boolean;
+  /** With `dryRun`: also asks the running instances. Needs the permission `plan`. */
+  readonly check?: boolean;
+  /** With `check`: how long an instance may take to answer. Default: 10 seconds. */
+  readonly timeoutMs?: number;
+};
+
+/** Whether a list of writes needs the operation `configApply`. The plainer operations work with older nodes, and without `read`. */
+export const needsReview = ({ strict, dryRun, check }: ReviewOptions, writes: readonly unknown[]): boolean =>
+  Boolean(strict) ||
+  Boolean(dryRun) ||
+  Boolean(check) ||
+  writes.some((write) => typeof write === 'object' && write !== null && 'replace' in write);

@@ -1,0 +1,91 @@
+import { createHash } from 'node:crypto';
+import { MAX_CHANGE_KEYS, type RequestOf, type ResultOf, type WireSettingWrite } from '@latchkey/contracts';
+import { isSecretValue, key as toKey, SECRET_MARKER } from '@latchkey/state-machine';
+import { pacerOf, type Steps } from '../../pacing/pacer.js';
+import { currentKeys } from '../../pacing/pages.js';
+import type { RunCall } from '../../requests/handler.js';
+import { wireError } from '../../wire/wire-error.js';
+import { changeCommandOf, settingKey } from '../config-command.js';
+import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
+import { withinNamespace } from '../schema-findings.js';
+import { differences, snapshotAt } from '../snapshots.js';
+import { contestedWrites, submit } from './submit.js';
+
+type Request = RequestOf<'configApply'>;
+
+/** Stands for the value of a secret in the result. */
+const MASKED = Buffer.from(SECRET_MARKER);
+
+/** A list of writes whose options need a look at the settings first. @throws WireError */
+export async function applyWrites(
+  parts: ConfigParts,
+  request: Request,
+  call: RunCall,
+): Promise<ResultOf<'configApply'>> {
+  const { namespace } = request;
+  const { reader, clock } = parts;
+  const writes = await pacerOf(clock).run(withKeysBelow(parts, request));
+  const keys = new Set(writes.map(({ key }) => key));
+  const current = await snapshotAt(parts, { namespace, keys: [...keys] }, reader.revision);
+  const target = new Map(
+    writes.flatMap(({ key, value, secret }) => (value === null ? [] : [[key, secret === true ? MASKED : value]])),
+  );
+  const changes = differences(current, target);
+  if (request.dryRun === true) checkRevisions(parts, request);
+  const command = { ...changeCommandOf({ ...request, changes: writes }), requestHash: hashOf(parts, request) };
+  const replaced = writes.slice(request.changes.length).map(({ key }) => key);
+  const deletedSecrets = replaced.filter((key) => isSecretValue(current.get(key) ?? new Uint8Array()));
+  let changed = changes.length;
+  const store = async (): Promise<Pick<ResultOf<'configApply'>, 'revision' | 'changes'> | null> => {
+    const outcome = await commit(parts, command, call.origin);
+    changed = outcome?.count ?? 0;
+    return outcome && { revision: outcome.revision, changes };
+  };
+  const settings = { namespace, writes, deletedSecrets };
+  const result = await untilUndisturbed(() =>
+    submit(parts, { request, call, settings, changes, command, store, names: (key) => keys.has(key) }),
+  );
+  return { ...result, changed };
+}
+
+/** Adds a deletion for each key below one that is replaced, also for one that only a running roll-out has. */
+function* withKeysBelow(parts: ConfigParts, { namespace, changes }: Request): Steps<readonly WireSettingWrite[]> {
+  const writes = new Map<string, WireSettingWrite>(changes.map((write) => [write.key, write]));
+  for (const { key, replace } of changes) {
+    if (replace !== true) continue;
+    const contested = contestedWrites(parts, namespace, (name) => name.startsWith(`${key}/`));
+    const add = (name: string): void => {
+      if (!writes.has(name)) writes.set(name, { key: name, value: null });
+      if (writes.size > MAX_CHANGE_KEYS)
+        throw wireError('TOO_LARGE', `changes: with the keys below ${key}, more than the limit of ${MAX_CHANGE_KEYS}`, {
+          field: 'changes',
+        });
+    };
+    for (const write of contested) add(write.key);
+    for (const below of currentKeys(parts.reader, settingKey(namespace, `${key}/`))) {
+      add(withinNamespace(below));
+      yield;
+    }
+    yield;
+  }
+  return [...writes.values()];
+}
+
+/** The state machine does this for a write. @throws WireError */
+function checkRevisions({ reader }: ConfigParts, { namespace, changes }: Request): void {
+  for (const { key, ifRevision } of changes) {
+    const currentRevision = reader.get(toKey(settingKey(namespace, key)))?.modRevision ?? 0;
+    if (ifRevision !== undefined && ifRevision !== currentRevision)
+      throw wireError('REVISION_MISMATCH', `${key} is at revision ${currentRevision}, not ${ifRevision}`, {
+        key,
+        currentRevision,
+      });
+  }
+}
+
+/** A repeated request may find other keys below those that it replaces. */
+function hashOf({ sealer }: ConfigParts, { changes, ...request }: Request): string {
+  const hash = createHash('sha256').update(JSON.stringify(request));
+  for (const { value, ...write } of changes) hash.update(JSON.stringify([write, value?.length])).update(value ?? '');
+  return changes.some(({ secret }) => secret) ? sealer.fingerprint(hash.digest('hex')) : hash.digest('hex');
+}

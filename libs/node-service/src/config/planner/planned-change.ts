@@ -1,0 +1,112 @@
+import { createHash } from 'node:crypto';
+import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
+import { isSecretValue, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { pacerOf } from '../../pacing/pacer.js';
+import { eachInSteps } from '../../pacing/steps.js';
+import type { RunCall } from '../../requests/handler.js';
+import { WireError } from '../../wire/wire-error.js';
+import { changeCommandOf } from '../config-command.js';
+import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
+import { differences, snapshotAt, type Scope, type Snapshot } from '../snapshots.js';
+import type { Write } from './shadows.js';
+import { contestedWrites, submit } from './submit.js';
+
+export const SHOWN_KEY_CHARACTERS = 80;
+
+type PlannedRequest = (RequestOf<'configRollback'> | RequestOf<'configImport'> | RequestOf<'configUndo'>) & Scope;
+
+export type Plan = {
+  readonly request: PlannedRequest;
+  readonly call: RunCall;
+  /** The scope must equal the target afterwards, so a concurrent write to any key in it requires a new attempt. */
+  readonly isExact: boolean;
+  readonly targetOf: (current: Snapshot) => Snapshot | Promise<Snapshot>;
+  /** Whether the request decides the value of a key, even if that stays as it is. */
+  readonly names: (key: string) => boolean;
+  readonly fileWarnings?: readonly string[];
+  /** The request may contain the plain text of secrets. */
+  readonly mayHoldSecrets?: boolean;
+  /** The revision at which each key must still be; 0 if it must not exist. */
+  readonly ifRevisions?: ReadonlyMap<string, number>;
+};
+
+/** Writes the difference between the present settings and a target, under one revision. @throws WireError */
+export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffResult> {
+  const { request, call, isExact, targetOf, names, fileWarnings = [] } = plan;
+  const { namespace } = request;
+  return untilUndisturbed(async () => {
+    const { revision } = parts.reader;
+    const current = await snapshotAt(parts, request, revision);
+    const target = await targetOf(current);
+    const changes = differences(current, target);
+    const changed = new Set(changes.map(({ key }) => key));
+    const isKept = (key: string): boolean => names(key) && !changed.has(key);
+    const kept: Write[] = [];
+    await pacerOf(parts.clock).run(eachInSteps(target, ([key, value]) => isKept(key) && kept.push({ key, value })));
+    const isDirect = request.rollout === undefined && request.dryRun !== true;
+    const contested = isDirect ? contestedWrites(parts, namespace, isKept) : [];
+    const written = [...changes, ...contested.map(({ key }) => ({ key, after: current.get(key) ?? null }))];
+    const count = current.size - written.filter(({ key }) => current.has(key)).length;
+    const command = {
+      ...commandOf(parts, plan, written),
+      basis: isExact ? { revision, count } : null,
+      requestHash: hashOf(parts, plan),
+    };
+    const lost = changes.filter(({ before, after }) => after === null && before !== null && isSecretValue(before));
+    const settings = {
+      namespace,
+      writes: changes.map(({ key, after }) => ({ key, value: after })),
+      kept,
+      deletedSecrets: 'content' in request ? lost.map(({ key }) => key) : [],
+      fileWarnings,
+    };
+    const store = async (): Promise<ConfigDiffResult | null> => {
+      const outcome = await commit(parts, command, call.origin);
+      if (outcome === null) return null;
+      if (outcome.count === 0) return { revision: outcome.revision, changes: [] };
+      const isRepeat = outcome.revision <= revision;
+      return {
+        revision: outcome.revision,
+        changes: isRepeat ? await changesAt(parts, request, outcome.revision) : changes,
+      };
+    };
+    return submit(parts, { request, call, settings, changes, command, names, store });
+  });
+}
+
+/** What the first attempt of a repeated request changed, if that can still be read. */
+const changesAt = (parts: ConfigParts, scope: Scope, revision: number): Promise<ConfigDiffResult['changes']> =>
+  Promise.all([snapshotAt(parts, scope, revision - 1), snapshotAt(parts, scope, revision)]).then(
+    (pair) => differences(...pair),
+    () => [],
+  );
+
+/** Held to the same limits as a change that a client sends. */
+function commandOf(
+  { limits }: ConfigParts,
+  { request, ifRevisions }: Plan,
+  planned: readonly { readonly key: string; readonly after: Uint8Array | null }[],
+): ConfigChangeCommand {
+  // A rollback or undo may restore a version from before the setting became a secret.
+  const intent = 'content' in request ? {} : { secret: false };
+  const changes = planned.map(({ key, after }) => {
+    const ifRevision = ifRevisions?.get(key);
+    return { key, value: after, ...intent, ...(ifRevision === undefined ? {} : { ifRevision }) };
+  });
+  const checked = parseRequest({ op: 'configChange', namespace: request.namespace, changes }, limits);
+  if (!(checked instanceof InvalidRequest)) return changeCommandOf({ ...request, changes }, request.prefix);
+  const message = checked.body.message.replace(
+    /^changes\[(\d+)\]\.(\w+)/,
+    (_, index: string, part: string) =>
+      `the ${part} of ${JSON.stringify(changes[Number(index)]?.key.slice(0, SHOWN_KEY_CHARACTERS))}`,
+  );
+  throw new WireError({ ...checked.body, message });
+}
+
+function hashOf({ sealer }: ConfigParts, { request, mayHoldSecrets }: Plan): string {
+  const hash = createHash('sha256')
+    .update(JSON.stringify({ ...request, content: null }))
+    .update('content' in request ? request.content : '')
+    .digest('hex');
+  return mayHoldSecrets === true ? sealer.fingerprint(hash) : hash;
+}

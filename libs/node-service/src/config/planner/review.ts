@@ -1,0 +1,145 @@
+import type { ConfigWarning } from '@latchkey/contracts';
+import { CONFIG_PREFIX, key as toKey, prefixRange, type Rollout, type StateReader } from '@latchkey/state-machine';
+import type { Guard } from '../../auth/principal.js';
+import type { Steps } from '../../pacing/pacer.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { settingKey } from '../config-command.js';
+import { shadowsBelow, shadowsOfLayers, type Write } from './shadows.js';
+import { findingWarnings, firstOf, warningAbout } from './warning-text.js';
+
+/** What one request does to a namespace. */
+export type SettingsWrite = {
+  readonly namespace: string;
+  readonly writes: readonly Write[];
+  /** Named by the request with the value that they have already. */
+  readonly kept?: readonly Write[];
+  /** Deleted although the request does not name them. */
+  readonly deletedSecrets?: readonly string[];
+  readonly fileWarnings?: readonly string[];
+  /** It is refused while another roll-out runs, so it needs no warning of one. */
+  readonly startsRollout?: boolean;
+};
+
+/** A write through the key-value API, which the SDK's plain `set` and `delete` use. */
+export function settingAt(key: string, value: Uint8Array | null): SettingsWrite | null {
+  const end = key.startsWith(CONFIG_PREFIX) ? key.indexOf('/', CONFIG_PREFIX.length) : -1;
+  return end < 0
+    ? null
+    : { namespace: key.slice(CONFIG_PREFIX.length, end), writes: [{ key: key.slice(end + 1), value }] };
+}
+
+/** The warnings that the node itself knows of, for every write of settings. Create it before the write is proposed. */
+export class Review {
+  private readonly prefix: string;
+  /** The write can abort only the roll-out that ran before it, or one that has started since. */
+  private readonly runningId: number | undefined;
+  private readonly nextId: number;
+
+  constructor(
+    private readonly reader: StateReader,
+    private readonly settings: SettingsWrite,
+    private readonly may: Guard['may'],
+    /** Whether the request decides the value of a key. Default: if it writes the key. */
+    private readonly names = (name: string): boolean => settings.writes.some(({ key }) => key === name),
+  ) {
+    this.prefix = settingKey(settings.namespace);
+    this.runningId = reader.rollouts.running.get(this.prefix)?.rollout.id;
+    this.nextId = reader.rollouts.nextId;
+  }
+
+  *warnings(tense: 'foreseen' | 'stored'): Steps<readonly ConfigWarning[]> {
+    const { reader, prefix, settings } = this;
+    const { writes, kept = [], deletedSecrets = [], fileWarnings = [] } = settings;
+    return [
+      ...fileWarnings.map((message): ConfigWarning => ({ code: 'FILE', keys: [], message })),
+      ...(yield* shadowWarnings({ reader, prefix, may: this.may }, writes, kept)),
+      ...(settings.startsRollout === true ? [] : this.rolloutWarnings(tense)),
+      ...warningAbout(
+        'SECRET_DELETED',
+        deletedSecrets,
+        (named) =>
+          `this deletes the secret ${named}; to keep a secret, give it the value "<latchkey:secret>" in the file, or do not prune or replace`,
+      ),
+    ];
+  }
+
+  private rolloutWarnings(tense: 'foreseen' | 'stored'): readonly ConfigWarning[] {
+    const { all, running, nextId } = this.reader.rollouts;
+    const started = Array.from({ length: Math.max(0, nextId - this.nextId) }, (_, index) => this.nextId + index);
+    return [this.runningId ?? 0, ...started].flatMap((id) => {
+      const rollout = all.get(id);
+      if (rollout?.prefix !== this.prefix || rollout.isPlan) return [];
+      const { abort, phase } = rollout;
+      const warning = (keys: readonly string[], text: string): ConfigWarning => ({
+        code: 'ROLLOUT_RUNNING',
+        keys,
+        message: `roll-out ${id} ${text}`,
+      });
+      const overwritten = abort?.cause === 'overwritten' ? textOfBytes(abort.detail) : null;
+      if (overwritten !== null && tense === 'stored' && this.names(overwritten))
+        return warning(
+          [overwritten],
+          `was changing ${overwritten}, and this write has aborted it; start it again if it is still wanted`,
+        );
+      if (phase === 'aborted' || phase === 'promoted') return [];
+      const named = new Set(
+        [...this.settings.writes, ...(this.settings.kept ?? [])].map(({ key }) => bytesOfText(key)),
+      );
+      const contested = [...(running.get(this.prefix)?.candidate.keys() ?? [])].find(
+        (name) => named.has(name) || (this.settings.kept !== undefined && this.names(textOfBytes(name))),
+      );
+      if (contested !== undefined && tense === 'foreseen')
+        return warning(
+          [textOfBytes(contested)],
+          `is changing ${textOfBytes(contested)}, and this write would abort it; wait for it, or abort it first`,
+        );
+      const mayRead = this.may({ permission: 'read', range: prefixRange(this.prefix) });
+      const keys = mayRead ? rollout.keys.map(textOfBytes) : [];
+      return warning(
+        keys,
+        `is still running, and may yet change ${firstOf(keys) || 'this namespace'}; this write does not abort it`,
+      );
+    });
+  }
+}
+
+function* shadowWarnings(
+  scene: { readonly reader: StateReader; readonly prefix: string; readonly may: Guard['may'] },
+  writes: readonly Write[],
+  kept: readonly Write[],
+): Steps<readonly ConfigWarning[]> {
+  const mayRead = scene.may({ permission: 'read', range: prefixRange(scene.prefix) });
+  const below = yield* shadowsBelow(scene, [...writes, ...kept], mayRead);
+  // A layer is meant to override. That matters only for a value that changes.
+  const layers = yield* shadowsOfLayers(scene, writes);
+  const causes = below.causes.size === 0 ? '' : ` (${firstOf(below.causes)})`;
+  return [
+    ...warningAbout(
+      'SHADOWED',
+      below.keys,
+      (named) => `keys below ${named} override it${causes}; delete them, as "config set --replace" does`,
+    ),
+    ...warningAbout(
+      'SHADOWED',
+      layers.keys,
+      (named) =>
+        `every instance that reads ${named} has a later layer that overrides it (${firstOf(layers.causes)}); change it there`,
+    ),
+  ];
+}
+
+/** What the check has found, and the promoted values that are hidden: other writes may have come while the roll-out ran. */
+export function* warningsOfRollout(
+  reader: StateReader,
+  rollout: Rollout,
+  may: Guard['may'],
+): Steps<readonly ConfigWarning[]> {
+  const { prefix, keys, keyCount, revision } = rollout;
+  const records = keys.flatMap((name) => reader.get(toKey(prefix + name)) ?? []);
+  const writes = records
+    .filter(({ modRevision }) => modRevision === revision)
+    .map(({ key, value }) => ({ key: textOfBytes(key.slice(prefix.length)), value }));
+  // Without all its keys, one that it wrote below another would pass for a stranger.
+  const hidden = keys.length === keyCount ? yield* shadowWarnings({ reader, prefix, may }, writes, []) : [];
+  return [...hidden, ...findingWarnings(rollout)];
+}

@@ -1,0 +1,127 @@
+// Finds the written values that services would not see in full.
+import { isDeepStrictEqual } from 'node:util';
+import { keysAbove } from '@latchkey/config-rules';
+import {
+  ChangedNames,
+  isSecretValue,
+  key as toKey,
+  MAX_KEY_BYTES,
+  type Reader,
+  type StateReader,
+} from '@latchkey/state-machine';
+import type { Steps } from '../../pacing/pacer.js';
+import { currentKeys } from '../../pacing/pages.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+
+/** `value` is JSON text or a stored secret; null deletes. */
+export type Write = { readonly key: string; readonly value: Uint8Array | null; readonly secret?: boolean };
+
+/** The written keys that are hidden, and some of what hides them. */
+export type Shadows = { readonly keys: string[]; readonly causes: Set<string> };
+
+type Scene = { readonly reader: StateReader; readonly prefix: string };
+
+const ABSENT = Symbol('the value lacks this field');
+const OPAQUE = Symbol('a secret, a deletion, or a value that has no fields');
+const NULL_JSON = Buffer.from('null');
+
+/**
+ * Keys below a written one override its fields. One that the same request names is intended, and so is a secret beside an object.
+ * @param mayRead otherwise no values are compared, because the result would confirm a guess
+ */
+export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[], mayRead: boolean): Steps<Shadows> {
+  const shadows: Shadows = { keys: [], causes: new Set() };
+  let named: ReadonlySet<string> | undefined;
+  for (const write of writes) {
+    const folder = `${prefix}${bytesOfText(write.key)}/`;
+    const fieldAt = fieldsOf(write);
+    for (const below of keysIn(reader, folder)) {
+      yield;
+      const name = textOfBytes(below.slice(prefix.length));
+      const stored = reader.get(below)?.value;
+      named ??= new Set(writes.map(({ key }) => key));
+      if (stored === undefined || named.has(name)) continue;
+      const field = fieldAt(textOfBytes(below.slice(folder.length)));
+      if (isSecretValue(stored) ? field === ABSENT : mayRead && isDeepStrictEqual(field, parsed(stored))) continue;
+      if (shadows.keys.at(-1) !== write.key) shadows.keys.push(write.key);
+      if (mayRead) shadows.causes.add(name);
+    }
+    if (writes.length > 1) yield;
+  }
+  return shadows;
+}
+
+/** Keys of which every reader has a later layer that overrides some part. */
+export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<Shadows> {
+  const shadows: Shadows = { keys: [], causes: new Set() };
+  const views = Array.from(
+    scene.reader.readers.byView(scene.prefix),
+    (readers) => readers.values().next().value ?? [],
+  ).flat();
+  if (views.every(({ prefixes }) => prefixes.at(-1) === scene.prefix)) return shadows;
+  const byName = new Map(writes.flatMap((write) => (write.value === null ? [] : [[bytesOfText(write.key), write]])));
+  const names = new ChangedNames(byName.keys());
+  /** Null once a reader sees all of the value. */
+  const hiders = new Map<Write, string | null>();
+  for (const view of views) {
+    for (const name of names.within(view)) {
+      const write = byName.get(name);
+      if (write !== undefined && hiders.get(write) !== null) hiders.set(write, yield* hidingLayer(scene, view, write));
+    }
+    yield;
+  }
+  for (const [{ key }, layer] of hiders) {
+    if (layer === null) continue;
+    shadows.keys.push(key);
+    shadows.causes.add(textOfBytes(layer).split('/')[1] ?? '');
+  }
+  return shadows;
+}
+
+function* hidingLayer({ reader, prefix }: Scene, view: Reader, write: Write): Steps<string | null> {
+  const name = bytesOfText(write.key);
+  const fieldAt = fieldsOf(write);
+  for (const layer of view.prefixes.slice(view.prefixes.lastIndexOf(prefix) + 1)) {
+    yield;
+    const valueAt = (each: string): Uint8Array | undefined =>
+      layer.length + each.length > MAX_KEY_BYTES ? undefined : reader.get(toKey(layer + each))?.value;
+    // Null replaces only its own key.
+    if (valueAt(name) !== undefined || keysAbove(name).some((above) => !NULL_JSON.equals(valueAt(above) ?? NULL_JSON)))
+      return layer;
+    for (const below of keysIn(reader, `${layer}${name}/`)) {
+      const path = below.slice(layer.length);
+      if (new ChangedNames([path]).touches(view) && fieldAt(textOfBytes(path.slice(name.length + 1))) !== ABSENT)
+        return layer;
+      yield;
+    }
+  }
+  return null;
+}
+
+const keysIn = (reader: StateReader, folder: string): ReturnType<typeof currentKeys> | readonly never[] =>
+  folder.length > MAX_KEY_BYTES ? [] : currentKeys(reader, folder);
+
+/** Parses the value only if a field is asked for. */
+function fieldsOf({ value, secret }: Write): (path: string) => unknown {
+  let whole: unknown;
+  return (path) => {
+    whole ??= value === null || secret === true || isSecretValue(value) ? OPAQUE : parsed(value);
+    let field = whole;
+    for (const name of path.split('/')) {
+      if (typeof field !== 'object' || field === null || Array.isArray(field)) return OPAQUE;
+      if (!Object.hasOwn(field, name)) return ABSENT;
+      field = Reflect.get(field, name);
+    }
+    return field;
+  };
+}
+
+/** The key-value API can store text that is not JSON. */
+function parsed(value: Uint8Array): unknown {
+  const text = Buffer.from(value.buffer, value.byteOffset, value.length).toString();
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,123 @@
+import {
+  warned,
+  type ConfigDiffResult,
+  type ConfigWarning,
+  type ReviewOptions,
+  type RolloutPlan,
+} from '@latchkey/contracts';
+import { key as toKey, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { withoutRetry } from '../../auth/principal.js';
+import { pacerOf } from '../../pacing/pacer.js';
+import type { RunCall } from '../../requests/handler.js';
+import { askInstances } from '../../rollouts/ask-instances.js';
+import { rolloutCommandOf, startRollout } from '../../rollouts/start-rollout.js';
+import { textOfBytes } from '../../wire/key-text.js';
+import { wireError } from '../../wire/wire-error.js';
+import { changeCommandOf, settingKey } from '../config-command.js';
+import { commit, type ConfigParts } from '../config-parts.js';
+import { Review, type SettingsWrite } from './review.js';
+import type { Write } from './shadows.js';
+
+/** A change that has been computed from the present settings. */
+type Submission = {
+  readonly request: ReviewOptions & { readonly rollout?: RolloutPlan };
+  readonly call: RunCall;
+  readonly settings: SettingsWrite;
+  /** Whether the request decides the value of a key, even if that stays as it is. */
+  readonly names: (key: string) => boolean;
+  readonly changes: ConfigDiffResult['changes'];
+  /** A change, if the request has `check` or `rollout`. */
+  readonly command: Command;
+  /** Writes it. Null if the state that it was computed from has changed. */
+  readonly store: () => Promise<ConfigDiffResult | null>;
+};
+
+/** No namespace meets it. */
+const IMPOSSIBLE_BASIS = { revision: 0, count: Number.MAX_SAFE_INTEGER };
+
+/**
+ * Reviews a change, and then rehearses it, rolls it out or stores it, as its request asks.
+ * Null if the state that it was computed from has changed.
+ * @throws WireError
+ */
+export async function submit(parts: ConfigParts, submission: Submission): Promise<ConfigDiffResult | null> {
+  const { request, call, settings, names, changes, command, store } = submission;
+  const { strict: isStrict = false, dryRun = false, check = false, rollout } = request;
+  const { reader, proposer, clock } = parts;
+  const { revision } = reader;
+  const startsRollout = rollout !== undefined && settings.writes.length > 0;
+  const review = new Review(reader, { ...settings, startsRollout }, call.guard.may, names);
+  const warningsIn = async (tense: 'foreseen' | 'stored'): Promise<readonly ConfigWarning[]> =>
+    pacerOf(clock).share(review.warnings(tense));
+  const foreseen = isStrict || dryRun ? await warningsIn('foreseen') : [];
+  if (dryRun) await proposer.rehearse(command);
+  if (check) {
+    const { instances, findings } = await askInstances(parts, asChange(command), request, call);
+    const warnings = [...foreseen, ...findings];
+    const hasFailed = instances.some(({ verdict }) => verdict === 'rejected' || verdict === 'silent');
+    return { revision, changes, warnings, instances, accepted: !hasFailed && !(isStrict && warnings.length > 0) };
+  }
+  if (isStrict && foreseen.length > 0 && (dryRun || !(await isRepeat(parts, submission)))) {
+    const message = `nothing was written, because the write is strict: ${foreseen.map((each) => each.message).join('. ')}`;
+    throw wireError('STRICT_REFUSED', message, { warnings: foreseen });
+  }
+  if (dryRun) return { revision, changes, ...warned(foreseen) };
+  const result = rollout === undefined ? await store() : await rollOut(parts, submission, rollout);
+  return result && { ...result, ...warned(await warningsIn('stored')) };
+}
+
+/**
+ * The keys of a running roll-out that a request names, with their present values. Writing them again aborts the roll-out, or undoes
+ * a promotion that came first. Otherwise a reverted file would give "no changes", and the reverted value would be stored after it.
+ */
+export function contestedWrites(
+  { reader }: ConfigParts,
+  namespace: string,
+  names: (key: string) => boolean,
+): readonly Write[] {
+  const prefix = settingKey(namespace);
+  return [...(reader.rollouts.running.get(prefix)?.candidate.keys() ?? [])].flatMap((name) => {
+    const { value = null, leaseId = null } = reader.get(toKey(prefix + name)) ?? {};
+    const key = textOfBytes(name);
+    return leaseId === null && names(key) ? { key, value } : [];
+  });
+}
+
+async function rollOut(
+  parts: ConfigParts,
+  { request, call, settings, names, changes, command }: Submission,
+  plan: RolloutPlan,
+): Promise<ConfigDiffResult | null> {
+  const { namespace, writes } = settings;
+  const contested = writes.length === 0 ? contestedWrites(parts, namespace, names) : [];
+  const change = asChange(command);
+  const started = await startRollout(
+    parts,
+    rolloutCommandOf(change, plan, { isStrict: request.strict === true }),
+    call.origin,
+  );
+  if (started === null || started.rolloutId !== undefined || contested.length === 0)
+    return started && { ...started, changes };
+  // The instances run with these values already, so they need no check.
+  const restored = changeCommandOf({ namespace, changes: contested.map((write) => ({ ...write, secret: false })) });
+  const outcome = await commit(
+    parts,
+    { ...change, prefix: restored.prefix, writes: restored.writes, basis: null },
+    withoutRetry(call.origin),
+  );
+  return outcome && { revision: outcome.revision, changes };
+}
+
+/** Only the log knows whether a request repeats one that was applied. It is asked by a change that it must refuse otherwise. */
+async function isRepeat(parts: ConfigParts, { request, call, command }: Submission): Promise<boolean> {
+  if (call.origin.type === 'none' || command.type !== 'configChange') return false;
+  const probe = { ...command, writes: [], basis: IMPOSSIBLE_BASIS };
+  const sent = request.rollout === undefined ? probe : rolloutCommandOf(probe, request.rollout, { isStrict: true });
+  const [outcome] = (await parts.proposer.propose([sent], call.origin)).outcomes;
+  return outcome !== undefined && outcome.type !== 'refused';
+}
+
+function asChange(command: Command): ConfigChangeCommand {
+  if (command.type !== 'configChange') throw wireError('INTERNAL', 'only a change of settings can be checked');
+  return command;
+}

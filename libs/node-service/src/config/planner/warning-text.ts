@@ -1,0 +1,43 @@
+import type { ConfigWarning } from '@latchkey/contracts';
+import type { Rollout } from '@latchkey/state-machine';
+import { textOfBytes } from '../../wire/key-text.js';
+
+const MAX_LISTED_KEYS = 100;
+const MAX_NAMED = 3;
+
+/** As in "a, b, c and 5 more". */
+export function firstOf(names: Iterable<string>): string {
+  const all = [...names];
+  return all.slice(0, MAX_NAMED).join(', ') + (all.length > MAX_NAMED ? ` and ${all.length - MAX_NAMED} more` : '');
+}
+
+/** None if there are no keys. */
+export const warningAbout = (
+  code: ConfigWarning['code'],
+  keys: readonly string[],
+  message: (named: string) => string,
+): readonly ConfigWarning[] =>
+  keys.length === 0 ? [] : [{ code, keys: keys.slice(0, MAX_LISTED_KEYS), message: message(firstOf(keys)) }];
+
+/** What the instances have found in a plan or a check. */
+export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWarning[] {
+  if (findings === null) return [];
+  return [
+    ...warningAbout(
+      'UNUSED',
+      findings.unused.map(textOfBytes),
+      (named) =>
+        `no running instance declares or keeps ${named}; check the spelling, or deploy the code that reads it first`,
+    ),
+    ...warningAbout(
+      'DEFAULTED',
+      findings.defaulted.map(textOfBytes),
+      (named) => `an instance falls back to its default for ${named}; keep the setting unless that is intended`,
+    ),
+    ...warningAbout(
+      'NO_EFFECT',
+      findings.hasNoEffect ? keys.map(textOfBytes) : [],
+      (named) => `no instance's value changes; check that services read ${named} from this namespace`,
+    ),
+  ];
+}

@@ -1,0 +1,97 @@
+import {
+  DEFAULT_ROLLOUT_TIMEOUT_MS,
+  type ConfigWarning,
+  type InstanceVerdict,
+  type ReviewOptions,
+} from '@latchkey/contracts';
+import {
+  CONFIG_PREFIX,
+  mayStillRead,
+  namesOf,
+  type ConfigChangeCommand,
+  type LeaseId,
+  type Participant,
+  type RunningRollout,
+} from '@latchkey/state-machine';
+import { throwIfDenied } from '../auth/denials.js';
+import { withoutRetry, type Guard } from '../auth/principal.js';
+import type { ConfigParts } from '../config/config-parts.js';
+import { findingWarnings } from '../config/planner/warning-text.js';
+import { lastInstanceOf } from '../instances/wire-instance.js';
+import { pacerOf, type Steps } from '../pacing/pacer.js';
+import { eachInSteps, sortInSteps } from '../pacing/steps.js';
+import type { RunCall } from '../requests/handler.js';
+import { textOfBytes } from '../wire/key-text.js';
+import { shownReason } from './shown-reason.js';
+import { rolloutCommandOf, startRollout } from './start-rollout.js';
+
+/** Time for the entries that start and end a plan, and for an election. */
+const PLAN_MARGIN_MS = 5_000;
+const MAX_UNASKED_INSTANCES = 10_000;
+
+type Answers = { readonly instances: readonly InstanceVerdict[]; readonly findings: readonly ConfigWarning[] };
+
+/** Runs a plan: a check that collects every answer and stores nothing. @throws WireError */
+export async function askInstances(
+  parts: ConfigParts,
+  change: ConfigChangeCommand,
+  { timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS }: ReviewOptions,
+  { origin, guard }: RunCall,
+): Promise<Answers> {
+  const command = rolloutCommandOf({ ...change, lock: null, basis: null }, { stages: [], timeoutMs }, { isPlan: true });
+  const start = async (): Promise<number> => (await startRollout(parts, command, withoutRetry(origin)))?.rolloutId ?? 0;
+  let plan: RunningRollout | null = null;
+  // A wait holds little memory, and must not keep imports from running.
+  parts.running.count -= 1;
+  try {
+    // Even a plan without writes is proposed: an older cluster must refuse it.
+    if (change.writes.length === 0) await start();
+    else plan = await parts.plans.run(start, timeoutMs + PLAN_MARGIN_MS);
+  } finally {
+    parts.running.count += 1;
+  }
+  throwIfDenied(guard.denial());
+  const prefix = change.prefix.slice(0, change.prefix.indexOf('/', CONFIG_PREFIX.length) + 1);
+  const instances = await pacerOf(parts.clock).run(verdicts(parts, prefix, plan, guard.may));
+  return { instances, findings: plan === null ? [] : findingWarnings(plan.rollout) };
+}
+
+function* verdicts(
+  { reader, clock }: ConfigParts,
+  prefix: string,
+  plan: RunningRollout | null,
+  may: Guard['may'],
+): Steps<readonly InstanceVerdict[]> {
+  const unasked = new Set<LeaseId>();
+  yield* eachInSteps(reader.readers.inNamespace(prefix), (each) => {
+    const isConcerned = plan !== null && (plan.participants.has(each.leaseId) || namesOf(plan.candidate).touches(each));
+    if (!isConcerned && mayStillRead(reader.auth, each, clock.wallTimeMs())) unasked.add(each.leaseId);
+  });
+  const list: InstanceVerdict[] = [];
+  const add = (leaseId: LeaseId, participant?: Participant): void => {
+    const { name = '', host = '', pid = 0 } = lastInstanceOf(reader, leaseId) ?? {};
+    const { rejection = null, findings = null } = participant ?? {};
+    list.push({
+      name,
+      host,
+      pid,
+      lease: leaseId,
+      verdict: participant === undefined ? 'unaffected' : verdictOf(participant),
+      reason: rejection && shownReason(reader, { ...rejection, leaseId }, may),
+      unused: findings?.unused.map(textOfBytes) ?? [],
+      defaulted: findings?.defaulted.map(textOfBytes) ?? [],
+    });
+  };
+  yield* eachInSteps(plan?.participants ?? [], (entry) => add(...entry));
+  yield* eachInSteps([...unasked].slice(0, MAX_UNASKED_INSTANCES), (leaseId) => add(leaseId));
+  return yield* sortInSteps(list, (one, other) =>
+    (one.name === other.name ? one.lease < other.lease : one.name < other.name) ? -1 : 1,
+  );
+}
+
+function verdictOf({ state, rejection, findings, isAffected }: Participant): InstanceVerdict['verdict'] {
+  if (state === 'asked') return 'silent';
+  if (rejection !== null) return 'rejected';
+  if (findings === null) return 'validated';
+  return isAffected ? 'accepted' : 'unaffected';
+}

@@ -1,0 +1,70 @@
+import type { ApplyContext } from '../apply/apply-context.js';
+import type { Steps } from '../apply/steps.js';
+import { folderOf, foldersOf, namesOf, type ReaderView } from './reader-view.js';
+import type { Findings, FleetFindings } from './rollout.js';
+import type { RunningRollout } from './rollouts.js';
+import { takesPart } from './trust.js';
+
+const MAX_KEPT_PATHS = 20;
+const MAX_WEIGHED_PATHS = 1_000;
+
+/** Instances that read the same and found the same. */
+type Group = { readonly views: readonly ReaderView[]; readonly findings: Findings | null };
+
+const withKeysAbove = (path: string): readonly string[] => [...foldersOf(path).map((each) => each.slice(0, -1)), path];
+
+export const hasFindings = ({ unused, defaulted, hasNoEffect }: FleetFindings): boolean =>
+  unused.length > 0 || defaulted.length > 0 || hasNoEffect;
+
+/** What the participants' answers amount to. A namespace without instances has no findings. */
+export function* fleetFindings(context: ApplyContext, running: RunningRollout): Steps<FleetFindings> {
+  const { state, pace } = context;
+  const { candidate, participants, rollout } = running;
+  const groups = new Map<string, Group>();
+  let isAffected = false;
+  for (const [leaseId, participant] of participants) {
+    if (pace.isDue()) yield;
+    const readers = participant.readerIds.flatMap((readerId) => state.readers.get(leaseId, readerId) ?? []);
+    const group = {
+      views: readers.map(({ path, isLayered }) => ({ path, isLayered })),
+      findings: participant.findings,
+    };
+    groups.set(JSON.stringify(group), group);
+    // An older SDK says "unaffected" for an equal secret, which would confirm a guess.
+    isAffected ||= participant.isAffected || participant.findings === null;
+  }
+  const unread = new Set(Array.from(candidate).flatMap(([name, value]) => (value === null ? [] : [name])));
+  const [suspects, defaulted] = [new Set<string>(), new Set<string>()];
+  // An instance may name only what the change is about.
+  const isOfChange = (path: string): boolean =>
+    withKeysAbove(path).some((name) => candidate.has(name)) || namesOf(candidate).touches({ path, isLayered: false });
+  for (const { views, findings } of groups.values()) {
+    for (const view of views) for (const name of namesOf(candidate).within(view)) unread.delete(name);
+    for (const path of findings?.unused.filter(isOfChange) ?? []) suspects.add(path);
+    for (const path of findings?.defaulted.filter(isOfChange) ?? []) defaulted.add(path);
+    if (pace.isDue(candidate.size)) yield;
+  }
+  const unused = new Set([...suspects].sort().slice(0, MAX_WEIGHED_PATHS));
+  for (const group of groups.values()) {
+    for (const path of unused) if (keeps(group, path)) unused.delete(path);
+    if (pace.isDue(unused.size)) yield;
+  }
+  const hasInstances =
+    participants.size > 0 || [...state.readers.inNamespace(rollout.prefix)].some((each) => takesPart(context, each));
+  const all = hasInstances ? [...new Set([...unused, ...unread])].sort() : [];
+  return {
+    unused: all.slice(0, MAX_KEPT_PATHS),
+    defaulted: [...defaulted].sort().slice(0, MAX_KEPT_PATHS),
+    isCut: all.length > MAX_KEPT_PATHS,
+    hasNoEffect: hasInstances && !isAffected,
+  };
+}
+
+/** An older SDK cannot tell, and is taken to keep all that it reads. One whose list was cut vouches for nothing. */
+function keeps({ views, findings }: Group, path: string): boolean {
+  const reads = views.some(
+    (view) => `${path}/`.startsWith(folderOf(view.path)) || folderOf(view.path).startsWith(`${path}/`),
+  );
+  if (!reads || findings === null) return reads;
+  return !findings.isCut && !withKeysAbove(path).some((each) => findings.unused.includes(each));
+}

@@ -1,0 +1,142 @@
+// Instances come and go while a roll-out runs. A deploy closes canaries, and so does a value that makes instances exit. The
+// difference is that a deploy brings newcomers that stay.
+import type { ApplyContext } from '../apply/apply-context.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
+import type { LeaseId } from '../ids.js';
+import { canariesOfStage, identityOf, isEligible, isReady, replacementOf, type Entry } from './canary-choice.js';
+import { namesOf } from './reader-view.js';
+import type { Reader } from './readers.js';
+import { ASKED, isCanary, type Participant, type Rollout, type Vacancy } from './rollout.js';
+import { MAX_ROLLOUT_PARTS, type RunningRollout } from './rollouts.js';
+import { abort, addCanaries, asCluster, enter } from './transitions.js';
+
+/**
+ * Such a value must neither take the fleet one by one, nor be promoted by the survivors. So no older instance steps in once as many
+ * canaries have closed as are left, but not for fewer than these.
+ */
+const MIN_SUSPECT_CLOSES = 2;
+
+const isSuspect = ({ closedCount, renewedCount, canaryCount }: Rollout): boolean =>
+  closedCount - renewedCount >= Math.max(MIN_SUSPECT_CLOSES, canaryCount);
+
+/** A reader has reported. One that opened after the start is asked too. */
+export function join(context: ApplyContext, running: RunningRollout, reader: Reader): void {
+  const { rollouts } = context.state;
+  const { leaseId, readerId } = reader;
+  const known = running.participants.get(leaseId);
+  if (known?.readerIds.includes(readerId) === true) return fillVacancy(context, running, leaseId);
+  // An older SDK answers once, and would stay silent.
+  if (known !== undefined && known.state !== 'asked' && known.findings === null) return;
+  if (!namesOf(running.candidate).touches(reader)) return;
+  if (known === undefined && running.candidate.size + running.participants.size >= MAX_ROLLOUT_PARTS)
+    return abort(asCluster(context), running, { cause: 'silent', detail: 'check', leaseId });
+  const joinCount = running.rollout.joinCount + 1;
+  const participant = known ?? { ...ASKED, joinNumber: joinCount, readerIds: [] };
+  const state = isCanary(participant) ? 'applying' : 'asked';
+  const readerIds = [...participant.readerIds, readerId];
+  rollouts.setParticipants(running, [[leaseId, { ...participant, state, readerIds }]]);
+  rollouts.update(running, { joinCount });
+  if (state === 'applying') enter(context, running, { phase: 'stage' });
+}
+
+/** An instance has closed its session or its last reader, or has lost its session. */
+export function leave(context: ApplyContext, running: RunningRollout, leaseId: LeaseId, isClean: boolean): void {
+  const participant = running.participants.get(leaseId);
+  const { isPlan } = running.rollout;
+  // A plan keeps the answers that it has, and lists an instance that crashed as silent.
+  if (participant === undefined || (isPlan && (!isClean || participant.state !== 'asked'))) return;
+  // The candidate may be what killed it.
+  if (!isClean && participant.state !== 'accepted')
+    return abort(asCluster(context), running, { cause: 'sessionExpired', leaseId });
+  context.state.rollouts.setParticipants(running, [[leaseId, null]]);
+  if (isCanary(participant)) replaceCanary(context, running, [leaseId, participant]);
+  else if (running.rollout.instanceCount === 0 && running.rollout.vacancies.length === 0 && !isPlan)
+    abort(asCluster(context), running, { cause: 'instancesLeft' });
+}
+
+/** Removes participants that may no longer read the settings. Others take the places of canaries. */
+export function dismiss(context: ApplyContext, running: RunningRollout, leaseIds: readonly LeaseId[]): void {
+  if (leaseIds.length === 0) return;
+  const { canaryCount, plan, stage, isPlan } = running.rollout;
+  context.state.rollouts.setParticipants(
+    running,
+    leaseIds.map((leaseId) => [leaseId, null]),
+  );
+  const present = plan.stages[stage - 1];
+  if (present !== undefined && running.rollout.canaryCount < canaryCount) {
+    addCanaries(context, running, canariesOfStage(context, running, present));
+    enter(context, running, { phase: 'stage' });
+  }
+  const remaining = present === undefined ? running.rollout.instanceCount : running.rollout.canaryCount;
+  if (remaining === 0 && !isPlan) abort(asCluster(context), running, { cause: 'instancesLeft' });
+}
+
+function replaceCanary(context: ApplyContext, running: RunningRollout, [leaseId, closed]: Entry): void {
+  const { state } = context;
+  const closedCount = running.rollout.closedCount + 1;
+  const relapseCount = running.rollout.relapseCount + Number(closed.isRenewal);
+  const counted = { ...running.rollout, closedCount };
+  const { canaryCount, vacancies } = counted;
+  const giveUp = (): void =>
+    abort(asCluster(context), running, { cause: 'instancesLeft', detail: `${closedCount}`, leaseId });
+  let next: Entry | null;
+  if (context.behaviour < BEHAVIOURS.plans) {
+    next = isSuspect(counted) ? null : replacementOf(state, running, leaseId);
+    if (isSuspect(counted) || (canaryCount === 0 && next === null)) return giveUp();
+  } else {
+    if (closed.isRenewal && relapseCount >= canaryCount) return giveUp();
+    const identity = identityOf(state, leaseId);
+    next = replacementOf(
+      state,
+      running,
+      leaseId,
+      (entry) =>
+        (entry[1].joinNumber > 0 || !isSuspect(counted)) &&
+        (entry[1].isAffected || !closed.isAffected) &&
+        identityOf(state, entry[0]) === identity &&
+        isReady(context, entry),
+    );
+    const open = changed(vacancies, { identity, leaseId, count: 1 });
+    if (next === null) enter(context, running, { phase: 'stage', vacancies: open });
+  }
+  state.rollouts.update(running, { closedCount, relapseCount });
+  if (next !== null) appoint(context, running, next);
+}
+
+/** A newcomer that has accepted the candidate and has started takes the place of a closed canary. */
+export function fillVacancy(context: ApplyContext, running: RunningRollout, leaseId: LeaseId): void {
+  const { state } = context;
+  const { vacancies } = running.rollout;
+  const participant = running.participants.get(leaseId);
+  const vacancy = vacancies.find(({ identity }) => identity === identityOf(state, leaseId));
+  if (vacancy === undefined || participant?.state !== 'accepted' || !participant.isAffected) return;
+  if (participant.joinNumber === 0 && isSuspect(running.rollout)) return;
+  if (!isReady(context, [leaseId, participant]) || !isEligible(state, running, leaseId)) return;
+  state.rollouts.update(running, { vacancies: changed(vacancies, { ...vacancy, count: -1 }) });
+  appoint(context, running, [leaseId, participant]);
+}
+
+/** No newcomer came in time. The stage goes on with fewer canaries, as after a scale-down, if they can speak for those that closed. */
+export function giveUpVacancies(context: ApplyContext, running: RunningRollout): void {
+  const { vacancies, closedCount, renewedCount } = running.rollout;
+  const canaries = [...running.participants].filter(([, participant]) => isCanary(participant));
+  const tried = new Set(canaries.map(([leaseId]) => identityOf(context.state, leaseId)));
+  const fatal = vacancies.findLast(({ identity }) => isSuspect(running.rollout) || !tried.has(identity));
+  if (fatal === undefined) return enter(context, running, { phase: 'stage', vacancies: [] });
+  const detail = `${closedCount - renewedCount}`;
+  abort(asCluster(context), running, { cause: 'instancesLeft', detail, leaseId: fatal.leaseId });
+}
+
+function appoint(context: ApplyContext, running: RunningRollout, [leaseId, participant]: Entry): void {
+  const canary: Participant = { ...participant, isRenewal: participant.joinNumber > 0 };
+  addCanaries(context, running, [[leaseId, canary]]);
+  // The new canary gets a whole bake.
+  enter(context, running, { phase: 'stage', renewedCount: running.rollout.renewedCount + Number(canary.isRenewal) });
+}
+
+/** Adds the count of `change` to the vacancies of its identity. */
+function changed(vacancies: readonly Vacancy[], change: Vacancy): readonly Vacancy[] {
+  const count = change.count + (vacancies.find(({ identity }) => identity === change.identity)?.count ?? 0);
+  const others = vacancies.filter(({ identity }) => identity !== change.identity);
+  return count === 0 ? others : [...others, { ...change, count }];
+}

@@ -1,0 +1,158 @@
+import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
+import type { Steps } from '../apply/steps.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
+import { refuseChange } from '../config/config-change.js';
+import { isSecretValue, SECRET_MARKER } from '../config/secret-values.js';
+import { key, revision, type LeaseId } from '../ids.js';
+import type { Outcome, Refusal } from '../outcomes.js';
+import { refusal } from '../refusal.js';
+import { hasLabels, type Entry } from './canary-choice.js';
+import type { CheckStartCommand, StartCommand } from './command-types.js';
+import { fleetFindings, hasFindings } from './fleet-findings.js';
+import { ChangedNames } from './reader-view.js';
+import { ASKED, NO_EXTRAS, type Rollout, type TriedValue } from './rollout.js';
+import {
+  MAX_PLANS_PER_NAMESPACE,
+  MAX_ROLLOUT_PARTS,
+  MAX_RUNNING_PLANS,
+  MAX_RUNNING_ROLLOUTS,
+  type Candidate,
+  type RunningRollout,
+} from './rollouts.js';
+import { abort, asCluster, auditRollout, inParts, listedWrites, promote } from './transitions.js';
+import { takesPart } from './trust.js';
+
+const KEPT_KEYS = 20;
+const KEPT_VALUE_BYTES = 8_192;
+const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
+const NO_OPTIONS = { isPlan: false, isStrict: false, ifRunning: false };
+
+type Start = Omit<CheckStartCommand, 'type'>;
+
+export const done = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
+  type: 'rolloutChanged',
+  revision: keySpace.revision,
+  id,
+});
+
+export function* executeStart(context: ApplyContext, command: StartCommand): Steps<Outcome> {
+  const { state } = context;
+  const { rollouts, hash } = state;
+  // A planned change names its keys relative to a folder.
+  const prefix = command.prefix.slice(0, command.prefix.indexOf('/', 'config/'.length) + 1);
+  const start: Start = { ...NO_OPTIONS, ...command, prefix };
+  if (!NAMESPACE_PREFIX.test(prefix)) return refusal('MALFORMED');
+  const refused = refuseChange(state, command);
+  if (refused !== null) return refused;
+  if (command.writes.length === 0) return done(state, 0);
+  const other = start.isPlan ? undefined : rollouts.running.get(prefix);
+  if (other !== undefined) return refusal('ROLLOUT_RUNNING', revision(other.rollout.id));
+  const folder = command.prefix.slice(prefix.length);
+  // Copies: a value may be a view that keeps a whole log entry in memory.
+  const candidate = new Map(command.writes.map(({ name, value }) => [folder + name, value && new Uint8Array(value)]));
+  const participants = yield* participantsOf(context, prefix, new ChangedNames(candidate.keys()));
+  const unfit =
+    refuseInstances(state, start, participants) ?? refuseSize(state, start, candidate.size + participants.length);
+  if (unfit !== null) return unfit;
+  if (context.pace.isDue(candidate.size + participants.length)) yield;
+  const running = rollouts.start(recordOf(context, start, candidate), candidate);
+  yield* inParts(context, participants, (some) => rollouts.setParticipants(running, some));
+  const { id } = running.rollout;
+  for (const number of [id, candidate.size, participants.length]) hash.mixNumber(number);
+  if (start.isPlan) auditRollout(context, running.rollout, 'config.plan', listedWrites(running));
+  else auditRollout(context, running.rollout, 'rollout.start', `${id}: ${listedWrites(running)}`);
+  if (participants.length === 0 && !start.isPlan) yield* storeUnchecked(context, running);
+  return done(state, id);
+}
+
+function* storeUnchecked(context: ApplyContext, running: RunningRollout): Steps<undefined> {
+  const findings = yield* fleetFindings(context, running);
+  context.state.rollouts.update(running, { findings });
+  if (running.rollout.isStrict && hasFindings(findings))
+    return abort(asCluster(context), running, { cause: 'warning' });
+  return yield* promote(context, running);
+}
+
+function refuseInstances(state: ReplicatedState, start: Start, participants: readonly Entry[]): Refusal | null {
+  if (participants.length === 0) return start.isPlan || start.ifRunning ? null : refusal('NO_INSTANCES');
+  return participants.some(([leaseId]) => hasLabels(state, leaseId, start.plan))
+    ? null
+    : refusal('NO_LABELLED_INSTANCES');
+}
+
+function refuseSize({ rollouts }: ReplicatedState, { isPlan, prefix }: Start, partCount: number): Refusal | null {
+  const others = [...rollouts.running.values()].filter(({ rollout }) => rollout.isPlan === isPlan);
+  const isFull =
+    others.length >= (isPlan ? MAX_RUNNING_PLANS : MAX_RUNNING_ROLLOUTS) ||
+    others.filter(({ rollout }) => rollout.prefix === prefix).length >= MAX_PLANS_PER_NAMESPACE ||
+    others.reduce((sum, each) => sum + each.candidate.size + each.participants.size, partCount) > MAX_ROLLOUT_PARTS;
+  return isFull ? refusal(isPlan ? 'PLANS_FULL' : 'ROLLOUTS_FULL') : null;
+}
+
+function* participantsOf(context: ApplyContext, prefix: string, changed: ChangedNames): Steps<readonly Entry[]> {
+  const touched = new Map<LeaseId, number[]>();
+  for (const reader of context.state.readers.inNamespace(prefix)) {
+    if (context.pace.isDue()) yield;
+    if (!changed.touches(reader) || !takesPart(context, reader)) continue;
+    const readerIds = touched.get(reader.leaseId) ?? [];
+    readerIds.push(reader.readerId);
+    touched.set(reader.leaseId, readerIds);
+  }
+  // Sorted, because a node that has restored a checkpoint meets the readers in another order.
+  return Array.from(touched, ([leaseId, ids]) => [leaseId, { ...ASKED, readerIds: ids.sort((a, b) => a - b) }]);
+}
+
+function recordOf(context: ApplyContext, start: Start, candidate: Candidate): Rollout {
+  const { state, actor, proposedAtMs, behaviour } = context;
+  const { prefix, plan, lock, author, comment, isPlan, isStrict } = start;
+  const nowMs = Math.floor(proposedAtMs);
+  const keys = [...candidate.keys()].slice(0, KEPT_KEYS);
+  const hasExtras = behaviour >= BEHAVIOURS.plans && !isPlan;
+  return {
+    ...NO_EXTRAS,
+    ...(hasExtras && { isAuthenticated: actor !== null, tried: triedValues(state, prefix, keys, candidate) }),
+    isPlan,
+    isStrict,
+    id: state.rollouts.nextId,
+    prefix,
+    plan,
+    lock,
+    author: actor?.identity ?? author,
+    comment,
+    keys,
+    keyCount: candidate.size,
+    startRevision: state.keySpace.revision,
+    startedAtMs: nowMs,
+    phase: 'check',
+    phaseSinceMs: nowMs,
+    step: 0,
+    stage: 0,
+    closedCount: 0,
+    instanceCount: 0,
+    acceptedCount: 0,
+    canaryCount: 0,
+    appliedCount: 0,
+    revision: null,
+    abort: null,
+    endedBy: null,
+  };
+}
+
+function triedValues(
+  { keySpace }: ReplicatedState,
+  prefix: string,
+  names: readonly string[],
+  candidate: Candidate,
+): readonly TriedValue[] {
+  // No ciphertext is kept: it would outlive the rotation of its key.
+  const kept = (value: Uint8Array | null = null): Uint8Array | null =>
+    value !== null && isSecretValue(value) ? value.subarray(0, SECRET_MARKER.length) : value;
+  let room = KEPT_VALUE_BYTES;
+  return names.flatMap((name) => {
+    const [before, after] = [kept(keySpace.get(key(prefix + name))?.value), kept(candidate.get(name))];
+    const byteCount = (before?.length ?? 0) + (after?.length ?? 0);
+    if (byteCount > room) return [];
+    room -= byteCount;
+    return { name, before: before && new Uint8Array(before), after: after && new Uint8Array(after) };
+  });
+}
