@@ -19,10 +19,12 @@ export const EXIT_CODE = {
   unauthenticated: 8,
   /** No role of the caller permits the request. */
   permissionDenied: 9,
-  /** A check or roll-out was aborted; nothing was stored. */
+  /** A check or roll-out was aborted, a plan was not accepted, or `--strict` met a warning; nothing was stored. */
   aborted: 10,
-  /** `--wait`: the change is stored, but an instance does not use it. */
+  /** The change is stored, but an instance does not use it. */
   notAccepted: 11,
+  /** `config plan --exit-code`: the file differs from the stored settings. */
+  drift: 12,
   /** `lock`: the command exists but cannot be run. */
   notExecutable: 126,
   /** `lock`: there is no such command. */
@@ -41,5 +43,6 @@ Exit codes:
   2  invalid argument or setting  7  outcome unknown: the write may have happened
   3  cluster unavailable          8  missing or invalid credentials
   4  not found, or lock held      9  permission denied
-  10 check or roll-out aborted    11 stored, but not accepted by every instance
+  10 not accepted, nothing stored 11 stored, but not accepted by every instance
+  12 "config plan --exit-code": the file differs from the stored settings
   "lock" exits with the status of its command (128+n after signal n, 126/127 when it cannot be run).`;

@@ -25,6 +25,7 @@ const EXIT_BY_CODE: Readonly<Partial<Record<LatchkeyErrorCode, ExitCode>>> = {
   LOCK_HELD: EXIT_CODE.notFoundOrHeld,
   LOCK_WAIT_TIMEOUT: EXIT_CODE.notFoundOrHeld,
   REVISION_MISMATCH: EXIT_CODE.conditionFailed,
+  STRICT_REFUSED: EXIT_CODE.aborted,
   SESSION_LOST: EXIT_CODE.lost,
   SESSION_NOT_FOUND: EXIT_CODE.lost,
   LOCK_NOT_HELD: EXIT_CODE.lost,

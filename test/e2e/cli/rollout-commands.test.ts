@@ -123,7 +123,7 @@ describe('--check', () => {
 it.each([
   ['--wait --check', 'cannot be used with'],
   ['--check --rollout 1', 'cannot be used with'],
-  ['--dry-run --check', 'cannot be used with'],
+  ['--dry-run --wait', 'cannot be used with'],
   ['--check --bake 1m', '--bake needs --rollout'],
   ['--label a=b', '--label needs --rollout'],
   ['--wait --detach', '--detach needs'],
@@ -151,7 +151,7 @@ describe('--rollout', () => {
     await reaches(config, 'bake');
     expect(values()).toEqual([1, 5]);
     expect((await latchkey('rollout status detach')).stdout).toMatch(
-      /limits\/max; stages 1,100%, bake 1 h, first on zone=b\n.*\nstage 1 of 2: baking on 1 of 2 .*\n\nINSTANCE.*\napp-b@.* canary\napp-a@.* accepted\n$/,
+      /limits\/max; stages 1,100%, bake 1 h, first on zone=b\n.*\nstage 1 of 2: baking on 1 of 2 .*\n~ limits\/max = 1 -> 5\n\nINSTANCE.*\napp-b@.* canary\napp-a@.* accepted\n$/,
     );
     expect(await latchkey('config set detach/limits/max 6 --check')).toMatchObject(failure(1, `status detach ${id}`));
     expect((await latchkey(`rollout abort ${id} -m later`)).stdout).toContain('aborted on request: later');

@@ -8,6 +8,8 @@ export type Column<Row> = {
   readonly cell: (row: Row) => string;
   /** Numbers line up on the right. */
   readonly align?: 'left' | 'right';
+  /** Never cut. For the last column, which pushes no other aside. */
+  readonly isWhole?: boolean;
 };
 
 /** A cell longer than this is cut, so that one long value does not break the table. */
@@ -21,7 +23,9 @@ function shortened(text: string): string {
 
 /** Aligned columns with a heading line; no line has spaces at its end. */
 export function formatTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string {
-  const cells = rows.map((row) => columns.map((column) => shortened(column.cell(row))));
+  const cells = rows.map((row) =>
+    columns.map((column) => (column.isWhole === true ? printable : shortened)(column.cell(row))),
+  );
   const widths = columns.map((column, at) =>
     cells.reduce((width, line) => Math.max(width, line[at]?.length ?? 0), column.heading.length),
   );

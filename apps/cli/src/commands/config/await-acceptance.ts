@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { DEFAULT_ROLLOUT_TIMEOUT_MS } from '@latchkey/contracts';
-import { NotAcceptedError, type ConfigClient, type ConfigStatus } from '@latchkey/sdk';
+import { NotAcceptedError, type ConfigClient, type ConfigStatus, type RolloutStatus } from '@latchkey/sdk';
 import { CliError, messageOf } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import { instanceText } from '../../output/instance-text.js';
@@ -8,34 +8,72 @@ import { printable } from '../../output/printable.js';
 import { withProgress } from '../../output/progress.js';
 import { shellWord } from '../../output/shell-word.js';
 import type { Following } from '../rollouts/follow-rollout.js';
-import { counted, firstOf } from '../rollouts/rollout-text.js';
+import { acceptedText, counted, firstOf, phaseText } from '../rollouts/rollout-text.js';
 import type { Written } from './written.js';
 
 const POLL_MS = 250;
 
-type Wait = { readonly timeoutMs: number; readonly signal: AbortSignal };
+type Wait = { readonly timeoutMs: number; readonly signal: AbortSignal; readonly skipStarting: boolean };
 
 /** `--wait`: prints a write, and then whether the instances use it. @throws CliError (notAccepted) */
 export async function awaitAcceptance(
   config: ConfigClient,
-  { result, text, isUnchanged = false }: Written,
+  written: Written,
   timeoutMs: number | undefined,
-  { json, output, interrupt }: Following,
+  following: Following,
 ): Promise<void> {
-  const { revision } = result;
-  const wait = { timeoutMs: timeoutMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS, signal: interrupt.signal };
-  if (!json) output.line(text(`revision ${revision}`));
+  const { json, output } = following;
+  const { result, text, warnings = [] } = written;
+  if (!json) output.line(text(`revision ${result.revision}`));
+  const instances = await acceptedBy(config, written, { timeoutMs, skipStarting: false }, following);
+  if (instances === null) return;
+  if (json) return output.json({ ...result, instances });
+  const count = sessionCount(instances);
+  output.line(count === 0 ? 'no running instance reads this with live()' : acceptedText(count, warnings));
+}
+
+/**
+ * Prints the change that a check or roll-out has stored, once the instances have applied it. A check runs only their validators, and
+ * a roll-out may leave some out. @throws CliError (notAccepted)
+ */
+export async function awaitPromotion(
+  config: ConfigClient,
+  written: Written & { readonly status?: RolloutStatus },
+  timeoutMs: number | undefined,
+  following: Following,
+): Promise<void> {
+  const { json, output } = following;
+  const { result, text, warnings = [], status } = written;
+  const instances = await acceptedBy(config, written, { timeoutMs, skipStarting: true }, following);
+  if (instances === null) return;
+  if (json) return output.json(status === undefined ? result : { ...result, rollout: status });
+  if (status !== undefined) output.note(phaseText({ ...status, warnings }));
+  const starting = sessionCount(instances.filter(({ state }) => state === 'behind'));
+  if (starting > 0) output.note(`${counted(starting, 'instance')} still starting, and may yet reject it`);
+  const line = text(`revision ${result.revision}`);
+  if (line !== '') output.line(line);
+}
+
+const sessionCount = (instances: ConfigStatus['instances']): number =>
+  new Set(instances.map(({ lease }) => lease)).size;
+
+/** Null after Ctrl-C. @throws CliError (notAccepted) */
+async function acceptedBy(
+  config: ConfigClient,
+  { result: { revision }, isUnchanged = false }: Written,
+  {
+    timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS,
+    skipStarting,
+  }: { readonly timeoutMs: number | undefined; readonly skipStarting: boolean },
+  { json, output, interrupt }: Following,
+): Promise<ConfigStatus['instances'] | null> {
+  const wait = { timeoutMs, skipStarting, signal: interrupt.signal };
   try {
     const { instances } = await withProgress({ json }, (progress) => {
       progress('waiting for the instances');
       return isUnchanged ? untilCurrent(config, revision, wait) : config.waitForInstances(revision, wait);
     });
-    const count = new Set(instances.map(({ lease }) => lease)).size;
-    if (json) output.json({ ...result, instances });
-    else
-      output.line(
-        count === 0 ? 'no running instance reads this with live()' : `accepted by ${counted(count, 'instance')}`,
-      );
+    return instances;
   } catch (error) {
     const exitCode = interrupt.exitCode();
     const namespace = shellWord(config.namespace);
@@ -43,7 +81,8 @@ export async function awaitAcceptance(
       output.note(
         printable(`latchkey: revision ${revision} is stored; see who uses it: latchkey config status ${namespace}`),
       );
-      return output.exitWith(exitCode);
+      output.exitWith(exitCode);
+      return null;
     }
     if (!(error instanceof NotAcceptedError)) {
       // The error's own exit code would suggest that nothing was written.
@@ -67,13 +106,13 @@ function problemText({ message, problem, revision, instances }: NotAcceptedError
 async function untilCurrent(
   config: ConfigClient,
   revision: number,
-  { timeoutMs, signal }: Wait,
+  { timeoutMs, signal, skipStarting }: Wait,
 ): Promise<ConfigStatus> {
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const status = await config.status();
     const rejected = status.instances.filter(({ state }) => state === 'rejected');
-    const behind = status.instances.filter(({ state }) => state === 'behind');
+    const behind = status.instances.filter((each) => each.state === 'behind' && !(skipStarting && each.revision === 0));
     if (rejected.length > 0) throw new NotAcceptedError(revision, 'rejected', rejected);
     if (behind.length === 0) return status;
     if (performance.now() >= deadlineMs) throw new NotAcceptedError(revision, 'silent', behind);

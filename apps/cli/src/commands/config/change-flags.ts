@@ -8,7 +8,9 @@ export const withChangeFlags = (command: Command): Command =>
     command
       .option('--author <name>', 'who makes the change, kept in the history')
       .option('-m, --comment <text>', 'why, kept in the history')
-      .option('--if-lock-held <name:token>', 'only while this lock is held with this fencing token', parseLock),
+      .option('--if-lock-held <name:token>', 'only while this lock is held with this fencing token', parseLock)
+      .option('--strict', 'store nothing if there is a warning')
+      .option('--dry-run', 'show the changes and write nothing; with --check, ask the instances too'),
   );
 
 function parseLock(text: string): NonNullable<ConfigChangeOptions['ifLockHeld']> {

@@ -1,14 +1,6 @@
 import { Option, type Command } from 'commander';
-import { SECRET_MASK } from '@latchkey/contracts';
-import type {
-  ConfigClient,
-  ConfigEntry,
-  ConfigSetOptions,
-  ConfigWrite,
-  ConfigWriteOptions,
-  RevealOptions,
-  RolloutPlan,
-} from '@latchkey/sdk';
+import { SECRET_MASK, warned } from '@latchkey/contracts';
+import type { ConfigEntry, ConfigSetOptions, ConfigWriteOptions, RevealOptions } from '@latchkey/sdk';
 import { withClient } from '../../client/with-client.js';
 import { keyNotFound } from '../../cli-error.js';
 import type { Output } from '../../output/output.js';
@@ -25,7 +17,7 @@ import { globalOptions } from '../arguments/global-options.js';
 import { parseValue, showValue } from '../arguments/json-value.js';
 import { parseRevision } from '../arguments/revision.js';
 import { withChangeFlags } from './change-flags.js';
-import { deliver } from './deliver.js';
+import { deliver, planOrRollOut } from './deliver.js';
 import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { addFileCommands } from './files.js';
 import { groupConfigCommands } from './help-groups.js';
@@ -34,9 +26,9 @@ import { addSchemaCommands } from './schema.js';
 import { addExecCommand } from './exec.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
 import { addNamespacesCommand } from './namespaces.js';
+import { warningText } from './plan-text.js';
 import { revealOption, secretValue } from './secret-flags.js';
 import { addConfigStatusCommand } from './status.js';
-import type { Written } from './written.js';
 
 const KEY_HELP = 'namespace and key: payments/limits/max';
 
@@ -102,6 +94,7 @@ function addSet(parent: Command, output: Output): void {
     .argument('[value]', 'with --secret, omit it or give - to read standard input')
     .option('--secret', 'store the value encrypted')
     .option('--no-secret', 'replace a secret with plain text')
+    .option('--replace', 'also delete the keys below it, in the same revision')
     .option('--string', 'store the value as text even if it is valid JSON', false)
     .addOption(ifRevisionOption())
     .action(async (path: string, text: string | undefined, { string, ...given }: SetFlags, command: Command) => {
@@ -116,17 +109,22 @@ function addSet(parent: Command, output: Output): void {
               string,
               output.note,
             );
-      await deliver(options, output, { namespace, delivery }, async (config, { rollout: plan }) => {
-        const { secret, ...context } = flags;
-        const write = { key, value, ...(secret === undefined ? {} : { secret }) };
-        const made =
-          plan === undefined
-            ? await config.set(key, value, flags)
-            : await rollOutOne(config, write, { ...context, ...plan });
-        return {
-          result: { key, ...made },
-          text: (note) => `${path} = ${secret === true ? SECRET_MASK : showValue(value)} (${note})`,
-        };
+      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+        const { secret, replace = false, ifRevision, ...context } = flags;
+        const describe = (note: string): string =>
+          `${path} = ${secret === true ? SECRET_MASK : showValue(value)} (${note})`;
+        if (delivery.type === 'rollout' || delivery.type === 'dryRun') {
+          const write = {
+            key,
+            value,
+            replace,
+            ...(secret === undefined ? {} : { secret }),
+            ...revisionField(ifRevision),
+          };
+          return planOrRollOut(config, [write], { ...context, ...planned }, { fields: { key }, text: describe });
+        }
+        const made = await config.set(key, value, flags);
+        return { result: { key, ...made }, warnings: made.warnings, text: describe };
       });
     });
 }
@@ -139,29 +137,26 @@ function addDelete(parent: Command, output: Output): void {
     .action(async (path: string, given: ConfigWriteOptions & DeliveryFlags, command: Command) => {
       const { namespace, key } = parseConfigKey(path);
       const { delivery, flags } = splitDelivery(given);
+      const options = globalOptions(command);
       const text = (note: string): string => `deleted ${path} (${note})`;
-      await deliver(globalOptions(command), output, { namespace, delivery }, async (config, { rollout: plan }) => {
-        if (plan !== undefined) {
+      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+        if (delivery.type === 'rollout' || delivery.type === 'dryRun') {
           if ((await config.get(key)) === null) throw keyNotFound(path);
-          return { result: { key, ...(await rollOutOne(config, { key, delete: true }, { ...flags, ...plan })) }, text };
+          const { ifRevision, ...context } = flags;
+          const write = { key, delete: true, ...revisionField(ifRevision) } as const;
+          return planOrRollOut(config, [write], { ...context, ...planned }, { fields: { key }, text });
         }
-        const { deleted, revision } = await config.delete(key, flags);
-        if (!deleted) throw keyNotFound(path);
-        return { result: { key, revision }, text };
+        const { deleted, revision, warnings = [] } = await config.delete(key, flags);
+        if (deleted) return { result: { key, revision, ...warned(warnings) }, warnings, text };
+        // It may have aborted a roll-out that was adding the key.
+        if (!options.json) for (const warning of warnings) output.note(warningText(warning));
+        throw keyNotFound(path);
       });
     });
 }
 
-async function rollOutOne(
-  config: ConfigClient,
-  write: ConfigWrite,
-  { ifRevision, ...options }: ConfigWriteOptions & RolloutPlan,
-): Promise<Written['result']> {
-  return {
-    revision: 0,
-    rollout: await config.rollout([ifRevision === undefined ? write : { ...write, ifRevision }], options),
-  };
-}
+const revisionField = (ifRevision: number | undefined): { readonly ifRevision?: number } =>
+  ifRevision === undefined ? {} : { ifRevision };
 
 function addList(config: Command, output: Output): void {
   config

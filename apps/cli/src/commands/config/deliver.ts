@@ -1,12 +1,23 @@
-import { LatchkeyError, type ConfigClient, type RolloutPlan } from '@latchkey/sdk';
+import { warned } from '@latchkey/contracts';
+import {
+  LatchkeyError,
+  type ConfigChangeOptions,
+  type ConfigClient,
+  type ConfigWrite,
+  type ReviewOptions,
+  type RolloutPlan,
+} from '@latchkey/sdk';
 import { listenForInterrupt } from '../../client/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
 import type { GlobalOptions } from '../arguments/global-options.js';
 import { followRollout, type Following } from '../rollouts/follow-rollout.js';
 import { followAdvice, rolloutCommand } from '../rollouts/rollout-text.js';
-import { awaitAcceptance } from './await-acceptance.js';
+import { awaitAcceptance, awaitPromotion } from './await-acceptance.js';
 import type { Delivery } from './delivery-flags.js';
+import { writtenDiff } from './diff-text.js';
+import { warningText } from './plan-text.js';
+import { showPlan, type PlanFormat } from './show-plan.js';
 import type { Written } from './written.js';
 
 /** By the fields of a plan, which its refusals name. */
@@ -17,51 +28,88 @@ const FLAGS = new Map([
   ['timeoutMs', '--instance-timeout, in ms'],
 ]);
 
-type Target = { readonly namespace: string; readonly delivery: Delivery };
-/** Makes the change, or starts its roll-out if `planned` has a plan. */
-type Write = (config: ConfigClient, planned: { readonly rollout?: RolloutPlan }) => Promise<Written>;
+type Target = { readonly namespace: string; readonly delivery: Delivery; readonly format?: Omit<PlanFormat, 'json'> };
+/** Makes the change, rehearses it or starts its roll-out, as `planned` says. */
+type Write = (config: ConfigClient, planned: ReviewOptions & { readonly rollout?: RolloutPlan }) => Promise<Written>;
 
 /** Runs a change of settings as its flags ask, and prints the outcome. */
 export async function deliver(
   options: GlobalOptions,
   output: Output,
-  { namespace, delivery }: Target,
+  { namespace, delivery, format }: Target,
   write: Write,
 ): Promise<void> {
+  const { json } = options;
   await withClient(options, async (latchkey) => {
     const config = latchkey.config(namespace);
-    if (delivery.type === 'write') return print(options, output, await write(config, {}));
+    const run = async (planned: Parameters<Write>[1]): Promise<Written> => {
+      const written = await write(config, planned).catch((error: unknown) => advise(error, namespace, planned.rollout));
+      if (!json && planned.check !== true)
+        for (const warning of written.warnings ?? []) output.note(warningText(warning));
+      return written;
+    };
+    if (delivery.type === 'write') return print(options, output, await run({}));
+    if (delivery.type === 'dryRun') {
+      const written = await run(delivery.options);
+      const { instances, accepted = false, warnings = [], ...diff } = written.diff ?? { revision: 0, changes: [] };
+      if (instances !== undefined)
+        return showPlan({ ...diff, warnings, instances, accepted }, namespace, { ...format, json }, output);
+      return print(options, output, written, 'dry run, nothing written');
+    }
     // It needs the same permission and cluster version as the wait, which must not be refused after the write.
     if (delivery.type === 'wait') await config.getRollout();
     // From here on, Ctrl-C must say what was left behind.
     const interrupt = listenForInterrupt();
-    const following = { json: options.json, output, interrupt };
+    const following = { json, output, interrupt };
     try {
-      if (delivery.type === 'wait')
-        return await awaitAcceptance(config, await write(config, {}), delivery.timeoutMs, following);
-      const written = await write(config, { rollout: delivery.plan }).catch((error) =>
-        advise(error, namespace, delivery.plan),
-      );
-      return await (delivery.isDetached ? detach(written, following) : follow(written, following));
+      if (delivery.type === 'wait') return await awaitAcceptance(config, await run({}), delivery.timeoutMs, following);
+      const written = await run({ rollout: delivery.plan });
+      return await (delivery.isDetached
+        ? detach(written, following)
+        : follow(config, written, delivery.plan, following));
     } finally {
       interrupt.stopListening();
     }
   });
 }
 
-function print({ json }: { readonly json: boolean }, output: Output, { result, text }: Written): void {
-  if (json) output.json(result);
-  else output.line(text(`revision ${result.revision}`));
+/** The dry run or roll-out of a list of writes, for the commands whose plain write has an SDK method of its own. */
+export async function planOrRollOut(
+  config: ConfigClient,
+  writes: readonly ConfigWrite[],
+  { rollout: plan, dryRun: _dryRun, check = false, ...options }: ConfigChangeOptions & Parameters<Write>[1],
+  { fields, text }: { readonly fields: object; readonly text: Written['text'] },
+): Promise<Written> {
+  if (plan === undefined) {
+    const { instances, accepted, ...diff } = await config.plan(writes, { ...options, check });
+    return writtenDiff(check ? { ...diff, instances, accepted } : diff);
+  }
+  const rollout = await config.rollout(writes, { ...options, ...plan });
+  const { warnings } = rollout;
+  return { result: { ...fields, revision: 0, rollout, ...warned(warnings) }, warnings, text };
 }
 
-async function follow(written: Written, following: Following): Promise<void> {
+function print({ json }: { readonly json: boolean }, output: Output, { result, text }: Written, note?: string): void {
+  if (json) output.json(result);
+  else output.line(text(note ?? `revision ${result.revision}`));
+}
+
+async function follow(config: ConfigClient, written: Written, plan: RolloutPlan, following: Following): Promise<void> {
   const { rollout = null } = written.result;
-  if (rollout === null) return print(following, following.output, written);
-  const status = await followRollout(rollout, following);
+  // A pipeline that is run again starts nothing, and must still fail while instances reject what it stored before.
+  if (rollout === null) return awaitPromotion(config, { ...written, isUnchanged: true }, plan.timeoutMs, following);
+  const status = await followRollout(rollout, following, written.warnings);
   if (status === null) return;
-  const revision = status.revision ?? written.result.revision;
-  if (following.json) following.output.json({ ...written.result, revision, rollout: status });
-  else following.output.line(written.text(`revision ${revision}`));
+  const warnings = [...(written.warnings ?? []), ...status.newWarnings];
+  const { newWarnings, ...shown } = status;
+  // An import's `warnings` are sentences.
+  const sentences = [written.result['warnings'], newWarnings.map(({ code, message }) => `${code}: ${message}`)].flat();
+  const fields =
+    written.isImport === true && warnings.length > 0
+      ? { warnings: sentences, warningDetails: warnings }
+      : warned(warnings);
+  const result = { ...written.result, ...fields, revision: status.revision ?? written.result.revision };
+  await awaitPromotion(config, { ...written, result, warnings, status: shown }, plan.timeoutMs, following);
 }
 
 /** Reads no status: a failure of that read would hide that the roll-out has started. */
@@ -75,12 +123,15 @@ function detach(written: Written, following: Following): void {
   output.note(followAdvice(rollout));
 }
 
-function advise(error: unknown, namespace: string, { labels }: RolloutPlan): never {
+function advise(error: unknown, namespace: string, plan: RolloutPlan | undefined): never {
   if (!(error instanceof LatchkeyError)) throw error;
   const { rolloutId: id } = error.details;
-  error.message = error.message.replace(/^rollout\.(\w+)[^:]*/, (field, name: string) => FLAGS.get(name) ?? field);
-  if (error.code === 'NO_INSTANCES' && labels === undefined)
-    error.message += '. To write it unchecked, omit --check or --rollout';
+  error.message = error.message.replace(
+    /^(?:rollout\.|(?=timeoutMs))(\w+)[^:]*/,
+    (field, name: string) => FLAGS.get(name) ?? field,
+  );
+  if (error.code === 'NO_INSTANCES' && plan?.labels === undefined)
+    error.message += '. To write it unchecked, add --if-running or omit --check or --rollout';
   if (typeof id === 'number') error.message += `. To see it: ${rolloutCommand('status', { namespace, id })}`;
   throw error;
 }

@@ -1,17 +1,20 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { RolloutPlan, RolloutStage } from '@latchkey/sdk';
+import type { ReviewOptions, RolloutPlan, RolloutStage } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
 
 /** How a change reaches the running instances. */
 export type Delivery =
   | { readonly type: 'write' }
+  | { readonly type: 'dryRun'; readonly options: ReviewOptions }
   | { readonly type: 'wait'; readonly timeoutMs: number | undefined }
   | { readonly type: 'rollout'; readonly plan: RolloutPlan; readonly isDetached: boolean };
 
 export type DeliveryFlags = {
   readonly wait?: true;
   readonly check?: true;
+  readonly dryRun?: true;
+  readonly ifRunning?: true;
   readonly rollout?: readonly RolloutStage[];
   readonly bake?: string;
   readonly label?: Readonly<Record<string, string>>;
@@ -19,45 +22,57 @@ export type DeliveryFlags = {
   readonly instanceTimeout?: string;
 };
 
-const MODES = ['wait', 'check', 'rollout', 'dryRun'];
-
-const modeOption = (flags: string, description: string): Option => {
-  const option = new Option(flags, description);
-  return option.conflicts(MODES.filter((mode) => mode !== option.attributeName()));
-};
+const modeOption = (flags: string, description: string, conflicts: readonly string[]): Option =>
+  new Option(flags, description).conflicts([...conflicts]);
 
 export const withDeliveryFlags = (command: Command): Command =>
   command
-    .addOption(modeOption('--wait', 'write, then fail unless every running instance accepts the change'))
-    .addOption(modeOption('--check', 'write only if every running instance would accept the change'))
     .addOption(
-      modeOption('--rollout <stages>', 'check, then try it on more and more instances: 1,25%,100%').argParser(
-        parseStages,
-      ),
+      modeOption('--wait', 'write, then fail unless every running instance accepts the change', [
+        'check',
+        'rollout',
+        'dryRun',
+      ]),
+    )
+    .addOption(
+      modeOption('--check', 'write only if every running instance would accept the change', ['wait', 'rollout']),
+    )
+    .addOption(
+      modeOption('--rollout <stages>', 'check, then try it on more and more instances: 1,25%,100%', [
+        'wait',
+        'check',
+        'dryRun',
+      ]).argParser(parseStages),
     )
     .option('--bake <duration>', 'how long each stage must stay healthy (default: 1m)')
     .option('--label <name=value>', 'the first stage takes only instances with this label; repeatable', parseLabel)
-    .option('--detach', 'start the check or roll-out, and do not follow it')
+    .addOption(modeOption('--detach', 'start the check or roll-out, and do not follow it', ['dryRun']))
+    .option('--if-running', 'with --check or --rollout: write at once if no instance reads the keys')
     .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)');
 
 /** Separates a command's delivery from its other flags. @throws CliError (usage) for a flag that would have no effect */
 export function splitDelivery<Flags extends DeliveryFlags>(
   all: Flags,
 ): { readonly delivery: Delivery; readonly flags: Omit<Flags, keyof DeliveryFlags> } {
-  const { wait, check, rollout, bake, label, detach, instanceTimeout, ...flags } = all;
+  const { wait, check, dryRun, ifRunning, rollout, bake, label, detach, instanceTimeout, ...flags } = all;
   const stages = check === true ? [] : rollout;
   if (rollout === undefined && (bake ?? label) !== undefined)
     throw usageError(`${bake === undefined ? '--label' : '--bake'} needs --rollout`);
   if (stages === undefined && detach === true) throw usageError('--detach needs --check or --rollout');
+  if (stages === undefined && ifRunning === true) throw usageError('--if-running needs --check or --rollout');
   if ((stages ?? wait) === undefined && instanceTimeout !== undefined)
     throw usageError('--instance-timeout needs --wait, --check or --rollout');
   const timeoutMs = instanceTimeout === undefined ? undefined : parseDurationMs(instanceTimeout);
+  const timeout = timeoutMs === undefined ? {} : { timeoutMs };
+  if (dryRun === true)
+    return { flags, delivery: { type: 'dryRun', options: { dryRun, ...(check && { check }), ...timeout } } };
   if (stages === undefined) return { flags, delivery: wait === true ? { type: 'wait', timeoutMs } : { type: 'write' } };
   const plan: RolloutPlan = {
     stages,
     ...(bake === undefined ? {} : { bakeMs: parseDurationMs(bake) }),
     ...(label === undefined ? {} : { labels: label }),
-    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+    ...timeout,
+    ...(ifRunning && { ifRunning }),
   };
   return { flags, delivery: { type: 'rollout', plan, isDetached: detach === true } };
 }

@@ -1,4 +1,4 @@
-import type { ConfigDiff, ConfigDifference } from '@latchkey/sdk';
+import type { ConfigDiff, ConfigDifference, ReviewedDiff } from '@latchkey/sdk';
 import { printable, printableJson } from '../../output/printable.js';
 import type { Written } from './written.js';
 
@@ -12,13 +12,15 @@ export function diffText({ changes }: Pick<ConfigDiff, 'changes'>, note: string)
 }
 
 /** The outcome of an import, rollback or undo. */
-export const writtenDiff = (diff: ConfigDiff, isDryRun: boolean = false): Written => ({
+export const writtenDiff = (diff: ReviewedDiff): Written => ({
   result: diff,
+  diff,
+  warnings: diff.warnings,
   isUnchanged: diff.changes.length === 0,
-  text: (note) => diffText(diff, isDryRun ? 'dry run, nothing written' : note),
+  text: (note) => diffText(diff, note),
 });
 
-function lineOf({ key, type, before, after }: ConfigDifference): string {
+export function lineOf({ key, type, before, after }: ConfigDifference): string {
   if (type === 'added') return `+ ${printable(key)} = ${printableJson(after)}`;
   if (type === 'removed') return `- ${printable(key)} = ${printableJson(before)}`;
   return `~ ${printable(key)} = ${printableJson(before)} -> ${printableJson(after)}`;

@@ -1,53 +1,86 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CONFIG_FILE_FORMATS, ENV_NAMES } from '@latchkey/contracts';
 import type { ConfigChangeOptions, ConfigFileFormat, ConfigImportOptions, ConfigWrite, EnvNames } from '@latchkey/sdk';
-import { usageError } from '../../cli-error.js';
+import { messageOf, usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
 import { withChangeFlags } from './change-flags.js';
 import { parseConfigPrefix } from './config-path.js';
-import { deliver } from './deliver.js';
+import { deliver, planOrRollOut } from './deliver.js';
 import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
+import { failureMarkdown } from './plan-text.js';
 import { revealOption } from './secret-flags.js';
+import type { PlanFormat } from './show-plan.js';
+
+type ImportFlags = Omit<ConfigImportOptions, keyof DeliveryFlags> & DeliveryFlags;
+type Import = {
+  readonly path: string;
+  readonly fileName: string;
+  readonly flags: ImportFlags;
+  readonly format?: Omit<PlanFormat, 'json'>;
+};
 
 export function addFileCommands(config: Command, output: Output): void {
+  addPlan(config, output);
   addImport(config, output);
   addExport(config, output);
   addApply(config, output);
 }
 
-function addImport(parent: Command, output: Output): void {
-  withChangeFlags(parent.command('import'))
-    .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
+const withFileArguments = (command: Command): Command =>
+  command
     .argument('<namespace>', 'with a key prefix (payments/limits/), the file may have only keys under it')
     .argument('<file>', 'a path, or - for standard input')
     .addOption(new Option('--format <format>', 'default: by the file name').choices(CONFIG_FILE_FORMATS))
     .option('--documents <numbers>', 'the YAML documents to merge, such as 1,3', parseDocuments)
     .option('--depth <n>', 'keep a map as one setting once its key has n segments', parseDepth)
     .option('--secret', 'store every setting of the file encrypted')
-    .option('--prune', 'delete the settings that the file lacks')
-    .option('--dry-run', 'show the changes and write nothing')
-    .action(
-      async (
-        path: string,
-        fileName: string,
-        given: Omit<ConfigImportOptions, 'rollout'> & DeliveryFlags,
-        command: Command,
-      ) => {
-        const options = globalOptions(command);
-        const { namespace, ...scope } = parseFileScope(path);
-        const { delivery, flags } = splitDelivery(given);
-        const content = await readInput(fileName);
-        await deliver(options, output, { namespace, delivery }, async (config, planned) => {
-          const result = await config.import(content, { ...flags, ...scope, ...planned, fileName });
-          if (!options.json) for (const warning of result.warnings) output.note(`warning: ${warning}`);
-          return writtenDiff(result, flags.dryRun);
-        });
-      },
+    .option('--prune', 'delete the settings that the file lacks');
+
+function addImport(parent: Command, output: Output): void {
+  withFileArguments(withChangeFlags(parent.command('import')))
+    .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
+    .action((path: string, fileName: string, flags: ImportFlags, command: Command) =>
+      importFile({ path, fileName, flags }, globalOptions(command), output),
     );
+}
+
+function addPlan(parent: Command, output: Output): void {
+  withFileArguments(parent.command('plan'))
+    .description('Asks the running instances what importing a file would do. Stores nothing.')
+    .option('--strict', 'exit with 10 if there is a warning')
+    .option('--exit-code', 'exit with 12 if the file differs from the stored settings')
+    .option('--markdown', 'print a comment for a pull request')
+    .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)')
+    .action(async (path: string, fileName: string, given: ImportFlags & Omit<PlanFormat, 'json'>, command: Command) => {
+      const { markdown = false, exitCode = false, ...rest } = given;
+      const options = globalOptions(command);
+      if (markdown && options.json) throw usageError('--markdown cannot be combined with --json');
+      const flags = { ...rest, dryRun: true, check: true } as const;
+      await importFile({ path, fileName, flags, format: { markdown, exitCode } }, options, output).catch(
+        (error: unknown) => {
+          if (markdown) output.line(failureMarkdown(path, messageOf(error)));
+          throw error;
+        },
+      );
+    });
+}
+
+async function importFile(
+  { path, fileName, flags: given, ...target }: Import,
+  options: GlobalOptions,
+  output: Output,
+): Promise<void> {
+  const { namespace, ...scope } = parseFileScope(path);
+  const { delivery, flags } = splitDelivery(given);
+  const content = await readInput(fileName);
+  await deliver(options, output, { ...target, namespace, delivery }, async (config, planned) => {
+    const result = await config.import(content, { ...flags, ...scope, ...planned, fileName });
+    return { ...writtenDiff({ ...result, warnings: result.warningDetails ?? [] }), result, isImport: true };
+  });
 }
 
 function addExport(config: Command, output: Output): void {
@@ -83,7 +116,7 @@ function addApply(parent: Command, output: Output): void {
     .argument('<namespace>')
     .argument(
       '<file>',
-      'a JSON list of {key, value, secret?, ifRevision?} and {key, delete: true, ifRevision?}; - for standard input',
+      'a JSON list of {key, value, secret?, replace?, ifRevision?} and {key, delete: true, ifRevision?}; - for standard input',
     )
     .action(async (namespace: string, path: string, given: ConfigChangeOptions & DeliveryFlags, command: Command) => {
       const { delivery, flags } = splitDelivery(given);
@@ -93,12 +126,17 @@ function addApply(parent: Command, output: Output): void {
         throw usageError(`${path}: expected a list such as [{"key": "limits/max", "value": 100}]`);
       // The SDK and the node check each write.
       const list = writes as ConfigWrite[];
-      await deliver(options, output, { namespace, delivery }, async (config, { rollout: plan }) => {
-        const result =
-          plan === undefined
-            ? await config.apply(list, flags)
-            : { revision: 0, changed: list.length, rollout: await config.rollout(list, { ...flags, ...plan }) };
-        return { result, isUnchanged: result.changed === 0, text: (note) => `${result.changed} changed (${note})` };
+      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+        const textOf = (changed: number) => (note: string) => `${changed} changed (${note})`;
+        if (delivery.type === 'rollout' || delivery.type === 'dryRun')
+          return planOrRollOut(
+            config,
+            list,
+            { ...flags, ...planned },
+            { fields: { changed: list.length }, text: textOf(list.length) },
+          );
+        const result = await config.apply(list, flags);
+        return { result, warnings: result.warnings, isUnchanged: result.changed === 0, text: textOf(result.changed) };
       });
     });
 }

@@ -16,8 +16,7 @@ import { writtenDiff } from './diff-text.js';
 import { addUndoCommand } from './undo.js';
 import { revealOption } from './secret-flags.js';
 
-type RollbackFlags = ConfigChangeOptions &
-  DeliveryFlags & { readonly to: number; readonly prefix?: true; readonly dryRun?: true };
+type RollbackFlags = ConfigChangeOptions & DeliveryFlags & { readonly to: number; readonly prefix?: true };
 
 export function addHistoryCommands(config: Command, output: Output): void {
   addHistory(config, output);
@@ -71,7 +70,6 @@ function addRollback(parent: Command, output: Output): void {
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
     .requiredOption('--to <revision>', 'a revision from "config history"', parseRevision)
     .option('--prefix', 'restore every key that starts with <key>')
-    .option('--dry-run', 'show the changes and write nothing')
     .action(async (path: string, { to, prefix: isPrefix, ...given }: RollbackFlags, command: Command) => {
       const options = globalOptions(command);
       // `payments/$KEY` with an empty variable must not restore the whole namespace.
@@ -80,15 +78,15 @@ function addRollback(parent: Command, output: Output): void {
       const { delivery, flags } = splitDelivery(given);
       await deliver(options, output, { namespace, delivery }, async (config, planned) => {
         const target = { ...flags, ...planned, toRevision: to };
-        if (!('key' in scope) || flags.dryRun === true)
-          return writtenDiff(await config.rollbackAll({ ...target, ...scope }), flags.dryRun);
+        if (!('key' in scope) || planned.dryRun === true)
+          return writtenDiff(await config.rollbackAll({ ...target, ...scope }));
         const result = { key: scope.key, ...(await config.rollback(scope.key, target)) };
         const isPending = delivery.type === 'rollout' && delivery.isDetached;
         const text = (note: string): string =>
           isPending
             ? `${path} goes back to revision ${to} (${note})`
             : `${path} is as it was at revision ${to} (now ${note})`;
-        return { result, text };
+        return { result, warnings: result.warnings, text };
       });
     });
 }

@@ -14,7 +14,7 @@ const COLUMNS: readonly Column<ReaderStatus>[] = [
   { heading: 'PID', cell: ({ pid }) => String(pid), align: 'right' },
   { heading: 'PATH', cell: ({ path }) => path || '(all)' },
   { heading: 'STATE', cell: ({ state }) => state },
-  { heading: 'REVISION', cell: ({ revision }) => String(revision), align: 'right' },
+  { heading: 'REVISION', cell: ({ revision, writeRevision = revision }) => String(writeRevision), align: 'right' },
 ];
 
 export function addConfigStatusCommand(config: Command, output: Output): void {

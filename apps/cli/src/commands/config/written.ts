@@ -1,9 +1,13 @@
-import type { Rollout } from '@latchkey/sdk';
+import type { ConfigWarning, ReviewedDiff, Rollout } from '@latchkey/sdk';
 
 /** What a command's write returned. */
 export type Written = {
   /** The `--json` document of a plain write. `revision` means nothing while there is a `rollout`. */
   readonly result: { readonly revision: number; readonly rollout?: Rollout | null; readonly [field: string]: unknown };
+  readonly warnings?: readonly ConfigWarning[] | undefined;
+  /** Of an import, a rollback, an undo, or any dry run. */
+  readonly diff?: ReviewedDiff;
+  readonly isImport?: boolean;
   readonly isUnchanged?: boolean;
   /** Describes the change. `note` says what became of it, such as "revision 7". */
   readonly text: (note: string) => string;

@@ -1,22 +1,31 @@
-import type { Rollout, RolloutStatus } from '@latchkey/sdk';
+import type { ConfigWarning, Rollout, RolloutStatus } from '@latchkey/sdk';
 import { CliError, messageOf } from '../../cli-error.js';
 import type { Interrupt } from '../../client/interrupt.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { followAdvice, headline, phaseText, positionOf, rolloutCommand, titleOf } from './rollout-text.js';
+import { warningText } from '../config/plan-text.js';
+import { followAdvice, headline, positionOf, rolloutCommand, titleOf } from './rollout-text.js';
 import { RolloutView } from './rollout-view.js';
 
 export type Following = { readonly json: boolean; readonly output: Output; readonly interrupt: Interrupt };
+
+/** `newWarnings` were not known at the start. */
+type Ended = RolloutStatus & { readonly newWarnings: readonly ConfigWarning[] };
 
 /**
  * Shows the progress of a roll-out on stderr until it is promoted. Null after Ctrl-C, which leaves it running.
  * @throws CliError (aborted, outcomeUnknown)
  */
-export async function followRollout(rollout: Rollout, following: Following): Promise<RolloutStatus | null> {
+export async function followRollout(
+  rollout: Rollout,
+  following: Following,
+  known: readonly ConfigWarning[] = [],
+): Promise<Ended | null> {
   const { output, interrupt } = following;
   try {
-    return throwIfAborted(await lastStatus(rollout, following));
+    const status = throwIfAborted(await lastStatus(rollout, following, known));
+    return { ...status, newWarnings: unknownOf(status, known) };
   } catch (error) {
     if (error instanceof CliError) throw error;
     const exitCode = interrupt.exitCode();
@@ -34,18 +43,32 @@ function throwIfAborted(status: RolloutStatus): RolloutStatus {
   if (abort === null) return status;
   const when = status.stages.length === 0 ? '' : ` during ${positionOf(status)},`;
   const message = `${titleOf(status)} was aborted${when} and stored nothing: ${abort.message}`;
-  throw new CliError(EXIT_CODE.aborted, message, 'ROLLOUT_ABORTED', { id, namespace, ...abort });
+  throw new CliError(EXIT_CODE.aborted, message, 'ROLLOUT_ABORTED', {
+    id,
+    namespace,
+    ...abort,
+    warnings: status.warnings,
+  });
 }
 
-async function lastStatus(rollout: Rollout, { json, output, interrupt }: Following): Promise<RolloutStatus> {
+const unknownOf = ({ warnings = [] }: RolloutStatus, known: readonly ConfigWarning[]): readonly ConfigWarning[] =>
+  warnings.filter(({ message }) => !known.some((each) => each.message === message));
+
+async function lastStatus(
+  rollout: Rollout,
+  { json, output, interrupt }: Following,
+  known: readonly ConfigWarning[],
+): Promise<RolloutStatus> {
   const view = json ? null : new RolloutView(output);
   let last: RolloutStatus | null = null;
   try {
     for await (const status of rollout.progress({ signal: interrupt.signal })) {
       if (last === null) view?.note(headline(status));
+      // The message of a strict abort has them.
+      const news = status.abort?.cause === 'warning' ? [] : unknownOf(status, [...known, ...(last?.warnings ?? [])]);
       last = status;
-      if (status.phase === 'promoted') view?.note(phaseText(status));
-      else if (status.phase !== 'aborted') view?.show(status);
+      for (const warning of news) view?.note(warningText(warning));
+      if (status.phase !== 'promoted' && status.phase !== 'aborted') view?.show(status);
     }
   } finally {
     view?.close();

@@ -1,4 +1,4 @@
-import type { RolloutStatus, RolloutSummary } from '@latchkey/sdk';
+import type { ConfigWarning, RolloutStatus, RolloutSummary } from '@latchkey/sdk';
 import { formatDuration } from '../../duration.js';
 import { instanceText } from '../../output/instance-text.js';
 import { printable } from '../../output/printable.js';
@@ -15,6 +15,15 @@ export const counted = (count: number, noun: string): string => `${count} ${noun
 export function firstOf(names: readonly string[], total: number = names.length): string {
   const named = names.slice(0, MAX_NAMED);
   return named.join(', ') + (total > named.length ? ` and ${total - named.length} more` : '');
+}
+
+/** Instances also accept a value that they never see. */
+export function acceptedText(count: number, warnings: readonly ConfigWarning[]): string {
+  const fleet = counted(count, 'instance');
+  const codes = [...new Set(warnings.map(({ code }) => code))];
+  if (codes.some((code) => code === 'SHADOWED' || code === 'UNUSED' || code === 'NO_EFFECT'))
+    return `seen by ${fleet}, but not in full effect (${codes.join(', ')})`;
+  return `accepted by ${fleet}${codes.length === 0 ? '' : ` with warnings (${codes.join(', ')})`}`;
 }
 
 export const rolloutCommand = (action: string, { namespace, id }: Address): string =>
@@ -46,11 +55,16 @@ export function phaseText(status: RolloutStatus, ageMs: number = 0): string {
     case 'check':
       return `check: accepted by ${acceptedCount} of ${fleet}${awaited(status, 'asked', instanceCount - acceptedCount)}`;
     case 'stage':
+      if (appliedCount === 0 && canaryCount === 0)
+        return `${positionOf(status)}: waiting for an instance to replace a canary that shut down`;
       return `${positionOf(status)}: applied on ${appliedCount} of ${fleet}${awaited(status, 'applying', canaryCount - appliedCount)}`;
     case 'bake':
       return `${positionOf(status)}: baking on ${canaryCount} of ${fleet}, ${bakeLeft(status, ageMs)}`;
     case 'promoted':
-      if (status.endedBy === null) return `accepted by ${fleet}, and stored as revision ${status.revision}`;
+      if (instanceCount === 0)
+        return `no running instance reads this with live(); stored unchecked as revision ${status.revision}`;
+      if (status.endedBy === null)
+        return `${acceptedText(instanceCount, status.warnings ?? [])}, and stored as revision ${status.revision}`;
       return printable(
         `promoted by hand${status.endedBy && ` (${status.endedBy})`} before ${positionOf(status)} had finished, ` +
           `when ${appliedCount} of ${fleet} had applied it; stored as revision ${status.revision}`,

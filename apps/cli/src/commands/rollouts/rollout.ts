@@ -1,5 +1,5 @@
 import { InvalidArgumentError, type Command } from 'commander';
-import type { Latchkey, Rollout, RolloutStatus, RolloutSummary } from '@latchkey/sdk';
+import type { ConfigClient, Latchkey, Rollout, RolloutStatus, RolloutSummary } from '@latchkey/sdk';
 import { CliError } from '../../cli-error.js';
 import { listenForInterrupt } from '../../client/interrupt.js';
 import { withClient } from '../../client/with-client.js';
@@ -9,12 +9,19 @@ import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { formatTable, type Column } from '../../output/table.js';
 import { globalOptions } from '../arguments/global-options.js';
+import { awaitPromotion } from '../config/await-acceptance.js';
+import { lineOf } from '../config/diff-text.js';
+import { warningText } from '../config/plan-text.js';
 import { followRollout } from './follow-rollout.js';
 import { firstOf, headline, phaseText } from './rollout-text.js';
 
 type Flags = { readonly follow?: true; readonly comment?: string };
 /** Returns the status to print, or null for none. */
-type Action = (rollout: Rollout, flags: Flags & { readonly json: boolean }) => Promise<RolloutStatus | null>;
+type Action = (
+  rollout: Rollout,
+  flags: Flags & { readonly json: boolean },
+  config: ConfigClient,
+) => Promise<RolloutStatus | null>;
 
 const COLUMNS: readonly Column<RolloutSummary>[] = [
   { heading: 'ID', cell: ({ id }) => String(id), align: 'right' },
@@ -27,6 +34,7 @@ const COLUMNS: readonly Column<RolloutSummary>[] = [
     heading: 'OUTCOME',
     cell: ({ revision, abort, endedBy }) =>
       abort?.message ?? (revision === null ? '-' : `revision ${revision}${endedBy === null ? '' : ', by hand'}`),
+    isWhole: true,
   },
 ];
 
@@ -36,10 +44,10 @@ export function addRolloutCommands(program: Command, output: Output): void {
     .summary('follow, promote and abort roll-outs of settings')
     .description('Manages the checks and roll-outs that --check and --rollout start.');
   addList(parent, output);
-  addAction(parent.command('status'), output, (rollout, { follow, json }) =>
-    follow === true ? followToEnd(rollout, json, output) : rollout.status(),
+  addAction(parent.command('status'), output, (rollout, { follow, json }, config) =>
+    follow === true ? followToEnd(rollout, config, json, output) : rollout.status(),
   )
-    .description('Shows the phase of a roll-out, and its instances.')
+    .description('Shows the phase of a roll-out, the values that it tries, and its instances.')
     .option('--follow', 'show its progress until it ends, and fail if it is aborted');
   addAction(parent.command('promote'), output, async (rollout) => {
     await rollout.promote();
@@ -74,12 +82,14 @@ function addAction(command: Command, output: Output, act: Action): Command {
     .argument('[id]', 'default: the newest roll-out of the namespace', parseId)
     .action(async (namespace: string, id: number | undefined, flags: Flags) => {
       const options = globalOptions(command);
-      const status = await withClient(options, async (latchkey) =>
-        act(await findRollout(latchkey, namespace, id), { ...flags, json: options.json }),
-      );
-      if (status === null) return;
-      if (options.json) output.json(status);
-      else output.line(statusText(status));
+      await withClient(options, async (latchkey) => {
+        const rollout = await findRollout(latchkey, namespace, id);
+        const status = await act(rollout, { ...flags, json: options.json }, latchkey.config(rollout.namespace));
+        if (status === null) return;
+        const candidate = await rollout.changes();
+        if (options.json) output.json({ ...status, candidate });
+        else output.line(statusText(status, candidate));
+      });
     });
 }
 
@@ -94,19 +104,39 @@ async function findRollout(latchkey: Latchkey, namespace: string, id: number | u
 }
 
 /** In text, the progress has said everything. */
-async function followToEnd(rollout: Rollout, json: boolean, output: Output): Promise<RolloutStatus | null> {
+async function followToEnd(rollout: Rollout, config: ConfigClient, json: boolean, output: Output): Promise<null> {
   const interrupt = listenForInterrupt();
-  const status = await followRollout(rollout, { json, output, interrupt }).finally(interrupt.stopListening);
-  return json ? status : null;
+  const following = { json, output, interrupt };
+  try {
+    const ended = await followRollout(rollout, following);
+    if (ended === null) return null;
+    const { newWarnings: warnings, ...status } = ended;
+    const result = { ...status, revision: status.revision ?? 0 };
+    // The document is the status itself.
+    await awaitPromotion(
+      config,
+      { result, warnings, text: () => '', ...(!json && { status }) },
+      status.timeoutMs,
+      following,
+    );
+    return null;
+  } finally {
+    interrupt.stopListening();
+  }
 }
 
-function statusText(status: RolloutStatus): string {
+function statusText(status: RolloutStatus, { changes, omittedKeys }: Awaited<ReturnType<Rollout['changes']>>): string {
   const { startedAtMs, author, comment, instances, instanceCount } = status;
   const note = (author === '' ? '' : ` by ${author}`) + (comment === '' ? '' : `: ${comment}`);
   const lines = [
     headline(status),
     printable(`started ${new Date(startedAtMs).toISOString()}${note}`),
     phaseText(status),
+    ...changes.map(lineOf),
+    ...(status.keyCount > changes.length
+      ? [printable(`values not shown: ${firstOf(omittedKeys, status.keyCount - changes.length).trim()}`)]
+      : []),
+    ...(status.warnings ?? []).map(warningText),
   ];
   if (instances.length === 0) return lines.join('\n');
   const table = formatTable(
