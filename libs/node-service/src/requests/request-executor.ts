@@ -135,10 +135,10 @@ export class RequestExecutor {
     { sink, principal }: Caller,
   ): Prepared {
     const command = commandOf(request, newLeaseId);
-    const { access, proposer, reader } = this.parts;
+    const { access, proposer } = this.parts;
     if (request.op !== 'acquire') {
       const settings = handlerOf<'toCommand'>(request).settingsOf?.(request) ?? null;
-      const review = settings && new Review(reader, settings, access.guard(principal, []).may);
+      const review = settings && new Review(this.parts, settings, access.guard(principal, []).may);
       return { id, request, command, acquisition: null, review };
     }
     const acquisition = new Acquisition(this.parts.acquisitions, request, {

@@ -144,7 +144,7 @@ function* statusOf(
   if (found === undefined || !isWanted(found)) return { revision, rollout: null };
   const status = rolloutStatus(reader, found, clock.wallTimeMs(), may);
   const running = runningWithId(reader.rollouts, found.id);
-  const rollout = { ...status, warnings: yield* warningsOfRollout(reader, found, may) };
+  const rollout = { ...status, warnings: yield* warningsOfRollout({ reader, clock }, found, may) };
   if (candidate !== true) return { revision, rollout };
   return {
     revision,

@@ -1,5 +1,6 @@
-import type { ApplyContext } from '../apply/apply-context.js';
+import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
 import type { Steps } from '../apply/steps.js';
+import { key } from '../ids.js';
 import { folderOf, foldersOf, namesOf, type ReaderView } from './reader-view.js';
 import type { Findings, FleetFindings } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
@@ -8,8 +9,11 @@ import { takesPart } from './trust.js';
 const MAX_KEPT_PATHS = 20;
 const MAX_WEIGHED_PATHS = 1_000;
 
+/** `later`: the prefixes of the layers that override the roll-out's namespace. */
+type View = ReaderView & { readonly later: readonly string[] };
+
 /** Instances that read the same and found the same. */
-type Group = { readonly views: readonly ReaderView[]; readonly findings: Findings | null };
+type Group = { readonly views: readonly View[]; readonly findings: Findings | null };
 
 const withKeysAbove = (path: string): readonly string[] => [...foldersOf(path).map((each) => each.slice(0, -1)), path];
 
@@ -26,7 +30,11 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
     if (pace.isDue()) yield;
     const readers = participant.readerIds.flatMap((readerId) => state.readers.get(leaseId, readerId) ?? []);
     const group = {
-      views: readers.map(({ path, isLayered }) => ({ path, isLayered })),
+      views: readers.map(({ path, isLayered, prefixes }) => ({
+        path,
+        isLayered,
+        later: prefixes.slice(prefixes.lastIndexOf(rollout.prefix) + 1),
+      })),
       findings: participant.findings,
     };
     groups.set(JSON.stringify(group), group);
@@ -46,7 +54,7 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
   }
   const unused = new Set([...suspects].sort().slice(0, MAX_WEIGHED_PATHS));
   for (const group of groups.values()) {
-    for (const path of unused) if (keeps(group, path)) unused.delete(path);
+    for (const path of unused) if (keeps(state, group, path)) unused.delete(path);
     if (pace.isDue(unused.size)) yield;
   }
   const hasInstances =
@@ -61,9 +69,13 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
 }
 
 /** An older SDK cannot tell, and is taken to keep all that it reads. One whose list was cut vouches for nothing. */
-function keeps({ views, findings }: Group, path: string): boolean {
+function keeps({ keySpace }: ReplicatedState, { views, findings }: Group, path: string): boolean {
+  // What it keeps there is the value of a later layer.
+  const isOverridden = ({ later }: View): boolean =>
+    later.some((layer) => withKeysAbove(path).some((name) => keySpace.get(key(layer + name)) !== null));
   const reads = views.some(
-    (view) => `${path}/`.startsWith(folderOf(view.path)) || folderOf(view.path).startsWith(`${path}/`),
+    (view) =>
+      (`${path}/`.startsWith(folderOf(view.path)) || folderOf(view.path).startsWith(`${path}/`)) && !isOverridden(view),
   );
   if (!reads || findings === null) return reads;
   return !findings.isCut && !withKeysAbove(path).some((each) => findings.unused.includes(each));

@@ -116,8 +116,9 @@ export function fillVacancy(context: ApplyContext, running: RunningRollout, leas
   appoint(context, running, [leaseId, participant]);
 }
 
-/** No newcomer came in time. The stage goes on with fewer canaries, as after a scale-down, if they can speak for those that closed. */
+/** No affected newcomer came in time. The stage goes on with fewer canaries, as after a scale-down, if they can speak for those that closed. */
 export function giveUpVacancies(context: ApplyContext, running: RunningRollout): void {
+  for (const vacancy of running.rollout.vacancies) appointSuccessors(context, running, vacancy);
   const { vacancies, closedCount, renewedCount } = running.rollout;
   const canaries = [...running.participants].filter(([, participant]) => isCanary(participant));
   const tried = new Set(canaries.map(([leaseId]) => identityOf(context.state, leaseId)));
@@ -125,6 +126,24 @@ export function giveUpVacancies(context: ApplyContext, running: RunningRollout):
   if (fatal === undefined) return enter(context, running, { phase: 'stage', vacancies: [] });
   const detail = `${closedCount - renewedCount}`;
   abort(asCluster(context), running, { cause: 'instancesLeft', detail, leaseId: fatal.leaseId });
+}
+
+/** New code of the same service may no longer read the keys. Its instances still show that a deploy has closed the canaries. */
+function appointSuccessors(context: ApplyContext, running: RunningRollout, vacancy: Vacancy): void {
+  const { state } = context;
+  const name = state.instances.reader.lastKnown(vacancy.leaseId)?.name;
+  const isSuccessor = ([leaseId, { state: role, joinNumber }]: Entry): boolean =>
+    role === 'accepted' &&
+    joinNumber > 0 &&
+    identityOf(state, leaseId) === vacancy.identity &&
+    name !== undefined &&
+    state.instances.get(leaseId)?.name === name &&
+    isEligible(state, running, leaseId);
+  const successors = [...running.participants]
+    .filter((entry) => isSuccessor(entry) && isReady(context, entry))
+    .sort(([, one], [, other]) => other.joinNumber - one.joinNumber)
+    .slice(0, vacancy.count);
+  for (const entry of successors) appoint(context, running, entry);
 }
 
 function appoint(context: ApplyContext, running: RunningRollout, [leaseId, participant]: Entry): void {

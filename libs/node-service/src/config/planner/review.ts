@@ -1,11 +1,15 @@
+import { keysAbove } from '@latchkey/config-rules';
 import type { ConfigWarning } from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
 import { CONFIG_PREFIX, key as toKey, prefixRange, type Rollout, type StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import type { Steps } from '../../pacing/pacer.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
-import { shadowsBelow, shadowsOfLayers, type Write } from './shadows.js';
+import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';
 import { findingWarnings, firstOf, warningAbout } from './warning-text.js';
+
+type ReviewParts = { readonly reader: StateReader; readonly clock: Clock };
 
 /** What one request does to a namespace. */
 export type SettingsWrite = {
@@ -36,23 +40,27 @@ export class Review {
   private readonly nextId: number;
 
   constructor(
-    private readonly reader: StateReader,
+    private readonly parts: ReviewParts,
     private readonly settings: SettingsWrite,
     private readonly may: Guard['may'],
     /** Whether the request decides the value of a key. Default: if it writes the key. */
     private readonly names = (name: string): boolean => settings.writes.some(({ key }) => key === name),
   ) {
     this.prefix = settingKey(settings.namespace);
-    this.runningId = reader.rollouts.running.get(this.prefix)?.rollout.id;
-    this.nextId = reader.rollouts.nextId;
+    this.runningId = parts.reader.rollouts.running.get(this.prefix)?.rollout.id;
+    this.nextId = parts.reader.rollouts.nextId;
   }
 
   *warnings(tense: 'foreseen' | 'stored'): Steps<readonly ConfigWarning[]> {
-    const { reader, prefix, settings } = this;
+    const { parts, prefix, settings } = this;
     const { writes, kept = [], deletedSecrets = [], fileWarnings = [] } = settings;
     return [
       ...fileWarnings.map((message): ConfigWarning => ({ code: 'FILE', keys: [], message })),
-      ...(yield* shadowWarnings({ reader, prefix, may: this.may }, writes, kept)),
+      ...(yield* shadowWarnings(
+        { reader: parts.reader, prefix, nowMs: parts.clock.wallTimeMs(), may: this.may },
+        writes,
+        kept,
+      )),
       ...(settings.startsRollout === true ? [] : this.rolloutWarnings(tense)),
       ...warningAbout(
         'SECRET_DELETED',
@@ -64,7 +72,7 @@ export class Review {
   }
 
   private rolloutWarnings(tense: 'foreseen' | 'stored'): readonly ConfigWarning[] {
-    const { all, running, nextId } = this.reader.rollouts;
+    const { all, running, nextId } = this.parts.reader.rollouts;
     const started = Array.from({ length: Math.max(0, nextId - this.nextId) }, (_, index) => this.nextId + index);
     return [this.runningId ?? 0, ...started].flatMap((id) => {
       const rollout = all.get(id);
@@ -85,6 +93,9 @@ export class Review {
       const named = new Set(
         [...this.settings.writes, ...(this.settings.kept ?? [])].map(({ key }) => bytesOfText(key)),
       );
+      // A key below those of a strict roll-out aborts it too.
+      for (const { key } of rollout.isStrict ? this.settings.writes : [])
+        for (const above of keysAbove(bytesOfText(key))) named.add(above);
       const contested = [...(running.get(this.prefix)?.candidate.keys() ?? [])].find(
         (name) => named.has(name) || (this.settings.kept !== undefined && this.names(textOfBytes(name))),
       );
@@ -104,7 +115,7 @@ export class Review {
 }
 
 function* shadowWarnings(
-  scene: { readonly reader: StateReader; readonly prefix: string; readonly may: Guard['may'] },
+  scene: Scene & { readonly may: Guard['may'] },
   writes: readonly Write[],
   kept: readonly Write[],
 ): Steps<readonly ConfigWarning[]> {
@@ -130,7 +141,7 @@ function* shadowWarnings(
 
 /** What the check has found, and the promoted values that are hidden: other writes may have come while the roll-out ran. */
 export function* warningsOfRollout(
-  reader: StateReader,
+  { reader, clock }: ReviewParts,
   rollout: Rollout,
   may: Guard['may'],
 ): Steps<readonly ConfigWarning[]> {
@@ -139,7 +150,8 @@ export function* warningsOfRollout(
   const writes = records
     .filter(({ modRevision }) => modRevision === revision)
     .map(({ key, value }) => ({ key: textOfBytes(key.slice(prefix.length)), value }));
+  const scene = { reader, prefix, nowMs: clock.wallTimeMs(), may };
   // Without all its keys, one that it wrote below another would pass for a stranger.
-  const hidden = keys.length === keyCount ? yield* shadowWarnings({ reader, prefix, may }, writes, []) : [];
+  const hidden = keys.length === keyCount ? yield* shadowWarnings(scene, writes, []) : [];
   return [...hidden, ...findingWarnings(rollout)];
 }

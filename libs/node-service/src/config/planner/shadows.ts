@@ -6,6 +6,7 @@ import {
   isSecretValue,
   key as toKey,
   MAX_KEY_BYTES,
+  mayStillRead,
   type Reader,
   type StateReader,
 } from '@latchkey/state-machine';
@@ -19,7 +20,7 @@ export type Write = { readonly key: string; readonly value: Uint8Array | null; r
 /** The written keys that are hidden, and some of what hides them. */
 export type Shadows = { readonly keys: string[]; readonly causes: Set<string> };
 
-type Scene = { readonly reader: StateReader; readonly prefix: string };
+export type Scene = { readonly reader: StateReader; readonly prefix: string; readonly nowMs: number };
 
 const ABSENT = Symbol('the value lacks this field');
 const OPAQUE = Symbol('a secret, a deletion, or a value that has no fields');
@@ -54,10 +55,7 @@ export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[
 /** Keys of which every reader has a later layer that overrides some part. */
 export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<Shadows> {
   const shadows: Shadows = { keys: [], causes: new Set() };
-  const views = Array.from(
-    scene.reader.readers.byView(scene.prefix),
-    (readers) => readers.values().next().value ?? [],
-  ).flat();
+  const views = [...scene.reader.readers.byView(scene.prefix)].flatMap((readers) => firstAllowed(scene, readers) ?? []);
   if (views.every(({ prefixes }) => prefixes.at(-1) === scene.prefix)) return shadows;
   const byName = new Map(writes.flatMap((write) => (write.value === null ? [] : [[bytesOfText(write.key), write]])));
   const names = new ChangedNames(byName.keys());
@@ -76,6 +74,12 @@ export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<
     shadows.causes.add(textOfBytes(layer).split('/')[1] ?? '');
   }
   return shadows;
+}
+
+/** A reader that has lost its grant or token gets no value, whatever its layers. */
+function firstAllowed({ reader, nowMs }: Scene, readers: ReadonlyMap<string, Reader>): Reader | undefined {
+  for (const each of readers.values()) if (mayStillRead(reader.auth, each, nowMs)) return each;
+  return undefined;
 }
 
 function* hidingLayer({ reader, prefix }: Scene, view: Reader, write: Write): Steps<string | null> {

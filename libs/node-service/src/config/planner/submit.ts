@@ -46,7 +46,7 @@ export async function submit(parts: ConfigParts, submission: Submission): Promis
   const { reader, proposer, clock } = parts;
   const { revision } = reader;
   const startsRollout = rollout !== undefined && settings.writes.length > 0;
-  const review = new Review(reader, { ...settings, startsRollout }, call.guard.may, names);
+  const review = new Review(parts, { ...settings, startsRollout }, call.guard.may, names);
   const warningsIn = async (tense: 'foreseen' | 'stored'): Promise<readonly ConfigWarning[]> =>
     pacerOf(clock).share(review.warnings(tense));
   const foreseen = isStrict || dryRun ? await warningsIn('foreseen') : [];

@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { Fleet, Limits } from './fleet.js';
+
+const LAYERS = ['app', 'local'];
+
+describe('a key that a later layer overrides', () => {
+  it('is shadowed if its only other reader has lost its grant', async () => {
+    const fleet = await Fleet.start({ nodes: 1, auth: true });
+    const { cluster } = fleet;
+    await fleet.set(5, 'limits/max', 'local');
+    await fleet.add({ layers: LAYERS });
+    const token = await cluster.createToken({ grants: [{ permission: 'read', resource: 'config', name: 'app' }] });
+    await fleet.add({ client: await cluster.connect({ token }) });
+    expect((await fleet.finish(fleet.config.set('limits/max', 2))).warnings ?? []).toEqual([]);
+    await cluster.createToken({ grants: [] });
+    expect((await fleet.finish(fleet.config.set('limits/max', 3))).warnings).toMatchObject([{ code: 'SHADOWED' }]);
+  });
+
+  it('is unused if its only other reader does not declare it', async () => {
+    const fleet = await Fleet.start();
+    await fleet.set(5, 'limits/burst', 'local');
+    await fleet.add({ layers: LAYERS });
+    await fleet.add({ validate: z.object(Limits.shape) });
+    const plan = await fleet.finish(
+      fleet.config.plan([
+        { key: 'limits/max', value: 2 },
+        { key: 'limits/burst', value: 2 },
+      ]),
+    );
+    expect(plan.warnings).toMatchObject([{ code: 'UNUSED', keys: ['limits/burst'] }]);
+  });
+});
+
+describe('a roll-out', () => {
+  it('is known by a plan to be aborted by a key below its own, if it is strict', async () => {
+    const fleet = await Fleet.start();
+    await fleet.add();
+    const options = { stages: [1], bakeMs: 3_600_000, strict: true };
+    const rollout = await fleet.finish(fleet.config.rollout([{ key: 'limits/burst', value: { size: 1 } }], options));
+    const writes = [{ key: 'limits/burst/size', value: 2 }];
+    expect((await fleet.finish(fleet.config.plan(writes))).warnings[0]?.message).toContain('would abort it');
+    await fleet.finish(fleet.config.apply(writes));
+    expect(await fleet.ended(rollout)).toMatchObject({ abort: { cause: 'overwritten' } });
+  });
+
+  it.for([
+    ['the same service', 'orders', 'promoted'],
+    ['another service', 'billing', 'aborted'],
+  ] as const)('whose canary is followed by %s that ignores the key', async ([, clientName, phase]) => {
+    const fleet = await Fleet.start();
+    const old = await fleet.add({ client: await fleet.cluster.connect({ clientName: 'orders' }) });
+    const rollout = await fleet.roll(2, { bakeMs: 1_000 });
+    await fleet.finish(old.client.close());
+    const validate = z.object({}).transform(() => ({ max: 7 }));
+    await fleet.add({ client: await fleet.cluster.connect({ clientName }), validate });
+    expect(await fleet.ended(rollout)).toMatchObject({ phase });
+  });
+});
