@@ -44,7 +44,7 @@ it('the status of a roll-out lists 20 keys and 200 instances, and counts the oth
   await http('POST', `${path}/abort`);
 });
 
-it('a candidate has 2 MiB of values, names its other keys, and is shown only on request while it runs', async () => {
+it('a candidate has 2 MiB of values, names its other keys, is shown only on request, and keeps 8 KiB after its end', async () => {
   await join('large');
   const value = 'x'.repeat(500_000);
   for (const key of times(5, (index) => `k${index}`)) await http('PUT', `/v1/config/large/${key}`, { value });
@@ -58,7 +58,10 @@ it('a candidate has 2 MiB of values, names its other keys, and is shown only on 
   });
   expect((await http('GET', path)).body).not.toHaveProperty('candidate');
   await http('POST', `${path}/abort`);
-  expect((await http('GET', `${path}?candidate=true`)).body).not.toHaveProperty('candidate');
+  expect((await http('GET', `${path}?candidate=true`)).body['candidate']).toEqual({
+    changes: [{ key: 'k5', type: 'added', after: 1 }],
+    omittedKeys: times(5, (index) => `k${index}`),
+  });
 });
 
 it('running roll-outs have at most 20,000 keys and instances together', async () => {

@@ -17,6 +17,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Config: Reading or writing', 'apps/server/src/config/forked-config-jobs', 'names the time limit'],
   ['Roll-outs: Running in one', ROLLOUTS, 'has limits on readers and on running roll-outs'],
   ['Roll-outs: Reporting', ROLLOUTS, 'has limits on readers and on running roll-outs'],
+  ['Plans: Running in one', ROLLOUTS, 'has limits on plans'],
   ['Roll-outs: Kept', ROLLOUTS, 'among the last 20 of its namespace'],
   ['Roll-outs: Keys and instances', FLEET, 'have at most 20,000 keys and instances'],
   ['Roll-outs: `live` settings in one', FLEET, 'lists at most 10,000 live settings'],

@@ -51,6 +51,45 @@ async function fleetOf(namespace: string): Promise<Fleet> {
 const reaches = (config: ConfigClient, phase: string): Promise<void> =>
   expect.poll(async () => (await config.rollouts())[0]?.phase).toBe(phase);
 
+it('--check exits with 11 while an instance cannot apply what it stored, and --wait does not say "accepted" of a hidden value', async () => {
+  const apply = ({ max }: { max?: number }): void => {
+    if (max === 2) throw new Error('no room');
+  };
+  writeFileSync(file, '{"limits": {"max": 2}}');
+  const live = await clients[0].config('applied').live('limits', { apply });
+  live.on('error', () => undefined);
+  for (const advice of ['config undo', 'no room'])
+    expect(await latchkey(`config import applied ${file} --check ${PATIENT}`)).toMatchObject({
+      stdout: '',
+      ...failure(11, advice),
+    });
+  await latchkey('config set applied/limits/max 3');
+  const hidden = await latchkey(`config set applied/limits {"max":4} --wait ${PATIENT}`);
+  expect(hidden).toMatchObject(failure(0, 'warning: SHADOWED'));
+  expect(hidden.stdout).not.toContain('accepted');
+  expect(await latchkey('config set applied/limits {"max":4} --strict')).toMatchObject(
+    failure(10, 'nothing was written'),
+  );
+  await latchkey(`config set applied/limits {"max":4} --replace --strict --check ${PATIENT}`);
+  expect(live.value).toEqual({ max: 4 });
+});
+
+it('config plan keeps text from files and instances inside its code blocks', async () => {
+  await fleetOf('planned');
+  writeFileSync(file, JSON.stringify({ limits: { max: 0, note: '\n```\n@team' } }));
+  const { code, stdout } = await latchkey(`config plan planned ${file} --markdown`);
+  expect(code).toBe(10);
+  expect(stdout).toMatch(
+    /^### Plan for `planned`: not accepted\n\n````diff\n.*\n.*@team"\n.*\n````\n\n```text\napp-a.*rejected\n.*positive/,
+  );
+  expect(stdout).not.toContain(CONTROLS);
+  expect(await json('config set planned/limits/max 1 --dry-run --check')).toMatchObject({
+    accepted: true,
+    warnings: [{ code: 'NO_EFFECT', keys: ['limits/max'] }],
+    instances: [{ name: 'app-a', verdict: 'unaffected', reason: null }, { name: 'app-b' }],
+  });
+});
+
 it('--wait fails while an instance rejects what is stored, and config status says why', async () => {
   const { values } = await fleetOf('wait');
   expect((await latchkey(`config set wait/limits/max 2 --wait ${PATIENT}`)).stdout).toMatch(

@@ -14,6 +14,8 @@ const LATEST = { entry: RELEASE_0_3.server };
 /** Short, so that each build restarts from the other's checkpoints and installs its snapshots. */
 const SETTINGS = { LATCHKEY_SNAPSHOT_ENTRIES: '20' };
 
+const HELD = { settings: { LATCHKEY_MAX_CLUSTER_VERSION: '6' } };
+
 let cluster: TestCluster;
 
 async function start(
@@ -62,7 +64,7 @@ async function expectEqualHashes(): Promise<void> {
 
 describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
   it.each(['postgres', 'embedded'] as const)(
-    'replaces 0.3.0 on %s and returns to it, during roll-outs',
+    'replaces 0.3.0 on %s, returns to it and raises the version, during roll-outs',
     async (storage) => {
       await start(storage, [LATEST, LATEST, LATEST]);
       for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 6 });
@@ -74,26 +76,33 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
       await fleet.addInstance('canary', released.connect, cluster.endpoints);
       await fleet.addInstance('late', connect, cluster.endpoints);
 
-      for (const [round, build] of [{}, LATEST].entries()) {
+      for (const [round, build] of [HELD, LATEST, {}].entries()) {
+        const clusterVersion = round === 2 ? 7 : 6;
         await fleet.rollOutDuring(round + 1, async () => {
           await replace(load, 'n1', build);
           await lead('n1');
           await replace(load, 'n2', build);
           await replace(load, 'n3', build);
+          for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion });
         });
         const version = build === LATEST ? RELEASE_0_3.version : VERSION;
         for (const id of cluster.ids) {
-          expect(await cluster.status(id)).toMatchObject({ version, clusterVersion: 6 });
+          expect(await cluster.status(id)).toMatchObject({ version });
           expect(cluster.output(id)).not.toMatch(/rejoin/);
         }
       }
+      expect(await fleet.planVerdicts()).toEqual(['canary validated', 'late accepted']);
       await load.stopAndCheck();
       await expectEqualHashes();
+
+      await cluster.stop('n2');
+      cluster.startNode('n2', LATEST);
+      expect(await cluster.ended('n2')).toBe(4);
     },
   );
 
   it.each(['postgres', 'embedded'] as const)(
-    'replaces 0.2.0 on %s, which can return until version 6',
+    'replaces 0.2.0 on %s, which can return until the version is raised',
     async (storage) => {
       await start(storage, [PREVIOUS, PREVIOUS, PREVIOUS]);
       await using load = new UpgradeLoad();
@@ -107,7 +116,7 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
       await lead('n1');
       await replace(load, 'n3');
       await replace(load, 'n1');
-      for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 6 });
+      for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 7 });
       // The current SDK has kept asking; the released one has no instance.
       await expect
         .poll(async () => (await get('n1', '/v1/instances')).json())
@@ -119,7 +128,7 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
       await cluster.stop('n2');
       cluster.startNode('n2', PREVIOUS);
       expect(await cluster.ended('n2')).toBe(4);
-      expect(cluster.output('n2')).toMatch(/written by a newer Latchkey|has format 2/);
+      expect(cluster.output('n2')).toMatch(/written by a newer Latchkey|has format 3/);
     },
   );
 
@@ -137,9 +146,9 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
       .poll(async () => (await get('n2', '/readyz')).json())
       .toEqual({
         status: 'ready',
-        versionSkew: { clusterVersion: 4, supportedClusterVersion: 6, laggingMembers: ['n3'] },
+        versionSkew: { clusterVersion: 4, supportedClusterVersion: 7, laggingMembers: ['n3'] },
       });
-    expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('the cluster version is 4; 6 waits for n3');
+    expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('the cluster version is 4; 7 waits for n3');
     await lead('n3');
     await expect
       .poll(async () => (await setSchema('n2')).json())
@@ -157,7 +166,7 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
 
     await replace(load, 'n1');
     for (const id of cluster.ids) {
-      await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 6, laggingMembers: [] });
+      await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion: 7, laggingMembers: [] });
     }
     await load.progress();
     await expect.poll(async () => (await setSchema('n2')).status).toBe(200);

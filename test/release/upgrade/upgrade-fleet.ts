@@ -55,6 +55,15 @@ export class UpgradeFleet implements AsyncDisposable {
     expect(this.applied).toEqual({ canary: [max], late: [max] });
   }
 
+  /** Asks through the client that was added last. */
+  async planVerdicts(): Promise<readonly string[] | undefined> {
+    const plan = await this.clients
+      .at(-1)
+      ?.config('fleet')
+      .plan([{ key: 'limits/max', value: 0 }]);
+    return plan?.instances.map(({ name, verdict }) => `${name} ${verdict}`);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.clients.map((client) => client.close()));
   }

@@ -9,7 +9,7 @@ import { del, delPrefix, enter, lease, leave, put, revoke, text } from '../test-
 import { APP, Fleet, joining, reading, starting } from '../test-support/fleet.js';
 import { RowStore } from '../test-support/row-store.js';
 import { MAX_READERS_PER_SESSION } from './readers.js';
-import { MAX_RUNNING_ROLLOUTS } from './rollouts.js';
+import { MAX_PLANS_PER_NAMESPACE, MAX_RUNNING_PLANS, MAX_RUNNING_ROLLOUTS } from './rollouts.js';
 
 const CHANGE = { 'limits/max': '5', 'limits/min': '1' };
 const valueOf = ({ state }: Fleet, name = 'limits/max') => {
@@ -68,6 +68,23 @@ describe('the start of a roll-out', () => {
   it('needs cluster version 6 also with a schema verdict', () => {
     const checked: Command = { type: 'schemaChecked', schemaRevision: 0, verdict: 'valid', command: starting(CHANGE) };
     expect(versionOfCommand(checked)).toBe(BEHAVIOURS.fleet);
+  });
+
+  it('has limits on plans, which leave room for roll-outs', () => {
+    const fleet = new Fleet().join(1);
+    const planning = (prefix: string): Command => ({
+      ...starting(CHANGE, [], { prefix }),
+      type: 'checkStart',
+      isPlan: true,
+      isStrict: false,
+      ifRunning: false,
+    });
+    for (let count = 0; count < MAX_PLANS_PER_NAMESPACE; count += 1) fleet.do(planning(APP));
+    expect(fleet.do(planning(APP))).toMatchObject({ code: 'PLANS_FULL' });
+    for (let count = MAX_PLANS_PER_NAMESPACE; count < MAX_RUNNING_PLANS; count += 1)
+      expect(fleet.do(planning(`config/n${count}/`))).toMatchObject({ id: count + 1 });
+    expect(fleet.do(planning('config/other/'))).toMatchObject({ code: 'PLANS_FULL' });
+    expect(fleet.do(starting(CHANGE))).toMatchObject({ id: MAX_RUNNING_PLANS + 1 });
   });
 
   it('has limits on readers and on running roll-outs', () => {
