@@ -56,7 +56,7 @@ it('works by a known host name behind a path prefix, and names the setting for a
   const ui = await Dashboard.open(`http://listed.test:${port}/tools/latchkey/ui#/config?name=proxy/key`);
   await ui.field('Value of key').fill('1');
   await ui.button('Review').click();
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.shows('Saved as revision');
   await ui.goTo('Cluster');
   await ui.shows('3 of 3');

@@ -29,7 +29,7 @@ async function save(ui: Dashboard): Promise<void> {
 }
 
 async function confirm(ui: Dashboard, label: string): Promise<void> {
-  await ui.button(label, ui.page.getByRole('dialog')).click();
+  await ui.send(label);
   await ui.page.getByRole('dialog').waitFor({ state: 'detached' });
 }
 
@@ -92,7 +92,6 @@ it('names the line that breaks the syntax or the schema, and stores nothing', as
   await ui.shows('Not valid JSON, in line 2');
   await editor.fill('{\n"a/b": [5,\n-7]\n}');
   await ui.button('Review').click();
-  await ui.button('Save').click();
   await ui.group('pool').getByText('Line 3: /a~1b/1 must be >= 1').waitFor();
   await ui.page.keyboard.press('Escape');
   await ui.expectAccessible();

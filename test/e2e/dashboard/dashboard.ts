@@ -32,6 +32,8 @@ export class Dashboard {
   static async open(url: string, ...allowedFailures: RegExp[]): Promise<Dashboard> {
     const page = await browser.newPage({ reducedMotion: 'reduce' });
     const problems: string[] = [];
+    // The plan of a draft may learn of a concurrent change before the page's next poll does.
+    allowedFailures.push(/(409|412).*\/-\/plan$/);
     page.on('console', (message) => {
       const text = `${message.text()} ${message.location().url}`;
       const isAllowed = text.startsWith('Failed to load resource') && allowedFailures.some((rule) => rule.test(text));
@@ -93,6 +95,14 @@ export class Dashboard {
   /** Waits for the browser's warning about unsaved changes. */
   async reloadDespiteWarning(): Promise<void> {
     await Promise.all([this.page.waitForEvent('dialog').then((dialog) => dialog.accept()), this.page.reload()]);
+  }
+
+  /** Presses a button of the open dialog once its plan is in, because the plan's arrival moves the buttons. */
+  async send(label: string): Promise<void> {
+    const dialog = this.page.getByRole('dialog');
+    await this.button(label, dialog).waitFor();
+    await dialog.getByText('Asking the instances').waitFor({ state: 'detached' });
+    await this.button(label, dialog).click();
   }
 
   async goTo(title: string): Promise<void> {

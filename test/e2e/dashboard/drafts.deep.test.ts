@@ -31,7 +31,7 @@ async function stored(namespace: string): Promise<Record<string, unknown>> {
 const rowOf = (ui: Dashboard, key: string): Locator => ui.page.getByRole('row').filter({ has: ui.link(key) });
 
 async function save(ui: Dashboard): Promise<void> {
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.shows('Saved as revision');
 }
 
@@ -64,6 +64,7 @@ it('saves a draft of typed fields in one revision, and changes a type only with 
   expect(await ui.group('Change of id').innerText()).toBe('- 1\n+ "12345678901234567890"');
   expect(await ui.button('Save').isDisabled()).toBe(true);
   await ui.expectAccessible();
+  await ui.shows('No running instance');
   await ui.page.getByLabel('Change the type of 2 settings').check();
   await ui.field('Comment').fill('sale');
   await save(ui);
@@ -107,7 +108,7 @@ it('keeps a draft over a reload, without its secrets, and resolves concurrent ch
   // A change that the page has not seen yet.
   await ui.page.route(/\/-\/changes/, (route) => config.delete('b').then(() => route.continue()), { times: 1 });
   ui.allowFailedRequests(/(409|412).*\/-\/changes/);
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.shows('Another client deleted this setting');
   expect(await stored('race')).toEqual({ a: 3, password: 'hunter2' });
   await ui.button('Keep theirs').click();
@@ -125,11 +126,11 @@ it('edits schemas, and shows their violations and other refusals at the keys', a
   await ui.page.getByLabel('Key prefix').fill('limits/');
   await ui.field('JSON Schema').fill('{"minimum": 1}');
   await ui.page.keyboard.press('Escape');
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.expectRows('Violations', [/^limits\/min \| The value must be >= 1/]);
   await config.setSchema('limits/', { maximum: 99 });
   await ui.field('JSON Schema').fill('{"maximum": 9}');
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.button('Overwrite').click();
   await ui.button('Edit the schema of limits/*').waitFor();
   await ui.page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -139,12 +140,10 @@ it('edits schemas, and shows their violations and other refusals at the keys', a
   await ui.field('Value of limits/max').fill('10');
   await ui.field('Value of ratio').fill('1e-400');
   await ui.button('Review').click();
-  await ui.button('Save').click();
   await ui.group('ratio').getByText('1e-400 cannot be stored exactly').waitFor();
   await ui.page.keyboard.press('Escape');
   await ui.button('Revert ratio').click();
   await ui.button('Review').click();
-  await ui.button('Save').click();
   await ui.group('limits/max').getByText('must be <= 9').waitFor();
   await ui.page.keyboard.press('Escape');
   await rowOf(ui, 'limits/max').getByText('must be <= 9').waitFor();
@@ -178,10 +177,10 @@ it('imports a file into the draft, and one with secrets directly', async () => {
   await ui.chooseFile('.env', 'TOKEN=hunter2');
   await ui.button('Save').waitFor();
   await latchkey.config('files').set('TOKEN', 'theirs');
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.shows('The namespace has changed');
   await ui.group('Change of TOKEN').getByText('theirs').waitFor();
-  await ui.button('Save').click();
+  await ui.send('Save');
   await rowOf(ui, 'TOKEN').getByText('secret').waitFor();
   expect(await stored('files')).toMatchObject({ TOKEN: 'hunter2' });
 });
@@ -260,9 +259,7 @@ it('reaches the settings beyond one response by their prefix, and notices a conf
   await ui.field('Key prefix').fill('none');
   await expect.poll(() => rowOf(ui, 'last').innerText(), PATIENT).not.toMatch(/\d\d:\d\d/);
   await config.set('last', 3);
-  ui.allowFailedRequests(/(409|412).*\/-\/changes/);
   await ui.button('Review').click();
-  await ui.button('Save').click();
   await ui.button('Keep my edit').click();
   await save(ui);
   expect((await config.get('last'))?.value).toBe(2);

@@ -82,15 +82,17 @@ it('lists instances, and shows which of them rejected a saved value', async () =
 it('stops a bad draft in the check and keeps it, and saves the corrected one', async () => {
   const ui = await open('workbench?name=payments');
   await review(ui, '0');
-  await ui.shows('2 instances can check the change first');
-  await ui.button('Check and save').click();
+  await ui.group('Verdict of orders').getByText(`at least 1 ${MARKUP}`).waitFor();
+  await ui.button('Save anyway').waitFor();
+  await ui.send('Check and save');
   await ui.shows(/pid \d+\) rejected the change: .*at least 1 <img/);
   await ui.shows('so the draft is kept');
+  await expect.poll(() => ui.group('Change of limits/max').innerText(), PATIENT).toBe('- 100\n+ 0');
   expect(await storedMax()).toBe(100);
 
   await review(ui, '50');
-  await ui.button('Check and save').click();
-  await ui.shows('Saved as revision');
+  await ui.send('Check and save');
+  await ui.shows('Applied by 2 instances');
   await ui.button('Review').waitFor({ state: 'detached' });
   await expectInUse([50, 50]);
 
@@ -99,7 +101,8 @@ it('stops a bad draft in the check and keeps it, and saves the corrected one', a
   await ui.button('Import').click();
   await ui.page.getByLabel('Store all values as secrets').check();
   await ui.chooseFile('secrets.yml', 'limits: { token: hunter2 }');
-  await ui.button('Check and save').click();
+  await ui.group('Verdict of orders').waitFor();
+  await ui.send('Check and save');
   await ui.expectRows('Roll-outs', [/^Check \d+ .* promoted/, /^Check \d+ .* aborted/]);
   await expect
     .poll(async () => (await operator.config('payments').get('limits/token'))?.value, PATIENT)
@@ -118,7 +121,7 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
     await expectInUse([50, 70]);
   };
   await review(ui, '70');
-  await ui.button('Roll out…').click();
+  await ui.send('Roll out…');
   await ui.field('Bake time').fill('soon');
   await ui.shows('Write it like 30s');
   expect(await ui.button('Start the roll-out').isDisabled()).toBe(true);
@@ -140,7 +143,7 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
   await expectInUse([50, 50]);
 
   await ui.button('Review').click();
-  await ui.button('Roll out…').click();
+  await ui.send('Roll out…');
   expect(await ui.field('Bake time').inputValue()).toBe('1h');
   await start();
   await ui.button('Promote').click();
@@ -159,7 +162,7 @@ it('says that a roll-out outlives its draft, and takes neither it nor an equal w
   await config.set('limits/max', 100);
   const ui = await open('workbench?name=payments');
   await review(ui, '200');
-  await ui.button('Roll out…').click();
+  await ui.send('Roll out…');
   await ui.button('Start the roll-out').click();
   await ui.shows('In use on 1 of 2 instances');
   await ui.tab('Values').click();
@@ -175,7 +178,7 @@ it('says that a roll-out outlives its draft, and takes neither it nor an equal w
 
   await ui.page.route(/\/-\/changes/, (route) => config.set('limits/max', 250).then(() => route.continue()));
   ui.allowFailedRequests(/(409|412).*\/-\/changes/);
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.shows('The draft changes nothing');
 });
 
@@ -230,8 +233,9 @@ it('explains that an old cluster has no instances or roll-outs, and still saves 
   await ui.shows('This cluster is at version 5');
   await review(ui, '2');
   await ui.shows('Checks and roll-outs need cluster version 6');
+  await ui.shows('needs cluster version 7');
   expect(await ui.button('Check and save').isDisabled()).toBe(true);
-  await ui.button('Save').click();
+  await ui.send('Save');
   await ui.shows('Saved as revision');
   await ui.goTo('Instances');
   await ui.shows('This cluster is at version 5');

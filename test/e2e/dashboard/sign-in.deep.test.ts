@@ -146,6 +146,29 @@ it('offers a reader only what its role allows, and signs it out when its token i
   expect(await ui.page.content()).not.toContain('app/password');
 });
 
+it('lets the permission plan review a draft but not save it, and says when that permission is gone', async () => {
+  const roles = ['plan', 'read'];
+  for (const permission of roles)
+    await admin('POST', '/v1/auth/roles', {
+      name: permission,
+      grants: [{ permission, resource: 'config', name: 'private' }],
+    });
+  const { token } = await admin('POST', '/v1/auth/tokens', { identity: 'ci', roles });
+  const ui = await Dashboard.open(`${cluster.url('n1')}/ui/#/config?name=private`, /403.*\/-\/plan/);
+  await ui.signIn(String(token));
+  await ui.shows('plan only');
+  await ui.field('Value of key').fill('2');
+  await ui.button('Review').click();
+  await ui.shows('No running instance reads this namespace');
+  expect(await ui.button(/save/i).count()).toBe(0);
+  await admin('DELETE', '/v1/auth/roles/plan');
+  await ui.button('Ask again').click();
+  await ui.page
+    .getByRole('alert', { name: 'There is no plan' })
+    .getByText(/\bplan\b.*private/)
+    .waitFor();
+});
+
 it('keeps a draft when its author signs in again, and asks before a sign-out discards it', async () => {
   const grants = ['read', 'write'].map((permission) => ({ permission, resource: 'config', name: 'priv*' }));
   await admin('POST', '/v1/auth/roles', { name: 'editor', grants });

@@ -1,18 +1,17 @@
-import { Checkbox, Stack, Text } from '@mantine/core';
+import { Checkbox, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import type * as z from 'zod';
 import type { Diff as DiffResponse } from '../../../server/src/config/config.schemas.js';
 import { request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
-import { Paged } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
 import { counted } from '../format.js';
 import { AbortWarning } from '../rollouts/running-notice.js';
 import { Diff } from './diff.js';
+import { Differences } from './differences.js';
 import { useShowSaved } from './saved.js';
 import {
-  keyOf,
   namespaceOf,
   restoreSetting,
   routeOf,
@@ -22,8 +21,7 @@ import {
   type Version,
   type Written,
 } from './settings-api.js';
-
-const PLAN_PAGE_SIZE = 5;
+import { Warnings } from './warnings.js';
 
 type Plan = z.output<typeof DiffResponse>;
 type DialogProps = { readonly path: string; readonly onClose: () => void };
@@ -43,7 +41,7 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
       body: JSON.stringify({ ...note, revision: revision - 1, dryRun }),
     });
   const plan = useQuery({
-    queryKey: ['plan', path, revision],
+    queryKey: ['rollback', path, revision],
     queryFn: () => rollBack(true),
     enabled: isWhole,
     staleTime: Infinity,
@@ -74,19 +72,21 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
         checked={isWhole}
         onChange={(event) => setWhole(event.target.checked)}
       />
-      <AbortWarning
-        namespace={namespaceOf(path)}
-        keys={isWhole ? (shown ?? []).map(({ key }) => key) : [keyOf(path)]}
-      />
-      {isWhole && <Loaded query={plan}>{({ changes }) => <PlanPreview changes={changes} />}</Loaded>}
+      {isWhole && (
+        <Loaded query={plan}>
+          {({ changes, warnings = [] }) => (
+            <>
+              <Warnings warnings={warnings} />
+              <Text>{counted(changes.length, 'setting')} will change, in one revision.</Text>
+              <Differences changes={changes} />
+            </>
+          )}
+        </Loaded>
+      )}
       {!isWhole && (
         <Loaded query={history}>
           {() =>
-            isKnown ? (
-              <Preview current={current} target={target} />
-            ) : (
-              <Text>The previous version is no longer kept.</Text>
-            )
+            isKnown ? <Preview {...{ path, current, target }} /> : <Text>The previous version is no longer kept.</Text>
           }
         </Loaded>
       )}
@@ -106,15 +106,15 @@ export function RestoreDialog({ path, current, target, onClose }: DialogProps & 
       }
       onClose={onClose}
     >
-      <AbortWarning namespace={namespaceOf(path)} keys={[keyOf(path)]} />
-      <Preview current={current} target={target} />
+      <Preview {...{ path, current, target }} />
     </ConfirmDialog>
   );
 }
 
-function Preview({ current, target }: Restoration): ReactNode {
+function Preview({ path, current, target }: Restoration & { readonly path: string }): ReactNode {
   return (
     <>
+      <AbortWarning path={path} />
       <Text>
         {target?.type === 'set'
           ? `The setting returns to its value of revision ${target.revision}.`
@@ -122,24 +122,6 @@ function Preview({ current, target }: Restoration): ReactNode {
         Its history is kept.
       </Text>
       <Diff label="Planned change" before={textOf(current)} after={textOf(target)} />
-    </>
-  );
-}
-
-function PlanPreview({ changes }: Pick<Plan, 'changes'>): ReactNode {
-  return (
-    <>
-      <Text>{counted(changes.length, 'setting')} will change, in one revision.</Text>
-      <Paged items={changes} size={PLAN_PAGE_SIZE}>
-        {(page) =>
-          page.map(({ key, before, after }) => (
-            <Stack key={key} gap={4}>
-              <Text className="mono wrap">{key}</Text>
-              <Diff label={key} before={textOf({ value: before })} after={textOf({ value: after })} />
-            </Stack>
-          ))
-        }
-      </Paged>
     </>
   );
 }

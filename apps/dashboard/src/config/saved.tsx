@@ -5,11 +5,14 @@ import { Notice, type Tone } from '../components/tones.js';
 import { counted } from '../format.js';
 import { instanceCountOf, useReaders } from '../rollouts/rollouts-api.js';
 import { hrefOf } from '../shell/route.js';
+import type { Written } from './settings-api.js';
+import { WarningList } from './warnings.js';
 
 /** The result of a write. */
-export type Saved = {
+export type Saved = Written & {
   readonly namespace: string;
-  readonly revision: number;
+  /** It has only started this roll-out, whose panel shows the warnings. */
+  readonly rolloutId?: number | undefined;
 };
 
 const LastSaved = createContext<readonly [Saved | null, (saved: Saved | null) => void]>([null, () => undefined]);
@@ -19,17 +22,20 @@ export function SavedProvider({ children }: { readonly children: ReactNode }): R
   return <LastSaved value={useState<Saved | null>(null)}>{children}</LastSaved>;
 }
 
+export const useSaved = (): Saved | null => useContext(LastSaved)[0];
 export const useShowSaved = (): ((saved: Saved | null) => void) => useContext(LastSaved)[1];
 
 export function SavedNotice(): ReactNode {
   const [saved, show] = useContext(LastSaved);
-  return saved && <Outcome key={saved.revision} saved={saved} onClose={() => show(null)} />;
+  return (
+    saved && saved.rolloutId === undefined && <Outcome key={saved.revision} saved={saved} onClose={() => show(null)} />
+  );
 }
 
 type Props = { readonly saved: Saved; readonly caveat?: string | false; readonly onClose?: () => void };
 
 /** A stored revision, and what the instances made of it. It is green only once all of them have applied it. */
-export function Outcome({ saved: { namespace, revision }, caveat = false, onClose }: Props): ReactNode {
+export function Outcome({ saved: { namespace, revision, warnings = [] }, caveat = false, onClose }: Props): ReactNode {
   const { data, error, isLoading } = useReaders(namespace, revision);
   const [tone, text]: Uptake = error
     ? ['warn', `Whether the instances applied it is unknown: ${error.message}`]
@@ -39,20 +45,19 @@ export function Outcome({ saved: { namespace, revision }, caveat = false, onClos
   const isRejected = tone === 'bad';
   return (
     <Notice
-      tone={!isRejected && caveat !== false ? 'warn' : tone}
-      title={`Saved as revision ${revision}${isRejected ? ', but rejected' : ''}`}
+      tone={!isRejected && (caveat !== false || warnings.length > 0) ? 'warn' : tone}
+      title={`Saved as revision ${revision}${isRejected ? ', but rejected' : warnings.length > 0 ? `, with ${counted(warnings.length, 'warning')}` : ''}`}
       onClose={onClose}
     >
       <Stack gap={6} className="scroll" mah="35vh" tabIndex={0}>
         {caveat && <Text>{caveat}</Text>}
-        <Text>
-          {text}{' '}
-          {isRejected && (
-            <Anchor href={hrefOf('config', namespace, { tab: 'instances' })} inherit underline="always">
-              Show the instances
-            </Anchor>
-          )}
-        </Text>
+        <Text>{text}</Text>
+        {isRejected && (
+          <Anchor href={hrefOf('config', namespace, { tab: 'instances' })} size="sm" mr="auto" underline="always">
+            Show the instances
+          </Anchor>
+        )}
+        <WarningList warnings={warnings} />
       </Stack>
     </Notice>
   );
@@ -67,7 +72,7 @@ function uptakeOf(readers: readonly ReaderStatus[], revision: number): Uptake {
   const behind = readers.filter(({ state }) => state === 'behind');
   if (rejected[0] !== undefined) {
     const { name, reason } = rejected[0];
-    return ['bad', `${instanceCountOf(rejected)} of ${all} kept the previous settings. ${name}: ${reason}`];
+    return ['bad', `${instanceCountOf(rejected)} of ${all} rejected it. ${name}: ${reason}`];
   }
   if (behind.length > 0) return ['accent', `Waiting for ${instanceCountOf(behind)} of ${all} to apply it.`];
   // An instance that rejected this revision also counts as current once it has accepted a later one.

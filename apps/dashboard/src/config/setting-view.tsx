@@ -67,7 +67,7 @@ function Setting({ workspace, path, setting }: Props & Summary): ReactNode {
             {reveal.error.message}
           </Notice>
         )}
-        {canWrite && <AbortWarning namespace={namespace} keys={[key]} />}
+        {canWrite && <AbortWarning path={path} />}
         {history === undefined && preview !== null && (
           <Code className="wrap" p="xs">
             {preview}

@@ -1,10 +1,9 @@
-import type { ChangeContext } from '@latchkey/contracts';
+import type { ChangeContext, ConfigWarning } from '@latchkey/contracts';
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type * as z from 'zod';
 import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/config/config.schemas.js';
 import { ownMember, POLL_MS, useAuth, useCluster } from '../api/queries.js';
 import { request } from '../api/request.js';
-import type { Saved } from './saved.js';
 
 /** The first cluster version that stores authors and comments. */
 const NOTES_VERSION = 5;
@@ -14,7 +13,7 @@ export type Version = z.output<typeof SettingVersion>;
 /** Oldest first. */
 export type History = z.output<typeof GetSettingHistoryResponse>;
 
-export type Written = Omit<Saved, 'namespace'>;
+export type Written = { readonly revision: number; readonly warnings?: readonly ConfigWarning[] | undefined };
 type Note = Pick<ChangeContext, 'author' | 'comment'>;
 /** `current` is the version that the user saw. The node refuses the change if it is no longer the latest. */
 type Change = { readonly path: string; readonly current: Version | undefined; readonly note: Note };

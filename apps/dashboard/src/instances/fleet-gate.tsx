@@ -7,9 +7,9 @@ import { Empty } from '../components/panel.js';
 export const FLEET_VERSION = 6;
 
 /** False until the version is known. A node that is not a member reports none, and answers for itself. */
-export function useHasFleet(): boolean {
+export function useHasFleet(version = FLEET_VERSION): boolean {
   const { data } = useCluster();
-  return data !== undefined && (ownMember(data)?.report?.status.clusterVersion ?? FLEET_VERSION) >= FLEET_VERSION;
+  return data !== undefined && (ownMember(data)?.report?.status.clusterVersion ?? version) >= version;
 }
 
 /** Shows its children, or why the cluster is too old for them. */

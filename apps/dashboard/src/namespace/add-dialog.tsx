@@ -1,8 +1,8 @@
-import { Button, Checkbox, Group, Input as Field, Modal, Stack, Text, TextInput } from '@mantine/core';
+import { Button, Checkbox, Group, Input as Field, Modal, Stack, TextInput } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { useFocusRestore } from '../components/confirm-dialog.js';
-import { parsed, typeOf } from '../config/value-types.js';
+import { LookAlike } from './change-list.js';
 import { putEdits } from './drafts.js';
 import { fetchStored } from './namespace-api.js';
 import { hintsOf } from './schema-hints.js';
@@ -72,15 +72,5 @@ export function AddDialog({ workspace: { namespace, draft, schemas }, onClose }:
         </Group>
       </Stack>
     </Modal>
-  );
-}
-
-function LookAlike({ input }: { readonly input: Input }): ReactNode {
-  const type = typeOf(parsed(input.text));
-  if (input.type !== 'text' || (type !== 'boolean' && type !== 'number')) return null;
-  return (
-    <Text size="xs" fw={600} c="var(--warn)" role="status">
-      This is saved as text, not as a {type}. Choose another type if you mean one.
-    </Text>
   );
 }

@@ -4,9 +4,10 @@ import { Paged } from '../components/listing.js';
 import { Tag } from '../components/tones.js';
 import { Diff } from '../config/diff.js';
 import { TypeWarning } from '../config/type-warning.js';
+import { parsed, typeOf } from '../config/value-types.js';
 import { counted } from '../format.js';
 import { editedText, shownText, typeChangesOf, type Edit } from './edit.js';
-import { FIELD_TYPES } from './typed-input.js';
+import { FIELD_TYPES, type Input } from './typed-input.js';
 
 const PAGE_SIZE = 10;
 const MAX_PREVIEW_CHARACTERS = 2_000;
@@ -38,10 +39,21 @@ export function ChangeList({ edits, children }: Props): ReactNode {
 
 export function EditWarning({ edit }: { readonly edit: Edit }): ReactNode {
   const { base, input } = edit;
+  if (base.revision === 0 && input !== null && !edit.secret) return <LookAlike input={input} />;
   if (!base.secret || input === null || input.text === '') return <TypeWarning changes={typeChangesOf(edit)} />;
   return (
     <Text size="xs" c="dimmed">
       The type of the stored secret is hidden. The new one has the type {FIELD_TYPES[input.type]}.
+    </Text>
+  );
+}
+
+export function LookAlike({ input }: { readonly input: Input }): ReactNode {
+  const type = typeOf(parsed(input.text));
+  if (input.type !== 'text' || (type !== 'boolean' && type !== 'number')) return null;
+  return (
+    <Text size="xs" fw={600} c="var(--warn)" className="wrap" role="status">
+      This is saved as text, not as a {type}. Choose another type if you mean one.
     </Text>
   );
 }

@@ -25,6 +25,8 @@ export type Edit = {
   /** Null deletes the setting. */
   readonly input: Input | null;
   readonly secret: boolean;
+  /** Also deletes the keys below. */
+  readonly replace?: boolean;
   /** The check or roll-out with which it was last sent. */
   readonly rolloutId?: number;
 };
@@ -64,8 +66,8 @@ export const rebased = ({ key, input, secret }: Edit, base: Stored): Edit => ({
 
 /** A request body with the edits as `changes`. None of them may have a problem. */
 export function changesBody(edits: readonly Edit[], fields: object): string {
-  const writes = edits.map(({ key, base, input, secret }) => {
-    const write = { key, ifRevision: base.revision };
+  const writes = edits.map(({ key, base, input, secret, replace }) => {
+    const write = { key, ifRevision: base.revision, ...(replace === true && { replace }) };
     if (input === null) return JSON.stringify({ ...write, delete: true });
     return withJson(secret ? { ...write, secret } : write, 'value', jsonOf(input));
   });

@@ -4,15 +4,16 @@ import { useDebouncedValue } from '@mantine/hooks';
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { useFocusRestore } from '../components/confirm-dialog.js';
-import { Notice } from '../components/tones.js';
 import { useShowSaved } from '../config/saved.js';
 import { useNote } from '../config/settings-api.js';
+import { Warnings } from '../config/warnings.js';
 import { counted } from '../format.js';
 import { navigate } from '../shell/route.js';
 import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
 import { putEdits, updateDraft } from './drafts.js';
 import { typeChangesOf } from './edit.js';
-import { importDirectly, planImport, type ImportOptions, type ImportPlan } from './import-plan.js';
+import { importDirectly, planImport, askAboutImport, type ImportOptions, type ImportPlan } from './import-plan.js';
+import { PlanView, usePlan } from './plan-view.js';
 import { SendButtons } from './send-buttons.js';
 import { Refusal } from './violations.js';
 import type { Workspace } from './workspace.js';
@@ -93,14 +94,16 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
   const showSaved = useShowSaved();
   const direct = useMutation({
     mutationFn: (rollout: RolloutPlan | undefined) => importDirectly(namespace, plan, { ...note, rollout }),
-    onSuccess: ({ rolloutId, revision }) => {
-      if (rolloutId === undefined) showSaved({ namespace, revision });
-      else navigate('config', namespace, { tab: 'rollouts' });
+    onSuccess: ({ rolloutId, revision, warningDetails }) => {
+      showSaved({ namespace, revision, rolloutId, warnings: warningDetails });
+      if (rolloutId !== undefined) navigate('config', namespace, { tab: 'rollouts' });
       onClose();
     },
     onError: onOutdated,
   });
   const hasSecrets = edits.some(({ secret, input }) => secret && input !== null);
+  // A draft gets its plan in the review.
+  const verdicts = usePlan(edits, () => askAboutImport(namespace, plan), hasSecrets);
   const retypedCount = hasSecrets ? edits.filter((edit) => typeChangesOf(edit).length > 0).length : 0;
   const replacedCount = edits.filter(({ key }) => draft.edits.has(key)).length;
   const addToDraft = (): void => {
@@ -110,14 +113,9 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
   };
   return (
     <>
-      {warnings.length > 0 && (
-        <Notice tone="warn" title={counted(warnings.length, 'warning')}>
-          <Text className="scroll preview" mah="8rem" tabIndex={0}>
-            {warnings.join('\n')}
-          </Text>
-        </Notice>
-      )}
+      {verdicts.data === undefined && <Warnings warnings={warnings} />}
       <Text c="dimmed">{edits.length === 0 ? 'The file changes nothing.' : `${summaryOf(edits)}.`}</Text>
+      {hasSecrets && <PlanView query={verdicts} />}
       <ChangeList edits={edits} />
       <Stack gap="sm" className="dialog-footer">
         <Refusal title="The import failed" error={direct.error} />
@@ -129,7 +127,7 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
             </Text>
             <SendButtons
               workspace={workspace}
-              edits={edits}
+              isRejected={verdicts.data?.accepted === false}
               isBlocked={retypedCount > 0 && !hasConsent}
               isPending={direct.isPending}
               onSend={direct.mutate}

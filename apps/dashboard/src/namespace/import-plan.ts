@@ -1,9 +1,11 @@
+import type { ConfigWarning } from '@latchkey/contracts';
 import type * as z from 'zod';
 import type { ImportNamespaceResponse } from '../../../server/src/config/config.schemas.js';
 import type { KeyList } from '../../../server/src/kv/kv.schemas.js';
 import { request } from '../api/request.js';
 import { namespaceRoute, textOf } from '../config/settings-api.js';
 import type { Edit } from './edit.js';
+import type { Plan } from './plan-view.js';
 import { inputOf } from './typed-input.js';
 
 /** The node's limit, checked here so that a wrongly chosen file is not read into memory. */
@@ -25,7 +27,7 @@ export type ImportOptions = {
 export type ImportPlan = {
   readonly fields: object;
   readonly edits: readonly Edit[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly ConfigWarning[];
 };
 
 type Imported = z.output<typeof ImportNamespaceResponse>;
@@ -54,7 +56,7 @@ export async function planImport(namespace: string, file: File, options: ImportO
 async function planOf(namespace: string, fields: object): Promise<ImportPlan> {
   // Read first: if a setting changes in between, its edit has an old revision, and the node refuses it.
   const { asOf, revisions } = await revisionsOf(namespace);
-  const { changes, warnings } = await postImport(namespace, { ...fields, dryRun: true });
+  const { changes, warningDetails: warnings = [] } = await postImport(namespace, { ...fields, dryRun: true });
   const edits = changes.map(({ key, type, before, after, secret = false }): Edit => {
     const wasSecret = secret && before === '********';
     const json = type === 'added' || wasSecret ? null : textOf({ value: before });
@@ -63,6 +65,15 @@ async function planOf(namespace: string, fields: object): Promise<ImportPlan> {
     return { key, base, input: type === 'removed' ? null : input, secret };
   });
   return { fields, edits, warnings };
+}
+
+export async function askAboutImport(namespace: string, { fields }: ImportPlan): Promise<Plan> {
+  const {
+    warningDetails = [],
+    instances = [],
+    accepted = false,
+  } = await postImport(namespace, { ...fields, dryRun: true, check: true });
+  return { warnings: warningDetails, instances, accepted };
 }
 
 /** Only a transaction can page through a namespace of any size. */

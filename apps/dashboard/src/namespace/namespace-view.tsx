@@ -31,11 +31,10 @@ export function NamespaceView({ namespace, openKey }: Props): ReactNode {
   const tab = TABS.find(({ id }) => id === options.get('tab')) ?? TABS[0];
   const [prefix, setPrefix] = useState('');
   const [refusals, setRefusals] = useState<Workspace['refusals']>(new Map());
-  const canWrite = useMay('write', namespace);
   const workspace: Workspace = {
     namespace,
-    canWrite,
-    canEdit: canWrite,
+    canWrite: useMay('write', namespace),
+    canEdit: useMay('plan', namespace),
     settings: useSettings(namespace, prefix),
     schemas: useSchemas(namespace),
     readers: useReaders(namespace),
@@ -46,7 +45,7 @@ export function NamespaceView({ namespace, openKey }: Props): ReactNode {
     setPrefix,
   };
   useCatchUp(workspace);
-  const kept = [...options].filter(([name]) => name !== 'rollout');
+  const kept = [...options].filter(([name]) => name !== 'name' && name !== 'rollout');
   const open = (id: string | null): void =>
     navigate('config', namespace, { ...Object.fromEntries(kept), tab: id ?? '' });
   return (
@@ -59,12 +58,12 @@ export function NamespaceView({ namespace, openKey }: Props): ReactNode {
         <Title order={2} size="h4" className="wrap">
           {namespace}
         </Title>
-        {!workspace.canWrite && <Tag tone="plain">read only</Tag>}
+        {!workspace.canWrite && <Tag tone="plain">{workspace.canEdit ? 'plan only' : 'read only'}</Tag>}
       </Group>
       <Tabs value={tab.id} onChange={open}>
         <Tabs.List mb="md">
           {TABS.map(({ id, title }) => (
-            <Tabs.Tab key={id} value={id} h={42} rightSection={badgeOf(id, workspace)}>
+            <Tabs.Tab key={id} value={id} mih={42} rightSection={badgeOf(id, workspace)}>
               {title}
             </Tabs.Tab>
           ))}

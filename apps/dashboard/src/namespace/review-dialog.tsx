@@ -2,19 +2,21 @@ import type { RolloutPlan } from '@latchkey/contracts';
 import { Modal, Stack, Text, TextInput } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
-import { hasCode } from '../api/request.js';
+import { hasCode, request } from '../api/request.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Notice } from '../components/tones.js';
 import { useShowSaved } from '../config/saved.js';
-import { useNote } from '../config/settings-api.js';
+import { namespaceRoute, useNote } from '../config/settings-api.js';
 import { inFormTerms } from '../rollouts/plan-text.js';
 import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
 import { Conflict } from './conflict.js';
 import { updateDraft } from './drafts.js';
-import { editProblem } from './edit.js';
+import { changesBody, editProblem, type Edit } from './edit.js';
+import { PlanView, usePlan, type ConfigPlan } from './plan-view.js';
+import { ReplaceOffer } from './replace-offer.js';
 import { SendButtons } from './send-buttons.js';
 import { sendDraft } from './send-draft.js';
-import { useReview } from './use-review.js';
+import { useReview, type Review } from './use-review.js';
 import type { Workspace } from './workspace.js';
 
 type Props = {
@@ -24,14 +26,18 @@ type Props = {
 };
 
 export function ReviewDialog({ workspace, onRefusals, onClose }: Props): ReactNode {
-  const { namespace, draft, refusals } = workspace;
+  const { namespace, draft } = workspace;
   const review = useReview(workspace, onRefusals);
   const note = useNote(draft.comment);
   const [consentedCount, setConsentedCount] = useState(0);
   const returnToPanel = useFocusRestore();
+  const ask = (edits: readonly Edit[]): Promise<ConfigPlan> =>
+    request(`${namespaceRoute(namespace)}/-/plan`, { method: 'POST', body: changesBody(edits, {}) });
+  const plan = usePlan(review.subject, () => review.send(ask), !review.isBlocked);
   const showSaved = useShowSaved();
   const save = useMutation({
-    mutationFn: (plan: RolloutPlan | undefined) => review.send((edits) => sendDraft(workspace, edits, note, plan)),
+    mutationFn: (rollout: RolloutPlan | undefined) =>
+      review.send((edits) => sendDraft(workspace, edits, note, rollout)),
     onSuccess: (saved) => {
       returnToPanel();
       showSaved(saved);
@@ -47,18 +53,8 @@ export function ReviewDialog({ workspace, onRefusals, onClose }: Props): ReactNo
             ? 'The draft changes nothing.'
             : `${summaryOf(review.edits)}. All are written in one revision, or none.`}
         </Text>
-        <ChangeList key={`${refusals.size} ${review.conflicts.size}`} edits={review.edits}>
-          {(edit) => {
-            const problem = editProblem(edit) ?? refusals.get(edit);
-            const current = save.isPending ? undefined : review.conflicts.get(edit);
-            return (
-              <>
-                {problem !== undefined && <Text className="wrap problem">{problem}</Text>}
-                {current && <Conflict namespace={namespace} edit={edit} current={current} />}
-              </>
-            );
-          }}
-        </ChangeList>
+        <PlanView query={plan} />
+        <Changes workspace={workspace} review={review} plan={plan.data} isSaving={save.isPending} />
         <Stack gap="sm" className="dialog-footer">
           <Failure error={save.error} hasConflicts={review.conflicts.size > 0 && !save.isPending} />
           <TypeConsent
@@ -74,7 +70,7 @@ export function ReviewDialog({ workspace, onRefusals, onClose }: Props): ReactNo
           />
           <SendButtons
             workspace={workspace}
-            edits={review.edits}
+            isRejected={plan.data?.accepted === false}
             isBlocked={review.isBlocked || !hasConsent}
             isPending={save.isPending}
             onSend={save.mutate}
@@ -83,6 +79,31 @@ export function ReviewDialog({ workspace, onRefusals, onClose }: Props): ReactNo
         </Stack>
       </Stack>
     </Modal>
+  );
+}
+
+type ChangesProps = Pick<Props, 'workspace'> & {
+  readonly review: Review;
+  readonly plan: ConfigPlan | undefined;
+  readonly isSaving: boolean;
+};
+
+function Changes({ workspace, review: { edits, conflicts }, plan, isSaving }: ChangesProps): ReactNode {
+  const { namespace, refusals } = workspace;
+  return (
+    <ChangeList key={`${refusals.size} ${conflicts.size}`} edits={edits}>
+      {(edit) => {
+        const problem = editProblem(edit) ?? refusals.get(edit);
+        const current = isSaving ? undefined : conflicts.get(edit);
+        return (
+          <>
+            {problem !== undefined && <Text className="wrap problem">{problem}</Text>}
+            {current && <Conflict namespace={namespace} edit={edit} current={current} />}
+            <ReplaceOffer {...{ workspace, edit, plan }} />
+          </>
+        );
+      }}
+    </ChangeList>
   );
 }
 

@@ -7,13 +7,13 @@ import { discardDraft, updateDraft } from './drafts.js';
 import { changesBody, type Edit } from './edit.js';
 import type { Workspace } from './workspace.js';
 
-/** @returns null if a roll-out has started */
+/** Saves the edits, or starts their roll-out. */
 export async function sendDraft(
   { namespace, settings, rollouts }: Workspace,
   edits: readonly Edit[],
   note: object,
   rollout: RolloutPlan | undefined,
-): Promise<Saved | null> {
+): Promise<Saved> {
   const route = `${namespaceRoute(namespace)}/-`;
   const options = { method: 'POST', body: changesBody(edits, { ...note, rollout }) } as const;
   // Both refetches keep the page from showing the old state for a moment.
@@ -23,12 +23,12 @@ export async function sendDraft(
     discardDraft(namespace);
     return { ...written, namespace };
   }
-  const { id } = await request<{ id: number }>(`${route}/rollouts`, options);
+  const { id, ...started } = await request<Written & { id: number }>(`${route}/rollouts`, options);
   updateDraft(namespace, () => ({
     rolloutId: id,
     edits: new Map(edits.map((edit) => [edit.key, { ...edit, rolloutId: id }])),
   }));
   await rollouts.refetch();
   navigate('config', namespace, { tab: 'rollouts' });
-  return null;
+  return { ...started, namespace, rolloutId: id };
 }

@@ -1,7 +1,16 @@
 import { useMemo, useState } from 'react';
 import { hasCode } from '../api/request.js';
 import { changesOf, dropEdits } from './drafts.js';
-import { changesNothing, editProblem, isOutdated, rebased, typeChangesOf, type Edit, type Stored } from './edit.js';
+import {
+  changesBody,
+  changesNothing,
+  editProblem,
+  isOutdated,
+  rebased,
+  typeChangesOf,
+  type Edit,
+  type Stored,
+} from './edit.js';
 import { fetchStored, lookUp } from './namespace-api.js';
 import { refusalsOf } from './refusals.js';
 import type { Workspace } from './workspace.js';
@@ -10,6 +19,8 @@ import type { Workspace } from './workspace.js';
 export type Review = {
   /** Those that need attention come first. */
   readonly edits: readonly Edit[];
+  /** Changes whenever the request would. */
+  readonly subject: string;
   readonly conflicts: ReadonlyMap<Edit, Stored>;
   readonly retypedCount: number;
   readonly isBlocked: boolean;
@@ -22,10 +33,11 @@ export function useReview(workspace: Workspace, onRefusals: (refusals: Workspace
   const settings = workspace.settings.data;
   // Conflicts that the node reported, of keys that the listing may not cover.
   const [fetched, setFetched] = useState<ReadonlyMap<string, Stored>>(new Map());
-  const { changes, invalid, retyped } = useMemo(() => {
+  const { changes, subject, invalid, retyped } = useMemo(() => {
     const all = changesOf({ edits: draft.edits });
     return {
       changes: all,
+      subject: changesBody(all, {}),
       invalid: new Set(all.filter((edit) => editProblem(edit) !== null)),
       retyped: new Set(all.filter((edit) => typeChangesOf(edit).length > 0)),
     };
@@ -66,6 +78,7 @@ export function useReview(workspace: Workspace, onRefusals: (refusals: Workspace
   };
   return {
     edits: changes.toSorted((a, b) => rank(a) - rank(b)),
+    subject,
     conflicts,
     retypedCount: retyped.size,
     isBlocked: changes.length === 0 || invalid.size > 0 || conflicts.size > 0,

@@ -1,17 +1,20 @@
-import type { RolloutSummary } from '@latchkey/contracts';
+import type { RolloutStatus, RolloutSummary } from '@latchkey/contracts';
 import { Button, Text, TextInput } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
+import { POLL_MS, useLive } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { Loaded } from '../components/loaded.js';
 import { Panel } from '../components/panel.js';
 import { Notice } from '../components/tones.js';
-import { Outcome } from '../config/saved.js';
+import { Differences } from '../config/differences.js';
+import { Outcome, useSaved } from '../config/saved.js';
+import { Warnings } from '../config/warnings.js';
 import { counted, formatCount, formatDuration, formatTime } from '../format.js';
 import { labelTexts } from '../instances/instance-name.js';
-import { CandidateDiff } from './candidate-diff.js';
 import { RolloutProgress } from './rollout-progress.js';
 import { PhaseTag, RolloutSteps } from './rollout-steps.js';
-import { isRunning, nameOf, rolloutRoute } from './rollouts-api.js';
+import { isRunning, nameOf, rolloutRoute, RUNNING_POLL_MS, useCandidate } from './rollouts-api.js';
 
 export const keysOf = ({ keys, keyCount }: RolloutSummary): string =>
   keys.join(', ') + (keyCount > keys.length ? ` and ${formatCount(keyCount - keys.length)} more` : '');
@@ -21,7 +24,12 @@ type Decision = 'promote' | 'abort';
 
 /** Give it the roll-out's id as its key, so that a confirmation never applies to the next one. */
 export function RolloutPanel({ rollout, canWrite }: Props): ReactNode {
-  const { namespace, phase, stages, abort, endedBy, revision } = rollout;
+  const { phase, stages } = rollout;
+  const status = useLive<RolloutStatus>(
+    rolloutRoute(rollout),
+    {},
+    { pollMs: (data) => (data && !isRunning(data) ? POLL_MS : RUNNING_POLL_MS) },
+  );
   const [decision, setDecision] = useState<Decision | null>(null);
   const canDecide = canWrite && isRunning(rollout);
   const actions = (
@@ -48,32 +56,56 @@ export function RolloutPanel({ rollout, canWrite }: Props): ReactNode {
   ];
   return (
     <Panel title={nameOf(rollout)} actions={actions}>
-      <div>
-        {!isRunning(rollout) && <Text className="mono wrap">{keysOf(rollout)}</Text>}
-        <Text c="dimmed" className="wrap">
-          {facts.filter(Boolean).join(' · ')}
-        </Text>
-      </div>
-      {isRunning(rollout) && <CandidateDiff rollout={rollout} />}
+      <Text c="dimmed" className="wrap">
+        {facts.filter(Boolean).join(' · ')}
+      </Text>
+      <CandidateDiff rollout={rollout} />
       <RolloutSteps rollout={rollout} />
-      {isRunning(rollout) && <RolloutProgress rollout={rollout} />}
-      {revision !== null && (
-        <Outcome
-          saved={{ namespace, revision }}
-          caveat={
-            endedBy !== null &&
-            `Promoted by hand${endedBy && ` (${endedBy})`} before stage ${rollout.stage} of ${stages.length} had finished. ` +
-              `${formatCount(rollout.appliedCount)} of ${counted(rollout.instanceCount, 'instance')} had applied the change.`
-          }
-        />
+      <Loaded query={status}>{(data) => <State status={data} />}</Loaded>
+      {decision !== null && <DecisionDialog action={decision} rollout={rollout} onClose={() => setDecision(null)} />}
+    </Panel>
+  );
+}
+
+/** What it tries, or has tried. */
+function CandidateDiff({ rollout }: Pick<Props, 'rollout'>): ReactNode {
+  const query = useCandidate(rollout);
+  const { changes = [], omittedKeys = [] } = query.data ?? {};
+  const restCount = rollout.keyCount - changes.length - omittedKeys.length;
+  return (
+    <Loaded query={query}>
+      {() => (
+        <>
+          <Differences changes={[...changes, ...omittedKeys.map((key) => ({ key }))]} />
+          {restCount > 0 && <Text c="dimmed">It names {counted(restCount, 'more key')}.</Text>}
+        </>
       )}
-      {abort !== null && (
+    </Loaded>
+  );
+}
+
+function State({ status }: { readonly status: RolloutStatus }): ReactNode {
+  const { id, namespace, revision, abort, endedBy, stage, stages, appliedCount, instanceCount } = status;
+  const start = useSaved();
+  // Some warnings come only with the response to its start.
+  const all = [...((start?.rolloutId === id && start.warnings) || []), ...(status.warnings ?? [])];
+  const warnings = [...new Map(all.map((warning) => [warning.message, warning])).values()];
+  const byHand =
+    endedBy !== null &&
+    `Promoted by hand${endedBy && ` (${endedBy})`} before stage ${stage} of ${stages.length} had finished. ` +
+      `${formatCount(appliedCount)} of ${counted(instanceCount, 'instance')} had applied the change.`;
+  if (revision !== null) return <Outcome saved={{ namespace, revision, warnings }} caveat={byHand} />;
+  return (
+    <>
+      <Warnings warnings={warnings} />
+      {abort === null ? (
+        <RolloutProgress status={status} />
+      ) : (
         <Notice tone="bad" title="Aborted, so the change was not saved">
           {abort.message}
         </Notice>
       )}
-      {decision !== null && <DecisionDialog action={decision} rollout={rollout} onClose={() => setDecision(null)} />}
-    </Panel>
+    </>
   );
 }
 

@@ -1,14 +1,11 @@
-import type { ParticipantState, RolloutStatus, RolloutSummary } from '@latchkey/contracts';
+import type { ParticipantState, RolloutStatus } from '@latchkey/contracts';
 import { Progress, Stack, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
-import { useLive } from '../api/queries.js';
 import { DataTable } from '../components/data-table.js';
 import { Paged } from '../components/listing.js';
-import { Loaded } from '../components/loaded.js';
 import { Tag, type Tone } from '../components/tones.js';
 import { counted, formatCount, formatDuration } from '../format.js';
 import { InstanceName, LabelList } from '../instances/instance-name.js';
-import { isRunning, rolloutRoute, RUNNING_POLL_MS } from './rollouts-api.js';
 
 const PAGE_SIZE = 10;
 const STATES: Readonly<Record<ParticipantState, readonly [Tone, string]>> = {
@@ -19,38 +16,35 @@ const STATES: Readonly<Record<ParticipantState, readonly [Tone, string]>> = {
 };
 
 /** What a running roll-out waits for, and its instances. */
-export function RolloutProgress({ rollout }: { readonly rollout: RolloutSummary }): ReactNode {
-  const query = useLive<RolloutStatus>(rolloutRoute(rollout), {}, { pollMs: () => RUNNING_POLL_MS });
+export function RolloutProgress({ status }: { readonly status: RolloutStatus }): ReactNode {
+  const [share, text] = progressOf(status);
   return (
-    <Loaded query={query}>
-      {(status) =>
-        isRunning(status) && (
-          <>
-            <PhaseProgress status={status} />
-            <Paged items={status.instances} size={PAGE_SIZE}>
-              {(page) => (
-                <DataTable
-                  label="Participants"
-                  rows={page}
-                  keyOf={({ lease }) => lease}
-                  columns={{
-                    Instance: (instance) => <InstanceName {...instance} />,
-                    Labels: ({ labels }) => <LabelList labels={labels} />,
-                    State: ({ state }) => <Tag tone={STATES[state][0]}>{STATES[state][1]}</Tag>,
-                    Uses: ({ state }) => (state === 'canary' ? 'the change' : 'the stored settings'),
-                  }}
-                />
-              )}
-            </Paged>
-            {status.instances.length < status.instanceCount && (
-              <Text size="xs" c="dimmed">
-                First {status.instances.length} of {formatCount(status.instanceCount)}
-              </Text>
-            )}
-          </>
-        )
-      }
-    </Loaded>
+    <>
+      <Stack gap={6}>
+        <Text>{text}</Text>
+        <Progress aria-label="Progress of this step" value={Math.round(100 * share) || 0} />
+      </Stack>
+      <Paged items={status.instances} size={PAGE_SIZE}>
+        {(page) => (
+          <DataTable
+            label="Participants"
+            rows={page}
+            keyOf={({ lease }) => lease}
+            columns={{
+              Instance: (instance) => <InstanceName {...instance} />,
+              Labels: ({ labels }) => <LabelList labels={labels} />,
+              State: ({ state }) => <Tag tone={STATES[state][0]}>{STATES[state][1]}</Tag>,
+              Uses: ({ state }) => (state === 'canary' ? 'the change' : 'the stored settings'),
+            }}
+          />
+        )}
+      </Paged>
+      {status.instances.length < status.instanceCount && (
+        <Text size="xs" c="dimmed">
+          First {status.instances.length} of {formatCount(status.instanceCount)}
+        </Text>
+      )}
+    </>
   );
 }
 
@@ -66,14 +60,4 @@ function progressOf(status: RolloutStatus): readonly [share: number, text: strin
       ? `The bake ends in ${formatDuration(Math.ceil(leftMs / 1_000) * 1_000)}.`
       : 'Waiting for the last health reports.';
   return [leftMs > 0 ? 1 - leftMs / bakeMs : 1, `In use on ${outOf(appliedCount, instanceCount)}. ${wait}`];
-}
-
-function PhaseProgress({ status }: { readonly status: RolloutStatus }): ReactNode {
-  const [share, text] = progressOf(status);
-  return (
-    <Stack gap={6}>
-      <Text>{text}</Text>
-      <Progress aria-label="Progress of this step" value={Math.round(100 * share) || 0} />
-    </Stack>
-  );
 }

@@ -8,7 +8,8 @@ const PHASES = {
   check: ['accent', 'checking'],
   stage: ['accent', 'applying'],
   bake: ['accent', 'baking'],
-  promoted: ['good', 'promoted'],
+  // Not green: instances may still have rejected the stored change.
+  promoted: ['plain', 'promoted'],
   aborted: ['bad', 'aborted'],
 } as const;
 

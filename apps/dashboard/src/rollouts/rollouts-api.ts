@@ -33,7 +33,7 @@ export function useRollouts(namespace?: string): UseQueryResult<Rollouts> {
 
 type Status = z.output<typeof RolloutStatus>;
 
-/** Read once: a write to one of its keys would end the roll-out. Null if it has ended. */
+/** Read once: a write to one of its keys would end the roll-out. */
 export function useCandidate(
   rollout: RolloutSummary | undefined,
 ): UseQueryResult<NonNullable<Status['candidate']> | null> {

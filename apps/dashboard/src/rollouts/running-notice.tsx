@@ -2,6 +2,7 @@ import type { RolloutSummary } from '@latchkey/contracts';
 import { Anchor } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { Notice } from '../components/tones.js';
+import { keyOf, namespaceOf } from '../config/settings-api.js';
 import { nameOf, rolloutHref, useRunning } from './rollouts-api.js';
 
 type Props = { readonly rollout: RolloutSummary; readonly children: ReactNode };
@@ -17,16 +18,9 @@ export function RunningNotice({ rollout, children }: Props): ReactNode {
   );
 }
 
-/** Appears if a write of these keys would abort a roll-out. */
-export function AbortWarning({
-  namespace,
-  keys,
-}: {
-  readonly namespace: string;
-  readonly keys: readonly string[];
-}): ReactNode {
-  const running = useRunning(namespace);
-  const key = keys.find((each) => running?.keys.has(each));
-  if (running === null || key === undefined) return null;
-  return <RunningNotice rollout={running.rollout}>Changing {key} aborts it.</RunningNotice>;
+/** Appears if a write of this setting would abort a roll-out. A rollback of one setting has no plan that would say so. */
+export function AbortWarning({ path }: { readonly path: string }): ReactNode {
+  const running = useRunning(namespaceOf(path));
+  if (running?.keys.has(keyOf(path)) !== true) return null;
+  return <RunningNotice rollout={running.rollout}>Changing {keyOf(path)} aborts it.</RunningNotice>;
 }
