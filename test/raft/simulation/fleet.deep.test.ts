@@ -12,6 +12,7 @@ describe('the invariants of roll-outs', () => {
     ['canaryReturn', 'abort-not-signalled'],
     ['atomicPromotion', 'promotion-skips-deletions'],
     ['rolloutEnds', 'new-leader-leaves-rollouts'],
+    ['harmlessPlans', 'plan-aborts-a-rollout'],
   ] as const)('%s kills the mutant %s', async ([invariant, mutant], { signal }) => {
     const env = { ...process.env, LATCHKEY_MUTANT: mutant };
     const { stdout, stderr } = await Program.node([SIMULATE, ...SWEEP], { env, signal }).ended;

@@ -4,7 +4,7 @@ import { reportOf, simulate } from '../../../libs/simulator/src/index.js';
 
 /** The test goes on to more seeds only while an outcome is missing. */
 const SEEDS = { min: 6, max: 40 };
-const OUTCOMES: Readonly<Record<Exclude<keyof RolloutCounts, 'warning' | 'authorRevoked'>, true>> = {
+const OUTCOMES: Readonly<Record<keyof RolloutCounts, true>> = {
   promoted: true,
   rejected: true,
   applyFailed: true,
@@ -16,13 +16,19 @@ const OUTCOMES: Readonly<Record<Exclude<keyof RolloutCounts, 'warning' | 'author
   schemaChanged: true,
   lockLost: true,
   operator: true,
+  warning: true,
+  authorRevoked: true,
   replacedCanary: true,
+  renewedCanary: true,
+  extraStage: true,
+  planAccepted: true,
+  planRejected: true,
   leaderChange: true,
   survivedLeaderChange: true,
 };
 
 describe('simulated roll-outs under faults of nodes and instances', () => {
-  it('keep every invariant, and reach promotions, every cause of an abort and changes of leader', async () => {
+  it('keep every invariant, and reach promotions, plans, every cause of an abort and changes of leader', async () => {
     const missing = new Set(Object.keys(OUTCOMES));
     for (let seed = 1; seed <= SEEDS.max && (seed <= SEEDS.min || missing.size > 0); seed += 1) {
       const result = await simulate({ seed, seconds: 20, profile: 'fleet' });

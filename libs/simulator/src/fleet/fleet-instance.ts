@@ -95,12 +95,12 @@ export class FleetInstance {
 
   private async openReader(): Promise<void> {
     const { latchkey, sdk, zone } = this;
-    const { world, random } = this.context;
+    const { random } = this.context;
     if (latchkey === null) return;
     const view = random.pick(VIEWS);
     const name = `${sdk.options.name} (${view.namespaces.join()}/${view.path})`;
     const owns = sdk.owns.bind(sdk);
-    const reader: Reader = { ...view, name, zone, owns, openedAtMs: world.nowMs, live: null, applied: {} };
+    const reader: Reader = { ...view, name, zone, owns, live: null, applied: {} };
     this.readers.add(reader);
     try {
       const settings = view.namespaces.length > 1 ? latchkey.layers(view.namespaces) : latchkey.config('app');
@@ -123,7 +123,10 @@ export class FleetInstance {
 
   private async validate(value: object): Promise<{ value: object } | { issues: { message: string }[] }> {
     await this.work(value, 0.2);
-    return this.poisonsOf(value).includes('reject') ? { issues: [{ message: 'is poisoned' }] } : { value };
+    const culprits = this.poisonersOf(value).filter(({ poison }) => poison === 'reject');
+    return culprits.length > 0
+      ? { issues: culprits.map(({ token }) => ({ message: `is poisoned by ${token}` })) }
+      : { value };
   }
 
   private async apply(reader: Reader, value: object): Promise<void> {
@@ -155,11 +158,12 @@ export class FleetInstance {
   }
 
   private poisonsOf(value: object): readonly (Poison | null)[] {
+    return this.poisonersOf(value).map(({ poison }) => poison);
+  }
+
+  private poisonersOf(value: object): readonly Proposal[] {
     const isVictim = ({ victimZone }: Proposal): boolean => (victimZone ?? this.zone) === this.zone;
-    return this.context.ledger
-      .candidatesIn(value)
-      .filter(isVictim)
-      .map(({ poison }) => poison);
+    return this.context.ledger.candidatesIn(value).filter(isVictim);
   }
 
   private shown(reader: Reader, { value, revision, rolloutIds }: LiveConfig<object>): void {

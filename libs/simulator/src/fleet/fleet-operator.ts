@@ -1,20 +1,21 @@
 import { hasCode, type Latchkey, type Lock, type Rollout } from '@latchkey/sdk-core';
 import { SdkClient } from '../clients/sdk-client.js';
 import { OUTAGES, type FleetWorld } from './fleet-world.js';
-import { CONTESTED_KEYS, drawProposal, type Proposal } from './proposal.js';
+import { CONTESTED_KEYS, drawProposal, writesOf, type Proposal } from './proposal.js';
 
 const MEAN_THINK_MS = 300;
 /** Sometimes, so that no next roll-out wakes the canaries of the last. */
 const LONG_THINK_MS = 2_500;
 const MEAN_PATIENCE_MS = 500;
 const LOOK_MS = 100;
-const INTERFERENCES = ['promote', 'abort', 'overwrite', 'schema', 'unlock', 'writeNearby'] as const;
+const INTERFERENCES = ['promote', 'abort', 'overwrite', 'schema', 'unlock', 'writeNearby', 'revoke'] as const;
 
 type Interference = (typeof INTERFERENCES)[number];
 
 /** Starts one roll-out after another in a namespace, and interferes with some of them. */
 export class FleetOperator {
   private count = 0;
+  private isRevoked = false;
 
   constructor(
     private readonly context: FleetWorld,
@@ -25,7 +26,7 @@ export class FleetOperator {
   /** The last roll-out is left to end by itself. */
   async run(): Promise<void> {
     const { world, random } = this.context;
-    while (!world.areFaultsOver) {
+    while (!world.areFaultsOver && !this.isRevoked) {
       await world.sleep(random.chance(0.2) ? LONG_THINK_MS : random.exponential(MEAN_THINK_MS));
       const core = await this.sdk.opened();
       if (core === null) continue;
@@ -37,18 +38,21 @@ export class FleetOperator {
 
   private async rollOut(latchkey: Latchkey): Promise<void> {
     const { world, random, ledger } = this.context;
-    const proposal = drawProposal(random, this.namespace, `${this.namespace}-r${(this.count += 1)}`);
+    const proposal = drawProposal(random, this.namespace, `${this.sdk.options.name}-r${(this.count += 1)}`);
     const { token, plan } = proposal;
     ledger.proposals.set(token, proposal);
     const interference = random.chance(0.45) ? random.pick(INTERFERENCES) : null;
     const lock = interference === 'unlock' ? await latchkey.lock(token).acquire({ waitMs: 0 }) : null;
-    const writes = Array.from(proposal.writes, ([key, value]) =>
-      value === null ? { key, delete: true as const } : { key, value },
-    );
+
     const detail = `${token} ${JSON.stringify(plan)} ${proposal.poison} ${interference}`;
     world.trace.note(world.nowMs, null, 'roll-out', { detail });
-    const options = { ...plan, comment: token, ...(lock === null ? {} : { ifLockHeld: lock }) };
-    const rollout = await latchkey.config(this.namespace).rollout(writes, options);
+    const options = {
+      ...plan,
+      comment: token,
+      strict: random.chance(0.2),
+      ...(lock === null ? {} : { ifLockHeld: lock }),
+    };
+    const rollout = await latchkey.config(this.namespace).rollout(writesOf(proposal), options);
     if (interference !== null) {
       await world.sleep(random.exponential(MEAN_PATIENCE_MS));
       await this.tolerating(this.interfere(interference, { latchkey, proposal, rollout, lock }));
@@ -79,21 +83,33 @@ export class FleetOperator {
         return lock?.release() ?? Promise.resolve();
       case 'writeNearby':
         return this.write(latchkey, ['limits/other', 'flags/other']);
+      case 'revoke':
+        return this.loseGrants(proposal);
     }
+  }
+
+  private async loseGrants(proposal: Proposal): Promise<void> {
+    const { identities, ledger } = this.context;
+    this.isRevoked = true;
+    await identities.revoke(this.sdk.options.name);
+    proposal.isDisowned = ledger.withToken(proposal.token)?.endRevision === null;
   }
 
   /** An ordinary write to one of these keys. */
   async write(latchkey: Latchkey, keys: readonly string[]): Promise<void> {
     const { random } = this.context;
     const [config, key] = [latchkey.config(this.namespace), random.pick(keys)];
-    await (random.chance(0.2) ? config.delete(key) : config.set(key, `${this.namespace}-w${(this.count += 1)}`));
+    await (random.chance(0.2) ? config.delete(key) : config.set(key, `${this.sdk.options.name}-w${(this.count += 1)}`));
   }
 
   private async tolerating(request: Promise<unknown>): Promise<void> {
     try {
       await request;
     } catch (error) {
-      if (hasCode(error, 'CONFLICT', 'NO_INSTANCES', 'LOCK_NOT_HELD', 'LOCK_HELD', 'UPGRADE_REQUIRED')) return;
+      if (
+        hasCode(error, 'CONFLICT', 'NO_INSTANCES', 'LOCK_NOT_HELD', 'LOCK_HELD', 'UPGRADE_REQUIRED', 'STRICT_REFUSED')
+      )
+        return;
       this.sdk.expect(error, OUTAGES);
     }
   }

@@ -3,6 +3,7 @@ import type { ClientWorld, SdkClient, SdkClientOptions } from '../clients/sdk-cl
 import type { AtomicPromotion } from '../invariants/atomic-promotion.js';
 import type { CanaryReturn } from '../invariants/canary-return.js';
 import type { CandidateExposure } from '../invariants/candidate-exposure.js';
+import type { HarmlessPlans } from '../invariants/harmless-plans.js';
 import type { Identities } from './identities.js';
 import type { RolloutLedger } from './rollout-ledger.js';
 
@@ -18,4 +19,5 @@ export type FleetWorld = ClientWorld & {
   readonly exposure: CandidateExposure;
   readonly promotion: AtomicPromotion;
   readonly canaryReturn: CanaryReturn;
+  readonly plans: HarmlessPlans;
 };

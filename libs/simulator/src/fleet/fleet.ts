@@ -3,16 +3,19 @@ import type { ClientWorld } from '../clients/sdk-client.js';
 import { AtomicPromotion } from '../invariants/atomic-promotion.js';
 import { CanaryReturn } from '../invariants/canary-return.js';
 import { CandidateExposure } from '../invariants/candidate-exposure.js';
+import { HarmlessPlans } from '../invariants/harmless-plans.js';
 import { RolloutEnds } from '../invariants/rollout-ends.js';
 import type { CommittedState } from '../scenarios/committed-state.js';
 import { Random } from '../world/random.js';
 import { FleetInstance } from './fleet-instance.js';
 import { FleetOperator } from './fleet-operator.js';
+import { planChanges } from './fleet-planner.js';
 import type { FleetWorld, NewClient } from './fleet-world.js';
 import { Identities } from './identities.js';
 import { NAMESPACES, ZONES } from './proposal.js';
 import { RolloutLedger } from './rollout-ledger.js';
 
+const PLANNER = 800;
 /** The cluster takes canaries in the order of their lease ids, which begin with the client's number: a random block, then a serial. */
 const NUMBERS_PER_BLOCK = 10_000;
 const MEAN_RESTART_MS = 400;
@@ -20,7 +23,7 @@ const MEAN_OUTAGE_MS = 1_500;
 const LOOK_MS = 100;
 const MISHAPS = ['crash', 'close', 'pause', 'partition', 'replaceReader'] as const;
 
-/** The workload of the profile `fleet`: instances that come and go, and an operator for each namespace. */
+/** The workload of the profile `fleet`: instances that come and go, an operator for each namespace, and a planner. */
 export class Fleet {
   readonly ledger = new RolloutLedger();
   private readonly context: FleetWorld;
@@ -47,15 +50,16 @@ export class Fleet {
       exposure: new CandidateExposure(as('candidateExposure'), ledger, 1 + world.clockDrift),
       promotion: new AtomicPromotion(as('atomicPromotion'), ledger, state),
       canaryReturn: new CanaryReturn(as('canaryReturn')),
+      plans: new HarmlessPlans(as('harmlessPlans')),
     };
   }
 
   async run(isOver: () => boolean): Promise<void> {
     const { world, random } = this.context;
     for (let slot = random.integer(3, 7); slot > 0; slot -= 1) void this.supervise(isOver);
-    for (const namespace of NAMESPACES) {
+    for (const work of [...NAMESPACES.map((namespace) => this.operate(namespace)), this.plan()]) {
       this.operatorCount += 1;
-      void this.operate(namespace).then(() => (this.operatorCount -= 1));
+      void work.then(() => (this.operatorCount -= 1));
     }
     void this.strikeUntilFaultsEnd();
     while (!isOver()) await world.sleep(LOOK_MS);
@@ -63,8 +67,9 @@ export class Fleet {
   }
 
   committed(result: ApplyResult, reader: StateReader, term: number): void {
-    const { world, exposure, promotion } = this.context;
+    const { world, exposure, promotion, plans } = this.context;
     const fact = this.ledger.committed(reader, term, world.nowMs);
+    plans.committed(fact, result);
     exposure.committed(fact);
     promotion.committed(fact, result);
     this.ends.committed(fact);
@@ -74,8 +79,14 @@ export class Fleet {
   whatIsUnsettled(): string | null {
     const [running] = this.ledger.running;
     if (running !== undefined) return `${running.proposal.token} is still in its ${running.rollout.phase}`;
+    if (this.ledger.plans.length > 0) return 'a plan is still running';
     if (this.operatorCount > 0) return 'an operator is still waiting for a response';
     return [...this.instances].map((instance) => instance.whatDiffers()).find((text) => text !== null) ?? null;
+  }
+
+  private async plan(): Promise<void> {
+    const principal = await this.context.identities.planner();
+    await planChanges(this.context, this.newClient('planner', PLANNER, { principal }));
   }
 
   /** A new operator follows one that has been revoked. */

@@ -27,6 +27,17 @@ export class Identities {
     return this.issue(identity, [...settings, { permission: 'lock', resource: 'lock', name: '*' }]);
   }
 
+  planner(): Promise<Principal> {
+    return this.issue(
+      'planner',
+      NAMESPACES.map((name) => ({ permission: 'plan', resource: 'config', name })),
+    );
+  }
+
+  async revoke(identity: string): Promise<void> {
+    await this.insist((auth) => auth.setRole(WORKLOAD_PRINCIPAL, identity, []));
+  }
+
   private async issue(identity: string, grants: readonly Grant[]): Promise<Principal> {
     await this.insist((auth) => auth.setRole(WORKLOAD_PRINCIPAL, identity, grants));
     return principalOf(

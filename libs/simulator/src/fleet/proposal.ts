@@ -1,4 +1,5 @@
 import type { RolloutPlan } from '@latchkey/contracts';
+
 import type { Random } from '../world/random.js';
 
 /** `base` is a layer below `app`. */
@@ -6,6 +7,9 @@ export const NAMESPACES = ['base', 'app'] as const;
 export const ZONES = ['east', 'west'] as const;
 /** Roll-outs change these, and ordinary writes sometimes do. */
 export const CONTESTED_KEYS = ['limits/a', 'limits/b', 'limits/c', 'flags/a'];
+
+/** The tokens of plans begin with this. */
+export const PLAN_TOKEN = 'plan-';
 
 const POISONS = ['reject', 'failApply', 'unhealthy', 'stall', 'crash', 'quit'] as const;
 const STAGES: readonly RolloutPlan['stages'][] = [[], [1], [1], ['100%'], [1, '50%'], [2, '100%'], [1, '25%', '100%']];
@@ -26,6 +30,8 @@ export type Proposal = {
   readonly victimZone: string | null;
   /** The operator has asked for its promotion. */
   isForced: boolean;
+  /** The operator lost its grants while it ran. */
+  isDisowned: boolean;
 };
 
 export function drawProposal(random: Random, namespace: string, token: string): Proposal {
@@ -41,12 +47,19 @@ export function drawProposal(random: Random, namespace: string, token: string): 
     poison: random.chance(0.4) ? random.pick(POISONS) : null,
     victimZone: random.chance(0.3) ? random.pick(ZONES) : null,
     isForced: false,
+    isDisowned: false,
   };
 }
 
+export const writesOf = ({ writes }: Proposal): ({ key: string } & ({ value: string } | { delete: true }))[] =>
+  Array.from(writes, ([key, value]) => (value === null ? { key, delete: true } : { key, value }));
+
+export const isSeenByAll = ({ namespace, writes, victimZone }: Proposal): boolean =>
+  namespace === 'app' && victimZone === null && ![...writes.values()].includes(null);
+
 /** Every instance that takes part sees the poison before the promotion. A stall is left out: a new leader may outwait it. */
-export function isDoomed({ namespace, writes, plan, poison, victimZone, isForced }: Proposal): boolean {
-  const isSeenByAll = namespace === 'app' && victimZone === null && ![...writes.values()].includes(null);
-  if (!isSeenByAll || poison === null || poison === 'stall') return false;
+export function isDoomed(proposal: Proposal): boolean {
+  const { plan, poison, isForced } = proposal;
+  if (!isSeenByAll(proposal) || poison === null || poison === 'stall') return false;
   return poison === 'reject' || (plan.stages.length > 0 && !isForced);
 }

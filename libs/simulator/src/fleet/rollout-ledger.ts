@@ -3,16 +3,18 @@ import { isCanary, type LeaseId, type Rollout, type StateReader } from '@latchke
 import type { Proposal } from './proposal.js';
 
 /** `leaderChange`: a roll-out that was running when a new term began. `survivedLeaderChange`: and then was promoted. */
+type Turn = 'leaderChange' | 'survivedLeaderChange' | 'replacedCanary' | 'renewedCanary' | 'extraStage';
 export type RolloutCounts = Partial<
-  Record<RolloutAbortCause | 'promoted' | 'leaderChange' | 'survivedLeaderChange' | 'replacedCanary', number>
+  Record<RolloutAbortCause | Turn | 'promoted' | 'planAccepted' | 'planRejected', number>
 >;
 
 /** What the committed log says of one roll-out. */
 export type LedgerEntry = {
   readonly proposal: Proposal;
-  readonly startedAtMs: number;
   readonly startTerm: number;
-  readonly startInstanceCount: number;
+  maxInstanceCount: number;
+  /** Those after the planned ones, for identities that had no canary. */
+  extraStageCount: number;
   /** Every session that has been a canary, with the stage in which it became one. */
   readonly canaries: Map<LeaseId, number>;
   rollout: Rollout;
@@ -26,6 +28,8 @@ export type RolloutFact = {
   readonly nowMs: number;
   /** Those that were running before the entry, or that it started. */
   readonly entries: readonly LedgerEntry[];
+  /** Those that run after the entry. */
+  readonly plans: readonly Rollout[];
 };
 
 /** Remembers all roll-outs of a run and their canaries, which the cluster forgets. */
@@ -33,6 +37,7 @@ export class RolloutLedger {
   readonly counts: RolloutCounts = {};
   /** By token. */
   readonly proposals = new Map<string, Proposal>();
+  plans: readonly Rollout[] = [];
   private readonly byId = new Map<number, LedgerEntry>();
   private readonly byToken = new Map<string, LedgerEntry>();
 
@@ -59,25 +64,42 @@ export class RolloutLedger {
   committed({ rollouts, revision }: StateReader, term: number, nowMs: number): RolloutFact {
     const entries: LedgerEntry[] = [];
     for (const rollout of rollouts.all.values()) {
-      const entry = this.byId.get(rollout.id) ?? this.add(rollout, term, nowMs);
+      const entry = this.byId.get(rollout.id) ?? this.add(rollout, term);
       if (entry?.endRevision !== null) continue;
       entries.push(entry);
-      if (rollout.closedCount > entry.rollout.closedCount && rollout.step > entry.rollout.step)
-        this.count('replacedCanary');
-      entry.rollout = rollout;
+      this.follow(entry, rollout);
       const running = rollouts.running.get(rollout.prefix);
       if (running?.rollout.id !== rollout.id) this.end(entry, revision, term);
       else
         for (const [leaseId, participant] of running.participants)
-          if (isCanary(participant) && !entry.canaries.has(leaseId)) entry.canaries.set(leaseId, rollout.stage);
+          if (isCanary(participant) && !entry.canaries.has(leaseId))
+            entry.canaries.set(leaseId, rollout.stage + entry.extraStageCount);
     }
-    return { term, nowMs, entries };
+    this.plans = Array.from(rollouts.running.values(), ({ rollout }) => rollout).filter(({ isPlan }) => isPlan);
+    return { term, nowMs, entries, plans: this.plans };
   }
 
-  private add(rollout: Rollout, startTerm: number, startedAtMs: number): LedgerEntry | null {
+  count(what: keyof RolloutCounts): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1;
+  }
+
+  private follow(entry: LedgerEntry, rollout: Rollout): void {
+    const before = entry.rollout;
+    if (rollout.closedCount > before.closedCount && rollout.canaryCount === before.canaryCount)
+      this.count('replacedCanary');
+    if (rollout.renewedCount > before.renewedCount) this.count('renewedCanary');
+    if (before.phase === 'bake' && rollout.stage === before.stage && rollout.canaryCount > before.canaryCount) {
+      this.count('extraStage');
+      entry.extraStageCount += 1;
+    }
+    entry.maxInstanceCount = Math.max(entry.maxInstanceCount, rollout.instanceCount);
+    entry.rollout = rollout;
+  }
+
+  private add(rollout: Rollout, startTerm: number): LedgerEntry | null {
     const proposal = this.proposals.get(rollout.comment);
     if (proposal === undefined) return null;
-    const start = { startedAtMs, startTerm, startInstanceCount: rollout.instanceCount };
+    const start = { startTerm, maxInstanceCount: 0, extraStageCount: 0 };
     const entry = { ...start, proposal, rollout, canaries: new Map(), endRevision: null };
     this.byId.set(rollout.id, entry);
     this.byToken.set(proposal.token, entry);
@@ -90,9 +112,5 @@ export class RolloutLedger {
     this.count(abort?.cause ?? 'promoted');
     if (term > entry.startTerm) this.count('leaderChange');
     if (term > entry.startTerm && abort === null) this.count('survivedLeaderChange');
-  }
-
-  private count(what: keyof RolloutCounts): void {
-    this.counts[what] = (this.counts[what] ?? 0) + 1;
   }
 }

@@ -1,5 +1,5 @@
 import type { LeaseId } from '@latchkey/state-machine';
-import { isDoomed, type Proposal } from '../fleet/proposal.js';
+import { isDoomed, ZONES, type Proposal } from '../fleet/proposal.js';
 import type { LedgerEntry, RolloutFact, RolloutLedger } from '../fleet/rollout-ledger.js';
 import type { Report } from './invariant.js';
 
@@ -7,7 +7,8 @@ import type { Report } from './invariant.js';
 export type CandidateUser = {
   readonly name: string;
   readonly zone: string;
-  readonly openedAtMs: number;
+  /** Null until it has its first value. */
+  readonly live: object | null;
   readonly owns: (leaseId: LeaseId) => boolean;
 };
 
@@ -27,11 +28,11 @@ export class CandidateExposure {
   ) {}
 
   /** An instance has been given the candidate to apply, or shows it as its value. */
-  used({ name, zone, openedAtMs, owns }: CandidateUser, { token, plan }: Proposal): void {
+  used({ name, zone, live, owns }: CandidateUser, { token, plan }: Proposal): void {
     const entry = this.ledger.withToken(token);
     const stage = [...(entry?.canaries ?? [])].find(([leaseId]) => owns(leaseId))?.[1];
     if (entry === undefined || stage === undefined) return this.report(`${name} uses ${token}, and is no canary of it`);
-    if (openedAtMs > entry.startedAtMs) this.report(`${name} uses ${token}, which started before it`);
+    if (live === null) this.report(`${name} starts with ${token}, and not with the stored settings`);
     if (stage === 1 && (plan.labels?.['zone'] ?? zone) !== zone)
       this.report(`${name} uses ${token} in the first stage, without its labels`);
   }
@@ -43,12 +44,15 @@ export class CandidateExposure {
         this.report(`${proposal.token} has ${rollout.canaryCount} canaries in stage ${rollout.stage}`);
       if (rollout.phase === 'promoted' && isDoomed(proposal))
         this.report(`${proposal.token} was promoted, although every instance would ${proposal.poison}`);
+      if (rollout.phase === 'promoted' && proposal.isDisowned)
+        this.report(`${proposal.token} was promoted after its author had lost its grants`);
       this.checkBake(entry, nowMs);
     }
   }
 
-  private checkBake({ proposal, rollout }: LedgerEntry, nowMs: number): void {
-    const { id, phase, stage } = rollout;
+  private checkBake({ proposal, rollout, extraStageCount }: LedgerEntry, nowMs: number): void {
+    const { id, phase } = rollout;
+    const stage = rollout.stage + extraStageCount;
     const bake = this.bakes.get(id);
     const isPastBake = phase === 'promoted' ? !proposal.isForced : stage > (bake?.stage ?? stage);
     if (bake !== undefined && isPastBake && (nowMs - bake.sinceMs) * this.clockRateMax < (proposal.plan.bakeMs ?? 0))
@@ -57,11 +61,11 @@ export class CandidateExposure {
   }
 }
 
-function allowedCanaries({ proposal, rollout, startInstanceCount }: LedgerEntry): number {
+function allowedCanaries({ proposal, rollout, maxInstanceCount, extraStageCount }: LedgerEntry): number {
+  const isPastPlan = extraStageCount > 0 && rollout.stage === proposal.plan.stages.length;
   const sizes = proposal.plan.stages
     .slice(0, rollout.stage)
-    .map((size) =>
-      typeof size === 'number' ? size : Math.ceil((Number.parseInt(size, 10) * startInstanceCount) / 100),
-    );
-  return Math.max(0, ...sizes);
+    .map((size) => (typeof size === 'number' ? size : Math.ceil((Number.parseInt(size, 10) * maxInstanceCount) / 100)));
+  // Each zone is one identity.
+  return Math.max(0, ...sizes) + (isPastPlan ? ZONES.length : 0);
 }

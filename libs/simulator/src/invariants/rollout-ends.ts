@@ -7,7 +7,7 @@ const MAX_COUNTED_GAP_MS = 100;
 const SLACK_MS = 2_000;
 
 /**
- * Every roll-out ends: a leader that commits entries ends each phase within the bake time and the timeout. The liveness check then
+ * Every roll-out and plan ends: a leader that commits entries ends each phase within the bake time and the timeout. The liveness check then
  * requires the end of those that are still running when the faults stop.
  */
 export class RolloutEnds {
@@ -17,12 +17,16 @@ export class RolloutEnds {
 
   constructor(private readonly report: Report) {}
 
-  committed({ entries, term, nowMs }: RolloutFact): void {
+  committed({ entries, plans, term, nowMs }: RolloutFact): void {
     const before = this.phases;
     const gapMs = Math.min(nowMs - this.lastCommitMs, MAX_COUNTED_GAP_MS);
     this.lastCommitMs = nowMs;
     this.phases = new Map();
-    for (const { proposal, rollout } of entries) {
+    const ofPlans = plans.map((rollout) => ({
+      rollout,
+      proposal: { token: `plan ${rollout.id}`, plan: rollout.plan },
+    }));
+    for (const { proposal, rollout } of [...entries, ...ofPlans]) {
       const phase = `${rollout.phase} (step ${rollout.step}) in term ${term}`;
       const known = before.get(rollout.id);
       const activeMs = known?.phase === phase ? known.activeMs + gapMs : 0;

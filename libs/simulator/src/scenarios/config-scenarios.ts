@@ -24,6 +24,19 @@ export async function rollBackConfig(run: ScenarioRun): Promise<void> {
   run.checkEqual('a purge', (await run.call({ op: 'configPurge', namespace })).purged, 4);
 }
 
+/** An object is written over one of its fields: planned, refused as strict, and then with `replace`. */
+export async function replaceObject(run: ScenarioRun): Promise<void> {
+  const namespace = namespaceOf(run);
+  await run.call({ op: 'configChange', namespace, changes: [{ key: 'a/b', value: bytesOf('1') }] });
+  const write = { key: 'a', value: bytesOf('{"b":2}') };
+  const request = { op: 'configApply', namespace, changes: [write] } as const;
+  const { warnings = [] } = await run.call({ ...request, dryRun: true, check: true });
+  run.checkEqual('the warnings of a plan', warnings.filter(({ code }) => code === 'SHADOWED').length, 1);
+  run.checkEqual('a strict write', await run.attempt({ ...request, strict: true }, 'STRICT_REFUSED'), null);
+  const { revision } = await run.call({ ...request, changes: [{ ...write, replace: true }], strict: true });
+  run.checkEqual('around a replacement', [valuesAt(run, revision - 1), valuesAt(run, revision)], [['1'], ['{"b":2}']]);
+}
+
 /** An undo and a write of the same key race on different nodes. The write is never lost. */
 export async function raceUndo(run: ScenarioRun): Promise<void> {
   const namespace = namespaceOf(run);
