@@ -1,0 +1,197 @@
+import type { ConfigClient, ConfigPlan, ConfigWarning, ConfigWrite, Rollout, RolloutPlan } from '@latchkey/sdk';
+import type { Random } from '../../../../libs/simulator/src/world/random.js';
+import { SERVICE_NAMES } from './application.js';
+import type { Markers } from './callers.js';
+import { changesOf, describeWrites, isBelow, LEAVES, leavesOf, OBJECT_KEYS, withValue, writesTo } from './settings.js';
+import type { Setting, Settings, Value, Writes } from './settings.js';
+
+export const KINDS = [
+  'set',
+  'replace',
+  'delete',
+  'apply',
+  'import',
+  'prune',
+  'rollback',
+  'rollbackAll',
+  'undo',
+] as const;
+export type Kind = (typeof KINDS)[number];
+
+const PLACEHOLDER = '<latchkey:secret>';
+/** Endings that make a text fail in some hooks only. A roll-out gets more of them, because they pass its first check. */
+const HIDDEN_FLAWS = ['legacy', 'legacy', 'legacy', ...SERVICE_NAMES.map((name) => `breaks-${name}`)];
+const FLAWS = ['invalid', 'invalid', 'invalid', 'offSchema', 'offSchema', ...HIDDEN_FLAWS];
+
+export type SendOptions = { readonly strict?: true; readonly rollout?: RolloutPlan };
+export type Sent = {
+  readonly revision?: number;
+  readonly warnings?: readonly ConfigWarning[] | undefined;
+  readonly rollout?: Rollout | null;
+};
+export type Prediction = Pick<ConfigPlan, 'changes'> &
+  Pick<Sent, 'warnings'> &
+  Partial<Pick<ConfigPlan, 'instances' | 'accepted'>>;
+
+/** One write: what its author means by it, and the calls that plan and make it. */
+export type Intent = {
+  readonly kind: Kind;
+  readonly text: string;
+  /** Every key that it names, with what it must hold afterwards. */
+  readonly writes: Writes;
+  /** It also speaks for the keys that it lacks below this one; '' for the whole namespace. */
+  readonly scope: string | null;
+  /** Of an import: keys for which the file has only the placeholder of a secret. */
+  readonly placeholders: readonly string[];
+  readonly plan: (config: ConfigClient) => Promise<Prediction>;
+  readonly send: (config: ConfigClient, options: SendOptions) => Promise<Sent>;
+};
+
+/** A namespace as an author finds it. */
+export type Desk = {
+  readonly random: Random;
+  readonly markers: Markers;
+  readonly settings: Settings;
+  /** Oldest first; the last is the present. */
+  readonly history: readonly { readonly revision: number; readonly settings: Settings }[];
+  readonly schemaPrefixes: ReadonlySet<string>;
+  /** Earlier exports, also of the other namespace. */
+  readonly files: readonly string[];
+  readonly isForRollout?: boolean;
+};
+
+const DRY_RUN = { dryRun: true, check: true } as const;
+
+export function drawIntent(desk: Desk): Intent {
+  const { random, files, history } = desk;
+  const kind = random.pick([...KINDS, 'set', 'set', 'apply'] as const);
+  if (kind === 'import' || kind === 'prune') {
+    const file = files.length > 0 && random.chance(0.4) ? random.pick(files) : drawFile(desk);
+    return importOf(desk, file, kind);
+  }
+  if (kind !== 'rollback' && kind !== 'rollbackAll' && kind !== 'undo') return drawDirect(desk, kind);
+  return history.length > 1 ? drawReturn(desk, kind) : drawDirect(desk, 'apply');
+}
+
+function drawValue({ random, markers, isForRollout = false }: Desk, key: string): Value {
+  const flaw = (): string =>
+    isForRollout && random.chance(0.2) ? random.pick(HIDDEN_FLAWS) : random.chance(0.08) ? random.pick(FLAWS) : '';
+  const text = (): string => markers.next() + flaw();
+  if (LEAVES.includes(key)) return text();
+  const leaves = random.shuffled(leavesOf(key)).slice(0, random.integer(1, key === '' ? 5 : 3));
+  const object = leaves.reduce<unknown>(
+    (root, leaf) => withValue(root, leaf.slice(key.length).replace(/^\//, ''), text()),
+    {},
+  );
+  return Object(object);
+}
+
+const drawFile = (desk: Desk): string => JSON.stringify(drawValue(desk, ''));
+
+function drawKey({ random, settings }: Desk, storedChance: number): string {
+  if (settings.size > 0 && random.chance(storedChance)) return random.pick([...settings.keys()]);
+  return random.pick(random.chance(0.3) ? OBJECT_KEYS : LEAVES);
+}
+
+function drawSetting(desk: Desk, key: string): Setting {
+  const { random, settings } = desk;
+  const held = settings.get(key);
+  if (held?.secret === false && random.chance(0.15)) return held;
+  return { value: drawValue(desk, key), secret: random.chance(key === 'db/password' ? 0.8 : key === 'db' ? 0.2 : 0) };
+}
+
+function drawDirect(desk: Desk, kind: 'set' | 'replace' | 'delete' | 'apply'): Intent {
+  const { random, settings } = desk;
+  const named = new Map<string, Setting | null>();
+  for (let left = kind === 'apply' ? random.integer(2, 4) : 1; left > 0; left -= 1) {
+    const deletes = kind === 'delete' || (kind === 'apply' && random.chance(0.25));
+    const key = kind === 'replace' ? random.pick(OBJECT_KEYS) : drawKey(desk, deletes ? 0.8 : 0.3);
+    named.set(key, deletes ? null : drawSetting(desk, key));
+  }
+  const optionsOf = (key: string, { secret }: Setting): { secret?: boolean; replace?: true } => ({
+    ...(secret || settings.get(key)?.secret === true ? { secret } : {}),
+    ...(kind === 'replace' ? { replace: true } : {}),
+  });
+  const list = Array.from(named, ([key, setting]): ConfigWrite =>
+    setting === null ? { key, delete: true } : { key, value: setting.value, ...optionsOf(key, setting) },
+  );
+  const [[key, setting] = ['', null]] = named;
+  const replaced = kind === 'replace' ? [...settings.keys()].filter((each) => isBelow(each, key)) : [];
+  return {
+    kind,
+    text: `${kind} ${describeWrites(named)}`,
+    writes: new Map([...named, ...replaced.map((each) => [each, null] as const)]),
+    scope: kind === 'replace' ? key : null,
+    placeholders: [],
+    plan: (config) => config.plan(list),
+    send: async (config, { rollout: plan, ...options }) => {
+      if (plan !== undefined) {
+        const rollout = await config.rollout(list, { ...plan, ...options });
+        return { rollout, warnings: rollout.warnings };
+      }
+      if (kind === 'apply') return config.apply(list, options);
+      if (setting === null) return config.delete(key, options);
+      return config.set(key, setting.value, { ...optionsOf(key, setting), ...options });
+    },
+  };
+}
+
+function drawReturn(desk: Desk, kind: 'rollback' | 'rollbackAll' | 'undo'): Intent {
+  const { random, settings, history } = desk;
+  const { revision: toRevision, settings: past } = random.pick(kind === 'undo' ? history.slice(-2, -1) : history);
+  const all = writesTo(past, settings);
+  const common = { kind, scope: kind === 'rollbackAll' ? '' : null, placeholders: [] };
+  if (kind === 'undo') {
+    const writes = changesOf(settings, all);
+    const text = `undo, to ${describeWrites(writes)}`;
+    return { ...common, text, writes, plan: (config) => config.undo(DRY_RUN), send: (config, how) => config.undo(how) };
+  }
+  const key = kind === 'rollback' ? drawKey(desk, 1) : undefined;
+  const writes = key === undefined ? all : new Map([[key, past.get(key) ?? null]]);
+  return {
+    ...common,
+    writes,
+    text: `${kind} to revision ${toRevision}: ${describeWrites(writes)}`,
+    plan: (config) => config.rollbackAll({ toRevision, ...DRY_RUN, ...(key === undefined ? {} : { key }) }),
+    send: (config, how) =>
+      key === undefined ? config.rollbackAll({ toRevision, ...how }) : config.rollback(key, { toRevision, ...how }),
+  };
+}
+
+export function importOf(desk: Desk, file: string, kind: 'import' | 'prune'): Intent {
+  const { settings } = desk;
+  const prune = kind === 'prune';
+  const writes = new Map<string, Setting | null>(prune ? writesTo(new Map(), settings) : []);
+  const placeholders: string[] = [];
+  for (const [key, value] of new Map(settingsOfFile(desk, JSON.parse(file), ''))) {
+    const held = settings.get(key);
+    // A new key below a secret is a secret too.
+    const secret = held?.secret ?? [...settings].some(([above, each]) => each.secret && isBelow(key, above));
+    if (value === PLACEHOLDER) placeholders.push(key);
+    if (value !== PLACEHOLDER) writes.set(key, { value, secret });
+    else if (held !== undefined) writes.set(key, held);
+  }
+  const importing = async (config: ConfigClient, options: SendOptions | typeof DRY_RUN): Promise<Sent & Prediction> => {
+    const result = await config.import(file, { format: 'json', prune, ...options });
+    return { ...result, warnings: result.warningDetails };
+  };
+  const text = `${prune ? 'import with prune' : 'import'} ${JSON.stringify(JSON.parse(file))}`;
+  return {
+    kind,
+    text,
+    writes,
+    scope: prune ? '' : null,
+    placeholders,
+    plan: (config) => importing(config, DRY_RUN),
+    send: importing,
+  };
+}
+
+/** A map stays whole if the namespace holds it so, or a schema wants an object. A key with slashes overrides a nested one. */
+function settingsOfFile(desk: Desk, value: Value, key: string): (readonly [string, Value])[] {
+  const wantsObject = desk.schemaPrefixes.has('flags/') && key.startsWith('flags/');
+  if (typeof value === 'string' || desk.settings.has(key) || wantsObject) return [[key, value]];
+  return Object.entries(value)
+    .sort(([one], [other]) => one.split('/').length - other.split('/').length)
+    .flatMap(([name, field]) => settingsOfFile(desk, field, key === '' ? name : `${key}/${name}`));
+}
