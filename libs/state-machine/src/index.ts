@@ -96,7 +96,8 @@ export {
 export type { Actor, AuthReader } from './auth/auth-state.js';
 export { ADMIN_ONLY, leaseNeed, meets, queueNeed, type Need } from './auth/needs.js';
 export { isChangeCommand, type ChangeCommand } from './commands.js';
-export { needsOfAudience, type Audience } from './rollouts/audience.js';
+export type { Audience } from './rollouts/audience.js';
+export { needsOfAudience } from './rollouts/audience-grants.js';
 export type { StartCommand } from './rollouts/command-types.js';
 export {
   ChangedNames,

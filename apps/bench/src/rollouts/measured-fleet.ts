@@ -41,6 +41,15 @@ export class MeasuredFleet implements AsyncDisposable {
     return elapsedMs;
   }
 
+  /** @throws Error unless every instance gave a full answer */
+  async planMs(): Promise<number> {
+    const startMs = performance.now();
+    const { instances } = await this.config.plan([{ key: KEY, value: this.stored + 1 }], { timeoutMs: TIMEOUT_MS });
+    const acceptedCount = instances.filter(({ verdict }) => verdict === 'accepted').length;
+    if (acceptedCount !== this.instances.length) throw new Error(`only ${acceptedCount} instances accepted the plan`);
+    return performance.now() - startMs;
+  }
+
   /** Resolves when all instances use a candidate. */
   async bake(): Promise<Rollout> {
     const rollout = await this.start({ stages: ['100%'], bakeMs: BAKE_MS });

@@ -9,11 +9,13 @@ import { MeasuredFleet, NAMESPACE } from './measured-fleet.js';
 const TARGETS = { instances: 1_000, checkMs: 2_000, growthPerInstance: 1.2, abortMs: 1_000 };
 const IDLE_MS = 5_000;
 
+/** In milliseconds. */
+type Medians = { readonly plan: number; readonly check: number };
 type Options = { readonly instances: readonly number[]; readonly rounds: number; readonly store: StorageKind };
 
 export const rolloutsCommand = (): Command =>
   new Command('rollouts')
-    .description('a check, an abort and idle reporting, with all instances on one namespace; about 2 minutes')
+    .description('a plan, a check, an abort and idle reporting, with all instances on one namespace; about 2 minutes')
     .option('--instances <counts>', 'comma separated', positiveIntegers, [100, TARGETS.instances])
     .option('--rounds <count>', 'of each measurement', positiveInteger, 5)
     .addOption(new Option('--store <kind>').choices(STORAGE_KINDS).default('postgres'))
@@ -21,24 +23,25 @@ export const rolloutsCommand = (): Command =>
 
 async function measureRollouts(options: Options): Promise<void> {
   console.log(`Three nodes on ${options.store}; all instances are SDK clients in this process.`);
-  let first: { readonly count: number; readonly checkMs: number } | null = null;
+  let first: (Medians & { readonly count: number }) | null = null;
   for (const count of options.instances) {
     console.log(`\n${count.toLocaleString('en-US')} instances`);
-    const checkMs = await measureFleet(count, options);
-    first ??= { count, checkMs };
+    const medians = await measureFleet(count, options);
+    first ??= { ...medians, count };
     if (count === first.count) continue;
     const allowed = (TARGETS.growthPerInstance * count) / first.count;
-    const growth = checkMs / first.checkMs;
-    judge(
-      `check against ${first.count} instances: × ${growth.toFixed(1)}`,
-      `× ${allowed.toFixed(1)}`,
-      growth <= allowed,
-    );
+    for (const what of ['plan', 'check'] as const) {
+      const growth = medians[what] / first[what];
+      judge(
+        `${what} against ${first.count} instances: × ${growth.toFixed(1)}`,
+        `× ${allowed.toFixed(1)}`,
+        growth <= allowed,
+      );
+    }
   }
 }
 
-/** Returns the median time of a check. */
-async function measureFleet(count: number, { rounds, store }: Options): Promise<number> {
+async function measureFleet(count: number, { rounds, store }: Options): Promise<Medians> {
   await using cluster = await ProcessCluster.start({ storage: store });
   const leader = await cluster.leader();
   await using operator = await connect({ endpoints: [...cluster.endpoints] });
@@ -58,7 +61,8 @@ async function measureFleet(count: number, { rounds, store }: Options): Promise<
   };
 
   await fleet.join(cluster.endpoints, count);
-  const checkMs = await timed('check, from the call until done() resolves', TARGETS.checkMs, () => fleet.checkMs());
+  const plan = await timed('plan', TARGETS.checkMs, () => fleet.planMs());
+  const check = await timed('check, from the call until done() resolves', TARGETS.checkMs, () => fleet.checkMs());
   await timed('abort, from the call until the last canary is back', TARGETS.abortMs, async () =>
     fleet.abortMs(await fleet.bake()),
   );
@@ -67,7 +71,7 @@ async function measureFleet(count: number, { rounds, store }: Options): Promise<
   const baking = await entriesWhileIdle();
   await fleet.abortMs(rollout);
   judge(`log entries in ${IDLE_MS / 1_000} s: ${idle} idle, ${baking} while all bake`, '0', idle + baking === 0);
-  return checkMs;
+  return { plan, check };
 }
 
 function judge(figure: string, target: string, isMet: boolean): void {

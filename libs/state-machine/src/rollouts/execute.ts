@@ -6,7 +6,7 @@ import type { CommandOf } from '../commands.js';
 import type { LeaseId } from '../ids.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
-import { audienceOf } from './audience.js';
+import { audienceOf } from './audience-grants.js';
 import { dismiss, fillVacancy, giveUpVacancies, join, leave } from './membership.js';
 import type { ReaderReport } from './reader-view.js';
 import { MAX_READERS, MAX_READERS_PER_SESSION, NO_REPORTER, type Reporter } from './readers.js';

@@ -37,7 +37,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     'action author caller comment identity reason search': plain('someone'),
     'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision': revisions,
     check: [{ value: true, beside: { dryRun: true }, needs: planning }],
-    timeoutMs: [{ value: 2_000, beside: /plan$/.test(id) ? {} : { dryRun: true, check: true }, needs: planning }],
+    timeoutMs: [{ value: 2_000, beside: id.endsWith('plan') ? {} : { dryRun: true, check: true }, needs: planning }],
     'replace strict': [{ value: true, needs: alsoRead }],
     consistency: plain('serializable'),
     contentBase64: [{ value: btoa('{"x":3}'), beside: { content: undefined } }],

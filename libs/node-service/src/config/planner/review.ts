@@ -128,7 +128,7 @@ function* shadowWarnings(
     ...warningAbout(
       'SHADOWED',
       below.keys,
-      (named) => `keys below ${named} override it${causes}; delete them, as "config set --replace" does`,
+      (named) => `keys below ${named} override it${causes}; delete them, or write it with --replace (replace: true)`,
     ),
     ...warningAbout(
       'SHADOWED',

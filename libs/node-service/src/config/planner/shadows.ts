@@ -1,11 +1,10 @@
 // Finds the written values that services would not see in full.
-import { isDeepStrictEqual } from 'node:util';
-import { keysAbove } from '@latchkey/config-rules';
 import {
   ChangedNames,
   isSecretValue,
   key as toKey,
   MAX_KEY_BYTES,
+  namesOutsideFolder,
   mayStillRead,
   type Reader,
   type StateReader,
@@ -43,7 +42,10 @@ export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[
       named ??= new Set(writes.map(({ key }) => key));
       if (stored === undefined || named.has(name)) continue;
       const field = fieldAt(textOfBytes(below.slice(folder.length)));
-      if (isSecretValue(stored) ? field === ABSENT : mayRead && isDeepStrictEqual(field, parsed(stored))) continue;
+      if (
+        isSecretValue(stored) ? field === ABSENT : mayRead && JSON.stringify(field) === JSON.stringify(parsed(stored))
+      )
+        continue;
       if (shadows.keys.at(-1) !== write.key) shadows.keys.push(write.key);
       if (mayRead) shadows.causes.add(name);
     }
@@ -90,7 +92,12 @@ function* hidingLayer({ reader, prefix }: Scene, view: Reader, write: Write): St
     const valueAt = (each: string): Uint8Array | undefined =>
       layer.length + each.length > MAX_KEY_BYTES ? undefined : reader.get(toKey(layer + each))?.value;
     // Null replaces only its own key.
-    if (valueAt(name) !== undefined || keysAbove(name).some((above) => !NULL_JSON.equals(valueAt(above) ?? NULL_JSON)))
+    if (
+      valueAt(name) !== undefined ||
+      namesOutsideFolder({ path: name, isLayered: true }).some(
+        (above) => !NULL_JSON.equals(valueAt(above) ?? NULL_JSON),
+      )
+    )
       return layer;
     for (const below of keysIn(reader, `${layer}${name}/`)) {
       const path = below.slice(layer.length);

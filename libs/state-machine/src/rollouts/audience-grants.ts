@@ -1,0 +1,44 @@
+import type { ApplyContext } from '../apply/apply-context.js';
+import type { StoredGrant } from '../auth/command-types.js';
+import type { Need } from '../auth/needs.js';
+import { rangesOf } from '../auth/permissions.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
+import { CONFIG_PREFIX } from '../config/command-types.js';
+import type { LeaseId } from '../ids.js';
+import { audienceBytes, type Audience } from './audience.js';
+
+const MAX_AUDIENCE_BYTES = 2_048;
+/** The keys of `@CronOnce` hold nothing of the application's. */
+const CRON_PREFIX = 'cron/';
+const EVERYTHING: readonly StoredGrant[] = [
+  { permission: 'read', resource: 'key', name: '' },
+  { permission: 'reveal', resource: 'config', name: '*' },
+];
+
+/** Of text that the entry's sender reports. Its readers count too, because it may hold values whose grant it has lost. */
+export function audienceOf(context: ApplyContext, leaseId: LeaseId, prefixes: readonly string[]): Audience {
+  const { actor, state } = context;
+  if (actor === null || actor.permissions.isAdmin || context.behaviour < BEHAVIOURS.plans) return null;
+  const granted = actor.permissions.grants.filter(
+    ({ permission, resource, name }) =>
+      permission !== 'write' && (resource === 'config' || (resource === 'key' && !name.startsWith(CRON_PREFIX))),
+  );
+  const held = new Set([...prefixes, ...[...state.readers.ofSession(leaseId)].flatMap((reader) => reader.prefixes)]);
+  const audience = [...held]
+    .sort()
+    .map((prefix): StoredGrant => ({
+      permission: 'read',
+      resource: 'config',
+      name: prefix.slice(CONFIG_PREFIX.length),
+    }))
+    .filter((grant) => !rangesOf(grant).every((range) => actor.permissions.covers('read', range)))
+    .concat(granted);
+  return audienceBytes(audience) > MAX_AUDIENCE_BYTES ? null : audience;
+}
+
+/** @param mayQuoteSecrets false for an SDK that withholds its messages once it has revealed a secret */
+export const needsOfAudience = (audience: Audience, mayQuoteSecrets: boolean): readonly Need[] =>
+  (audience ?? EVERYTHING).flatMap((grant) => {
+    const permission = grant.permission === 'reveal' && mayQuoteSecrets ? 'reveal' : 'read';
+    return rangesOf(grant).map((range) => ({ permission, range }));
+  });
