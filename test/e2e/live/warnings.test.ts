@@ -123,6 +123,13 @@ describe('a plan', () => {
     expect(codes(await fleet.finish(fleet.config.plan([set('limits/max', 1)])))).toEqual(['NO_EFFECT limits/max']);
   });
 
+  it('reports a field whose name is longer than any key', async () => {
+    const fleet = await Fleet.start();
+    await fleet.add({ layers: ['app', 'team'], validate: z.object({ max: z.int(), http: z.object({}).optional() }) });
+    const plan = await fleet.finish(fleet.config.plan([set('limits/http', { ['é'.repeat(600)]: 1 })]));
+    expect(codes(plan)).toEqual([`UNUSED limits/http/${'é'.repeat(250)}`]);
+  });
+
   it('collects every verdict beside a roll-out, and leaves no trace', async () => {
     const fleet = await Fleet.start();
     let isPlanning = false;

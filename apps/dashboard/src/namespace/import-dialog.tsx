@@ -115,6 +115,12 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
     <>
       {verdicts.data === undefined && <Warnings warnings={warnings} />}
       <Text c="dimmed">{edits.length === 0 ? 'The file changes nothing.' : `${summaryOf(edits)}.`}</Text>
+      {!hasSecrets && warnings.some(({ code }) => code === 'ROLLOUT_RUNNING') && (
+        <Text>
+          Only changed keys enter the draft, so the roll-out of any other key goes on. To stop it, abort it on the
+          Roll-outs tab.
+        </Text>
+      )}
       {hasSecrets && <PlanView query={verdicts} />}
       <ChangeList edits={edits} />
       <Stack gap="sm" className="dialog-footer">

@@ -1,10 +1,17 @@
-import { keysAbove } from '@latchkey/config-rules';
 import type { ConfigWarning } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
-import { CONFIG_PREFIX, key as toKey, prefixRange, type Rollout, type StateReader } from '@latchkey/state-machine';
+import {
+  ChangedNames,
+  CONFIG_PREFIX,
+  key as toKey,
+  prefixRange,
+  type Rollout,
+  type RunningRollout,
+  type StateReader,
+} from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import type { Steps } from '../../pacing/pacer.js';
-import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
 import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';
 import { findingWarnings, firstOf, warningAbout } from './warning-text.js';
@@ -74,43 +81,37 @@ export class Review {
   private rolloutWarnings(tense: 'foreseen' | 'stored'): readonly ConfigWarning[] {
     const { all, running, nextId } = this.parts.reader.rollouts;
     const started = Array.from({ length: Math.max(0, nextId - this.nextId) }, (_, index) => this.nextId + index);
-    return [this.runningId ?? 0, ...started].flatMap((id) => {
-      const rollout = all.get(id);
-      if (rollout?.prefix !== this.prefix || rollout.isPlan) return [];
-      const { abort, phase } = rollout;
-      const warning = (keys: readonly string[], text: string): ConfigWarning => ({
-        code: 'ROLLOUT_RUNNING',
-        keys,
-        message: `roll-out ${id} ${text}`,
-      });
-      const overwritten = abort?.cause === 'overwritten' ? textOfBytes(abort.detail) : null;
-      if (overwritten !== null && tense === 'stored' && this.names(overwritten))
-        return warning(
-          [overwritten],
-          `was changing ${overwritten}, and this write has aborted it; start it again if it is still wanted`,
-        );
-      if (phase === 'aborted' || phase === 'promoted') return [];
-      const named = new Set(
-        [...this.settings.writes, ...(this.settings.kept ?? [])].map(({ key }) => bytesOfText(key)),
+    const warnings: ConfigWarning[] = [];
+    const warn = (id: number, keys: readonly string[], text: string): void =>
+      void warnings.push({ code: 'ROLLOUT_RUNNING', keys, message: `roll-out ${id} ${text}` });
+    for (const id of tense === 'stored' ? [this.runningId ?? 0, ...started] : []) {
+      const { prefix, abort } = all.get(id) ?? {};
+      const key = prefix === this.prefix && abort?.cause === 'overwritten' ? textOfBytes(abort.detail) : null;
+      if (key !== null && this.names(key))
+        warn(id, [key], `was changing ${key}, and this write has aborted it; start it again if it is still wanted`);
+    }
+    const present = running.get(this.prefix);
+    if (present === undefined) return warnings;
+    const { id, keys } = present.rollout;
+    const contested = tense === 'foreseen' ? this.contestedKey(present) : undefined;
+    const shown = this.may({ permission: 'read', range: prefixRange(this.prefix) }) ? keys.map(textOfBytes) : [];
+    if (contested === undefined)
+      warn(
+        id,
+        shown,
+        `is still running, and may yet change ${firstOf(shown) || 'this namespace'}; this write does not abort it`,
       );
-      // A key below those of a strict roll-out aborts it too.
-      for (const { key } of rollout.isStrict ? this.settings.writes : [])
-        for (const above of keysAbove(bytesOfText(key))) named.add(above);
-      const contested = [...(running.get(this.prefix)?.candidate.keys() ?? [])].find(
-        (name) => named.has(name) || (this.settings.kept !== undefined && this.names(textOfBytes(name))),
-      );
-      if (contested !== undefined && tense === 'foreseen')
-        return warning(
-          [textOfBytes(contested)],
-          `is changing ${textOfBytes(contested)}, and this write would abort it; wait for it, or abort it first`,
-        );
-      const mayRead = this.may({ permission: 'read', range: prefixRange(this.prefix) });
-      const keys = mayRead ? rollout.keys.map(textOfBytes) : [];
-      return warning(
-        keys,
-        `is still running, and may yet change ${firstOf(keys) || 'this namespace'}; this write does not abort it`,
-      );
-    });
+    else
+      warn(id, [contested], `is changing ${contested}, and this write would abort it; wait for it, or abort it first`);
+    return warnings;
+  }
+
+  /** A key of the roll-out that the request names. A strict roll-out is also aborted by a write below one. */
+  private contestedKey({ rollout, candidate }: RunningRollout): string | undefined {
+    const written = new ChangedNames(rollout.isStrict ? this.settings.writes.map(({ key }) => key) : []);
+    return Array.from(candidate.keys(), textOfBytes).find(
+      (path) => this.names(path) || written.touches({ path, isLayered: false }),
+    );
   }
 }
 
