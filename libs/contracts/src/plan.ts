@@ -5,7 +5,7 @@ import type { InstanceInfo } from './instance.js';
  * - `ROLLOUT_RUNNING`: the namespace has a roll-out, which this write may have aborted.
  * - `SECRET_DELETED`: the write deletes a secret that it does not name.
  * - `UNUSED`: no instance's validator declares or keeps the key.
- * - `DEFAULTED`: after a deletion, an instance falls back to a default.
+ * - `DEFAULTED`: after a deletion, or for an invalid value, an instance falls back to a default.
  * - `NO_EFFECT`: no instance's value changes.
  * - `FILE`: an imported file has valid text that is probably a mistake.
  */
@@ -41,7 +41,7 @@ export type InstanceVerdict = Pick<InstanceInfo, 'name' | 'host' | 'pid'> & {
   readonly reason: string | null;
   /** Written paths that its validator neither declares nor keeps. */
   readonly unused: readonly string[];
-  /** Removed paths for which it falls back to a default. */
+  /** Paths for which it falls back to a default, because they are removed or invalid. */
   readonly defaulted: readonly string[];
 };
 

@@ -86,10 +86,11 @@ it.each(['live', 'get'])('a validator does not pass on a secret that its client 
 });
 
 it('a plan needs no right to write, is audited, and confirms no guess of a secret', async () => {
-  await admin.config('guess').set('db/password', 'right', { secret: true });
-  await (await clientOf('db', 'reveal guess')).config('guess').live('db', { reveal: true });
+  const validate = z.object({ password: z.record(z.string(), z.object({ key: z.int(), weight: z.int().default(1) })) });
+  await admin.config('guess').set('db/password', { right: { key: 1, weight: 2 } }, { secret: true });
+  await (await clientOf('db', 'reveal guess')).config('guess').live('db', { reveal: true, validate });
   const config = (await clientOf('reviewer', 'plan guess')).config('guess');
-  for (const value of ['right', 'wrong'])
+  for (const value of [{ right: { key: 1, weight: 2 } }, { right: { key: 1 } }, { wrong: { key: 1 } }])
     expect(await config.plan([{ key: 'db/password', value, secret: true }], PATIENT)).toMatchObject({
       warnings: [],
       instances: [{ verdict: 'accepted' }],

@@ -65,6 +65,23 @@ describe('what opens during a roll-out', () => {
     },
   );
 
+  it.each(['is slow', 'dies'])(
+    'is waited for after the promotion, which fails only if it dies: it %s',
+    async (fate) => {
+      const { fleet, rollout } = await baking(1, [1]);
+      const client = await fleet.finish(fleet.cluster.connect());
+      coreOf(client).config.readers.holdBack('app/limits');
+      await fleet.add({ client });
+      const done = rollout.done({ applied: true }).then(
+        ({ phase }) => phase,
+        ({ problem }) => problem,
+      );
+      await fleet.pass(BAKE_MS + 2_000);
+      if (fate === 'dies') await fleet.finish(client.close());
+      expect(await fleet.finish(done)).toBe(fate === 'dies' ? 'gone' : 'promoted');
+    },
+  );
+
   it('replaces a canary only once it has finished starting', async () => {
     const { fleet, instances, rollout } = await baking(1, [1]);
     const client = await fleet.finish(fleet.cluster.connect());

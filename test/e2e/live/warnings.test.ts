@@ -123,6 +123,35 @@ describe('a plan', () => {
     expect(codes(await fleet.finish(fleet.config.plan([set('limits/max', 1)])))).toEqual(['NO_EFFECT limits/max']);
   });
 
+  const upstream = (url: string, weight?: number) => ({ url, ...(weight && { weight }) });
+  it.each<[string, unknown, readonly string[]]>([
+    ['level', 'debgu', ['DEFAULTED limits/level']],
+    ['level', 'info', []],
+    ['seconds', '10s', []],
+    ['port', '80', []],
+    ['upstreams', [upstream('a', 2), upstream('b'), upstream('c')], ['DEFAULTED limits/upstreams/1/weight']],
+    ['upstreams', [upstream('b'), upstream('c')], ['DEFAULTED limits/upstreams/0/weight']],
+    ['upstreams', [upstream('new'), upstream('a', 2), upstream('b', 3), upstream('c')], []],
+    ['upstreams', [upstream('c')], []],
+  ])('for %s = %j finds %j', async (key, value, expected) => {
+    const fleet = await Fleet.start();
+    const stored = {
+      level: 'warn',
+      seconds: '5s',
+      port: 1,
+      upstreams: [upstream('a', 2), upstream('b', 3), upstream('c')],
+    };
+    for (const [name, each] of Object.entries(stored)) await fleet.set(each, `limits/${name}`);
+    const validate = z.object({
+      level: z.enum(['info', 'warn', 'debug']).catch('info'),
+      seconds: z.string().transform(Number.parseFloat).default(10),
+      port: z.coerce.number().catch(80),
+      upstreams: z.array(z.object({ url: z.string(), weight: z.int().default(1) })),
+    });
+    await fleet.finish(fleet.config.live('limits', { validate }));
+    expect(codes(await fleet.finish(fleet.config.plan([set(`limits/${key}`, value)])))).toEqual(expected);
+  });
+
   it('reports a field whose name is longer than any key', async () => {
     const fleet = await Fleet.start();
     await fleet.add({ layers: ['app', 'team'], validate: z.object({ max: z.int(), http: z.object({}).optional() }) });

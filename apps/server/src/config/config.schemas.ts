@@ -93,7 +93,7 @@ export const InstanceVerdict = z.object({
     .describe('`validated`: an older SDK, which tells only that its validator passed.'),
   reason: z.string().nullable(),
   unused: z.array(key).describe('Written, but neither declared nor kept by its validator.'),
-  defaulted: z.array(key).describe('Removed, and replaced by a default.'),
+  defaulted: z.array(key).describe('Removed or invalid, and replaced by a default.'),
 });
 const warnings = z.array(SettingWarning);
 const instances = z.array(InstanceVerdict).describe('Of a plan: every instance that reads the namespace.');

@@ -1,7 +1,6 @@
 import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
 import type { Steps } from '../apply/steps.js';
 import { key } from '../ids.js';
-import { MAX_KEY_BYTES } from '../limits.js';
 import { folderOf, foldersOf, namesOf, type ReaderView } from './reader-view.js';
 import type { Findings, FleetFindings } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
@@ -71,11 +70,9 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
 
 /** An older SDK cannot tell, and is taken to keep all that it reads. One whose list was cut vouches for nothing. */
 function keeps({ keySpace }: ReplicatedState, { views, findings }: Group, path: string): boolean {
-  // A path that leads into a value can be longer than any key.
-  const isStored = (name: string): boolean => name.length <= MAX_KEY_BYTES && keySpace.get(key(name)) !== null;
   // What it keeps there is the value of a later layer.
   const isOverridden = ({ later }: View): boolean =>
-    later.some((layer) => withKeysAbove(path).some((name) => isStored(layer + name)));
+    later.some((layer) => withKeysAbove(path).some((name) => keySpace.get(key(layer + name)) !== null));
   const reads = views.some(
     (view) =>
       (`${path}/`.startsWith(folderOf(view.path)) || folderOf(view.path).startsWith(`${path}/`)) && !isOverridden(view),

@@ -13,7 +13,7 @@ import type { Written } from './written.js';
 
 const POLL_MS = 250;
 
-type Wait = { readonly timeoutMs: number; readonly signal: AbortSignal; readonly skipStarting: boolean };
+type Wait = { readonly timeoutMs: number; readonly signal: AbortSignal; readonly allowStarting: boolean };
 
 /** `--wait`: prints a write, and then whether the instances use it. @throws CliError (notAccepted) */
 export async function awaitAcceptance(
@@ -25,7 +25,7 @@ export async function awaitAcceptance(
   const { json, output } = following;
   const { result, text, warnings = [] } = written;
   if (!json) output.line(text(`revision ${result.revision}`));
-  const instances = await acceptedBy(config, written, { timeoutMs, skipStarting: false }, following);
+  const instances = await acceptedBy(config, written, { timeoutMs, allowStarting: false }, following);
   if (instances === null) return;
   if (json) return output.json({ ...result, instances });
   const count = sessionCount(instances);
@@ -44,12 +44,14 @@ export async function awaitPromotion(
 ): Promise<void> {
   const { json, output } = following;
   const { result, text, warnings = [], status } = written;
-  const instances = await acceptedBy(config, written, { timeoutMs, skipStarting: true }, following);
+  const instances = await acceptedBy(config, written, { timeoutMs, allowStarting: true }, following);
   if (instances === null) return;
-  if (json) return output.json(status === undefined ? result : { ...result, rollout: status });
+  const starting = instances.filter(({ state }) => state === 'behind');
+  if (json)
+    return output.json({ ...result, ...(status && { rollout: status }), ...(starting.length > 0 && { starting }) });
   if (status !== undefined) output.note(phaseText({ ...status, warnings }));
-  const starting = sessionCount(instances.filter(({ state }) => state === 'behind'));
-  if (starting > 0) output.note(`${counted(starting, 'instance')} still starting, and may yet reject it`);
+  if (starting.length > 0)
+    output.note(`${counted(sessionCount(starting), 'instance')} still starting, and may yet reject it`);
   const line = text(`revision ${result.revision}`);
   if (line !== '') output.line(line);
 }
@@ -63,11 +65,11 @@ async function acceptedBy(
   { result: { revision }, isUnchanged = false }: Written,
   {
     timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS,
-    skipStarting,
-  }: { readonly timeoutMs: number | undefined; readonly skipStarting: boolean },
+    allowStarting,
+  }: { readonly timeoutMs: number | undefined; readonly allowStarting: boolean },
   { json, output, interrupt }: Following,
 ): Promise<ConfigStatus['instances'] | null> {
-  const wait = { timeoutMs, skipStarting, signal: interrupt.signal };
+  const wait = { timeoutMs, allowStarting, signal: interrupt.signal };
   try {
     const { instances } = await withProgress({ json }, (progress) => {
       progress('waiting for the instances');
@@ -106,13 +108,15 @@ function problemText({ message, problem, revision, instances }: NotAcceptedError
 async function untilCurrent(
   config: ConfigClient,
   revision: number,
-  { timeoutMs, signal, skipStarting }: Wait,
+  { timeoutMs, signal, allowStarting }: Wait,
 ): Promise<ConfigStatus> {
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const status = await config.status();
     const rejected = status.instances.filter(({ state }) => state === 'rejected');
-    const behind = status.instances.filter((each) => each.state === 'behind' && !(skipStarting && each.revision === 0));
+    const behind = status.instances.filter(
+      (each) => each.state === 'behind' && !(allowStarting && each.revision === 0),
+    );
     if (rejected.length > 0) throw new NotAcceptedError(revision, 'rejected', rejected);
     if (behind.length === 0) return status;
     if (performance.now() >= deadlineMs) throw new NotAcceptedError(revision, 'silent', behind);

@@ -7,8 +7,13 @@ import { copyOfJson } from './json-copy.js';
 import { folderOf, isWithin } from './settings-object.js';
 import { changedPaths, fieldAt, isContainer, startsWith, type Outcome, type Path } from './value-paths.js';
 
-/** How often the validator is run to tell the keys that it drops from those that it converts. */
+/** How often the validator is run to tell the values that it ignores from those that it converts, for each kind of finding. */
 const MAX_TRIALS = 48;
+const MAX_COMPARED_ITEMS = 100;
+/** Only a validator that has a fallback for invalid input takes this in place of a scalar. */
+const INVALID = { invalid: [] };
+
+type Suspect = { readonly kind: 'dropped' | 'changed'; readonly path: Path };
 
 export type Trial = {
   /** Of the live object. */
@@ -28,11 +33,11 @@ export type Trial = {
 export async function findingsOf(trial: Trial): Promise<Findings> {
   const { path, before, after, stored, candidate, reveals } = trial;
   const secrets = stored.settings.filter(({ secret }) => secret).map(({ key }) => key);
-  const keysOf = (paths: readonly Path[]): readonly string[] => {
-    const keys = paths.map((each) => (each.length === 0 ? path : folderOf(path) + each.join('/')));
-    // The names of a secret's fields are secret too.
-    return [...new Set(keys.map((key) => secrets.find((secret) => isWithin(secret, key)) ?? key))];
-  };
+  const keyOf = (each: Path): string => (each.length === 0 ? path : folderOf(path) + each.join('/'));
+  // The names of a secret's fields are secret too.
+  const keysOf = (paths: readonly Path[]): readonly string[] => [
+    ...new Set(paths.map(keyOf).map((key) => secrets.find((secret) => isWithin(secret, key)) ?? key)),
+  ];
   // "No effect" would confirm a guess of a secret.
   const touchesSecret = candidate.changes.some(
     ({ key, value }) =>
@@ -41,64 +46,107 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
   );
   const isSameInput = JSON.stringify(before) === JSON.stringify(after.input);
   const previous = isSameInput ? after : await trial.run(before);
-  const removed = [...leavesOf(before, [])].filter((each) => fieldAt(after.input, each) === undefined);
+  const isSecret = (each: Path): boolean => secrets.includes(keyOf(each));
+  const removed = [...removedFields(before, after.input, [], isSecret)];
+  const written = [...writtenValues(trial)].flatMap(([each, value]) => [...suspectFields(trial, value, each)]);
+  const ofKind = (kind: Suspect['kind']): readonly Path[] =>
+    written.flatMap((each) => (each.kind === kind ? [each.path] : []));
+  // A default such as a random id differs on every run.
+  const noise =
+    written.length === 0 ? [] : changedPaths(after, (await trial.run(after.input)) ?? after, { isCertain: true });
+  const replaced = await ignoredOf(trial, ofKind('changed'), noise, INVALID);
   return {
     path,
     isAffected: (reveals && touchesSecret) || previous === null || changedPaths(previous, after).length > 0,
-    unused: keysOf(await unusedPaths(trial)),
-    defaulted: keysOf(removed.filter((each) => fieldAt(after.output, each) !== undefined)),
+    unused: keysOf(await ignoredOf(trial, ofKind('dropped'), noise, undefined)),
+    defaulted: keysOf([...removed.filter((each) => fieldAt(after.output, each) !== undefined), ...replaced]),
   };
 }
 
-function* leavesOf(value: unknown, path: Path): Generator<Path> {
-  const fields = isContainer(value) && !Array.isArray(value) ? Object.entries(value) : [];
-  if (fields.length === 0 && path.length > 0) yield path;
-  for (const [name, field] of fields) yield* leavesOf(field, [...path, name]);
+/** The values that `after` lacks. A secret counts as one, because a finding inside it would confirm a guess of a field's name. */
+function* removedFields(
+  before: unknown,
+  after: unknown,
+  path: Path,
+  isSecret: (path: Path) => boolean,
+): Generator<Path> {
+  const fields = isContainer(before) && !Array.isArray(before) ? Object.entries(before) : [];
+  if (after === undefined && (fields.length === 0 || isSecret(path))) yield path;
+  else if (isSecret(path)) return;
+  else if (Array.isArray(before) && Array.isArray(after)) {
+    for (const [index, old] of editedItems(before, after))
+      yield* removedFields(old, after[index], [...path, `${index}`], isSecret);
+  } else
+    for (const [name, field] of fields) yield* removedFields(field, fieldAt(after, [name]), [...path, name], isSecret);
 }
 
-/** The written fields that the output lacks, unless the output depends on them. */
-async function unusedPaths(trial: Trial): Promise<readonly Path[]> {
-  const { after, run } = trial;
-  const suspects = [...writtenValues(trial)].flatMap(([path, value]) => [...droppedFields(trial, value, path)]);
-  if (suspects.length === 0) return [];
-  // A default such as a random id differs on every run.
-  const noise = changedPaths(after, (await run(after.input)) ?? after, { isCertain: true });
+/** For each changed item of a list, its position and what it was. Items may have been added, removed or moved. */
+function* editedItems(before: readonly unknown[], after: readonly unknown[]): Generator<readonly [number, unknown]> {
+  const [known, kept] = [before, after].map((list) => new Set(list.map((item) => JSON.stringify(item))));
+  const gone = before.filter((item) => kept?.has(JSON.stringify(item)) === false).slice(0, MAX_COMPARED_ITEMS);
+  for (const [index, item] of after.entries()) {
+    if (!isContainer(item) || known?.has(JSON.stringify(item)) === true) continue;
+    const likeness = (old: unknown): number =>
+      Object.keys(item).filter((name) => fieldAt(old, [name]) === item[name]).length;
+    const inPlace = before.length === after.length ? before[index] : undefined;
+    const old = gone.reduce((best, each) => (likeness(each) > likeness(best) ? each : best), inPlace);
+    if (old !== undefined) yield [index, old];
+  }
+}
+
+/** Those of the fields for which the output stays the same if they get the value `other`. Undefined removes them. */
+function ignoredOf(
+  { after, run }: Trial,
+  suspects: readonly Path[],
+  noise: readonly Path[],
+  other: unknown,
+): Promise<readonly Path[]> {
   let trials = 0;
-  const unusedOf = async (paths: readonly Path[]): Promise<readonly Path[]> => {
-    if ((trials += 1) > MAX_TRIALS) return [];
-    const outcome = await run(without(after.input, paths));
-    const ignored = new Set([...noise, ...paths].map((each) => JSON.stringify(each)));
-    if (outcome !== null && changedPaths(after, outcome).every((each) => ignored.has(JSON.stringify(each))))
+  const search = async (paths: readonly Path[]): Promise<readonly Path[]> => {
+    if (paths.length === 0 || (trials += 1) > MAX_TRIALS) return [];
+    const outcome = await run(withValue(after.input, paths, other));
+    // A class copies a field that it does not declare.
+    const excused = new Set([...noise, ...(other === undefined ? paths : [])].map((each) => JSON.stringify(each)));
+    if (outcome !== null && changedPaths(after, outcome).every((each) => excused.has(JSON.stringify(each))))
       return paths;
     const half = paths.length >>> 1;
-    return half === 0 ? [] : [...(await unusedOf(paths.slice(0, half))), ...(await unusedOf(paths.slice(half)))];
+    return half === 0 ? [] : [...(await search(paths.slice(0, half))), ...(await search(paths.slice(half)))];
   };
-  return unusedOf(suspects);
+  return search(suspects);
 }
 
 /** What the candidate writes at or below the live object's path. A secret counts as one value. */
 function* writtenValues({ path, candidate }: Trial): Generator<readonly [Path, unknown]> {
   for (const { key, value } of candidate.changes) {
     if (value === null) continue;
-    const written = isSecretValue(value) ? null : configValue(value);
+    const written = isSecretValue(value) ? undefined : configValue(value);
     if (key.startsWith(folderOf(path))) yield [key.slice(folderOf(path).length).split('/'), written];
     else if (isWithin(key, path)) yield [[], fieldAt(written, path.slice(key.length).split('/').filter(Boolean))];
   }
 }
 
-function* droppedFields(trial: Trial, value: unknown, path: Path): Generator<Path> {
-  const kept = fieldAt(trial.after.output, path);
-  if (path.length > 0 && (kept === undefined || trial.undeclared.some((each) => startsWith(path, each)))) yield path;
-  else if (isContainer(value) && isContainer(kept))
+/** The written fields that the output lacks, or has with another value. A mere change of type, as from text to a number, is no other value. */
+function* suspectFields(trial: Trial, value: unknown, path: Path): Generator<Suspect> {
+  const [given, kept] = [fieldAt(trial.after.input, path), fieldAt(trial.after.output, path)];
+  if (path.length > 0 && (kept === undefined || trial.undeclared.some((each) => startsWith(path, each))))
+    yield { kind: 'dropped', path };
+  else if (isContainer(value) && isContainer(kept)) {
     for (const [name, field] of Object.entries(value))
-      if (isContainer(field) || !Array.isArray(value)) yield* droppedFields(trial, field, [...path, name]);
+      if (!Array.isArray(value) || fieldAt(kept, [name]) !== undefined)
+        yield* suspectFields(trial, field, [...path, name]);
+  } else if (path.length > 0 && given === value && textOf(given) !== textOf(kept)) yield { kind: 'changed', path };
 }
 
-function without(input: unknown, paths: readonly Path[]): unknown {
+const textOf = (value: unknown): unknown =>
+  typeof value === 'number' || typeof value === 'boolean' ? `${value}` : value;
+
+function withValue(input: unknown, paths: readonly Path[], value: unknown): unknown {
   const copy = copyOfJson(input);
   for (const path of paths) {
-    const parent = fieldAt(copy, path.slice(0, -1));
-    if (isContainer(parent)) Reflect.deleteProperty(parent, path.at(-1) ?? '');
+    const [parent, name = ''] = [fieldAt(copy, path.slice(0, -1)), path.at(-1)];
+    if (!isContainer(parent)) continue;
+    if (value === undefined) Reflect.deleteProperty(parent, name);
+    else Reflect.defineProperty(parent, name, { value });
   }
   return copy;
 }

@@ -97,7 +97,7 @@ export class Rollout {
         await waitForInstances(
           this.parts,
           { namespace: this.namespace, revision },
-          { ...options, timeoutMs, skipStarting: true },
+          { ...options, timeoutMs, allowStarting: true },
         );
       return status;
     }

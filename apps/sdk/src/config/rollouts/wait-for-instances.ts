@@ -14,8 +14,8 @@ export type WaitForInstancesOptions = {
   /** Default: 10 seconds. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
-  /** Does not wait for instances that are still starting, as during a deploy. They are returned as `behind`. */
-  readonly skipStarting?: boolean;
+  /** Succeeds if only instances that are still starting, as during a deploy, are `behind` when the time runs out. */
+  readonly allowStarting?: boolean;
 };
 
 /**
@@ -28,7 +28,7 @@ export type NotAcceptedProblem = 'rejected' | 'silent' | 'gone';
 const checkOptions = optionCheck<WaitForInstancesOptions>('config.waitForInstances', {
   timeoutMs: true,
   signal: true,
-  skipStarting: true,
+  allowStarting: true,
 });
 
 /** A write is stored, but the listed instances do not use it. */
@@ -54,7 +54,7 @@ export async function waitForInstances(
   options: WaitForInstancesOptions,
 ): Promise<ConfigStatus> {
   checkOptions(options);
-  const { timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS, signal, skipStarting = false } = options;
+  const { timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS, signal, allowStarting = false } = options;
   // Without a revision, the node would list the readers of other writes too.
   if (write.revision === undefined) throw invalid('revision', 'must be the revision of a write');
   if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) throw invalid('timeoutMs', 'must be a number from 0');
@@ -69,9 +69,12 @@ export async function waitForInstances(
     const present = new Set(status.instances.map(identityOf));
     const gone = behind.filter((each) => !present.has(identityOf(each)));
     if (gone.length > 0) throw new NotAcceptedError(write.revision, 'gone', gone);
-    behind = status.instances.filter(({ state, revision }) => state === 'behind' && !(skipStarting && revision === 0));
+    behind = status.instances.filter(({ state }) => state === 'behind');
     if (behind.length === 0) return status;
-    if (clock.nowMs() >= deadlineMs) throw new NotAcceptedError(write.revision, 'silent', behind);
+    if (clock.nowMs() < deadlineMs) continue;
+    const silent = behind.filter(({ revision }) => !allowStarting || revision > 0);
+    if (silent.length === 0) return status;
+    throw new NotAcceptedError(write.revision, 'silent', silent);
   }
 }
 

@@ -3,7 +3,6 @@ import {
   ChangedNames,
   isSecretValue,
   key as toKey,
-  MAX_KEY_BYTES,
   namesOutsideFolder,
   mayStillRead,
   type Reader,
@@ -35,7 +34,7 @@ export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[
   for (const write of writes) {
     const folder = `${prefix}${bytesOfText(write.key)}/`;
     const fieldAt = fieldsOf(write);
-    for (const below of keysIn(reader, folder)) {
+    for (const below of currentKeys(reader, folder)) {
       yield;
       const name = textOfBytes(below.slice(prefix.length));
       const stored = reader.get(below)?.value;
@@ -62,18 +61,20 @@ export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<
   const byName = new Map(writes.flatMap((write) => (write.value === null ? [] : [[bytesOfText(write.key), write]])));
   const names = new ChangedNames(byName.keys());
   /** Null once a reader sees all of the value. */
-  const hiders = new Map<Write, string | null>();
+  const hiders = new Map<Write, Set<string> | null>();
   for (const view of views) {
     for (const name of names.within(view)) {
       const write = byName.get(name);
-      if (write !== undefined && hiders.get(write) !== null) hiders.set(write, yield* hidingLayer(scene, view, write));
+      if (write === undefined || hiders.get(write) === null) continue;
+      const layer = yield* hidingLayer(scene, view, write);
+      hiders.set(write, layer === null ? null : (hiders.get(write) ?? new Set<string>()).add(layer));
     }
     yield;
   }
-  for (const [{ key }, layer] of hiders) {
-    if (layer === null) continue;
+  for (const [{ key }, layers] of hiders) {
+    if (layers === null) continue;
     shadows.keys.push(key);
-    shadows.causes.add(textOfBytes(layer).split('/')[1] ?? '');
+    for (const layer of layers) shadows.causes.add(textOfBytes(layer).split('/')[1] ?? '');
   }
   return shadows;
 }
@@ -89,8 +90,7 @@ function* hidingLayer({ reader, prefix }: Scene, view: Reader, write: Write): St
   const fieldAt = fieldsOf(write);
   for (const layer of view.prefixes.slice(view.prefixes.lastIndexOf(prefix) + 1)) {
     yield;
-    const valueAt = (each: string): Uint8Array | undefined =>
-      layer.length + each.length > MAX_KEY_BYTES ? undefined : reader.get(toKey(layer + each))?.value;
+    const valueAt = (each: string): Uint8Array | undefined => reader.get(toKey(layer + each))?.value;
     // Null replaces only its own key.
     if (
       valueAt(name) !== undefined ||
@@ -99,7 +99,7 @@ function* hidingLayer({ reader, prefix }: Scene, view: Reader, write: Write): St
       )
     )
       return layer;
-    for (const below of keysIn(reader, `${layer}${name}/`)) {
+    for (const below of currentKeys(reader, `${layer}${name}/`)) {
       const path = below.slice(layer.length);
       if (new ChangedNames([path]).touches(view) && fieldAt(textOfBytes(path.slice(name.length + 1))) !== ABSENT)
         return layer;
@@ -108,9 +108,6 @@ function* hidingLayer({ reader, prefix }: Scene, view: Reader, write: Write): St
   }
   return null;
 }
-
-const keysIn = (reader: StateReader, folder: string): ReturnType<typeof currentKeys> | readonly never[] =>
-  folder.length > MAX_KEY_BYTES ? [] : currentKeys(reader, folder);
 
 /** Parses the value only if a field is asked for. */
 function fieldsOf({ value, secret }: Write): (path: string) => unknown {

@@ -32,12 +32,12 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
     ...warningAbout(
       'DEFAULTED',
       findings.defaulted.map(textOfBytes),
-      (named) => `an instance falls back to its default for ${named}; keep the setting unless that is intended`,
+      (named) => `an instance falls back to its default for ${named}; give it a valid value, unless that is intended`,
     ),
     ...warningAbout(
       'NO_EFFECT',
       findings.hasNoEffect ? keys.map(textOfBytes) : [],
-      (named) => `no instance's value changes; check that services read ${named} from this namespace`,
+      (named) => `no instance's value changes with ${named}; check the keys and layers, unless that is intended`,
     ),
   ];
 }
