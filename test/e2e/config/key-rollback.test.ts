@@ -129,3 +129,18 @@ it.each(Object.entries({ ...SDK, ...HTTP }))(
     expect((await config.get('a'))?.value).toBe(2);
   },
 );
+
+it.each([undefined, { stages: [], ifRunning: true }])(
+  'a repeated import has the changes and warnings of the first (%j)',
+  async (rollout) => {
+    const { namespace } = await setting();
+    await latchkey.config(`${namespace}-later`).set('a', 0);
+    using _live = await latchkey.layers([namespace, `${namespace}-later`]).live('a');
+    const body = { format: 'json', content: '{"a": 1}', rollout };
+    const send = () => http('POST', `/v1/config/${namespace}/-/import`, body, { 'idempotency-key': namespace });
+    const first = (await send()).body;
+    expect(first).toMatchObject({ changes: [{ key: 'a' }], warningDetails: [{ code: 'SHADOWED' }] });
+    await expect.poll(() => latchkey.config(namespace).get('a')).not.toBeNull();
+    expect((await send()).body).toEqual(first);
+  },
+);

@@ -49,6 +49,13 @@ export function differences(from: Snapshot, to: Snapshot): readonly WireDifferen
   return changes.sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
+/** What the first attempt of a repeated request changed, if that can still be read. */
+export const changesAt = (parts: ConfigParts, scope: Scope, revision: number): Promise<readonly WireDifference[]> =>
+  Promise.all([snapshotAt(parts, scope, revision - 1), snapshotAt(parts, scope, revision)]).then(
+    (pair) => differences(...pair),
+    () => [],
+  );
+
 function* snapshotOf(records: readonly PastRecord[], valueOf: ValueOf): Steps<Snapshot> {
   const snapshot = new Map<string, Uint8Array>();
   yield* eachInSteps(records, (record) => snapshot.set(withinNamespace(record.key), valueOf(record).value));

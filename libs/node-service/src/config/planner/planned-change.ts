@@ -7,7 +7,8 @@ import type { RunCall } from '../../requests/handler.js';
 import { WireError } from '../../wire/wire-error.js';
 import { changeCommandOf } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
-import { differences, snapshotAt, type Scope, type Snapshot } from '../snapshots.js';
+import { changesAt, differences, snapshotAt, type Scope, type Snapshot } from '../snapshots.js';
+import type { SettingsWrite } from './review.js';
 import type { Write } from './shadows.js';
 import { contestedWrites, submit } from './submit.js';
 
@@ -52,13 +53,11 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
       basis: isExact ? { revision, count } : null,
       requestHash: hashOf(parts, plan),
     };
-    const lost = changes.filter(({ before, after }) => after === null && before !== null && isSecretValue(before));
-    const settings = {
-      namespace,
-      writes: changes.map(({ key, after }) => ({ key, value: after })),
-      kept,
-      deletedSecrets: 'content' in request ? lost.map(({ key }) => key) : [],
-      fileWarnings,
+    const settingsOf = (list: ConfigDiffResult['changes']): SettingsWrite => {
+      const lost = list.filter(({ before, after }) => after === null && before !== null && isSecretValue(before));
+      const writes = list.map(({ key, after }) => ({ key, value: after }));
+      const deletedSecrets = 'content' in request ? lost.map(({ key }) => key) : [];
+      return { namespace, writes, kept, deletedSecrets, fileWarnings };
     };
     const store = async (): Promise<ConfigDiffResult | null> => {
       const outcome = await commit(parts, command, call.origin);
@@ -70,16 +69,9 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
         changes: isRepeat ? await changesAt(parts, request, outcome.revision) : changes,
       };
     };
-    return submit(parts, { request, call, settings, changes, command, names, store });
+    return submit(parts, { request, call, settings: settingsOf(changes), settingsOf, changes, command, names, store });
   });
 }
-
-/** What the first attempt of a repeated request changed, if that can still be read. */
-const changesAt = (parts: ConfigParts, scope: Scope, revision: number): Promise<ConfigDiffResult['changes']> =>
-  Promise.all([snapshotAt(parts, scope, revision - 1), snapshotAt(parts, scope, revision)]).then(
-    (pair) => differences(...pair),
-    () => [],
-  );
 
 /** Held to the same limits as a change that a client sends. */
 function commandOf(

@@ -58,9 +58,10 @@ export class Review {
     this.nextId = parts.reader.rollouts.nextId;
   }
 
-  *warnings(tense: 'foreseen' | 'stored'): Steps<readonly ConfigWarning[]> {
+  /** @param recalled what the first attempt of a repeated request wrote */
+  *warnings(tense: 'foreseen' | 'stored', recalled?: SettingsWrite): Steps<readonly ConfigWarning[]> {
     const { parts, prefix, settings } = this;
-    const { writes, kept = [], deletedSecrets = [], fileWarnings = [] } = settings;
+    const { writes, kept = [], deletedSecrets = [], fileWarnings = [] } = recalled ?? settings;
     return [
       ...fileWarnings.map((message): ConfigWarning => ({ code: 'FILE', keys: [], message })),
       ...(yield* shadowWarnings(
@@ -128,12 +129,12 @@ function* shadowWarnings(
   return [
     ...warningAbout(
       'SHADOWED',
-      below.keys,
+      [...below.keys],
       (named) => `keys below ${named} override it${causes}; delete them, or write it with --replace (replace: true)`,
     ),
     ...warningAbout(
       'SHADOWED',
-      layers.keys,
+      [...layers.keys],
       (named) =>
         `every instance that reads ${named} has a later layer that overrides it (${firstOf(layers.causes)}); change it there`,
     ),

@@ -16,7 +16,7 @@ import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 export type Write = { readonly key: string; readonly value: Uint8Array | null; readonly secret?: boolean };
 
 /** The written keys that are hidden, and some of what hides them. */
-export type Shadows = { readonly keys: string[]; readonly causes: Set<string> };
+export type Shadows = { readonly keys: Set<string>; readonly causes: Set<string> };
 
 export type Scene = { readonly reader: StateReader; readonly prefix: string; readonly nowMs: number };
 
@@ -29,7 +29,7 @@ const NULL_JSON = Buffer.from('null');
  * @param mayRead otherwise no values are compared, because the result would confirm a guess
  */
 export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[], mayRead: boolean): Steps<Shadows> {
-  const shadows: Shadows = { keys: [], causes: new Set() };
+  const shadows: Shadows = { keys: new Set(), causes: new Set() };
   let named: ReadonlySet<string> | undefined;
   for (const write of writes) {
     const folder = `${prefix}${bytesOfText(write.key)}/`;
@@ -45,7 +45,7 @@ export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[
         isSecretValue(stored) ? field === ABSENT : mayRead && JSON.stringify(field) === JSON.stringify(parsed(stored))
       )
         continue;
-      if (shadows.keys.at(-1) !== write.key) shadows.keys.push(write.key);
+      shadows.keys.add(write.key);
       if (mayRead) shadows.causes.add(name);
     }
     if (writes.length > 1) yield;
@@ -55,7 +55,7 @@ export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[
 
 /** Keys of which every reader has a later layer that overrides some part. */
 export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<Shadows> {
-  const shadows: Shadows = { keys: [], causes: new Set() };
+  const shadows: Shadows = { keys: new Set(), causes: new Set() };
   const views = [...scene.reader.readers.byView(scene.prefix)].flatMap((readers) => firstAllowed(scene, readers) ?? []);
   if (views.every(({ prefixes }) => prefixes.at(-1) === scene.prefix)) return shadows;
   const byName = new Map(writes.flatMap((write) => (write.value === null ? [] : [[bytesOfText(write.key), write]])));
@@ -73,7 +73,7 @@ export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<
   }
   for (const [{ key }, layers] of hiders) {
     if (layers === null) continue;
-    shadows.keys.push(key);
+    shadows.keys.add(key);
     for (const layer of layers) shadows.causes.add(textOfBytes(layer).split('/')[1] ?? '');
   }
   return shadows;

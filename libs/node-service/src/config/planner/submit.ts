@@ -15,6 +15,7 @@ import { textOfBytes } from '../../wire/key-text.js';
 import { wireError } from '../../wire/wire-error.js';
 import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, type ConfigParts } from '../config-parts.js';
+import { changesAt } from '../snapshots.js';
 import { Review, type SettingsWrite } from './review.js';
 import type { Write } from './shadows.js';
 
@@ -23,6 +24,8 @@ type Submission = {
   readonly request: ReviewOptions & { readonly rollout?: RolloutPlan };
   readonly call: RunCall;
   readonly settings: SettingsWrite;
+  /** `settings` for other changes: those of a repeated request's first attempt. */
+  readonly settingsOf?: (changes: ConfigDiffResult['changes']) => SettingsWrite;
   /** Whether the request decides the value of a key, even if that stays as it is. */
   readonly names: (key: string) => boolean;
   readonly changes: ConfigDiffResult['changes'];
@@ -47,8 +50,10 @@ export async function submit(parts: ConfigParts, submission: Submission): Promis
   const { revision } = reader;
   const startsRollout = rollout !== undefined && settings.writes.length > 0;
   const review = new Review(parts, { ...settings, startsRollout }, call.guard.may, names);
-  const warningsIn = async (tense: 'foreseen' | 'stored'): Promise<readonly ConfigWarning[]> =>
-    pacerOf(clock).share(review.warnings(tense));
+  const warningsIn = async (
+    tense: 'foreseen' | 'stored',
+    recalled?: SettingsWrite,
+  ): Promise<readonly ConfigWarning[]> => pacerOf(clock).share(review.warnings(tense, recalled));
   const foreseen = isStrict || dryRun ? await warningsIn('foreseen') : [];
   if (dryRun) await proposer.rehearse(command);
   if (check) {
@@ -63,7 +68,9 @@ export async function submit(parts: ConfigParts, submission: Submission): Promis
   }
   if (dryRun) return { revision, changes, ...warned(foreseen) };
   const result = rollout === undefined ? await store() : await rollOut(parts, submission, rollout);
-  return result && { ...result, ...warned(await warningsIn('stored')) };
+  if (result === null) return null;
+  const recalled = result.changes === changes ? undefined : submission.settingsOf?.(result.changes);
+  return { ...result, ...warned(await warningsIn('stored', recalled)) };
 }
 
 /**
@@ -96,8 +103,16 @@ async function rollOut(
     rolloutCommandOf(change, plan, { isStrict: request.strict === true }),
     call.origin,
   );
-  if (started === null || started.rolloutId !== undefined || contested.length === 0)
-    return started && { ...started, changes };
+  if (started === null) return null;
+  if (started.rolloutId !== undefined && writes.length === 0) {
+    // A repeated request, whose first attempt has been promoted.
+    const revision = parts.reader.rollouts.all.get(started.rolloutId)?.revision ?? null;
+    return {
+      ...started,
+      changes: revision === null ? [] : await changesAt(parts, { ...request, namespace }, revision),
+    };
+  }
+  if (started.rolloutId !== undefined || contested.length === 0) return { ...started, changes };
   // The instances run with these values already, so they need no check.
   const restored = changeCommandOf({ namespace, changes: contested.map((write) => ({ ...write, secret: false })) });
   const outcome = await commit(
