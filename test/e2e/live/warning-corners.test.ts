@@ -17,6 +17,13 @@ describe('a key that a later layer overrides', () => {
     expect((await fleet.finish(fleet.config.set('limits/max', 3))).warnings).toMatchObject([{ code: 'SHADOWED' }]);
   });
 
+  it('is no news in a rollback to the value that it has', async () => {
+    const fleet = await Fleet.start();
+    const toRevision = await fleet.set(5, 'limits/max', 'local');
+    await fleet.add({ layers: LAYERS });
+    expect((await fleet.finish(fleet.config.rollback('limits/max', { toRevision }))).warnings ?? []).toEqual([]);
+  });
+
   it('is unused if its only other reader does not declare it', async () => {
     const fleet = await Fleet.start();
     await fleet.set(5, 'limits/burst', 'local');
@@ -33,6 +40,21 @@ describe('a key that a later layer overrides', () => {
 });
 
 describe('a roll-out', () => {
+  it.for([
+    ['that its file names', '{"limits": {"max": 3}, "limits/max": 1}', false],
+    ['that is written meanwhile', '{"limits": {"max": 1, "min": 3}}', true],
+  ] as const)('is promoted over a key below %s', async ([, file, isHidden]) => {
+    const fleet = await Fleet.start();
+    await fleet.set({ max: 2 }, 'limits');
+    await fleet.add();
+    const { rollout } = await fleet.finish(
+      fleet.config.import(file, { format: 'json', rollout: { stages: [1], bakeMs: 1_000 } }),
+    );
+    if (isHidden) await fleet.set(4, 'limits/min');
+    const { warnings = [] } = await fleet.finish(rollout?.done() ?? Promise.reject(new Error('no roll-out')));
+    expect(warnings.some(({ code }) => code === 'SHADOWED')).toBe(isHidden);
+  });
+
   it('is known by a plan to be aborted by a key below its own, if it is strict', async () => {
     const fleet = await Fleet.start();
     await fleet.add();

@@ -79,7 +79,10 @@ export async function rollBackKey(
   // `secret` has made it a change, if it is to be checked.
   const isEmpty = changes.length === 0 && (rollout !== undefined || dryRun === true);
   const submitted = isEmpty && command.type === 'configChange' ? { ...command, writes: [] } : command;
-  const settings = { namespace: request.namespace, ...(isEmpty ? { writes: [], kept: writes } : { writes }) };
+  const settings = {
+    namespace: request.namespace,
+    ...(changes.length === 0 ? { writes: [], kept: writes } : { writes }),
+  };
   return untilUndisturbed(() =>
     submit(parts, {
       request,

@@ -152,7 +152,8 @@ export function* warningsOfRollout(
   const writes = records
     .filter(({ modRevision }) => modRevision === revision)
     .map(({ key, value }) => ({ key: textOfBytes(key.slice(prefix.length)), value }));
-  const scene = { reader, prefix, nowMs: clock.wallTimeMs(), may };
+  // The start has warned of older keys below, and knew which of them the request meant to keep.
+  const scene = { reader, prefix, nowMs: clock.wallTimeMs(), reviewedRevision: rollout.startRevision, may };
   // Without all its keys, one that it wrote below another would pass for a stranger.
   const hidden = keys.length === keyCount ? yield* shadowWarnings(scene, writes, []) : [];
   return [...hidden, ...findingWarnings(rollout)];

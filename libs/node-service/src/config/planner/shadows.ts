@@ -18,7 +18,13 @@ export type Write = { readonly key: string; readonly value: Uint8Array | null; r
 /** The written keys that are hidden, and some of what hides them. */
 export type Shadows = { readonly keys: Set<string>; readonly causes: Set<string> };
 
-export type Scene = { readonly reader: StateReader; readonly prefix: string; readonly nowMs: number };
+export type Scene = {
+  readonly reader: StateReader;
+  readonly prefix: string;
+  readonly nowMs: number;
+  /** Keys below were reviewed at this revision, so only later writes count. */
+  readonly reviewedRevision?: number;
+};
 
 const ABSENT = Symbol('the value lacks this field');
 const OPAQUE = Symbol('a secret, a deletion, or a value that has no fields');
@@ -28,7 +34,11 @@ const NULL_JSON = Buffer.from('null');
  * Keys below a written one override its fields. One that the same request names is intended, and so is a secret beside an object.
  * @param mayRead otherwise no values are compared, because the result would confirm a guess
  */
-export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[], mayRead: boolean): Steps<Shadows> {
+export function* shadowsBelow(
+  { reader, prefix, reviewedRevision = 0 }: Scene,
+  writes: readonly Write[],
+  mayRead: boolean,
+): Steps<Shadows> {
   const shadows: Shadows = { keys: new Set(), causes: new Set() };
   let named: ReadonlySet<string> | undefined;
   for (const write of writes) {
@@ -37,9 +47,9 @@ export function* shadowsBelow({ reader, prefix }: Scene, writes: readonly Write[
     for (const below of currentKeys(reader, folder)) {
       yield;
       const name = textOfBytes(below.slice(prefix.length));
-      const stored = reader.get(below)?.value;
+      const { value: stored, modRevision = 0 } = reader.get(below) ?? {};
       named ??= new Set(writes.map(({ key }) => key));
-      if (stored === undefined || named.has(name)) continue;
+      if (stored === undefined || modRevision <= reviewedRevision || named.has(name)) continue;
       const field = fieldAt(textOfBytes(below.slice(folder.length)));
       if (
         isSecretValue(stored) ? field === ABSENT : mayRead && JSON.stringify(field) === JSON.stringify(parsed(stored))
