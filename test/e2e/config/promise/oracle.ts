@@ -127,10 +127,16 @@ const CAUSES: Record<Exclude<ConfigWarning['code'], 'ROLLOUT_RUNNING'>, Cause> =
       leavesOf(key).some(
         (leaf) =>
           valueAt(setting?.value, leaf.slice(key.length + 1)) !== undefined &&
-          !readers.some((each) => leavesTaken(each, change, key, change.after).includes(leaf)),
+          !readers.some(
+            (each) =>
+              leavesTaken(each, change, key, change.after).includes(leaf) &&
+              writtenFor({ ...each, reveal: true }, change, leaf) !== undefined,
+          ),
       ),
     ),
-  DEFAULTED: (change, readers) => readers.some((each) => defaultedLeaves(each, change).length > 0),
+  // A masked object has no leaves, but is lost all the same.
+  DEFAULTED: (change, readers) =>
+    readers.some((each) => [each, { ...each, reveal: true }].some((code) => defaultedLeaves(code, change).length > 0)),
   NO_EFFECT: ({ before, after }, readers) =>
     readers.every(
       (each) => canonical(usedOf(each, inputOf(each, before))) === canonical(usedOf(each, inputOf(each, after))),

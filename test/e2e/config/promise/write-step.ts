@@ -103,6 +103,10 @@ async function refused(world: World, { change, options, plan }: Attempt, error: 
   check((await world.running?.hasEnded()) !== true, 'wrongStore', 'a refused write has ended the roll-out');
 }
 
+/** A placeholder leaves its secret as it is, also to a roll-out. */
+const decides = ({ writes, scope, placeholders }: Intent, key: string): boolean =>
+  !placeholders.includes(key) && (writes.has(key) || (scope !== null && isBelow(key, scope)));
+
 /** The write has taken effect at once: it was plain, or had nothing to roll out. */
 async function stored(world: World, { author, change, options, plan }: Attempt, sent: Sent): Promise<void> {
   const { namespace, intent, changed } = change;
@@ -115,8 +119,7 @@ async function stored(world: World, { author, change, options, plan }: Attempt, 
   if (plan !== null) checkPredicted(plan, warnings, 'node');
   if (running !== null) running.isOutdated = true;
   if (running !== null && isRolloutRunning) {
-    const names = (keys: Iterable<string>): boolean =>
-      [...keys].some((key) => intent.writes.has(key) || (intent.scope !== null && isBelow(key, intent.scope)));
+    const names = (keys: Iterable<string>): boolean => [...keys].some((key) => decides(intent, key));
     if (names(running.change.changed.keys())) running.veto ??= 'a later write has named its key';
     const isStrict = running.attempt.options.strict === true;
     const hides = (key: string): boolean => [...intent.writes.keys()].some((written) => isBelow(written, key));
