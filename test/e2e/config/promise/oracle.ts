@@ -130,7 +130,7 @@ const CAUSES: Record<Exclude<ConfigWarning['code'], 'ROLLOUT_RUNNING'>, Cause> =
           !readers.some(
             (each) =>
               leavesTaken(each, change, key, change.after).includes(leaf) &&
-              writtenFor({ ...each, reveal: true }, change, leaf) !== undefined,
+              valueAt(inputOf({ ...each, reveal: true }, change.after), leaf) !== undefined,
           ),
       ),
     ),
