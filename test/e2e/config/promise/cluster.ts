@@ -12,6 +12,7 @@ import { endpointOf, TestNode } from '../../../../libs/testing/src/test-node.js'
 import type { Namespace } from './settings.js';
 
 const NODE = nodeId('n1');
+const SETTLE_MS = 10;
 const MAX_RUN_MS = 1_800_000;
 
 export type Rights = Partial<Record<'read' | 'write' | 'reveal' | 'plan', readonly Namespace[]>>;
@@ -56,6 +57,11 @@ export class Cluster {
 
   sleep(durationMs: number): Promise<void> {
     return new Promise((resolve) => void this.clock.setTimer(durationMs, resolve));
+  }
+
+  /** Messages take no time, but the clock skips to its next timer after many of them. One long sleep could end too early. */
+  async settle(): Promise<void> {
+    for (let left = SETTLE_MS; left > 0; left -= 1) await this.sleep(1);
   }
 
   /** A token, and a role that is named like its identity. */

@@ -2,7 +2,17 @@ import type { ConfigClient, ConfigPlan, ConfigWarning, ConfigWrite, Rollout, Rol
 import type { Random } from '../../../../libs/simulator/src/world/random.js';
 import { SERVICE_NAMES } from './application.js';
 import type { Markers } from './callers.js';
-import { changesOf, describeWrites, isBelow, LEAVES, leavesOf, OBJECT_KEYS, withValue, writesTo } from './settings.js';
+import {
+  changesOf,
+  describeWrites,
+  isBelow,
+  isWithin,
+  LEAVES,
+  leavesOf,
+  OBJECT_KEYS,
+  withValue,
+  writesTo,
+} from './settings.js';
 import type { Setting, Settings, Value, Writes } from './settings.js';
 
 export const KINDS = [
@@ -163,7 +173,7 @@ export function importOf(desk: Desk, file: string, kind: 'import' | 'prune'): In
   const prune = kind === 'prune';
   const writes = new Map<string, Setting | null>(prune ? writesTo(new Map(), settings) : []);
   const placeholders: string[] = [];
-  for (const [key, value] of new Map(settingsOfFile(desk, JSON.parse(file), ''))) {
+  for (const [key, value] of settingsOfFile(desk, JSON.parse(file), '')) {
     const held = settings.get(key);
     // A new key below a secret is a secret too.
     const secret = held?.secret ?? [...settings].some(([above, each]) => each.secret && isBelow(key, above));
@@ -191,7 +201,10 @@ export function importOf(desk: Desk, file: string, kind: 'import' | 'prune'): In
 function settingsOfFile(desk: Desk, value: Value, key: string): (readonly [string, Value])[] {
   const wantsObject = desk.schemaPrefixes.has('flags/') && key.startsWith('flags/');
   if (typeof value === 'string' || desk.settings.has(key) || wantsObject) return [[key, value]];
-  return Object.entries(value)
-    .sort(([one], [other]) => one.split('/').length - other.split('/').length)
-    .flatMap(([name, field]) => settingsOfFile(desk, field, key === '' ? name : `${key}/${name}`));
+  const names = Object.keys(value);
+  return Object.entries(value).flatMap(([name, field]) =>
+    settingsOfFile(desk, field, key === '' ? name : `${key}/${name}`).filter(
+      ([found]) => !names.some((other) => isBelow(other, name) && isWithin(found, other)),
+    ),
+  );
 }

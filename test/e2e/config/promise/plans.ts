@@ -29,7 +29,8 @@ export async function planned(world: World, planner: Caller, change: Change): Pr
   await world.expectStored(world.store);
   const isUntouched = readers.every((reader, index) => reader.applied() === applied[index]);
   check(isUntouched, 'wrongPlan', 'the plan has called an apply hook');
-  check((await world.running?.hasEnded()) !== true, 'wrongPlan', 'the plan has ended the roll-out');
+  const abort = (await world.running?.status())?.abort ?? null;
+  check(abort === null, 'wrongPlan', `the plan has aborted the roll-out: ${abort?.message}`);
   if (plan instanceof LatchkeyError) return plan;
   world.count(plan.accepted === true ? 'planAccepted' : 'planRejected');
   checkChanges(plan, change);

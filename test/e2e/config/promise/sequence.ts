@@ -56,7 +56,7 @@ async function step(world: World): Promise<void> {
   const { random, cluster } = world;
   const namespace = random.pick([...NAMESPACES, world.running?.change.namespace ?? random.pick(NAMESPACES)]);
   await random.pick(world.running === null ? WHILE_IDLE : WHILE_ROLLING_OUT)(world, namespace);
-  await cluster.sleep(50);
+  await cluster.settle();
   const { running } = world;
   running?.reassess(world.fleet.readers);
   // The model does not follow a promotion in the middle of another step.

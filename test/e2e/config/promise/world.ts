@@ -19,9 +19,6 @@ import type { Namespace, Setting, Store, Value } from './settings.js';
 import type { Trial } from './trial.js';
 import { check } from './violation.js';
 
-/** Messages take no time, so this is enough for all that a step causes. */
-const SETTLE_MS = 50;
-
 /** The cluster, its users, and what the model knows of them. */
 export class World {
   readonly random: Random;
@@ -88,7 +85,7 @@ export class World {
 
   /** Waits until all is quiet. The cluster must then hold these settings, and every instance that accepts them must use them. */
   async expectStored(expected: Store): Promise<void> {
-    await this.cluster.sleep(SETTLE_MS);
+    await this.cluster.settle();
     for (const namespace of NAMESPACES) {
       const { revision, settings } = await this.read(namespace);
       const [actual, wanted] = [describeWrites(settings), describeWrites(expected[namespace])];
