@@ -6,6 +6,7 @@ import type { InstanceInfo } from './instance.js';
  * - `SECRET_DELETED`: the write deletes a secret that it does not name.
  * - `UNUSED`: no instance's validator declares or keeps the key.
  * - `DEFAULTED`: after a deletion, or for an invalid value, an instance falls back to a default.
+ * - `MASKED`: an instance would get the mask in place of a new secret.
  * - `NO_EFFECT`: no instance's value changes.
  * - `FILE`: an imported file has valid text that is probably a mistake.
  */
@@ -15,6 +16,7 @@ export const WARNING_CODES = [
   'SECRET_DELETED',
   'UNUSED',
   'DEFAULTED',
+  'MASKED',
   'NO_EFFECT',
   'FILE',
 ] as const;
@@ -43,6 +45,8 @@ export type InstanceVerdict = Pick<InstanceInfo, 'name' | 'host' | 'pid'> & {
   readonly unused: readonly string[];
   /** Paths for which it falls back to a default, because they are removed or invalid. */
   readonly defaulted: readonly string[];
+  /** New secrets that it would get as `********`, because it reads without `reveal`. */
+  readonly masked: readonly string[];
 };
 
 export type ReviewOptions = {

@@ -85,7 +85,7 @@ export type ParticipantState = 'asked' | 'accepted' | 'applying' | 'canary';
 export type RolloutStatus = RolloutSummary & {
   /** The responding node's wall clock. */
   readonly nowMs: number;
-  /** What the check has found, and keys that are hidden after the promotion. Nodes before 0.4 omit it. */
+  /** What the check has found, and promoted keys that later writes or layers hide. Nodes before 0.4 omit it. */
   readonly warnings?: readonly ConfigWarning[];
   /** The first of them: those that the roll-out waits for, then the canaries. Empty once it has ended. */
   readonly instances: readonly (InstanceInfo & { readonly lease: string; readonly state: ParticipantState })[];

@@ -42,9 +42,23 @@ describe('the warnings of every write', () => {
     await fleet.add({ layers: ['app', 'team'] });
     expect(codes(await fleet.finish(fleet.config.set('limits/max', 2)))).toEqual(['SHADOWED limits/max']);
     expect(codes(await fleet.finish(fleet.config.set('limits/min', 2)))).toEqual([]);
+    await fleet.finish(fleet.operator.config('team').rollout([set('limits/min', 9)], { stages: [1] }));
+    expect(codes(await fleet.finish(fleet.config.set('limits/min', 3)))).toEqual(['SHADOWED limits/min']);
     await fleet.add();
     expect(codes(await fleet.finish(fleet.config.set('limits/max', 3)))).toEqual([]);
   });
+
+  it.each([true, false])(
+    'abort a strict roll-out that a layer has come to hide from every instance (%s)',
+    async (isFromAll) => {
+      const fleet = await Fleet.start();
+      await fleet.add({ layers: ['app', 'team'] });
+      if (!isFromAll) await fleet.add();
+      const rollout = await fleet.roll(2, { strict: true, bakeMs: 2_000 });
+      await fleet.set(7, 'limits/max', 'team');
+      expect((await fleet.ended(rollout)).abort?.cause).toBe(isFromAll ? 'overwritten' : undefined);
+    },
+  );
 
   it.each<[string, (fleet: Fleet, toRevision: number) => Promise<unknown>]>([
     ['import', ({ config }) => config.import('limits: {max: 1}', { format: 'yaml' })],
@@ -91,6 +105,10 @@ const Schema = z.object({
 describe.each<[string, ConfigValidator<object>]>([
   ['a class', Limits],
   ['a schema', Schema],
+  [
+    'a schema with opaque defaults',
+    Schema.extend({ url: z.any().default(() => new URL('http://a.example')), call: z.any().default(() => () => 1) }),
+  ],
   ['a schema with a random default', Schema.extend({ id: z.number().default(Math.random) })],
 ])('the findings of %s', (_, validate) => {
   it.each<[readonly ConfigWrite[], readonly string[]]>([

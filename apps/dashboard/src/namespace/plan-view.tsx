@@ -88,8 +88,9 @@ function Service({
   readonly instances: readonly InstanceVerdict[];
 }): ReactNode {
   const findings = new Set(
-    instances.flatMap(({ verdict, host, pid, reason, defaulted, unused }) => [
+    instances.flatMap(({ verdict, host, pid, reason, defaulted, unused, masked }) => [
       ...(verdict === 'silent' ? [`No answer from ${host}, pid ${pid}`] : reason === null ? [] : [reason]),
+      ...masked.map((key) => `${key} arrives masked, because the service does not reveal secrets`),
       ...defaulted.map((key) => `${key} falls back to the service's default`),
       ...unused.map((key) => `${key} is not declared by the service`),
     ]),
@@ -103,7 +104,9 @@ function Service({
         {VERDICTS.map(([verdict, tone, text]) => {
           const { length } = instances.filter((instance) => instance.verdict === verdict);
           const share = length === instances.length ? '' : `${formatCount(length)} `;
-          const isWarned = tone === 'good' && instances.some((each) => each.unused.length + each.defaulted.length > 0);
+          const isWarned =
+            tone === 'good' &&
+            instances.some((each) => each.unused.length + each.defaulted.length + each.masked.length > 0);
           return (
             length > 0 && (
               <Tag key={verdict} tone={isWarned ? 'warn' : tone}>

@@ -72,7 +72,7 @@ export const RolloutStatus = RolloutSummary.extend({
   warnings: z
     .array(SettingWarning)
     .optional()
-    .describe('What the check has found, and keys that are hidden after the promotion.'),
+    .describe('What the check has found, and promoted keys that later writes or layers hide.'),
   instances: z
     .array(z.object({ ...OF_SESSION, state: z.enum(['asked', 'accepted', 'applying', 'canary']) }))
     .describe('The first of them, starting with those that it waits for. Empty once it has ended.'),

@@ -55,6 +55,7 @@ type VerdictRequest = OfLease & {
   readonly readers?: readonly number[];
   readonly unused?: readonly string[];
   readonly defaulted?: readonly string[];
+  readonly masked?: readonly string[];
   /** `unused` has only the first paths. */
   readonly isCut?: boolean;
 };
@@ -138,6 +139,7 @@ export const ROLLOUT_OPERATIONS = {
     }),
     unused: optional(checkPaths),
     defaulted: optional(checkPaths),
+    masked: optional(checkPaths),
     isCut: optional(checkBoolean),
   }),
   /** Tells the leader that a canary is healthy. This makes no log entry. */

@@ -44,10 +44,7 @@ function batchWeight(command: Command): number {
     case 'rolloutReport':
       return OVERHEAD_BYTES + command.reason.length;
     case 'rolloutAnswer':
-      return (
-        OVERHEAD_BYTES +
-        [command.reason, command.readerIds, command.findings.unused, command.findings.defaulted].join().length
-      );
+      return OVERHEAD_BYTES + [command.reason, command.readerIds, ...Object.values(command.findings)].join().length;
     case 'rolloutEnd':
       return OVERHEAD_BYTES + command.prefix.length + command.comment.length;
     case 'lockEnter':

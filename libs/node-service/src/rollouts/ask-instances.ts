@@ -79,6 +79,7 @@ function* verdicts(
       verdict: participant === undefined ? 'unaffected' : verdictOf(participant),
       reason: rejection && shownReason(reader, { ...rejection, leaseId }, may),
       unused: findings?.unused.map(textOfBytes) ?? [],
+      masked: findings?.masked.map(textOfBytes) ?? [],
       defaulted: findings?.defaulted.map(textOfBytes) ?? [],
     });
   };

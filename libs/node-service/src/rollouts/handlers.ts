@@ -102,10 +102,16 @@ export const ROLLOUT_HANDLERS = {
     read: upgraded<'rolloutAssignments'>(({ reader }, { lease }, may) => assignmentsOf(reader, leaseId(lease), may)),
   },
   rolloutReport: {
-    toCommand: ({ lease, id, verdict, reason = '', readers, unused = [], defaulted = [], isCut = false }) => {
+    toCommand: ({ lease, id, verdict, reason = '', readers, isCut = false, ...found }) => {
       const report = { leaseId: leaseId(lease), id, verdict, reason: bytesOfText(reason) };
       if (readers === undefined) return { ...report, type: 'rolloutReport' };
-      const findings = { unused: unused.map(bytesOfText), defaulted: defaulted.map(bytesOfText), isCut };
+      const paths = (list: readonly string[] = []): readonly string[] => list.map(bytesOfText);
+      const findings = {
+        unused: paths(found.unused),
+        defaulted: paths(found.defaulted),
+        masked: paths(found.masked),
+        isCut,
+      };
       return { ...report, type: 'rolloutAnswer', readerIds: readers, findings };
     },
     toResult: atRevision,

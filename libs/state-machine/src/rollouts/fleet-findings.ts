@@ -17,8 +17,8 @@ type Group = { readonly views: readonly View[]; readonly findings: Findings | nu
 
 const withKeysAbove = (path: string): readonly string[] => [...foldersOf(path).map((each) => each.slice(0, -1)), path];
 
-export const hasFindings = ({ unused, defaulted, hasNoEffect }: FleetFindings): boolean =>
-  unused.length > 0 || defaulted.length > 0 || hasNoEffect;
+export const hasFindings = ({ unused, defaulted, masked, hasNoEffect }: FleetFindings): boolean =>
+  unused.length > 0 || defaulted.length > 0 || masked.length > 0 || hasNoEffect;
 
 /** What the participants' answers amount to. A namespace without instances has no findings. */
 export function* fleetFindings(context: ApplyContext, running: RunningRollout): Steps<FleetFindings> {
@@ -42,7 +42,7 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
     isAffected ||= participant.isAffected || participant.findings === null;
   }
   const unread = new Set(Array.from(candidate).flatMap(([name, value]) => (value === null ? [] : [name])));
-  const [suspects, defaulted] = [new Set<string>(), new Set<string>()];
+  const [suspects, defaulted, masked] = [new Set<string>(), new Set<string>(), new Set<string>()];
   // An instance may name only what the change is about.
   const isOfChange = (path: string): boolean =>
     withKeysAbove(path).some((name) => candidate.has(name)) || namesOf(candidate).touches({ path, isLayered: false });
@@ -50,6 +50,7 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
     for (const view of views) for (const name of namesOf(candidate).within(view)) unread.delete(name);
     for (const path of findings?.unused.filter(isOfChange) ?? []) suspects.add(path);
     for (const path of findings?.defaulted.filter(isOfChange) ?? []) defaulted.add(path);
+    for (const path of findings?.masked.filter(isOfChange) ?? []) masked.add(path);
     if (pace.isDue(candidate.size)) yield;
   }
   const unused = new Set([...suspects].sort().slice(0, MAX_WEIGHED_PATHS));
@@ -63,6 +64,7 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
   return {
     unused: all.slice(0, MAX_KEPT_PATHS),
     defaulted: [...defaulted].sort().slice(0, MAX_KEPT_PATHS),
+    masked: [...masked].sort().slice(0, MAX_KEPT_PATHS),
     isCut: all.length > MAX_KEPT_PATHS,
     hasNoEffect: hasInstances && !isAffected,
   };

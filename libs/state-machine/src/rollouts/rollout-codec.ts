@@ -85,15 +85,15 @@ export const decodeRollout = (source: ByteSource): Rollout => ({
   ...(source.remaining === 0 ? NO_EXTRAS : decodeExtras(source)),
 });
 
-export function encodeFindings(sink: ByteSink, { unused, defaulted, isCut }: Findings): void {
-  encodeNames(sink, unused);
-  encodeNames(sink, defaulted);
+export function encodeFindings(sink: ByteSink, { unused, defaulted, masked, isCut }: Findings): void {
+  for (const paths of [unused, defaulted, masked]) encodeNames(sink, paths);
   sink.byte(Number(isCut));
 }
 
 export const decodeFindings = (source: ByteSource): Findings => ({
   unused: decodeNames(source),
   defaulted: decodeNames(source),
+  masked: decodeNames(source),
   isCut: decodeFlag(source),
 });
 

@@ -50,6 +50,8 @@ export type Findings = {
   readonly unused: readonly string[];
   /** Removed, and filled in by the validator. */
   readonly defaulted: readonly string[];
+  /** New secrets that the instance does not reveal. */
+  readonly masked: readonly string[];
   /** `unused` has only the first paths. */
   readonly isCut: boolean;
 };

@@ -246,7 +246,7 @@ function bytesOf(rollout: Rollout | undefined): number {
   const { prefix, author, comment, keys, plan, abort, findings, tried, audience } = rollout;
   const parts = [
     ...[prefix, author, comment, abort?.detail ?? '', ...keys, ...plan.labels.flat()],
-    ...(findings === null ? [] : [...findings.unused, ...findings.defaulted]),
+    ...(findings === null ? [] : [...findings.unused, ...findings.defaulted, ...findings.masked]),
     ...tried.flatMap(({ before, after }) => [before ?? '', after ?? '']),
   ];
   return parts.reduce((sum, part) => sum + part.length, RECORD_OVERHEAD_BYTES + audienceBytes(audience));

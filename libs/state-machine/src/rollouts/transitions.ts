@@ -8,6 +8,7 @@ import { withdrawCandidateSchemas } from '../config/schema-guard.js';
 import type { LeaseId } from '../ids.js';
 import { canariesOfStage, untriedIdentities, type Entry } from './canary-choice.js';
 import { fleetFindings, hasFindings } from './fleet-findings.js';
+import { overriddenKey } from './overridden-key.js';
 import type { Rollout, RolloutAbort } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
 
@@ -54,6 +55,8 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
     context.state.rollouts.update(running, { findings });
     if (isPlan) return endPlan(context, running);
     if (isStrict && hasFindings(findings)) return abort(asCluster(context), running, { cause: 'warning' });
+    const detail = isStrict ? yield* overriddenKey(context, running) : undefined;
+    if (detail !== undefined) return abort(asCluster(context), running, { cause: 'overwritten', detail });
   }
   const untried = hasPlans && next === undefined && stage > 0 ? untriedIdentities(context, running) : [];
   if (next === undefined && untried.length === 0) return yield* promote(asCluster(context), running);

@@ -48,7 +48,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     folder: plain('foreign-config/'),
     'candidate force isCut keysOnly layered mustExist prune reveal snapshot stayQueued': plain(true),
     format: plain('yaml'),
-    'compare defaulted failure grants readers success unused': plain([]),
+    'compare defaulted failure grants masked readers success unused': plain([]),
     historyId: plain('1'),
     holding: [...plain([fencingToken]), ofCaller([fencingToken])],
     id: plain(id === 'rolloutStatus' ? 1 : `1${randomBytes(8).toString('hex').slice(1)}`),

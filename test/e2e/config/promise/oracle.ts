@@ -102,11 +102,19 @@ function defaultedLeaves(code: Code, { before, after }: Change): readonly string
 export function checkWarnings(
   warnings: readonly ConfigWarning[],
   change: Change,
-  context: { readonly readers: readonly Reader[]; readonly isRolloutRunning: boolean },
+  context: {
+    readonly readers: readonly Reader[];
+    readonly isRolloutRunning: boolean;
+    readonly running?: Change | undefined;
+  },
 ): void {
+  const { running, readers } = context;
+  // The candidate of a later layer is about to hide the write.
+  const soon = running && { ...change, after: withWrites(change.after, running.namespace, running.changed) };
   for (const { code, keys, message } of warnings) {
     const hasCause = code === 'ROLLOUT_RUNNING' ? context.isRolloutRunning : CAUSES[code](change, context.readers);
-    check(hasCause, 'falseAlarm', `${code} for ${keys.join(', ')} has no cause: ${message}`);
+    const willBeHidden = code === 'SHADOWED' && soon !== undefined && CAUSES.SHADOWED(soon, readers);
+    check(hasCause || willBeHidden, 'falseAlarm', `${code} for ${keys.join(', ')} has no cause: ${message}`);
   }
 }
 
@@ -137,6 +145,12 @@ const CAUSES: Record<Exclude<ConfigWarning['code'], 'ROLLOUT_RUNNING'>, Cause> =
   // A masked object has no leaves, but is lost all the same.
   DEFAULTED: (change, readers) =>
     readers.some((each) => [each, { ...each, reveal: true }].some((code) => defaultedLeaves(code, change).length > 0)),
+  MASKED: ({ namespace, intent, after }, readers) =>
+    [...intent.writes.keys()].some(
+      (key) =>
+        after[namespace].get(key)?.secret === true &&
+        readers.some((each) => !each.reveal && reads(each, namespace, key)),
+    ),
   NO_EFFECT: ({ before, after }, readers) =>
     readers.every(
       (each) => canonical(usedOf(each, inputOf(each, before))) === canonical(usedOf(each, inputOf(each, after))),

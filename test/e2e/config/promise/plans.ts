@@ -7,7 +7,7 @@ import { canonical, MASK, type Setting } from './settings.js';
 import { check } from './violation.js';
 import type { World } from './world.js';
 
-const OF_INSTANCES: ReadonlySet<string> = new Set(['UNUSED', 'DEFAULTED', 'NO_EFFECT']);
+const OF_INSTANCES: ReadonlySet<string> = new Set(['UNUSED', 'DEFAULTED', 'MASKED', 'NO_EFFECT']);
 
 export const describeWarning = ({ code, keys }: ConfigWarning): string => `${code} ${keys.join(', ')}`;
 
@@ -36,7 +36,11 @@ export async function planned(world: World, planner: Caller, change: Change): Pr
   checkChanges(plan, change);
   checkVerdicts(world, plan, change);
   if (plan.accepted === true)
-    checkWarnings(warnings, change, { readers, isRolloutRunning: world.running?.change.namespace === namespace });
+    checkWarnings(warnings, change, {
+      running: world.running?.change,
+      readers,
+      isRolloutRunning: world.running?.change.namespace === namespace,
+    });
   return plan;
 }
 

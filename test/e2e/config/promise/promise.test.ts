@@ -15,7 +15,7 @@ const SEEDS = Array.from(
 /** A rule that no sequence reaches would hold for nothing. */
 const EVENTS = [
   [...KINDS, ...MODES, ...STRATEGIES, 'export', 'schema', 'newCode', 'readerRevoked'],
-  ['SHADOWED', 'ROLLOUT_RUNNING', 'SECRET_DELETED', 'UNUSED', 'DEFAULTED', 'NO_EFFECT', 'FILE'],
+  ['SHADOWED', 'ROLLOUT_RUNNING', 'SECRET_DELETED', 'UNUSED', 'DEFAULTED', 'MASKED', 'NO_EFFECT', 'FILE'],
   ['STRICT_REFUSED', 'SCHEMA_VIOLATION', 'NO_INSTANCES', 'CONFLICT'],
   ['rejected', 'applyFailed', 'overwritten', 'warning', 'authorRevoked'],
   [

@@ -5,7 +5,7 @@ import type { Caller } from './callers.js';
 import type { Prediction, SendOptions } from './intents.js';
 import { changeOf, checkNothingLost, checkWarnings, isAffected, readsAny, type Change } from './oracle.js';
 import { checkPredicted, describeWarning } from './plans.js';
-import { withWrites } from './settings.js';
+import { isOverridden, reads, withWrites } from './settings.js';
 import { check } from './violation.js';
 import type { World } from './world.js';
 
@@ -83,17 +83,32 @@ export class Trial {
     const change = this.#now();
     const { readers } = world.fleet;
     const isChecked = status.abort === null || status.abort.cause === 'warning';
-    if (!this.isOutdated) checkWarnings(warnings, change, { readers, isRolloutRunning: false });
+    if (!this.isOutdated)
+      checkWarnings(warnings, change, { running: world.running?.change, readers, isRolloutRunning: false });
     if (!this.isOutdated && attempt.plan !== null && isChecked)
       checkPredicted(attempt.plan, warnings, status.instanceCount > 0 ? 'all' : 'node');
     if (status.abort === null) await this.#promoted(change, { status, warnings, outcome });
     else await this.#aborted(status, warnings);
   }
 
+  /** A strict roll-out must not store a key that the later layer has come to override for every instance. */
+  #isHidden(): boolean {
+    const { world, attempt } = this;
+    const { namespace, intent } = this.#now();
+    const isHidden = (key: string): boolean => {
+      const reading = world.fleet.readers.filter((each) => reads(each, namespace, key));
+      return reading.length > 0 && reading.every((each) => isOverridden(each, world.store, namespace, key));
+    };
+    return attempt.options.strict === true && [...intent.writes.keys()].some(isHidden);
+  }
+
   async #aborted({ abort, stage }: RolloutStatus, warnings: readonly ConfigWarning[]): Promise<void> {
     const { world, attempt } = this;
     const isStrict = attempt.options.strict === true && warnings.length > 0;
-    const hasCause = abort?.cause === 'warning' ? isStrict : this.veto !== null || this.isEndangered;
+    const hasCause =
+      abort?.cause === 'warning'
+        ? isStrict
+        : this.veto !== null || this.isEndangered || (abort?.cause === 'overwritten' && this.#isHidden());
     check(hasCause && abort?.cause !== 'silent', 'falseAlarm', `a harmless change was aborted: ${abort?.message}`);
     if (abort?.cause === 'rejected' && stage > 0 && this.deployed.size > 0) world.count('rejectedInDeploy');
     if (abort?.cause === 'rejected' && stage === 0 && !this.isOutdated)

@@ -95,7 +95,7 @@ async function refused(world: World, { change, options, plan }: Attempt, error: 
     NO_INSTANCES: options.rollout?.ifRunning !== true && !readers.some((each) => readsAny(each, namespace, changed)),
   };
   check(causes[error.code] ?? error.code === refusalOf(world, change), 'falseAlarm', error.message);
-  checkWarnings(warnings, change, { readers, isRolloutRunning });
+  checkWarnings(warnings, change, { running: world.running?.change, readers, isRolloutRunning });
   // A second roll-out is refused in any case, so it is not warned of the first.
   if (error.code === 'STRICT_REFUSED' && plan !== null && causes['CONFLICT'] === false)
     checkPredicted(plan, warnings, 'node');
@@ -115,7 +115,7 @@ async function stored(world: World, { author, change, options, plan }: Attempt, 
   const isRolloutRunning = running?.change.namespace === namespace;
   world.count(...warnings.map(({ code }) => code));
   check(options.strict !== true || warnings.length === 0, 'falseSuccess', 'a strict write was stored with a warning');
-  checkWarnings(warnings, change, { readers: fleet.readers, isRolloutRunning });
+  checkWarnings(warnings, change, { running: world.running?.change, readers: fleet.readers, isRolloutRunning });
   if (plan !== null) checkPredicted(plan, warnings, 'node');
   if (running !== null) running.isOutdated = true;
   if (running !== null && isRolloutRunning) {

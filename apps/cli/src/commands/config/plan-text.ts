@@ -45,8 +45,8 @@ const changeLines = (plan: ConfigPlan): readonly string[] => diffText(plan, 'pla
 function verdictLines({ instances, warnings }: ConfigPlan, namespace: string): readonly string[] {
   const groups = new Map<string, InstanceVerdict[]>();
   for (const instance of instances) {
-    const { name, verdict, reason, unused, defaulted } = instance;
-    const group = JSON.stringify([name, verdict, reason, unused, defaulted]);
+    const { name, verdict, reason, unused, defaulted, masked } = instance;
+    const group = JSON.stringify([name, verdict, reason, unused, defaulted, masked]);
     if (groups.get(group)?.push(instance) === undefined) groups.set(group, [instance]);
   }
   const order = Object.keys(VERDICTS);
@@ -67,6 +67,7 @@ function groupLines(group: readonly InstanceVerdict[], unusedByAll: readonly str
   if (first === undefined) return [];
   const { name, verdict, reason } = first;
   const notes = [
+    ...first.masked.map((key) => [key, 'arrives as ********, because the service does not reveal secrets'] as const),
     ...first.defaulted.map((key) => [key, "falls back to the service's default"] as const),
     ...first.unused
       .filter((key) => unusedByAll.includes(key))

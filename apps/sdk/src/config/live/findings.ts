@@ -1,4 +1,5 @@
 // What a candidate does to one live object. A validator does not say which keys it knows, so it is tried with and without them.
+import { SECRET_MASK } from '@latchkey/contracts';
 import { configValue } from '../config-entry.js';
 import type { Candidate, Findings } from '../readers/reader.js';
 import { isSecretValue } from '../secrets/secret-value.js';
@@ -28,6 +29,7 @@ export type Trial = {
   /** Fields that a class has copied although it does not declare them. */
   readonly undeclared: readonly Path[];
   readonly reveals: boolean;
+  readonly hasValidator: boolean;
 };
 
 export async function findingsOf(trial: Trial): Promise<Findings> {
@@ -60,7 +62,19 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
     isAffected: (reveals && touchesSecret) || previous === null || changedPaths(previous, after).length > 0,
     unused: keysOf(await ignoredOf(trial, ofKind('dropped'), noise, undefined)),
     defaulted: keysOf([...removed.filter((each) => fieldAt(after.output, each) !== undefined), ...replaced]),
+    masked: reveals ? [] : keysOf(maskedPaths(trial)),
   };
+}
+
+/** Secrets whose mask would replace a value or pass a validator. A reader that has had the mask so far does without the secret. */
+function maskedPaths(trial: Trial): readonly Path[] {
+  const { before, after, hasValidator, undeclared } = trial;
+  return Array.from(writtenValues(trial), ([path]) => path).filter((path) => {
+    const old = fieldAt(before, path);
+    if (fieldAt(after.input, path) !== SECRET_MASK || old === SECRET_MASK) return false;
+    const isKept = fieldAt(after.output, path) !== undefined && !undeclared.some((each) => startsWith(path, each));
+    return isKept && (hasValidator || old !== undefined);
+  });
 }
 
 /** The values that `after` lacks. A secret counts as one, because a finding inside it would confirm a guess of a field's name. */
@@ -101,13 +115,16 @@ function ignoredOf(
   noise: readonly Path[],
   other: unknown,
 ): Promise<readonly Path[]> {
+  // An output that has the input's own fields was hardly built from the missing ones.
+  const hasFields = Object.keys(after.input ?? {}).some((name) => fieldAt(after.output, [name]) !== undefined);
+  const comparison = { isCertain: hasFields && other === undefined };
   let trials = 0;
   const search = async (paths: readonly Path[]): Promise<readonly Path[]> => {
     if (paths.length === 0 || (trials += 1) > MAX_TRIALS) return [];
     const outcome = await run(withValue(after.input, paths, other));
     // A class copies a field that it does not declare.
     const excused = new Set([...noise, ...(other === undefined ? paths : [])].map((each) => JSON.stringify(each)));
-    if (outcome !== null && changedPaths(after, outcome).every((each) => excused.has(JSON.stringify(each))))
+    if (outcome !== null && changedPaths(after, outcome, comparison).every((each) => excused.has(JSON.stringify(each))))
       return paths;
     const half = paths.length >>> 1;
     return half === 0 ? [] : [...(await search(paths.slice(0, half))), ...(await search(paths.slice(half)))];

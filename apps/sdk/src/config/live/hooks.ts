@@ -65,8 +65,18 @@ export class Hooks<Value extends object> {
       );
     };
     const undeclared = await this.#enter(() => undeclaredFields(options.validate, output));
-    const reveals = options.reveal === true;
-    return findingsOf({ path, candidate, stored, before, after: { input, output }, run, undeclared, reveals });
+    const [reveals, hasValidator] = [options.reveal === true, options.validate !== undefined];
+    return findingsOf({
+      path,
+      candidate,
+      stored,
+      before,
+      after: { input, output },
+      run,
+      undeclared,
+      reveals,
+      hasValidator,
+    });
   }
 
   /** With a time limit, so that a candidate can neither hold up the stored settings nor outstay its roll-out. */

@@ -36,6 +36,8 @@ export function changedPaths(one: Outcome, other: Outcome, { isCertain = false }
     if (Object.is(left, right) || seen.has(left)) return;
     if (isBuiltIn(left)) {
       if (!isDeepStrictEqual(left, right)) changed.push(path);
+    } else if (isOpaque(left) && typeof Object(left).toJSON === 'function') {
+      if (JSON.stringify(left) !== JSON.stringify(right)) changed.push(path);
     } else if (isOpaque(left) || path.length > MAX_DEPTH) {
       const input = fieldAt(one.input, path);
       if (!isCertain && (input === undefined || !isDeepStrictEqual(input, fieldAt(other.input, path))))

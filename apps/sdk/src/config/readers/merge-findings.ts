@@ -5,7 +5,7 @@ import type { Findings } from './reader.js';
 /** One report for all live objects of an instance. A path is unused only if none of those that read it keeps it. */
 export function mergeFindings(
   all: readonly Findings[],
-): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'isCut'> {
+): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'masked' | 'isCut'> {
   const keeps = ({ path, unused }: Findings, key: string): boolean =>
     (isWithin(path, key) || isWithin(key, folderOf(path))) && !unused.some((each) => isWithin(each, key));
   const unused = all.flatMap((own) =>
@@ -15,6 +15,7 @@ export function mergeFindings(
   return {
     unused: listed,
     defaulted: fitting(all.flatMap(({ defaulted }) => defaulted)),
+    masked: fitting(all.flatMap(({ masked }) => masked)),
     isCut: listed.length < new Set(unused).size,
   };
 }

@@ -22,6 +22,7 @@ export type Findings = {
   readonly isAffected: boolean;
   readonly unused: readonly string[];
   readonly defaulted: readonly string[];
+  readonly masked: readonly string[];
 };
 
 export type Validation =

@@ -130,7 +130,8 @@ function* shadowWarnings(
     ...warningAbout(
       'SHADOWED',
       [...below.keys],
-      (named) => `keys below ${named} override it${causes}; delete them, or write it with --replace (replace: true)`,
+      (named) =>
+        `keys below ${named} override it${causes}; delete them, or replace them: set has the option replace, and import has depth and prune`,
     ),
     ...warningAbout(
       'SHADOWED',

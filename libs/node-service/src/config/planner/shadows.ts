@@ -100,7 +100,9 @@ function* hidingLayer({ reader, prefix }: Scene, view: Reader, write: Write): St
   const fieldAt = fieldsOf(write);
   for (const layer of view.prefixes.slice(view.prefixes.lastIndexOf(prefix) + 1)) {
     yield;
-    const valueAt = (each: string): Uint8Array | undefined => reader.get(toKey(layer + each))?.value;
+    // A roll-out in that layer is about to override it.
+    const valueAt = (each: string): Uint8Array | undefined =>
+      reader.rollouts.running.get(layer)?.candidate.get(each) ?? reader.get(toKey(layer + each))?.value;
     // Null replaces only its own key.
     if (
       valueAt(name) !== undefined ||

@@ -27,12 +27,17 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
       'UNUSED',
       findings.unused.map(textOfBytes),
       (named) =>
-        `no running instance declares or keeps ${named}; check the spelling, or deploy the code that reads it first`,
+        `no running instance declares or keeps ${findings.isCut ? named.replace(/\d+ more$/, 'many more') : named}; check the spelling, or deploy the code that reads it first`,
     ),
     ...warningAbout(
       'DEFAULTED',
       findings.defaulted.map(textOfBytes),
       (named) => `an instance falls back to its default for ${named}; give it a valid value, unless that is intended`,
+    ),
+    ...warningAbout(
+      'MASKED',
+      findings.masked.map(textOfBytes),
+      (named) => `an instance would get ******** for ${named}; deploy it with reveal: true first`,
     ),
     ...warningAbout(
       'NO_EFFECT',
