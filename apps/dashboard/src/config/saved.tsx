@@ -76,6 +76,7 @@ function uptakeOf(readers: readonly ReaderStatus[], revision: number): Uptake {
   }
   if (behind.length > 0) return ['accent', `Waiting for ${instanceCountOf(behind)} of ${all} to apply it.`];
   // An instance that rejected this revision also counts as current once it has accepted a later one.
-  if (readers.some((reader) => reader.revision > revision)) return ['plain', 'Instances now run a later revision.'];
+  if (readers.some((reader) => (reader.writeRevision ?? reader.revision) > revision))
+    return ['plain', 'Instances now run a later revision.'];
   return ['good', `Applied by ${all}.`];
 }

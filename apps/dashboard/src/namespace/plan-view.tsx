@@ -19,7 +19,7 @@ const MAX_FINDINGS = 5;
 const VERDICTS = [
   ['rejected', 'bad', 'rejected'],
   ['silent', 'bad', 'did not answer'],
-  ['validated', 'plain', 'validated only (older SDK)'],
+  ['validated', 'plain', 'validated only'],
   ['accepted', 'good', 'accepted'],
   ['unaffected', 'plain', 'not affected'],
 ] as const;

@@ -62,8 +62,8 @@ function ReaderTable({
 }): ReactNode {
   const ofKeys = new Set(readersOfKeys(readers, keys));
   const found = readers.filter((reader) => {
-    const { path, namespaces, revision, state, reason } = reader;
-    return ofKeys.has(reader) || matchesInstance(reader, search, [path, ...namespaces, revision, state, reason]);
+    const { path, namespaces, revision, writeRevision = revision, state, reason } = reader;
+    return ofKeys.has(reader) || matchesInstance(reader, search, [path, ...namespaces, writeRevision, state, reason]);
   });
   const groups = STATES.map((state) => ({ state, members: found.filter((reader) => reader.state === state) }));
   if (found.length === 0) return <Empty title="No matches" />;
@@ -101,7 +101,7 @@ function ReaderTable({
                   )}
                 </>
               ),
-              'Runs revision': ({ revision }) => revision || null,
+              'Runs revision': ({ revision, writeRevision = revision }) => writeRevision || null,
               State: ({ state }) => <Tag tone={TONES[state]}>{state}</Tag>,
               Reason: ({ reason }) =>
                 reason && (

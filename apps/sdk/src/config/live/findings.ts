@@ -151,7 +151,8 @@ function* suspectFields(trial: Trial, value: unknown, path: Path): Generator<Sus
     for (const [name, field] of Object.entries(value))
       if (!Array.isArray(value) || fieldAt(kept, [name]) !== undefined)
         yield* suspectFields(trial, field, [...path, name]);
-  } else if (path.length > 0 && given === value && textOf(given) !== textOf(kept)) yield { kind: 'changed', path };
+  } else if (path.length > 0 && value !== undefined && given === value && textOf(given) !== textOf(kept))
+    yield { kind: 'changed', path };
 }
 
 const textOf = (value: unknown): unknown =>
