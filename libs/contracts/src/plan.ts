@@ -4,6 +4,7 @@ import type { InstanceInfo } from './instance.js';
  * - `SHADOWED`: part of a written value stays hidden, by keys below it or by a later layer of every instance that reads it.
  * - `ROLLOUT_RUNNING`: the namespace has a roll-out, which this write may have aborted.
  * - `SECRET_DELETED`: the write deletes a secret that it does not name.
+ * - `STILL_REJECTED`: an instance rejects stored settings that the request names and leaves as they are.
  * - `UNUSED`: no instance's validator declares or keeps the key.
  * - `DEFAULTED`: after a deletion, or for an invalid value, an instance falls back to a default.
  * - `MASKED`: an instance would get the mask in place of a new secret.
@@ -14,6 +15,7 @@ export const WARNING_CODES = [
   'SHADOWED',
   'ROLLOUT_RUNNING',
   'SECRET_DELETED',
+  'STILL_REJECTED',
   'UNUSED',
   'DEFAULTED',
   'MASKED',

@@ -48,6 +48,18 @@ describe('the warnings of every write', () => {
     expect(codes(await fleet.finish(fleet.config.set('limits/max', 3)))).toEqual([]);
   });
 
+  it('tell of a stored value of the file that an instance rejects, until the file corrects it', async () => {
+    const fleet = await Fleet.start();
+    await fleet.add();
+    await fleet.set(0);
+    const importing = async (text: string) => {
+      const { warningDetails: warnings = [] } = await fleet.finish(fleet.config.import(text, { format: 'yaml' }));
+      return codes({ warnings });
+    };
+    expect(await importing('{limits: {max: 0}, other: 1}')).toEqual(['STILL_REJECTED limits/max']);
+    expect(await importing('{limits: {max: 2}, other: 1}')).toEqual([]);
+  });
+
   it.each([true, false])(
     'abort a strict roll-out that a layer has come to hide from every instance (%s)',
     async (isFromAll) => {
@@ -139,6 +151,32 @@ describe('a plan', () => {
     const writes = [set('limits/max', 2), set('limits/url', 'http://a.example'), set('limits/mx', 2)];
     expect(codes(await fleet.finish(fleet.config.plan(writes)))).toEqual(['UNUSED limits/mx']);
     expect(codes(await fleet.finish(fleet.config.plan([set('limits/max', 1)])))).toEqual(['NO_EFFECT limits/max']);
+  });
+
+  it('follows a renamed field to its default', async () => {
+    const fleet = await Fleet.start();
+    await fleet.set('a', 'limits/note');
+    const validate = z
+      .object({ max: z.int().default(5), note: z.string().optional() })
+      .transform(({ max, note }) => ({ limit: max, text: note }));
+    await fleet.finish(fleet.config.live('limits', { validate }));
+    const planning = async (write: ConfigWrite) => codes(await fleet.finish(fleet.config.plan([write])));
+    expect(await planning({ key: 'limits/max', delete: true })).toEqual(['DEFAULTED limits/max']);
+    expect(await planning({ key: 'limits/note', delete: true })).toEqual([]);
+    expect(await planning(set('limits/max', 5))).toEqual([]);
+  });
+
+  it('looks into a Map of classes', async () => {
+    class Pools {
+      @ValidateNested({ each: true }) @Type(() => Http) @Reflect.metadata('design:type', Map) pools = new Map<
+        string,
+        Http
+      >();
+    }
+    const fleet = await Fleet.start();
+    await fleet.finish(fleet.config.live('web', { validate: Pools }));
+    const plan = await fleet.finish(fleet.config.plan([set('web/pools/a/rate', 1), set('web/pools/b/rat', 1)]));
+    expect(codes(plan)).toEqual(['UNUSED web/pools/b/rat']);
   });
 
   const upstream = (url: string, weight?: number) => ({ url, ...(weight && { weight }) });

@@ -129,6 +129,8 @@ const CAUSES: Record<Exclude<ConfigWarning['code'], 'ROLLOUT_RUNNING'>, Cause> =
         (old) => isBelow(old, key) && (!writes.has(old) || placeholders.includes(old)),
       );
     }),
+  STILL_REJECTED: ({ namespace, intent, after }, readers) =>
+    readers.some((each) => readsAny(each, namespace, intent.writes) && !accepts(each, after)),
   SECRET_DELETED: sweepsSecretAway,
   UNUSED: (change, readers) =>
     [...change.intent.writes].some(([key, setting]) =>

@@ -55,14 +55,18 @@ function verdictLines({ instances, warnings }: ConfigPlan, namespace: string): r
   const unused = warnings.flatMap(({ code, keys }) => (code === 'UNUSED' ? keys : []));
   return [
     ...(instances.length === 0 ? [`no running instance reads ${namespace} with live(), so none was asked`] : []),
-    ...services.flatMap((group) => groupLines(group, unused)),
+    ...services.flatMap((group) => groupLines(group, unused, services)),
   ]
     .map(printable)
     .concat(warnings.length === 0 ? [] : ['', ...warnings.map(warningText)]);
 }
 
 /** @param unusedByAll a key that another service uses is no concern */
-function groupLines(group: readonly InstanceVerdict[], unusedByAll: readonly string[]): readonly string[] {
+function groupLines(
+  group: readonly InstanceVerdict[],
+  unusedByAll: readonly string[],
+  all: readonly (readonly InstanceVerdict[])[],
+): readonly string[] {
   const [first] = group;
   if (first === undefined) return [];
   const { name, verdict, reason } = first;
@@ -74,11 +78,12 @@ function groupLines(group: readonly InstanceVerdict[], unusedByAll: readonly str
       .map((key) => [key, 'is not declared by the service'] as const),
   ];
   const width = Math.max(...notes.map(([key]) => key.length));
-  const hasFailed = verdict === 'rejected' || verdict === 'silent';
+  const isSplit = all.some((other) => other !== group && other[0]?.name === name);
+  const namesHosts = isSplit || verdict === 'rejected' || verdict === 'silent';
   return [
     `${name || '(unnamed)'} (${counted(group.length, 'instance')}): ${VERDICTS[verdict]}${notes.length > 0 ? ', with warnings' : ''}`,
     ...(reason === null ? [] : [`  ${reason}`]),
-    ...(hasFailed ? [`  on ${firstOf(group.map(instanceText))}`] : []),
+    ...(namesHosts ? [`  on ${firstOf(group.map(instanceText))}`] : []),
     ...notes.map(([key, note]) => `  ${key.padEnd(width)}   ${note}`),
   ];
 }

@@ -10,6 +10,7 @@ import { changedPaths, fieldAt, isContainer, startsWith, type Outcome, type Path
 
 /** How often the validator is run to tell the values that it ignores from those that it converts, for each kind of finding. */
 const MAX_TRIALS = 48;
+const MAX_RENAMED_FIELDS = 16;
 const MAX_COMPARED_ITEMS = 100;
 /** Only a validator that has a fallback for invalid input takes this in place of a scalar. */
 const INVALID = { invalid: [] };
@@ -53,17 +54,43 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
   const written = [...writtenValues(trial)].flatMap(([each, value]) => [...suspectFields(trial, value, each)]);
   const ofKind = (kind: Suspect['kind']): readonly Path[] =>
     written.flatMap((each) => (each.kind === kind ? [each.path] : []));
+  const renamed = removed.filter((each) => fieldAt(previous?.output, each) === undefined).slice(0, MAX_RENAMED_FIELDS);
   // A default such as a random id differs on every run.
-  const noise =
-    written.length === 0 ? [] : changedPaths(after, (await trial.run(after.input)) ?? after, { isCertain: true });
-  const replaced = await ignoredOf(trial, ofKind('changed'), noise, INVALID);
+  const again = written.length + renamed.length === 0 ? after : await trial.run(after.input);
+  const noise = changedPaths(after, again ?? after, { isCertain: true });
+  const defaulted = [
+    ...removed.filter((each) => fieldAt(after.output, each) !== undefined),
+    ...(previous === null ? [] : await filledIn(trial, previous, renamed, noise)),
+    ...(await ignoredOf(trial, ofKind('changed'), noise, { other: INVALID, isDropped: false })),
+  ];
+  // A value that equals the default can be removed too, but not made invalid.
+  const removable = await ignoredOf(trial, ofKind('dropped'), noise, { other: undefined, isDropped: true });
+  const unused = await ignoredOf(trial, removable, noise, { other: INVALID, isDropped: true });
   return {
     path,
     isAffected: (reveals && touchesSecret) || previous === null || changedPaths(previous, after).length > 0,
-    unused: keysOf(await ignoredOf(trial, ofKind('dropped'), noise, undefined)),
-    defaulted: keysOf([...removed.filter((each) => fieldAt(after.output, each) !== undefined), ...replaced]),
+    unused: keysOf(unused),
+    defaulted: keysOf(defaulted),
     masked: reveals ? [] : keysOf(maskedPaths(trial)),
   };
+}
+
+/** Those of the removed fields, which the output has under another name, whose removal puts another value there. */
+async function filledIn(
+  { run }: Trial,
+  previous: Outcome,
+  fields: readonly Path[],
+  noise: readonly Path[],
+): Promise<readonly Path[]> {
+  const filled: Path[] = [];
+  for (const field of fields) {
+    const outcome = (await run(withValue(previous.input, [field], undefined))) ?? previous;
+    const changed = changedPaths(previous, outcome, { isCertain: true }).filter(
+      (each) => !noise.some((part) => startsWith(each, part)),
+    );
+    if (changed.some((each) => fieldAt(outcome.output, each) !== undefined)) filled.push(field);
+  }
+  return filled;
 }
 
 /** Secrets whose mask would replace a value or pass a validator. A reader that has had the mask so far does without the secret. */
@@ -77,7 +104,7 @@ function maskedPaths(trial: Trial): readonly Path[] {
   });
 }
 
-/** The values that `after` lacks. A secret counts as one, because a finding inside it would confirm a guess of a field's name. */
+/** The values that `after` lacks. In a secret only whole fields count: a deeper finding would confirm a guess of a field's name. */
 function* removedFields(
   before: unknown,
   after: unknown,
@@ -85,8 +112,9 @@ function* removedFields(
   isSecret: (path: Path) => boolean,
 ): Generator<Path> {
   const fields = isContainer(before) && !Array.isArray(before) ? Object.entries(before) : [];
-  if (after === undefined && (fields.length === 0 || isSecret(path))) yield path;
-  else if (isSecret(path)) return;
+  if (after === undefined && fields.length === 0) yield path;
+  else if (isSecret(path))
+    yield* fields.flatMap(([name]) => (fieldAt(after, [name]) === undefined ? [[...path, name]] : []));
   else if (Array.isArray(before) && Array.isArray(after)) {
     for (const [index, old] of editedItems(before, after))
       yield* removedFields(old, after[index], [...path, `${index}`], isSecret);
@@ -113,19 +141,20 @@ function ignoredOf(
   { after, run }: Trial,
   suspects: readonly Path[],
   noise: readonly Path[],
-  other: unknown,
+  { other, isDropped }: { readonly other: unknown; readonly isDropped: boolean },
 ): Promise<readonly Path[]> {
   // An output that has the input's own fields was hardly built from the missing ones.
   const hasFields = Object.keys(after.input ?? {}).some((name) => fieldAt(after.output, [name]) !== undefined);
-  const comparison = { isCertain: hasFields && other === undefined };
+  const comparison = { isCertain: hasFields && isDropped };
   let trials = 0;
   const search = async (paths: readonly Path[]): Promise<readonly Path[]> => {
     if (paths.length === 0 || (trials += 1) > MAX_TRIALS) return [];
     const outcome = await run(withValue(after.input, paths, other));
     // A class copies a field that it does not declare.
-    const excused = new Set([...noise, ...(other === undefined ? paths : [])].map((each) => JSON.stringify(each)));
-    if (outcome !== null && changedPaths(after, outcome, comparison).every((each) => excused.has(JSON.stringify(each))))
-      return paths;
+    const excused = new Set([...noise, ...(isDropped ? paths : [])].map((each) => JSON.stringify(each)));
+    const isExcused = (each: Path): boolean =>
+      [each, ...each.map((_, end) => each.slice(0, end))].some((start) => excused.has(JSON.stringify(start)));
+    if (outcome !== null && changedPaths(after, outcome, comparison).every(isExcused)) return paths;
     const half = paths.length >>> 1;
     return half === 0 ? [] : [...(await search(paths.slice(0, half))), ...(await search(paths.slice(half)))];
   };
@@ -162,7 +191,7 @@ function withValue(input: unknown, paths: readonly Path[], value: unknown): unkn
   const copy = copyOfJson(input);
   for (const path of paths) {
     const [parent, name = ''] = [fieldAt(copy, path.slice(0, -1)), path.at(-1)];
-    if (!isContainer(parent)) continue;
+    if (!isContainer(parent) || !Object.hasOwn(parent, name)) continue;
     if (value === undefined) Reflect.deleteProperty(parent, name);
     else Reflect.defineProperty(parent, name, { value });
   }

@@ -12,16 +12,27 @@ export const isContainer = (value: unknown): value is Readonly<Record<string, un
 
 export const startsWith = (path: Path, start: Path): boolean => start.every((name, index) => path[index] === name);
 
-export const fieldAt = (value: unknown, path: Path): unknown =>
-  path.reduce((parent, name) => (isContainer(parent) && Object.hasOwn(parent, name) ? parent[name] : undefined), value);
+/** class-transformer makes a Map of an object. */
+function memberOf(parent: unknown, name: string): unknown {
+  if (types.isMap(parent)) return parent.get(name);
+  return isContainer(parent) && Object.hasOwn(parent, name) ? parent[name] : undefined;
+}
+
+const namesOf = (value: object): readonly string[] =>
+  types.isMap(value) ? Array.from(value.keys(), String) : Object.keys(value);
+
+export const fieldAt = (value: unknown, path: Path): unknown => path.reduce(memberOf, value);
 
 const isBuiltIn = (value: unknown): boolean =>
-  types.isDate(value) || types.isMap(value) || types.isSet(value) || types.isRegExp(value) || ArrayBuffer.isView(value);
+  types.isMap(value)
+    ? [...value.keys()].some((key) => typeof key !== 'string')
+    : types.isDate(value) || types.isSet(value) || types.isRegExp(value) || ArrayBuffer.isView(value);
 
 /** A function, or an instance such as a URL, whose state cannot be seen. The prototypes of Jest's realm are not ours. */
 function isOpaque(value: unknown): boolean {
   if (!isContainer(value)) return typeof value === 'function';
-  const isPlain = Array.isArray(value) || Object.getPrototypeOf(Object.getPrototypeOf(value) ?? {}) === null;
+  const isPlain =
+    Array.isArray(value) || types.isMap(value) || Object.getPrototypeOf(Object.getPrototypeOf(value) ?? {}) === null;
   return !isPlain && Object.getPrototypeOf(value) !== null && Object.keys(value).length === 0;
 }
 
@@ -46,7 +57,7 @@ export function changedPaths(one: Outcome, other: Outcome, { isCertain = false }
       changed.push(path);
     else {
       seen.add(left);
-      for (const name of new Set([...Object.keys(left), ...Object.keys(right)]))
+      for (const name of new Set([...namesOf(left), ...namesOf(right)]))
         compare(fieldAt(left, [name]), fieldAt(right, [name]), [...path, name]);
     }
   };

@@ -14,6 +14,7 @@ import type { Steps } from '../../pacing/pacer.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
 import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';
+import { stillRejected } from './still-rejected.js';
 import { findingWarnings, firstOf, warningAbout } from './warning-text.js';
 
 type ReviewParts = { readonly reader: StateReader; readonly clock: Clock };
@@ -62,13 +63,16 @@ export class Review {
   *warnings(tense: 'foreseen' | 'stored', recalled?: SettingsWrite): Steps<readonly ConfigWarning[]> {
     const { parts, prefix, settings } = this;
     const { writes, kept = [], deletedSecrets = [], fileWarnings = [] } = recalled ?? settings;
+    const scene = { reader: parts.reader, prefix, nowMs: parts.clock.wallTimeMs(), may: this.may };
     return [
       ...fileWarnings.map((message): ConfigWarning => ({ code: 'FILE', keys: [], message })),
-      ...(yield* shadowWarnings(
-        { reader: parts.reader, prefix, nowMs: parts.clock.wallTimeMs(), may: this.may },
-        writes,
-        kept,
-      )),
+      ...(yield* shadowWarnings(scene, writes, kept)),
+      ...warningAbout(
+        'STILL_REJECTED',
+        yield* stillRejected(scene, writes, kept),
+        (named) =>
+          `an instance rejects the stored settings that include ${named}, and this changes none of them; "config status" says why`,
+      ),
       ...(settings.startsRollout === true ? [] : this.rolloutWarnings(tense)),
       ...warningAbout(
         'SECRET_DELETED',
