@@ -78,7 +78,7 @@ export class Review {
         'SECRET_DELETED',
         deletedSecrets,
         (named) =>
-          `this deletes the secret ${named}; to keep a secret, give it the value "<latchkey:secret>" in the file, or do not prune or replace`,
+          `this deletes the secret ${named}; to keep it, do not prune or replace, or give it the value "<latchkey:secret>" in an imported file`,
       ),
     ];
   }

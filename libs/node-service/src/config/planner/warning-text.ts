@@ -27,7 +27,7 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
       'UNUSED',
       findings.unused.map(textOfBytes),
       (named) =>
-        `no running instance declares or keeps ${findings.isCut ? named.replace(/\d+ more$/, 'many more') : named}; check the spelling, or deploy the code that reads it first`,
+        `no running instance declares or keeps ${findings.isCut ? named.replace(/\d+ more$/, 'many more') : named}; check the spelling and later layers, or deploy the code that reads it first`,
     ),
     ...warningAbout(
       'DEFAULTED',
