@@ -5,7 +5,7 @@ import type { Caller } from './callers.js';
 import type { Prediction, SendOptions } from './intents.js';
 import { changeOf, checkNothingLost, checkWarnings, isAffected, readsAny, type Change } from './oracle.js';
 import { checkPredicted, describeWarning } from './plans.js';
-import { isOverridden, reads, withWrites } from './settings.js';
+import { changesOf, isOverridden, reads, withWrites } from './settings.js';
 import { check } from './violation.js';
 import type { World } from './world.js';
 
@@ -155,7 +155,10 @@ export class Trial {
   /** The candidate over the present settings. A key that it left as it was may have been written since. */
   #now(): Change {
     const { namespace, intent, changed } = this.change;
-    return changeOf(namespace, this.isOutdated ? { ...intent, writes: changed } : intent, this.world.store);
+    const { store } = this.world;
+    const differing = changesOf(store[namespace], intent.writes);
+    const writes = new Map([...intent.writes].filter(([key]) => changed.has(key) || !differing.has(key)));
+    return changeOf(namespace, this.isOutdated ? { ...intent, writes } : intent, store);
   }
 
   async #observed(): Promise<Rollout> {
