@@ -65,7 +65,7 @@ describe('a node that joins', () => {
     expect(second.events).toEqual(['up n1', 'up n3']);
   });
 
-  it('is dialled at the address that the members are told when it is their turn to dial', async () => {
+  it('is dialled at the address that the members are told', async () => {
     const first = await start('n1', { n2: UNUSED_URL });
     const joiner = await start('n0', { n1: UNUSED_URL });
     first.transport.setPeers([...configured(n2), { id: n0, address: joiner.url() }]);

@@ -1,7 +1,8 @@
 /**
  * `PeerTransport` over Socket.IO 4, websocket only.
  *
- * One connection per pair of nodes, dialled by the greater node id, carries both directions. So both ends lose the same
+ * Both nodes of a pair dial while they are not connected, so one correct address is enough; `PeerLink.admitsMain` breaks
+ * the tie. One connection per pair carries both directions. So both ends lose the same
  * connection at the same moment: when a process dies its kernel closes the socket, and the other side reports `onPeerDown`
  * within a millisecond or so. A peer is up from the end of the mutual handshake (`peer-handshake.ts`) to the end of that
  * connection; a newer proven connection from the same peer replaces the older one, with a down and an up between them.
@@ -91,7 +92,8 @@ class ConnectedTransport implements SocketIoTransport {
       tls: options.tls ?? null,
       host: options.listenHost,
       port: options.listenPort,
-      diallers: (claimed) => this.#dialler(claimed),
+      findPeer: (claimed) => [...this.#links.keys()].find((id) => id === claimed) ?? null,
+      admitsMain: (peer, openedAtMs) => this.#links.get(peer)?.admitsMain(openedAtMs) ?? false,
       onConnected: (peer, channel, wire) => this.#links.get(peer)?.attach(channel, wire) ?? null,
       warn: this.#warn,
       info: (message) => options.observer?.info?.(message),
@@ -193,13 +195,6 @@ class ConnectedTransport implements SocketIoTransport {
     );
     this.#links.set(peer, link);
     if (this.#isListening) link.start();
-  }
-
-  #dialler(claimed: string): NodeId | 'wrongDirection' | 'unknown' {
-    for (const link of this.#links.values()) {
-      if (link.peer === claimed) return link.dialsThisNode ? link.peer : 'wrongDirection';
-    }
-    return 'unknown';
   }
 
   readonly #warn = (key: string, message: string, details: Readonly<Record<string, unknown>>): void =>

@@ -48,7 +48,7 @@ async function expectStoreRefused(nodes: TestCluster, id: string): Promise<void>
 }
 
 describe('a cluster whose version was raised', { timeout: 200_000 }, () => {
-  // The greater id dials, so this covers both directions.
+  // The released build dials only lesser ids, so this covers both directions.
   it.each(['n0', 'n4'])('refuses %s, which joins with the released build, until it is upgraded', async (id) => {
     await cluster.addNode(id, ['n1']);
     await cli('member', 'add', id, cluster.peerUrl(id));

@@ -62,11 +62,18 @@ export class DialAttempt {
     this.#socket.connect();
   }
 
+  /** Whether the hello has left and is unanswered: the acceptor may already count the connection as up. */
+  get awaitsWelcome(): boolean {
+    return this.#hello !== null && this.#link === null && !this.#isOver;
+  }
+
   /** The owner wants it no more and is told no end; a connection that is established is left to the owner. */
   abandon(): void {
     this.#isOver = true;
     clearTimeout(this.#timer);
-    if (this.#link === null) this.#socket.disconnect();
+    if (this.#link !== null) return;
+    this.#socket.disconnect();
+    tcpOf(this.#socket)?.destroy();
   }
 
   #createHello(): PeerHello {

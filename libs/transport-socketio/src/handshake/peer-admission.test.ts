@@ -10,7 +10,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../../test/support/eventually.js';
 import { assembleFrame, encodeMessage, frameVersion } from '../codec/peer-codec.js';
 import type { PeerChannel } from '../links/peer-channel.js';
-import { createHello, peerPath, peerProtocolVersion } from './peer-handshake.js';
+import { createHello, crossedAnswer, peerPath, peerProtocolVersion } from './peer-handshake.js';
 import type { PeerHello } from './peer-handshake.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import type { TestNode } from '../test-support/transport-harness.js';
@@ -154,10 +154,34 @@ describe('a node that does not belong to the cluster', () => {
     expect(first.events).toEqual(['up n2']);
   });
 
-  it('cannot dial a node whose turn it is to dial', async () => {
+  it("cannot send a node's own hello back to it", async () => {
+    const first = await start('n1', { n2: UNUSED_URL });
+    const socket = dialAsPeer({ ...first, id: nodeId('n2') }, (hello) => hello, { from: 'n1' });
+    expect((await refusalOf(socket)).data).toContain('wanted node "n2", this is "n1"');
+    const reversed = (hello: PeerHello) => ({ ...hello, from: hello.to, to: hello.from });
+    const forged = dialAsPeer({ ...first, id: nodeId('n2') }, reversed, { from: 'n1' });
+    expect((await refusalOf(forged)).data).toContain('cluster id, node id or secret');
+    expect(first.events).toEqual([]);
+  });
+});
+
+describe('a hello that was delayed until another connection to its sender is up', () => {
+  it('is declined without a warning, and the connection stays', async () => {
     const second = await start('n2', { n1: UNUSED_URL });
-    const refusal = await refusalOf(dialAsPeer(second, (hello) => hello, { from: 'n1' }));
-    expect(refusal.data).toContain('the greater node id dials');
+    const identity = {
+      nodeId: nodeId('n1'),
+      clusterId: testClusterId,
+      secret: testSecret,
+      minVersion: () => peerProtocolVersion,
+    };
+    let sendHello: ((hello: PeerHello) => void) | undefined;
+    const late = dial(second.url(), { parser, auth: (send: (hello: PeerHello) => void) => (sendHello = send) });
+    await eventually(() => expect(sendHello).toBeDefined());
+    await joined(dialAsPeer(second, (hello) => hello, { from: 'n1' }));
+    sendHello?.(createHello(identity, { to: second.id, channel: 'main' }, late.io.engine.id));
+    expect((await refusalOf(late)).data).toBe(crossedAnswer);
+    expect(second.events).toEqual(['up n1']);
+    expect(second.warnings).toEqual([]);
   });
 });
 

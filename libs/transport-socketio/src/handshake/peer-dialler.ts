@@ -3,6 +3,7 @@ import type { DialEnd } from './dial-attempt.js';
 import { DialAttempt } from './dial-attempt.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import type { HandshakeIdentity } from './peer-handshake.js';
+import { crossedAnswer, wrongDirectionAnswer } from './peer-handshake.js';
 import { noTlsReason, withScheme, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
 import { RedialPace } from './redial-pace.js';
@@ -21,11 +22,15 @@ export type PeerDiallerOptions = {
 /** Unreachable for as many attempts, the peer is worth a warning; at start the others are just not up yet. */
 const quietAttempts = 10;
 
-/** Keeps one peer connected, on the main channel. */
+/** Latchkey 0.3 and older log a warning for a dial from a lesser id, and dial that node themselves. */
+const olderPeerDelayMs = 60_000;
+
+/** Dials one peer on the main channel until it is connected. Each attempt resolves the peer's host name again. */
 export class PeerDialler {
   readonly #options: PeerDiallerOptions;
   readonly #pace: RedialPace;
   #attempt: DialAttempt | null = null;
+  #hasUsedPrecedence = false;
   #origin: string | null = null;
   /** Attempts that have not found the peer: each goes to the next place. */
   #missCount = 0;
@@ -36,7 +41,7 @@ export class PeerDialler {
     this.#pace = new RedialPace(options.limits);
   }
 
-  /** Where the latest attempt went: while the peer is connected, where it is. */
+  /** Where the latest attempt went: while its connection is up, where the peer is. */
   get origin(): string | null {
     return this.#origin;
   }
@@ -57,6 +62,7 @@ export class PeerDialler {
   #dial(origin: string): void {
     const { peer, identity, tls, limits, onConnected, warn } = this.#options;
     this.#origin = origin;
+    this.#hasUsedPrecedence = false;
     const onEnd = (end: DialEnd) => this.#onEnd(origin, end);
     this.#attempt = new DialAttempt({ peer, channel: 'main', origin, identity, tls, limits, onConnected, onEnd, warn });
   }
@@ -67,8 +73,28 @@ export class PeerDialler {
     this.#attempt?.abandon();
   }
 
+  /** Dials again after `stop`, because the connection that the peer had dialled is lost. */
+  resume(livedMs: number): void {
+    this.#redialAfter(this.#pace.delayMsAfter({ kind: 'lost', livedMs }));
+  }
+
+  /**
+   * Returns true if the peer may be accepting this node's dial right now. Only once per attempt: a peer that dials
+   * again has not received the hello, which then hangs at a stale address.
+   */
+  usePrecedence(): boolean {
+    if (this.#attempt?.awaitsWelcome !== true || this.#hasUsedPrecedence) return false;
+    this.#hasUsedPrecedence = true;
+    return true;
+  }
+
   #onEnd(origin: string, end: DialEnd): void {
     this.#attempt = null;
+    if (end.kind === 'refused' && (end.reason === crossedAnswer || end.reason.endsWith(wrongDirectionAnswer))) {
+      // Neither is a fault: the peer is there, and dials this node.
+      this.#redialAfter(end.reason === crossedAnswer ? this.#options.limits.redialDelayMinMs : olderPeerDelayMs);
+      return;
+    }
     // Never after a certificate error, which would otherwise stay hidden until TLS is required.
     if (this.#options.tls?.allowPlaintext === true && end.kind === 'unreachable' && end.reason === noTlsReason) {
       this.#dial(withScheme(origin, 'http'));

@@ -65,8 +65,7 @@ export type PeerHello = {
 
 export type HelloRefusal = {
   /** For the own log. */
-  readonly reason:
-    'malformed' | 'version' | 'proof' | 'clusterId' | 'addressee' | 'unknownNode' | 'direction' | 'certificate';
+  readonly reason: 'malformed' | 'version' | 'proof' | 'clusterId' | 'addressee' | 'unknownNode' | 'certificate';
   /** For the own log: text from the other side is quoted and cut. */
   readonly description: string;
   /** For the other side: says what differs only to somebody who holds the secret, apart from the protocol version. */
@@ -84,6 +83,12 @@ export type HelloVerdict =
   | { readonly accepted: false; readonly refusal: HelloRefusal };
 
 const constantAnswer = 'cluster id, node id or secret is not the one expected here';
+
+/** The answer to a valid hello that loses against another connection of the same two nodes. */
+export const crossedAnswer = 'another connection between the two nodes takes precedence';
+
+/** How the answer of Latchkey 0.3 and older to a lesser node id ends. They accept only greater ids. */
+export const wrongDirectionAnswer = 'the greater node id dials';
 
 /** A session id that nobody can foresee. */
 export function createChallenge(): string {
@@ -126,13 +131,13 @@ export function welcomedVersion(
 
 /**
  * The acceptor's check of the dialler.
- * @param diallers the peers that may dial this node
+ * @param findPeer returns null for a node that is not a peer
  * @param hello whatever came in the CONNECT packet
  */
 export function checkHello(
   hello: unknown,
   identity: HandshakeIdentity,
-  diallers: (nodeId: string) => NodeId | 'wrongDirection' | 'unknown',
+  findPeer: (nodeId: string) => NodeId | null,
   challenge: string,
 ): HelloVerdict {
   const offered = versionsOf(hello);
@@ -159,11 +164,8 @@ export function checkHello(
   if (hello.to !== identity.nodeId) {
     return verdict('addressee', `wanted node ${quote(hello.to)}, this is ${quote(identity.nodeId)}`);
   }
-  const dialler = diallers(hello.from);
-  if (dialler === 'unknown') return verdict('unknownNode', `${from} is not a peer of ${quote(identity.nodeId)}`);
-  if (dialler === 'wrongDirection') {
-    return verdict('direction', `between ${from} and ${quote(identity.nodeId)} the greater node id dials`);
-  }
+  const dialler = findPeer(hello.from);
+  if (dialler === null) return verdict('unknownNode', `${from} is not a peer of ${quote(identity.nodeId)}`);
   const welcome = proofOf('acceptor', secret, { ...hello, version }, challenge).toString('base64url');
   return { accepted: true, from: dialler, channel: hello.channel, version, welcome };
 }

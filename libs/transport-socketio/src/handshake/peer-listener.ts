@@ -10,7 +10,7 @@ import type { PeerChannel } from '../links/peer-channel.js';
 import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import type { HandshakeIdentity, HelloVerdict } from './peer-handshake.js';
-import { checkHello, createChallenge, peerPath } from './peer-handshake.js';
+import { checkHello, createChallenge, crossedAnswer, peerPath } from './peer-handshake.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { refusalStatus, whyNotDialler, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -34,7 +34,9 @@ export type PeerListenerOptions = {
   readonly identity: HandshakeIdentity;
   readonly tls: PeerTls | null;
   readonly limits: PeerTransportLimits;
-  readonly diallers: (nodeId: string) => NodeId | 'wrongDirection' | 'unknown';
+  readonly findPeer: (nodeId: string) => NodeId | null;
+  /** Breaks the tie between a proven main connection, opened at this `performance.now()`, and another one. */
+  readonly admitsMain: (peer: NodeId, openedAtMs: number) => boolean;
   /** Null when the connection is not wanted any more. */
   readonly onConnected: (peer: NodeId, channel: PeerChannel, wire: PeerWire) => PeerConnection | null;
   readonly info: (message: string) => void;
@@ -51,6 +53,7 @@ export class PeerListener {
   readonly #io: Server;
   readonly #tcpSockets = new Set<TcpSocket>();
   readonly #admissions = new WeakMap<Socket, Admission>();
+  readonly #openedAtMs = new WeakMap<Socket['conn'], number>();
 
   constructor(options: PeerListenerOptions) {
     this.#options = options;
@@ -58,6 +61,7 @@ export class PeerListener {
     if (options.tls !== null) this.#acceptTls(options.tls);
     this.#http.on('connection', (tcp: TcpSocket) => this.#track(tcp));
     this.#io = createPeerIo(this.#http, options.limits);
+    this.#io.engine.on('connection', (conn: Socket['conn']) => this.#openedAtMs.set(conn, performance.now()));
     this.#io.use((socket, next) => this.#admit(socket, next));
     this.#io.on('connection', (socket) => this.#onConnection(socket));
     this.#io.engine.on('connection_error', (error: { readonly message: string }) =>
@@ -114,16 +118,20 @@ export class PeerListener {
   }
 
   #admit(socket: Socket, next: (error?: Error) => void): void {
-    const { identity, diallers, warn } = this.#options;
-    const verdict = checkCertificate(socket, checkHello(socket.handshake.auth, identity, diallers, idOf(socket)));
-    if (verdict.accepted) {
+    const { identity, findPeer, admitsMain, warn } = this.#options;
+    const verdict = checkCertificate(socket, checkHello(socket.handshake.auth, identity, findPeer, idOf(socket)));
+    const openedAtMs = this.#openedAtMs.get(socket.conn);
+    invariant(openedAtMs !== undefined, 'a hello came without a connection');
+    if (!verdict.accepted) {
+      const { reason, description } = verdict.refusal;
+      const address = socket.request.socket.remoteAddress ?? 'unknown';
+      warn(`refused ${reason}`, `peer connection from ${address} refused: ${description}`, { address, reason });
+    } else if (verdict.channel === 'bulk' || admitsMain(verdict.from, openedAtMs)) {
       this.#admissions.set(socket, verdict);
       next();
       return;
     }
-    const { reason, description, answer } = verdict.refusal;
-    const address = socket.request.socket.remoteAddress ?? 'unknown';
-    warn(`refused ${reason}`, `peer connection from ${address} refused: ${description}`, { address, reason });
+    const answer = verdict.accepted ? crossedAnswer : verdict.refusal.answer;
     next(Object.assign(new Error('refused'), { data: answer }));
     // After the answer has been written. Without this a stranger could stay until the handshake timeout.
     setImmediate(() => socket.conn.close());

@@ -28,7 +28,7 @@ export type PeerLinkOptions = {
 
 /**
  * Everything between this node and one peer, for as long as that is a peer: the main connection, its bulk connection, and
- * the dialler where it is this node's turn to dial.
+ * the dialler, which runs whenever there is no main connection.
  */
 export class PeerLink {
   readonly counters = noPeerCounters();
@@ -38,7 +38,9 @@ export class PeerLink {
   #connection: PeerConnection | null = null;
   #bulk: BulkLink | null = null;
   #dialler: PeerDialler | null = null;
-  #isStarted = false;
+  /** Whether the peer dialled the latest main connection. */
+  #isAccepted = false;
+  #connectedAtMs = -Infinity;
 
   constructor(options: PeerLinkOptions, givenAddress: string | null) {
     this.#options = options;
@@ -53,28 +55,22 @@ export class PeerLink {
     return this.#connection !== null;
   }
 
-  /** One connection serves both directions: the greater node id dials. */
-  get dialsThisNode(): boolean {
-    return this.peer > this.#options.identity.nodeId;
-  }
-
   start(): void {
-    this.#isStarted = true;
-    if (this.dialsThisNode) return;
     const { peer, identity, tls, limits, warn } = this.#options;
-    const onConnected = (wire: PeerWire) => this.#attachMain(wire);
+    const onConnected = (wire: PeerWire) => this.#attachMain(wire, 'dialled');
     this.#dialler = new PeerDialler({ peer, origins: () => this.#origins(), identity, tls, limits, onConnected, warn });
     this.#dialler.start();
   }
 
   /**
    * Null: only the configured one.
-   * @returns whether the peer is to be dialled anew, by `close` and `start`: it is elsewhere, and this node dials
+   * @returns whether the peer is to be dialled anew, by `close` and `start`: it is elsewhere, and has not connected by itself
    */
   setAddress(address: string | null): boolean {
     if (address === this.#givenAddress) return false;
     const [likeliest] = this.#origins();
     this.#givenAddress = address;
+    if (this.isConnected && this.#isAccepted) return false;
     return this.#dialler !== null && likeliest !== this.#origins()[0];
   }
 
@@ -96,16 +92,26 @@ export class PeerLink {
     if (this.#connection !== null && this.#connection.version < version) this.#connection.destroy();
   }
 
+  /**
+   * Decides on a proven dial from the peer before either side reports it as up, so that crossing dials cause no down
+   * and up. A dial that is admitted replaces the present connection, which the peer has evidently lost.
+   */
+  admitsMain(openedAtMs: number): boolean {
+    // The peer abandoned this dial when the newer connection came up, but its hello was already in flight.
+    if (openedAtMs < this.#connectedAtMs) return false;
+    // If both hellos are in flight, that of the greater id wins.
+    return this.peer > this.#options.identity.nodeId || this.#dialler?.usePrecedence() !== true;
+  }
+
   /** A connection that the peer has dialled and that is proven; null when it comes too late and must go. */
   attach(channel: PeerChannel, wire: PeerWire): PeerConnection | null {
-    if (!this.#isStarted || wire.version < this.#options.identity.minVersion()) return null;
-    if (channel === 'main') return this.#attachMain(wire);
+    if (this.#dialler === null || wire.version < this.#options.identity.minVersion()) return null;
+    if (channel === 'main') return this.#attachMain(wire, 'accepted');
     return this.#bulk?.attach(wire) ?? null;
   }
 
   /** Ends it for good or until the next `start`; what has been sent on the main connection may still leave. */
   async close(): Promise<void> {
-    this.#isStarted = false;
     this.#dialler?.stop();
     this.#dialler = null;
     await this.#connection?.close();
@@ -125,9 +131,12 @@ export class PeerLink {
     return [...new Set(origins)].filter((origin) => origin !== null);
   }
 
-  #attachMain(wire: PeerWire): PeerConnection {
+  #attachMain(wire: PeerWire, how: 'dialled' | 'accepted'): PeerConnection {
     const { peer, limits, handlers, warn } = this.#options;
     this.#connection?.destroy();
+    this.#isAccepted = how === 'accepted';
+    this.#connectedAtMs = performance.now();
+    if (this.#isAccepted) this.#dialler?.stop();
     const connection = new PeerConnection({
       peer,
       channel: 'main',
@@ -149,6 +158,8 @@ export class PeerLink {
     this.#connection = null;
     this.#bulk?.destroy();
     this.#bulk = null;
+    // The dialler notices the end of its own connection.
+    if (this.#isAccepted) this.#dialler?.resume(performance.now() - this.#connectedAtMs);
     this.#options.handlers.onPeerDown(this.peer);
   }
 
@@ -158,12 +169,13 @@ export class PeerLink {
       peer,
       limits,
       counters: this.bulkCounters,
-      dial: this.dialsThisNode ? null : (events) => this.#dialBulk(events),
+      // The direction of the main connection is the only one that is known to work.
+      dial: this.#isAccepted ? null : (events) => this.#dialBulk(events),
       askPeer: () => mainWire.emitBulkWanted(),
       onMessage: (from, message) => handlers.onMessage(from, message),
       warn,
     });
-    if (!this.dialsThisNode) mainWire.onBulkWanted(() => bulk.open());
+    if (!this.#isAccepted) mainWire.onBulkWanted(() => bulk.open());
     return bulk;
   }
 
