@@ -118,6 +118,17 @@ describe.each([
     await expectLinked(moved, stayed);
   });
 
+  it('stay in touch with a previous process that still runs, so that the identity check can report it', async () => {
+    const stayed = await start(stayer, mover, UNUSED_URL);
+    const previous = await start(mover, stayer, stayed.url());
+    await eventually(() => expect(previous.events).toEqual([`up ${stayer}`]));
+    const moved = await start(mover, stayer, stayed.url());
+    await eventually(() => {
+      expect(moved.events).toContain(`up ${stayer}`);
+      expect(previous.events.slice(1, 3)).toEqual([`down ${stayer}`, `up ${stayer}`]);
+    });
+  });
+
   it('meet when both dial a black hole and only one learns the new address', async () => {
     const holes = [await blackHole(), await blackHole()] as const;
     const stayed = await start(stayer, mover, holes[0].url);

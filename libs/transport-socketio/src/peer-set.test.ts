@@ -60,9 +60,11 @@ describe('a node that joins', () => {
     await eventually(() => expect(joiner.events).toEqual(['up n1']));
     expect(second.transport.connectedPeers()).toEqual([n1]);
     second.transport.setPeers([...configured(n1), { id: n3, address: joiner.url() }]);
-    await eventually(() => expect(joiner.events).toEqual(['up n1', 'up n2']));
-    expect(first.events).toEqual(['up n2', 'up n3']);
-    expect(second.events).toEqual(['up n1', 'up n3']);
+    await eventually(() => {
+      expect(joiner.events).toEqual(['up n1', 'up n2']);
+      expect(first.events).toEqual(['up n2', 'up n3']);
+      expect(second.events).toEqual(['up n1', 'up n3']);
+    });
   });
 
   it('is dialled at the address that the members are told', async () => {

@@ -86,6 +86,18 @@ describe('peer admission with TLS and rotating secrets', async () => {
     expect(nodes.flatMap(({ events }) => events)).toEqual([]);
   });
 
+  it.each<[string, TestCertificate, TestCertificate, string]>([
+    ['its own certificate', n3, n2, 'belongs to node n3, not n1'],
+    ["the acceptor's certificate", n1, n3, 'belongs to node n3, not n2'],
+  ])('refuses the dial of a lesser id if %s names another node', async (_name, own, other, reason) => {
+    const acceptor = await startNode('n2', { n1: '' }, { limits, ...presenting(other) });
+    onTestFinished(() => acceptor.transport.close());
+    const dialler = await startNode('n1', { n2: acceptor.url() }, { limits, ...presenting(own) });
+    onTestFinished(() => dialler.transport.close());
+    await expect.poll(() => dialler.warnings.join()).toContain(reason);
+    expect([...acceptor.events, ...dialler.events]).toEqual([]);
+  });
+
   it('connects once both sides have reloaded their CAs', async () => {
     const files = [authority.write(authority.ca), authority.write(stranger.ca)] as const;
     const reading = (own: TestCertificate, caFile: string, peerId: string): Options => ({

@@ -11,7 +11,7 @@ import { eventually } from '../../../../test/support/eventually.js';
 import { assembleFrame, encodeMessage, frameVersion } from '../codec/peer-codec.js';
 import type { PeerChannel } from '../links/peer-channel.js';
 import { createHello, crossedAnswer, peerPath, peerProtocolVersion } from './peer-handshake.js';
-import type { PeerHello } from './peer-handshake.js';
+import type { HandshakeIdentity, PeerHello } from './peer-handshake.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import type { TestNode } from '../test-support/transport-harness.js';
 import { chunk, numbered, numbersOf, startNode, testClusterId, testSecret } from '../test-support/transport-harness.js';
@@ -51,26 +51,21 @@ function refusalOf(socket: Socket): Promise<Error & { data?: unknown }> {
   });
 }
 
+function identityOf(name: string): HandshakeIdentity {
+  return { nodeId: nodeId(name), clusterId: testClusterId, secret: testSecret, minVersion: () => peerProtocolVersion };
+}
+
 /** Speaks the peers' protocol by hand, with a hello of its own making. */
 function dialAsPeer(
   target: TestNode,
   change: (hello: PeerHello) => PeerHello = (hello) => hello,
   { from = 'n2', channel = 'main' }: { readonly from?: string; readonly channel?: PeerChannel } = {},
 ): Socket {
-  const identity = { nodeId: nodeId(from), clusterId: testClusterId, secret: testSecret };
   const socket = dial(target.url(), {
     parser,
     autoConnect: false,
     auth: (send: (hello: PeerHello) => void) =>
-      send(
-        change(
-          createHello(
-            { ...identity, minVersion: () => peerProtocolVersion },
-            { to: target.id, channel },
-            socket.io.engine.id,
-          ),
-        ),
-      ),
+      send(change(createHello(identityOf(from), { to: target.id, channel }, socket.io.engine.id))),
   });
   return socket.connect();
 }
@@ -168,17 +163,11 @@ describe('a node that does not belong to the cluster', () => {
 describe('a hello that was delayed until another connection to its sender is up', () => {
   it('is declined without a warning, and the connection stays', async () => {
     const second = await start('n2', { n1: UNUSED_URL });
-    const identity = {
-      nodeId: nodeId('n1'),
-      clusterId: testClusterId,
-      secret: testSecret,
-      minVersion: () => peerProtocolVersion,
-    };
     let sendHello: ((hello: PeerHello) => void) | undefined;
     const late = dial(second.url(), { parser, auth: (send: (hello: PeerHello) => void) => (sendHello = send) });
     await eventually(() => expect(sendHello).toBeDefined());
     await joined(dialAsPeer(second, (hello) => hello, { from: 'n1' }));
-    sendHello?.(createHello(identity, { to: second.id, channel: 'main' }, late.io.engine.id));
+    sendHello?.(createHello(identityOf('n1'), { to: second.id, channel: 'main' }, late.io.engine.id));
     expect((await refusalOf(late)).data).toBe(crossedAnswer);
     expect(second.events).toEqual(['up n1']);
     expect(second.warnings).toEqual([]);
