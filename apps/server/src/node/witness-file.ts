@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { PartLogger } from '@latchkey/node-service';
@@ -38,8 +38,11 @@ export class WitnessFile implements StoreWitness {
     for (const path of this.paths) {
       try {
         return JSON.parse(readFileSync(path, 'utf8')) as ConfirmedPosition;
-      } catch {
+      } catch (error) {
         // There is none unless the store has failed.
+        if (!existsSync(path)) continue;
+        const message = 'cannot read the note of what the store had confirmed; only peers can now detect an older copy';
+        this.logger.warn(message, { path, error: String(error) });
       }
     }
     return null;
