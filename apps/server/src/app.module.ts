@@ -24,7 +24,7 @@ import { SocketApiModule } from './transport/socket-io/socket-api.module.js';
 export class AppModule {
   static async register(settings: NodeSettings, loggers: Loggers): Promise<DynamicModule> {
     // Outside a provider, because Nest would log a plug-in's wrong setting with a stack trace.
-    const stores = await createStores(settings);
+    const stores = await createStores(settings, loggers.part('store'));
     const transport = await createPeerTransport(settings, loggers.part('peers'));
     return {
       module: AppModule,

@@ -9,7 +9,7 @@ import { RecordFile } from './file/record-file.js';
 import { headRecord, readHead } from './log/log-head.js';
 import { diskAt } from './segments/disk.js';
 import { idOfSegmentName } from './segments/segment-format.js';
-import { SegmentLog } from './segments/segment-log.js';
+import { SegmentLog, type RecoveryLogger } from './segments/segment-log.js';
 import { messageOf, unusableFile } from './file/store-errors.js';
 
 export type LmdbStoreOptions = {
@@ -17,6 +17,7 @@ export type LmdbStoreOptions = {
   readonly directory: string;
   readonly nodeId: NodeId;
   readonly clusterId: string;
+  readonly logger?: RecoveryLogger;
 };
 
 /**

@@ -52,7 +52,7 @@ export async function startReplica<Outcome>({
       onFailure?.(error);
     },
   };
-  const stores = await createStores(settings);
+  const stores = await createStores(settings, logger);
   const driver = createReplica({
     raft: raftConfig(settings, SYSTEM_RANDOM),
     ...REPLICA_LIMITS,

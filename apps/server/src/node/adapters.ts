@@ -12,20 +12,20 @@ const PERSIST_ELECTION_TIMEOUTS = 10;
 const MIN_PERSIST_TIMEOUT_MS = 5_000;
 
 /** The only place that chooses the stores and the transport. Those that are not chosen are not loaded. */
-export async function createStores(settings: NodeSettings): Promise<Stores> {
-  const { nodeId, clusterId, databaseUrl } = settings;
+export async function createStores(settings: NodeSettings, logger?: PartLogger): Promise<Stores> {
+  const { nodeId, clusterId, dataDir, databaseUrl } = settings;
   switch (settings.storage) {
     case 'memory':
       return createMemoryStores();
     case 'embedded':
-      return createEmbeddedStores(settings);
+      return createEmbeddedStores({ nodeId, clusterId, dataDir, logger });
     case 'postgres': {
       const { createPostgresStores } = await import('./postgres-log-store.js');
       const persistTimeoutMs = Math.max(MIN_PERSIST_TIMEOUT_MS, PERSIST_ELECTION_TIMEOUTS * settings.electionTimeoutMs);
       return createPostgresStores({ url: databaseUrl, nodeId, clusterId, persistTimeoutMs });
     }
     default:
-      return createPluginStores(settings.storage, settings);
+      return createPluginStores(settings.storage, settings, logger);
   }
 }
 

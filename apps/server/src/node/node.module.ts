@@ -44,7 +44,7 @@ async function nodeServiceOf(options: NodeModuleOptions, clock: Clock, jobs: For
   const { settings, loggers } = options;
   return createNodeService({
     options: { ...settings, canHavePeers: settings.peerSecret !== '' || settings.transport !== 'socketio' },
-    stores: options.stores ?? (await createStores(settings)),
+    stores: options.stores ?? (await createStores(settings, loggers.part('store'))),
     transport: options.transport ?? (await createPeerTransport(settings, loggers.part('peers'))),
     witness: settings.storage === 'memory' ? undefined : new WitnessFile(settings, loggers.part('node')),
     clock,

@@ -50,6 +50,7 @@ const TRANSPORT: Contract = {
 export async function createPluginStores(
   { source, options }: Plugin<StorageFactory>,
   settings: NodeSettings,
+  logger?: PartLogger,
 ): Promise<Stores> {
   const { nodeId, clusterId, dataDir, databaseUrl } = settings;
   const { logStore, checkpoints, identity, verifier } = await create(STORAGE, source, {
@@ -57,6 +58,7 @@ export async function createPluginStores(
     clusterId,
     dataDir,
     databaseUrl,
+    logger,
     options,
   });
   return { logStore, checkpoints, identity, verifier: verifier ?? null };

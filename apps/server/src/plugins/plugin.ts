@@ -16,6 +16,8 @@ export type StorageContext = PluginContext & {
   readonly dataDir: string;
   /** Empty if not set. */
   readonly databaseUrl: string;
+  /** The node's log, for what a load repairs or discards. Absent in `latchkey restore`. */
+  readonly logger?: PartLogger | undefined;
 };
 
 export type TransportContext = PluginContext & {

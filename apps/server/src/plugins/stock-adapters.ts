@@ -16,14 +16,14 @@ export async function createMemoryStores(): Promise<Stores> {
   };
 }
 
-/** The embedded store, in `dataDir`. */
+/** The embedded store, in `dataDir`. Without a `logger`, it prints its warnings on stderr. */
 export async function createEmbeddedStores(
-  context: Pick<StorageContext, 'nodeId' | 'clusterId' | 'dataDir'>,
+  context: Pick<StorageContext, 'nodeId' | 'clusterId' | 'dataDir' | 'logger'>,
 ): Promise<Stores> {
-  const { nodeId, clusterId, dataDir } = context;
+  const { nodeId, clusterId, dataDir, logger = { info: () => undefined, warn: console.warn } } = context;
   if (!dataDir) throw new Error('the embedded store needs a dataDir');
   const { createLmdbStores } = await import('../node/lmdb-log-store.js');
-  return createLmdbStores({ directory: dataDir, nodeId, clusterId });
+  return createLmdbStores({ directory: dataDir, nodeId, clusterId, logger });
 }
 
 /** The Postgres store, at `databaseUrl`. */

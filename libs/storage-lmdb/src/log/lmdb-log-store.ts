@@ -18,7 +18,7 @@ export class LmdbLogStore implements LogStore {
     await claimStore(files, this.directory.options);
     this.usesSegments = allowsSegments(log);
     const { hardState, base, entries } = await log.exclusive(async () => ({
-      ...(await segments.load((head) => readEntries(log, head))),
+      ...(await segments.load((head) => readEntries(log, head), this.directory.options.logger)),
       base: readHead(log).base,
     }));
     return { hardState, base, entries, checkpoint: readCheckpoint(files).meta };

@@ -14,18 +14,24 @@ import {
   segmentName,
 } from './segment-format.js';
 
+/** What follows the last whole record of an unsealed segment. `byteCount` reaches to the last sector that is not all zeros. */
+export type TornWrite = { readonly file: string; readonly offset: number; readonly byteCount: number };
+
 export type ReadLog = LogEnd & {
   /** From `base.index` + 1 on. */
   readonly entries: readonly LogEntry[];
   /** The last record of a segment that was not sealed. It is whole, but its sync may have failed or never ended. */
   readonly doubtful: { readonly record: Buffer; readonly offset: number; readonly indexBefore: number } | null;
+  readonly torn: TornWrite | null;
 };
+
+type ReadSegment = { readonly records: readonly Buffer[]; readonly torn: TornWrite | null };
 
 /**
  * The records of one segment. Only the record after the last whole one of an unsealed segment may be torn, and is left out.
  * @throws LogStoreError `corrupt` for any other damage
  */
-export async function readSegment(disk: Disk, { id, sizeBytes, sealedBytes }: Segment): Promise<readonly Buffer[]> {
+export async function readSegment(disk: Disk, { id, sizeBytes, sealedBytes }: Segment): Promise<ReadSegment> {
   const path = disk.pathOf(segmentName(id));
   const file = await disk.read(segmentName(id)).catch((error: unknown) => {
     throw new LogStoreError('unavailable', `cannot read ${path}: ${messageOf(error)}`, { cause: error });
@@ -35,12 +41,23 @@ export async function readSegment(disk: Disk, { id, sizeBytes, sealedBytes }: Se
   const records: Buffer[] = [];
   for (let offset = 0; offset < (sealedBytes ?? sizeBytes);) {
     const record = recordAt(file, { id, offset });
-    if (record === null && sealedBytes === null && !hasLaterHeader(file, id, offset)) break;
+    if (record === null && sealedBytes === null && !hasLaterHeader(file, id, offset)) {
+      const byteCount = writtenBytes(file.subarray(offset));
+      return { records, torn: byteCount === 0 ? null : { file: path, offset, byteCount } };
+    }
     if (record === null) throw corruption(path, `checksum mismatch in the record at byte ${offset}`);
     records.push(record);
     offset += record.length;
   }
-  return records;
+  return { records, torn: null };
+}
+
+/** The length without the sectors of zeros at the end. */
+function writtenBytes(bytes: Buffer): number {
+  const zeros = Buffer.alloc(SECTOR_BYTES);
+  let end = bytes.length;
+  while (end >= SECTOR_BYTES && zeros.compare(bytes, end - SECTOR_BYTES, end) === 0) end -= SECTOR_BYTES;
+  return end;
 }
 
 /** A record is written only after the one before it is durable, so a later header shows that the damaged one was whole. */
@@ -77,6 +94,7 @@ export async function readLog(disk: Disk, head: LogHead, older: readonly LogEntr
   const entries = [...older];
   let { hardState, lastIndex } = head;
   let doubtful: ReadLog['doubtful'] = null;
+  let torn: TornWrite | null = null;
   const keepThrough = (index: number, { id }: Segment): void => {
     if (index > Math.max(lastIndex, base.index))
       throw corruption(disk.pathOf(segmentName(id)), `the entries before ${index + 1} are missing`);
@@ -86,7 +104,9 @@ export async function readLog(disk: Disk, head: LogHead, older: readonly LogEntr
   for (const segment of segments) {
     keepThrough(segment.indexBefore, segment);
     let offset = 0;
-    for (const bytes of await readSegment(disk, segment)) {
+    const read = await readSegment(disk, segment);
+    torn ??= read.torn;
+    for (const bytes of read.records) {
       const record = decodeRecord(bytes);
       // The head is written whenever a segment is sealed, and a snapshot may have brought a newer term with it.
       if (segment.sealedBytes === null) {
@@ -102,5 +122,5 @@ export async function readLog(disk: Disk, head: LogHead, older: readonly LogEntr
       offset += bytes.length;
     }
   }
-  return { hardState, lastIndex, entries, doubtful };
+  return { hardState, lastIndex, entries, doubtful, torn };
 }

@@ -15,6 +15,13 @@ export type HeadStore = {
   assertOwner(): void;
 };
 
+/** Told of what a load repairs or discards. */
+export type RecoveryLogger = Record<'info' | 'warn', (message: string, details: Record<string, unknown>) => void>;
+
+const TORN_RECORD =
+  'dropped a torn record at the end of the log; an interrupted write was never acknowledged, ' +
+  'so nothing is lost unless the disk has damaged data that it had synced';
+
 export type Installation = Pick<LogHead, 'base' | 'generation'> & {
   readonly hardState: HardState | null;
   readonly keepsTail: boolean;
@@ -48,16 +55,25 @@ export class SegmentLog {
   }
 
   /** Call it after the claim, so that it finds every record that the previous owner has acknowledged. @throws LogStoreError */
-  load(olderOf: (head: LogHead) => readonly LogEntry[]): Promise<ReadLog> {
+  load(olderOf: (head: LogHead) => readonly LogEntry[], logger?: RecoveryLogger): Promise<ReadLog> {
     return this.failing('unavailable', async () => {
       await this.release();
       const head = this.heads.read();
       await assertHeadIsCurrent(this.disk, () => this.heads.read());
       // Before any write, because the disk may be full.
-      await this.removeUnused();
+      const files = await this.removeUnused();
+      if (files.length > 0) logger?.info('deleted segments that are not part of the log', { files });
       const log = await readLog(this.disk, head, olderOf(head));
-      if (head.segments?.at(-1)?.sealedBytes === null) await this.sealInherited(head, log);
-      this.knownEnd = head.segments === undefined ? null : { hardState: log.hardState, lastIndex: log.lastIndex };
+      const { torn, lastIndex } = log;
+      // Before the seal, after which no load finds the record.
+      if (torn !== null) logger?.warn(TORN_RECORD, { ...torn, lastIndex });
+      const last = head.segments?.at(-1);
+      if (last?.sealedBytes === null) {
+        await this.sealInherited(head, log);
+        const file = this.disk.pathOf(segmentName(last.id));
+        logger?.info('the log was not closed cleanly; recovered it up to its last whole record', { file, lastIndex });
+      }
+      this.knownEnd = head.segments === undefined ? null : { hardState: log.hardState, lastIndex };
       this.failure = null;
       return log;
     });
@@ -117,10 +133,10 @@ export class SegmentLog {
     });
   }
 
-  /** @throws LogStoreError */
-  async removeUnused(): Promise<void> {
+  /** Returns the names of the deleted files. @throws LogStoreError */
+  async removeUnused(): Promise<readonly string[]> {
     try {
-      await this.supply.removeUnused(() => {
+      return await this.supply.removeUnused(() => {
         this.heads.assertOwner();
         return (this.heads.read().segments ?? []).map(({ id }) => id);
       });
@@ -135,10 +151,10 @@ export class SegmentLog {
     const usedBytes = writer?.usedBytes ?? 0;
     for (const segment of this.heads.read().segments ?? []) {
       const sealedBytes = segment.sealedBytes ?? (segment.id === writer?.id ? usedBytes : 0);
-      const records = await readSegment(this.disk, { ...segment, sealedBytes }).catch((error: unknown) => {
+      const { records } = await readSegment(this.disk, { ...segment, sealedBytes }).catch((error: unknown) => {
         // It may have been compacted meanwhile.
         if (this.heads.read().segments?.some(({ id }) => id === segment.id) === true) throw error;
-        return [];
+        return { records: [] };
       });
       for (const record of records) yield { rowCount: decodeRecord(record).entries.length, byteCount: record.length };
     }

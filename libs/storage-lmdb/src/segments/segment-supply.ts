@@ -63,11 +63,16 @@ export class SegmentSupply {
     this.nextBytes = this.sizes.firstBytes;
   }
 
-  /** @param usedIds is called after the listing, and throws unless this process is the owner: so no listed file is that of a newer one */
-  async removeUnused(usedIds: () => readonly string[]): Promise<void> {
+  /**
+   * Returns the names of the deleted files.
+   * @param usedIds is called after the listing, and throws unless this process is the owner: so no listed file is that of a newer one
+   */
+  async removeUnused(usedIds: () => readonly string[]): Promise<readonly string[]> {
     const listed = (await this.disk.list()).flatMap((name) => idOfSegmentName(name) ?? []);
     const used = new Set([...usedIds(), ...this.pendingIds]);
-    for (const id of listed) if (!used.has(id)) await this.disk.remove(segmentName(id));
+    const unused = listed.filter((id) => !used.has(id)).map(segmentName);
+    for (const name of unused) await this.disk.remove(name);
+    return unused;
   }
 
   private takeSpare(): Promise<SegmentWriter | null> | null {

@@ -8,7 +8,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { logIndex, nodeId, term, type LogEntry } from '@latchkey/raft';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
@@ -33,9 +33,10 @@ async function closeAll(): Promise<void> {
 }
 
 async function load(at = directory) {
-  const stores = createLmdbStores({ directory: at, nodeId: nodeId('n1'), clusterId: 'test' });
+  const logger = { info: vi.fn(), warn: vi.fn() };
+  const stores = createLmdbStores({ directory: at, nodeId: nodeId('n1'), clusterId: 'test', logger });
   opened.push(stores);
-  return { ...stores, ...(await stores.logStore.load()) };
+  return { ...stores, logger, ...(await stores.logStore.load()) };
 }
 
 const entryAt = (index: number, length = 100): LogEntry => ({
@@ -136,6 +137,46 @@ describe('damage', () => {
     expect(await verify()).toBe(3);
     flip(directory, 2 * SECTOR_BYTES + 100);
     await expect(verify()).rejects.toMatchObject(CORRUPT);
+  });
+});
+
+describe('a load logs', () => {
+  it.each([
+    ['header', 0],
+    ['body', 120],
+  ])('the place of a record with a torn %s, once', async (_part, offset) => {
+    await written();
+    const copy = killed();
+    const [file] = segments(copy);
+    flip(copy, 2 * SECTOR_BYTES + offset);
+    expect((await load(copy)).logger.warn.mock.calls).toEqual([
+      [
+        expect.stringMatching(/dropped a torn record.*never acknowledged/),
+        { file, offset: 2 * SECTOR_BYTES, byteCount: SECTOR_BYTES, lastIndex: 2 },
+      ],
+    ]);
+    await closeAll();
+    expect((await load(copy)).logger.warn.mock.calls).toEqual([]);
+  });
+
+  it('the recovery after a crash, and the files that it deletes', async () => {
+    await written();
+    const copy = killed();
+    const [file] = segments(copy);
+    const spare = join(copy, 'log-0000000200000000.segment');
+    writeFileSync(spare, Buffer.alloc(SECTOR_BYTES));
+    const { logger } = await load(copy);
+    expect(logger.info.mock.calls).toEqual([
+      [expect.stringContaining('deleted segments'), { files: [basename(spare)] }],
+      [expect.stringContaining('not closed cleanly'), { file, lastIndex: 3 }],
+    ]);
+    expect(logger.warn.mock.calls).toEqual([]);
+  });
+
+  it('nothing after a clean stop', async () => {
+    await written().then(closeAll);
+    const { logger } = await load();
+    expect([logger.info.mock.calls, logger.warn.mock.calls]).toEqual([[], []]);
   });
 });
 
