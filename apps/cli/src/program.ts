@@ -24,6 +24,7 @@ import { addStatusCommand } from './commands/cluster/status.js';
 import { addTransferLeaderCommand } from './commands/cluster/transfer-leader.js';
 import { addUnlockCommand } from './commands/locks/unlock.js';
 import { addUpCommand } from './commands/setup/up.js';
+import { addWaitSafeToStopCommand } from './commands/cluster/wait-safe-to-stop.js';
 import { assertUtf8Arguments } from './argument-encoding.js';
 import { messageOf } from './cli-error.js';
 import { EXIT_CODE, EXIT_CODE_HELP } from './exit-code.js';
@@ -46,6 +47,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((program: Command, outpu
     addDoctorCommand,
     addMemberCommands,
     addTransferLeaderCommand,
+    addWaitSafeToStopCommand,
     addCompactCommand,
     addBackupCommand,
     addRestoreCommand,

@@ -13,6 +13,7 @@ import { SchemaChecker } from './config/schema-checker.js';
 import { SessionOrder } from './config/session-order.js';
 import { ValidatingProposer } from './config/validating-proposer.js';
 import { ClusterHealth } from './health/cluster-health.js';
+import { SafeStop } from './stopping/safe-stop.js';
 import { HistoryCompactor } from './history/history-compactor.js';
 import { PastValues } from './history/past-values.js';
 import { ConnectionSlots, type ConnectionSlot } from './limits/connection-slots.js';
@@ -65,6 +66,7 @@ export type NodeService = {
   readonly events: NodeEvents;
   readonly status: NodeStatus;
   readonly health: ClusterHealth;
+  readonly safeStop: SafeStop;
   readonly executor: RequestExecutor;
   readonly watches: WatchOpener;
   readonly watchHub: WatchHub;
@@ -101,6 +103,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
   const status = new NodeStatus(node, options);
+  const health = new ClusterHealth({ node, events, status, clock });
   const past = new PastValues({
     reader,
     readRows: (keys) => node.readRows(keys),
@@ -138,7 +141,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     node,
     events,
     status,
-    health: new ClusterHealth({ node, events, status, clock }),
+    health,
+    safeStop: new SafeStop({ node, health, clock, logger: loggers.part('node') }),
     executor,
     watches,
     watchHub,

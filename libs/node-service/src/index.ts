@@ -28,6 +28,7 @@ export type { Stores } from './ports/stores.js';
 export { answerBytes } from './requests/answer-bytes.js';
 export { ClientConnection, type ClientLink } from './requests/client-connection.js';
 export { RequestExecutor, type RequestOrigin } from './requests/request-executor.js';
+export { SafeStop } from './stopping/safe-stop.js';
 export { fenceStores } from './upgrade/fence-stores.js';
 export { MAX_WATCH_MESSAGE_BYTES, SharedMessage } from './watch/shared-message.js';
 export { MAX_BEHIND_MS, WatchHub } from './watch/watch-hub.js';

@@ -4,9 +4,11 @@ import {
   Inject,
   Injectable,
   SetMetadata,
+  UseGuards,
   type CanActivate,
   type CustomDecorator,
   type ExecutionContext,
+  type Type,
 } from '@nestjs/common';
 import { Reflector } from '@nestjs/core';
 import { ApiSecurity } from '@nestjs/swagger';
@@ -22,6 +24,10 @@ type AuthenticatedRequest = FastifyRequest & { principal?: Principal };
 export const Public = (): ClassDecorator & MethodDecorator =>
   applyDecorators(SetMetadata(EXEMPTION, 'public'), ApiSecurity({}));
 
+/** `guard` authenticates the route's callers instead. */
+export const OwnGuard = (guard: Type<CanActivate>): MethodDecorator =>
+  applyDecorators(SetMetadata(EXEMPTION, 'ownGuard'), UseGuards(guard));
+
 /** The route renews or releases something, so no limit per identity refuses it. */
 export const Unthrottled = (): CustomDecorator => SetMetadata(EXEMPTION, 'unthrottled');
 
@@ -31,7 +37,7 @@ export const Caller = createParamDecorator(
     context.switchToHttp().getRequest<AuthenticatedRequest>().principal ?? ANONYMOUS,
 );
 
-/** Authenticates every route that is not `@Public()`. A guard sees the matched handler, so no spelling of a path can avoid it. */
+/** Authenticates every route that is not `@Public()` or `@OwnGuard()`. A guard sees the matched handler, so no spelling of a path can avoid it. */
 @Injectable()
 export class AuthGuard implements CanActivate {
   constructor(
@@ -43,7 +49,7 @@ export class AuthGuard implements CanActivate {
     // Sockets authenticate in their handshake.
     if (context.getType() !== 'http') return true;
     const exemption: unknown = this.reflector.getAllAndOverride(EXEMPTION, [context.getHandler(), context.getClass()]);
-    if (exemption === 'public') return true;
+    if (exemption === 'public' || exemption === 'ownGuard') return true;
     const request: AuthenticatedRequest = context.switchToHttp().getRequest();
     const { principal, slot } = await this.admission.admit(request.raw);
     const refusal = slot.admit(exemption === 'unthrottled');

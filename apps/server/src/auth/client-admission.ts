@@ -14,8 +14,8 @@ import {
 import { NODE_SERVICE } from '../node/tokens.js';
 import { credentialsOf, TOKEN_HEADER } from './request-credentials.js';
 
-/** Matches at least every route that is `@Public()` or `@Unthrottled()`. */
-const MAY_BE_EXEMPT = /^(?!\/v1\/)|^\/v1\/(auth|leases\/)|\/(release|resign)/i;
+/** Matches at least every route that is `@Public()`, `@OwnGuard()` or `@Unthrottled()`. */
+const MAY_BE_EXEMPT = /^(?!\/v1\/)|^\/v1\/(auth|leases\/|safe-to-stop)|\/(release|resign)/i;
 
 type AdmittedClient = { readonly principal: Principal; readonly slot: ConnectionSlot };
 

@@ -1,12 +1,16 @@
+import type { PipeTransform } from '@nestjs/common';
 import { ApiPropertyOptional } from '@nestjs/swagger';
 import { ValidateIf } from 'class-validator';
-import { IsTextLike } from '../transport/field-rules.js';
+import { IsFlag, IsTextLike, OptionalField } from '../transport/field-rules.js';
 
 export const NODE_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 export const NODE_ID_RULE = 'must be a node id: 1 to 64 letters, digits, dots, dashes or underscores';
 /** No path: the transport has its own. */
 const PEER_URL = /^https?:\/\/[A-Za-z0-9._[\]:-]{1,255}:\d{1,5}$/;
 export const PEER_URL_RULE = 'must be a URL such as http://10.0.0.4:7401';
+
+/** For a body in which everything is optional: `curl -X POST` is enough. */
+export const EMPTY_IF_ABSENT: PipeTransform = { transform: (body: unknown) => (body === undefined ? {} : body) };
 
 export class AddMemberBody {
   @IsTextLike(NODE_ID, NODE_ID_RULE) id!: string;
@@ -18,4 +22,15 @@ export class TransferLeadershipBody {
   @ApiPropertyOptional()
   @IsTextLike(NODE_ID, NODE_ID_RULE, 'Default: the voter with the longest log.')
   to?: string;
+}
+
+export class SafeToStopBody {
+  @ValidateIf((_, id) => id !== undefined)
+  @ApiPropertyOptional()
+  @IsTextLike(NODE_ID, NODE_ID_RULE, 'A node with another id responds with NOT_FOUND.')
+  id?: string;
+
+  @OptionalField()
+  @IsFlag('Also wait if all voters are being stopped, because they will start again.')
+  takeTurns?: boolean;
 }

@@ -84,3 +84,4 @@ export const GetHealthResponse = z.object({ status: z.literal('ok') });
 export const GetReadinessResponse = z.object({ status: z.literal('ready'), versionSkew: Versions.optional() });
 export const GetClusterHealthResponse = z.object({ nodeId: z.string(), leaderId, members: z.array(MemberHealth) });
 export const TransferLeadershipResponse = z.object({ leaderId: z.string() });
+export const SafeToStopResponse = z.object({ nodeId: z.string(), safe: z.boolean(), reason: z.string() });

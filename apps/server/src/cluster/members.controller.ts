@@ -1,4 +1,4 @@
-import { Controller, Delete, Get, Header, Inject, Post, type PipeTransform } from '@nestjs/common';
+import { Controller, Delete, Get, Header, Inject, Post } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
 import { type MembersResult, type TransferResult } from '@latchkey/contracts';
 import { Administration, wireError, type Principal } from '@latchkey/node-service';
@@ -8,10 +8,14 @@ import { ApiRoute } from '../docs/api-route.js';
 import { peerUrlOfText } from '../settings/list-settings.js';
 import { IdParam } from '../transport/http/parameters.js';
 import { JsonBody } from '../transport/http/route-parameters.js';
-import { AddMemberBody, NODE_ID, NODE_ID_RULE, PEER_URL_RULE, TransferLeadershipBody } from './cluster.dto.js';
-
-/** Everything in it is optional: `curl -X POST` is enough. */
-const EMPTY_IF_ABSENT: PipeTransform = { transform: (body: unknown) => (body === undefined ? {} : body) };
+import {
+  AddMemberBody,
+  EMPTY_IF_ABSENT,
+  NODE_ID,
+  NODE_ID_RULE,
+  PEER_URL_RULE,
+  TransferLeadershipBody,
+} from './cluster.dto.js';
 
 /** Who belongs to the cluster, and who leads it. Each change is answered with the members after it. */
 @ApiTags('Cluster')

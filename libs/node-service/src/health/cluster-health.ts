@@ -4,6 +4,7 @@ import type { Clock } from '@latchkey/replica';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import type { NodeStatus, NodeStatusResult } from '../cluster/node-status.js';
+import type { StopIntent } from '../stopping/stop-verdict.js';
 import { PeerProbes } from './peer-probes.js';
 import { RecentWrites } from './recent-writes.js';
 
@@ -19,13 +20,17 @@ type ProbeResponse = {
   readonly wallTimeMs: number;
   /** From a leader: gives the lag of members that do not respond. */
   readonly progress: readonly { readonly peer: string; readonly matchIndex: number }[];
+  readonly stopIntent?: StopIntent | null | undefined;
 };
 
 type Health = ClusterHealthResult<NodeStatusResult>;
-type Probed = Omit<MemberHealth<NodeStatusResult>, 'lagEntries'> & Pick<ProbeResponse, 'progress'>;
+export type ProbedMember = Omit<MemberHealth<NodeStatusResult>, 'lagEntries'> &
+  Pick<ProbeResponse, 'progress' | 'stopIntent'>;
 
 /** The state of every member, collected on demand over the peer connections. */
 export class ClusterHealth {
+  /** Peers learn it from their probes. */
+  stopIntent: () => StopIntent | null = () => null;
   private readonly probes: PeerProbes<ProbeResponse>;
   private readonly writes: RecentWrites;
   private inFlight: Promise<Health> | null = null;
@@ -42,21 +47,29 @@ export class ClusterHealth {
     return this.inFlight;
   }
 
+  /** A round of probes of its own, so that every response is newer than the call. */
+  probeMembers(): Promise<ProbedMember[]> {
+    const { nodeId: ownId, members } = this.parts.status.status();
+    return Promise.all(members.map((member) => this.probe(member, member.id === ownId)));
+  }
+
   private async collect(): Promise<Health> {
     const own = this.parts.status.status();
-    const probed = await Promise.all(own.members.map((member) => this.probe(member, member.id === own.nodeId)));
+    const probed = await this.probeMembers();
     const commitIndex = Math.max(...probed.map(({ report }) => report?.status.commitIndex ?? 0));
     const leader = probed.find(({ id }) => id === own.leaderId);
-    const members = probed.map(({ progress: _progress, ...member }): MemberHealth<NodeStatusResult> => {
-      // A matchIndex of 0 only says that this leader has not heard from the member.
-      const known = leader?.progress.find(({ peer, matchIndex }) => peer === member.id && matchIndex > 0);
-      const index = member.report?.status.appliedIndex ?? known?.matchIndex;
-      return { ...member, lagEntries: index === undefined ? null : Math.max(0, commitIndex - index) };
-    });
+    const members = probed.map(
+      ({ progress: _progress, stopIntent: _intent, ...member }): MemberHealth<NodeStatusResult> => {
+        // A matchIndex of 0 only says that this leader has not heard from the member.
+        const known = leader?.progress.find(({ peer, matchIndex }) => peer === member.id && matchIndex > 0);
+        const index = member.report?.status.appliedIndex ?? known?.matchIndex;
+        return { ...member, lagEntries: index === undefined ? null : Math.max(0, commitIndex - index) };
+      },
+    );
     return { nodeId: own.nodeId, leaderId: own.leaderId, members };
   }
 
-  private async probe(member: Member, isSelf: boolean): Promise<Probed> {
+  private async probe(member: Member, isSelf: boolean): Promise<ProbedMember> {
     const { clock, node } = this.parts;
     const startMs = clock.nowMs();
     const response = isSelf ? this.ownResponse() : await this.probes.probe(nodeId(member.id));
@@ -66,10 +79,11 @@ export class ClusterHealth {
       const unknown = { roundTripMs: null, clockOffsetMs: null, report: null, progress: [] };
       return { ...member, connected, reachable: connected && version === null, version, ...unknown };
     }
-    const { report, wallTimeMs, progress } = response;
+    const { report, wallTimeMs, progress, stopIntent } = response;
     const roundTripMs = isSelf ? 0 : Math.ceil(clock.nowMs() - startMs);
     const clockOffsetMs = isSelf ? 0 : Math.round(wallTimeMs - clock.wallTimeMs() + roundTripMs / 2);
-    return { ...member, reachable: true, version: report.status.version, roundTripMs, clockOffsetMs, report, progress };
+    const { version } = report.status;
+    return { ...member, reachable: true, version, roundTripMs, clockOffsetMs, report, progress, stopIntent };
   }
 
   private ownResponse(): ProbeResponse {
@@ -86,6 +100,7 @@ export class ClusterHealth {
       },
       wallTimeMs: clock.wallTimeMs(),
       progress: node.replica.status().progress.map(({ peer, matchIndex }) => ({ peer, matchIndex })),
+      stopIntent: this.stopIntent(),
     };
   }
 }

@@ -38,6 +38,7 @@ export const CLUSTER_RULES: readonly Rule[] = [
     http('POST /v1/members/{n2}/promote', undefined, SINGLE_NODE),
     http('DELETE /v1/members/{n2}', undefined, SINGLE_NODE),
     http('POST /v1/leadership/transfer', { to: 'n2' }, SINGLE_NODE),
+    http('POST /v1/safe-to-stop'),
     http('GET /v1/audit'),
     http('POST /v1/auth/enable'),
     http('GET /v1/auth/tokens'),

@@ -234,7 +234,7 @@ export const READ_CASES: readonly LimitCase[] = [
   },
   {
     name: 'status-burst',
-    drives: [...routesOf(STATUS_PATHS), 'status'],
+    drives: [...routesOf(STATUS_PATHS), 'status', 'POST /v1/safe-to-stop'],
     unit: 'requests',
     sizes: { tenfold: 80, limit: 2_000 },
     prepare: async ({ caller }, size) => {
@@ -242,6 +242,7 @@ export const READ_CASES: readonly LimitCase[] = [
       return async () => {
         await Promise.all(wire.frame(times(size / 2, () => ({ op: 'status' }))));
         await Promise.all(times(size / STATUS_PATHS.length, () => getEach(caller, STATUS_PATHS)));
+        await Promise.all(times(size / STATUS_PATHS.length, () => caller.http('POST /v1/safe-to-stop', {})));
       };
     },
   },

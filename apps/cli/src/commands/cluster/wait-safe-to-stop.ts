@@ -1,0 +1,104 @@
+import { readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Option, type Command } from 'commander';
+import { STOP_KEY_HEADER, stopKeyOf } from '@latchkey/tls';
+import { CliError, usageError } from '../../cli-error.js';
+import { requestJson } from '../../client/http-client.js';
+import { ServiceError } from '../../client/service-error.js';
+import { EXIT_CODE } from '../../exit-code.js';
+import type { Output } from '../../output/output.js';
+import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
+
+const POLL_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 10_000;
+/** One lost response must not end the wait, and a node that does not run must not prolong it. */
+const MAX_FAILURES = 3;
+
+type Flags = { readonly id?: string; readonly takeTurns?: true };
+type Verdict = { readonly nodeId: string; readonly safe: boolean; readonly reason: string };
+
+export function addWaitSafeToStopCommand(program: Command, output: Output): void {
+  program
+    .command('wait-safe-to-stop')
+    .summary('wait until a node can stop without an outage')
+    .description(
+      'Returns when the other voters are caught up, connected to each other and a majority without this node, or when waiting ' +
+        'cannot help. It does not stop the node: do that within a minute. It waits without limit unless --timeout is given.',
+    )
+    .addOption(new Option('--id <id>', 'the node; needed with several endpoints').env('LATCHKEY_NODE_ID'))
+    .option('--take-turns', 'also wait if all nodes are being stopped, because they will start again')
+    .action(async (flags: Flags, command: Command) => {
+      const options = globalOptions(command);
+      if (!flags.id && options.endpoints.length > 1)
+        throw usageError('name the node with --id, or give only its URL in --endpoints');
+      const isLimited = command.getOptionValueSourceWithGlobals('timeout') === 'cli';
+      const verdict = await waitUntilSafe(options, flags, isLimited ? options.timeoutMs : Infinity, output);
+      if (options.json) output.json(verdict);
+      else output.line(`${verdict.nodeId} may stop: ${verdict.reason}`);
+    });
+}
+
+async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: number, output: Output): Promise<Verdict> {
+  const deadlineMs = performance.now() + limitMs;
+  let { endpoints } = options;
+  let said = '';
+  for (let failures = 0; ;) {
+    try {
+      const { endpoint, verdict } = await askNode({ ...options, endpoints }, flags);
+      if (verdict.safe) return verdict;
+      [endpoints, failures] = [[endpoint], 0];
+      const { nodeId, reason } = verdict;
+      if (performance.now() >= deadlineMs)
+        throw new CliError(EXIT_CODE.failure, `${nodeId} is still needed: ${reason}`, 'NOT_SAFE_TO_STOP', { nodeId });
+      if (reason !== said && !options.json) output.note(`${nodeId} is still needed: ${reason}`);
+      said = reason;
+    } catch (error) {
+      const isSilence = error instanceof CliError && error.exitCode === EXIT_CODE.unavailable;
+      if (!isSilence || (failures += 1) === MAX_FAILURES || performance.now() >= deadlineMs) throw error;
+    }
+    // The random part separates two nodes that ask together and keep refusing each other.
+    await delay(POLL_MS * (0.5 + Math.random()));
+  }
+}
+
+/** Only the node itself gives a verdict; the others respond with NOT_FOUND and their own id. */
+async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint: string; verdict: Verdict }> {
+  const body = { id: flags.id || undefined, takeTurns: flags.takeTurns };
+  const request = { method: 'POST', path: '/v1/safe-to-stop', body, headers: stopKeyHeader() } as const;
+  const timeoutMs = Math.min(options.timeoutMs, REQUEST_TIMEOUT_MS);
+  const errors: ServiceError[] = [];
+  for (const endpoint of options.endpoints) {
+    try {
+      const answer = await requestJson({ ...options, endpoints: [endpoint], timeoutMs }, request);
+      // The wire contract of the path.
+      return { endpoint, verdict: answer as Verdict };
+    } catch (error) {
+      if (!(error instanceof ServiceError)) throw error;
+      errors.push(error);
+    }
+  }
+  throw whyNoVerdict(flags.id || 'the node', errors);
+}
+
+function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {
+  const otherNodes = errors.flatMap(({ details }) => details['nodeId'] ?? []);
+  const unexplained = errors.filter(({ details }) => details['nodeId'] === undefined);
+  const refusal = unexplained.find(({ retry }) => retry === 'never');
+  if (refusal?.code === 'NOT_FOUND') return usageError('a node is too old for this command, which needs 0.4');
+  if (refusal !== undefined) return refusal;
+  if (unexplained.length === 0) return usageError(`the endpoints lead to ${otherNodes.join(', ')}, but not to ${node}`);
+  const causes = unexplained.map(({ message }) => message.replace(/; the write may have.*/, '')).join('; ');
+  return new CliError(EXIT_CODE.unavailable, `${node} does not respond: ${causes}`);
+}
+
+/** In a node's own environment, such as its container, the command needs no token. */
+function stopKeyHeader(): Record<string, string> {
+  const { LATCHKEY_PEER_SECRET: secret, LATCHKEY_PEER_SECRET_FILE: file } = process.env;
+  try {
+    const peerSecret = file ? readFileSync(file, 'utf8').trim() : secret;
+    return peerSecret ? { [STOP_KEY_HEADER]: stopKeyOf(peerSecret) } : {};
+  } catch {
+    // The node then asks for a token.
+    return {};
+  }
+}

@@ -1,0 +1,62 @@
+import { timingSafeEqual } from 'node:crypto';
+import { Controller, Inject, Injectable, Post, type CanActivate, type ExecutionContext } from '@nestjs/common';
+import { ApiTags } from '@nestjs/swagger';
+import type { FastifyRequest } from 'fastify';
+import { AccessControl, SafeStop, wireError } from '@latchkey/node-service';
+import { ADMIN_ONLY } from '@latchkey/state-machine';
+import { STOP_KEY_HEADER, stopKeyOf } from '@latchkey/tls';
+import { OwnGuard } from '../auth/auth.guard.js';
+import { ClientAdmission } from '../auth/client-admission.js';
+import { ApiRoute } from '../docs/api-route.js';
+import type { Json } from '../docs/api-schemas.js';
+import { SETTINGS, type NodeSettings } from '../settings/settings.js';
+import { JsonBody } from '../transport/http/route-parameters.js';
+import { EMPTY_IF_ABSENT, SafeToStopBody } from './cluster.dto.js';
+
+/** Admits the node's own stop key, or an administrator: a positive verdict makes the other nodes wait. */
+@Injectable()
+class StopGuard implements CanActivate {
+  constructor(
+    @Inject(SETTINGS) private readonly settings: NodeSettings,
+    @Inject(ClientAdmission) private readonly admission: ClientAdmission,
+    @Inject(AccessControl) private readonly access: AccessControl,
+  ) {}
+
+  async canActivate(context: ExecutionContext): Promise<boolean> {
+    const { raw } = context.switchToHttp().getRequest<FastifyRequest>();
+    if (this.isStopKey(String(raw.headers[STOP_KEY_HEADER]))) return true;
+    await this.access.authorize((await this.admission.admit(raw)).principal, ADMIN_ONLY);
+    return true;
+  }
+
+  private isStopKey(text: string): boolean {
+    const { peerSecret } = this.settings;
+    const [given, expected] = [Buffer.from(text), Buffer.from(stopKeyOf(peerSecret))];
+    return peerSecret !== '' && given.length === expected.length && timingSafeEqual(given, expected);
+  }
+}
+
+@ApiTags('Cluster')
+@Controller('v1')
+export class StopController {
+  constructor(
+    @Inject(SETTINGS) private readonly settings: NodeSettings,
+    @Inject(SafeStop) private readonly safeStop: SafeStop,
+  ) {}
+
+  @Post('safe-to-stop')
+  @OwnGuard(StopGuard)
+  @ApiRoute({
+    id: 'askSafeToStop',
+    summary: 'Ask whether this node may stop',
+    description: 'After `safe: true`, the other nodes do not count on this one for a minute.',
+    response: 'SafeToStopResponse',
+    errors: ['NOT_FOUND'],
+  })
+  async ask(@JsonBody(EMPTY_IF_ABSENT) { id, takeTurns }: SafeToStopBody): Promise<Json<'SafeToStopResponse'>> {
+    const { nodeId } = this.settings;
+    if (id !== undefined && id !== nodeId)
+      throw wireError('NOT_FOUND', `this node is ${nodeId}, not ${id}`, { nodeId });
+    return { nodeId, ...(await this.safeStop.ask(takeTurns === true)) };
+  }
+}

@@ -1,0 +1,84 @@
+import type { Clock } from '@latchkey/replica';
+import type { ClusterNode } from '../cluster/cluster-node.js';
+import type { ClusterHealth, ProbedMember } from '../health/cluster-health.js';
+import type { PartLogger } from '../ports/loggers.js';
+import { stopVerdict, type StopIntent, type StopVerdict, type VoterReport } from './stop-verdict.js';
+
+/** The caller asks every second, so it has given up by then. */
+const WAITING_MS = 5_000;
+/** The time that the caller has to stop the node. Until then, the others do not count on it. */
+const STOPPING_MS = 60_000;
+
+type SafeStopParts = {
+  readonly node: ClusterNode;
+  readonly health: ClusterHealth;
+  readonly clock: Clock;
+  readonly logger: PartLogger;
+};
+
+/** Decides whether this node may stop, and tells the others, so that two nodes never leave on the same evidence. */
+export class SafeStop {
+  private waitingUntilMs = -Infinity;
+  private stoppingUntilMs = -Infinity;
+  private confirmations = 0;
+  private logged = '';
+
+  constructor(private readonly parts: SafeStopParts) {
+    parts.health.stopIntent = () => this.intent();
+  }
+
+  /** Needs no leader. The node goes on voting whatever the verdict is. */
+  async ask(takeTurns: boolean): Promise<StopVerdict> {
+    const { clock, logger } = this.parts;
+    if (this.intent() === null) this.logged = '';
+    this.waitingUntilMs = clock.nowMs() + WAITING_MS;
+    const first = await this.judge(takeTurns);
+    const verdict = first.safe ? await this.confirm(takeTurns) : first;
+    if (verdict.reason !== this.logged)
+      logger.info(verdict.safe ? 'safe to stop' : 'waiting to stop', { reason: verdict.reason });
+    this.logged = verdict.reason;
+    return verdict;
+  }
+
+  /** Announces first and probes afterwards: of two nodes that do so together, at least one sees the other. */
+  private async confirm(takeTurns: boolean): Promise<StopVerdict> {
+    this.confirmations += 1;
+    try {
+      const verdict = await this.judge(takeTurns);
+      if (verdict.safe) this.stoppingUntilMs = this.parts.clock.nowMs() + STOPPING_MS;
+      return verdict;
+    } finally {
+      this.confirmations -= 1;
+    }
+  }
+
+  private intent(): StopIntent | null {
+    const nowMs = this.parts.clock.nowMs();
+    if (this.confirmations > 0 || nowMs < this.stoppingUntilMs) return 'stopping';
+    return nowMs < this.waitingUntilMs ? 'waiting' : null;
+  }
+
+  private async judge(takeTurns: boolean): Promise<StopVerdict> {
+    const { node, health } = this.parts;
+    const { commitIndex } = node.replica.status();
+    const members = await health.probeMembers();
+    const { nodeId, leaderId, membership } = node.replica.status();
+    const voters = members
+      .filter(({ role }) => role === 'voter')
+      .map((member) => ({ id: member.id, isConnected: member.connected, report: reportOf(member, commitIndex) }));
+    const isChangingMembers = membership.votersOutgoing.length > 0;
+    return stopVerdict({ nodeId, hasLeader: leaderId !== null, isChangingMembers, voters, takeTurns });
+  }
+}
+
+function reportOf({ report, stopIntent }: ProbedMember, commitIndex: number): VoterReport | null {
+  if (report === null) return null;
+  const { phase, storeTrouble, appliedIndex, members } = report.status;
+  return {
+    takesPart: phase === 'running' && storeTrouble === null,
+    notReady: report.notReady,
+    lagEntries: commitIndex - appliedIndex,
+    connectedTo: members.filter(({ connected }) => connected).map(({ id }) => id),
+    intent: stopIntent ?? null,
+  };
+}
