@@ -29,6 +29,7 @@ type ReadSegment = { readonly records: readonly Buffer[]; readonly torn: TornWri
 
 /**
  * The records of one segment. Only the record after the last whole one of an unsealed segment may be torn, and is left out.
+ * Damage that leaves no later header in such a segment cannot be told from that.
  * @throws LogStoreError `corrupt` for any other damage
  */
 export async function readSegment(disk: Disk, { id, sizeBytes, sealedBytes }: Segment): Promise<ReadSegment> {

@@ -8,7 +8,10 @@ import { crc32 } from 'node:zlib';
 import { nodeId, term, type HardState, type LogEntry } from '@latchkey/raft';
 import { entryParts } from '../log/log-entries.js';
 
-/** Records start at multiples of this, so that a write never touches a sector of an earlier record. */
+/**
+ * Records start at multiples of this. The kernel writes whole pages, so an append also rewrites earlier records with the same bytes. A power
+ * failure must leave those intact; see "Assumptions" in docs/internals/decisions/0034-append-only-log.md.
+ */
 export const SECTOR_BYTES = 512;
 export const HEADER_BYTES = 24;
 const ID_BYTES = 8;

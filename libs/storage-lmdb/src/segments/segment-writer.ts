@@ -18,8 +18,8 @@ export class SegmentWriter {
   ) {}
 
   /**
-   * The file and its name are durable when this resolves. Its blocks are written, not merely reserved: an append then needs no space
-   * and changes no metadata, so it costs one flush.
+   * The file and its name are durable when this resolves. Its blocks are written, not merely reserved: on a file system that
+   * overwrites in place, an append then needs no space and costs one flush. A copy-on-write one allocates for every append.
    * @param isAwaited whether a commit waits for the segment, which then gets the rest of its zeros in one write
    */
   static async create(disk: Disk, id: string, sizeBytes: number, isAwaited: () => boolean): Promise<SegmentWriter> {

@@ -114,6 +114,29 @@ describe('damage', () => {
     await expect(load(copy)).rejects.toThrow(message);
   });
 
+  it.each([
+    ['noise', 0xa5, 1],
+    ['zeros', 0, 0],
+  ])(
+    'that fills a page with %s is reported unless it is the last page after a crash',
+    async (_with, byte, warnings) => {
+      const stores = await written();
+      for (let index = 4; index <= 11; index += 1) await append(stores, entryAt(index));
+      const fillPage = (at: string, page: number): string => {
+        const [path = ''] = segments(at);
+        writeFileSync(path, readFileSync(path).fill(byte, page * 4_096, (page + 1) * 4_096), { flag: 'r+' });
+        return at;
+      };
+      await expect(load(fillPage(killed(), 0))).rejects.toMatchObject(CORRUPT);
+      // The limit that decision 34 states: three acknowledged records are gone.
+      const { entries, logger } = await load(fillPage(killed(), 1));
+      expect([entries.length, logger.warn.mock.calls.length]).toEqual([8, warnings]);
+      expect(logger.info).toHaveBeenCalledWith(expect.any(String), expect.objectContaining({ lastIndex: 8 }));
+      await closeAll();
+      await expect(load(fillPage(directory, 1))).rejects.toMatchObject(CORRUPT);
+    },
+  );
+
   it('is not assumed because a torn value contains records', async () => {
     const stores = await written();
     const records = readFileSync(segments()[0] ?? '').subarray(0, 3 * SECTOR_BYTES);

@@ -113,7 +113,7 @@ export class SimulatedDisk implements Disk {
     if (isFaulty) throw systemError('write or sync failed');
   }
 
-  /** Sectors arrive in any order, so any subset may; and one may be torn, or hold noise. */
+  /** Sectors arrive in any order, so any subset may; and one may be torn, or hold noise. The rest of their page stays intact. */
   private writeSome(inode: Inode): void {
     const share = this.random() < 0.3 ? 1 : this.random();
     for (const { bytes, position } of inode.dirty.splice(0)) {
