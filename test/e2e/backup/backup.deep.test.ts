@@ -81,6 +81,7 @@ beforeAll(async () => {
   await oldClient.config('payments').set('limits/max', 100);
   await oldClient.config('payments').set('limits/max', 200, { comment: 'doubled' });
   await oldClient.config('payments').setSchema('limits/', { type: 'integer' });
+  await (await oldClient.lock('finished').acquire()).release();
   heldBefore = await oldClient.lock('held').acquire();
   const [holder] = (await oldClient.lock('held').inspect()).holders;
   sessionLease = holder?.lease ?? '';
@@ -182,6 +183,12 @@ describe('a new cluster, restored from the backup', () => {
     const config = client.config('payments');
     expect(await config.history('limits/max')).toMatchObject([{ value: 100 }, { value: 200, comment: 'doubled' }]);
     await expect(config.set('limits/max', 'many')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+  });
+
+  it('has the finished holds of locks, with their instances', async () => {
+    const holds = await client.lock('finished').history();
+    expect(holds).toMatchObject([{ endReason: 'released', instance: { pid: process.pid } }]);
+    expect(await client.lock('held').history()).toEqual([]);
   });
 
   it('is the same on all nodes', async () => {

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { Command } from '../commands.js';
 import { key, revision } from '../ids.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
@@ -20,6 +21,9 @@ const PROPERTY_RUNS = 60;
 const STEPS_BEFORE = 40;
 const STEPS_AFTER = 20;
 const ALL = { range: prefixRange(''), limit: 0, keysOnly: false, revision: null };
+const ORDERS = { name: 'orders', host: 'pod-1', pid: 7, version: '0.3.0', labels: [['zone', 'a']] } as const;
+
+const register = (number: number): Command => ({ type: 'instanceRegister', leaseId: lease(number), instance: ORDERS });
 
 /** What a restore writes, in pages as they come. */
 function newRowsOf(rows: readonly StateRow[], pageRows = 3): StateRow[] {
@@ -69,6 +73,23 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     });
     expect(configOf(old)).toMatchObject({ versions: [{}, {}], retention: { keptVersions: 7 }, schemas: [{}] });
     expect(configOf(newMachine(newRowsOf(rowsOf(old.state))))).toEqual(configOf(old));
+  });
+
+  it('keeps the lock history, and the instances that it names as ended ones', () => {
+    const old = new TestMachine();
+    old.run(grant(1), register(1), enter('x', 1), revoke(1), grant(2), register(2));
+    const { state } = newMachine(newRowsOf(rowsOf(old.state)));
+    expect(state.lockHistory.holds('x')).toMatchObject([{ entryId: { leaseId: lease(1) }, reason: 'revoked' }]);
+    for (const number of [1, 2]) expect(state.instances.lastKnown(lease(number))).toEqual({ ...ORDERS, labels: [] });
+    expect([state.instances.leaseIds(), state.dataBytes]).toEqual([[], 0]);
+  });
+
+  it('drops the instance of a lease that it no longer remembers', () => {
+    const old = new TestMachine();
+    old.run(grant(1), register(1), revoke(1), grant(2), register(2), revoke(2));
+    old.run(...Array.from({ length: MAX_ENDED_LEASES - 1 }, (_, at) => grant(at + 3)));
+    const { instances } = newMachine(newRowsOf(rowsOf(old.state))).state;
+    expect([1, 2].map((number) => instances.lastKnown(lease(number))?.name)).toEqual([undefined, 'orders']);
   });
 
   it('has every key that no lease held, as it was; everything else of the leases is gone', () => {

@@ -1,6 +1,7 @@
 import { withoutHistoryId } from '../cluster/cluster-settings.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import type { LeaseId } from '../ids.js';
+import { endedInstanceRow } from '../instances/instances.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
 import {
   decodeLeaseIdValue,
@@ -43,6 +44,8 @@ export class NewClusterRows {
   readonly #attached: AttachedKeys;
   readonly #ended: LeaseId[] = [];
   readonly #leases: LeaseId[] = [];
+  /** The ended leases that the new state remembers. */
+  readonly #remembered = new Set<LeaseId>();
   #firstEndedNumber: number | null = null;
   #isPastLeases = false;
 
@@ -102,6 +105,9 @@ export class NewClusterRows {
         taken.push(withoutHistoryId(row));
         return;
       case SECTIONS.instances:
+        // The lock history names its holders through these rows.
+        if (this.#remembered.has(decodeLeaseKey(row.key))) taken.push(endedInstanceRow(row));
+        return;
       case SECTIONS.readers:
       case SECTIONS.rollouts:
       case SECTIONS.rolloutWrites:
@@ -124,8 +130,9 @@ export class NewClusterRows {
     const first = this.#firstEndedNumber ?? 0;
     for (let at = Math.max(0, ended.length - MAX_ENDED_LEASES); at < ended.length; at += 1) {
       const leaseId = ended[at];
-      if (leaseId !== undefined)
-        taken.push({ key: numberedKey(SECTIONS.endedLeases, first + at), value: leaseIdValue(leaseId) });
+      if (leaseId === undefined) continue;
+      this.#remembered.add(leaseId);
+      taken.push({ key: numberedKey(SECTIONS.endedLeases, first + at), value: leaseIdValue(leaseId) });
     }
   }
 }

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
-import { AttachedKeys, NewClusterRows } from '../checkpoint/new-cluster-rows.js';
 import type { Command } from '../commands.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
-import { decodeMeta } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { grant, lease, put, revoke } from '../test-support/commands.js';
 import { restored, RowStore, rowsOf } from '../test-support/row-store.js';
@@ -56,13 +54,6 @@ describe('an instance', () => {
     expect([instances.get(lease(1)), instances.lastKnown(lease(1))]).toEqual([null, { ...ORDERS, labels: [] }]);
     for (let number = 2; number < 2 + MAX_ENDED_LEASES; number += 1) machine.run(grant(number), revoke(number));
     expect(sectionsOf(store.save(machine.state.takeChanges()).rows)).not.toContain(SECTIONS.instances);
-  });
-
-  it('is left out of a restored cluster', () => {
-    const rows = rowsOf(registered().state);
-    expect(sectionsOf(rows)).toContain(SECTIONS.instances);
-    const newRows = new NewClusterRows(decodeMeta(rows[0] as StateRow), new AttachedKeys()).take(rows);
-    expect(sectionsOf(newRows)).not.toContain(SECTIONS.instances);
   });
 
   it('is refused over the quota, unless it only repeats itself', () => {

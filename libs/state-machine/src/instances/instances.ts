@@ -15,6 +15,13 @@ export type InstancesReader = {
   leaseIds(): LeaseId[];
 };
 
+const asEnded = (instance: StoredInstance): StoredInstance => ({ ...instance, labels: [] });
+
+/** The row of an instance once its lease has ended. @throws CorruptStateRows or MalformedCommandBatch */
+export function endedInstanceRow({ key, value }: StateRow): StateRow {
+  return { key, value: rowValue((sink) => INSTANCE.encode(sink, asEnded(decodeWhole(value, INSTANCE.decode)))) };
+}
+
 /**
  * The instance of each session that has registered one. It ends with the lease, but the history of locks can name it for as long as
  * the lease's id is remembered. That remainder is bounded, so it does not count against the quota.
@@ -67,7 +74,7 @@ export class Instances {
   end(leaseId: LeaseId): void {
     const instance = this.get(leaseId);
     if (instance === null) return;
-    this.#ended.set(leaseId, { ...instance, labels: [] });
+    this.#ended.set(leaseId, asEnded(instance));
     this.#changed.changed(leaseId);
     this.#replace(leaseId, null);
   }
