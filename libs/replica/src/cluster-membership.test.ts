@@ -151,10 +151,8 @@ describe('a member that joins', () => {
     const leader = await startCluster();
     await change(leader, ADD_N4);
     const failure = await cluster.failure(leader.replica.changeMembership({ type: 'promote', node: N4 }));
-    expect([codeOf(failure), String(failure)]).toEqual([
-      'MEMBERSHIP_REFUSED',
-      expect.stringContaining('too far behind'),
-    ]);
+    expect(failure).toMatchObject({ code: 'MEMBERSHIP_REFUSED', reason: 'notCaughtUp' });
+    expect(leader.replica.status().everConnectedPeers).not.toContain(N4);
   });
 });
 

@@ -104,7 +104,7 @@ describe('changeMembership', () => {
     ]);
     const call = node.replica.changeMembership(ADD_N4).catch((error: unknown) => String(error));
     await node.clock.settle();
-    expect(await call).toContain('the node is too far behind to be promoted');
+    expect(await call).toContain('the learner is not replicating, or has not caught up');
   });
 
   it('is refused at once where nobody leads, and above the limit', async () => {

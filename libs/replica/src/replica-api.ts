@@ -164,6 +164,8 @@ export type ReplicaPhase =
 export type ReplicaStatus = RaftStatus & {
   readonly appliedIndex: LogIndex;
   readonly connectedPeers: readonly NodeId[];
+  /** The peers that have been connected at some time since this node started. */
+  readonly everConnectedPeers: readonly NodeId[];
   /** The latest durable checkpoint; 0 = none. */
   readonly checkpointIndex: LogIndex;
   readonly phase: ReplicaPhase;

@@ -1,3 +1,5 @@
+import type { MembershipRefusal, TransferFailure } from '@latchkey/raft';
+
 /** Stable codes of operations that failed; see `retry`. */
 export type ReplicaErrorCode =
   /** No leader is known, or it refused because it no longer leads. Nothing was done. */
@@ -25,6 +27,8 @@ export class ReplicaError extends Error {
     readonly code: ReplicaErrorCode,
     readonly retry: RetryClass,
     message: string,
+    /** The core's reason for MEMBERSHIP_REFUSED or TRANSFER_FAILED. */
+    readonly reason?: MembershipRefusal | TransferFailure,
   ) {
     super(message);
   }

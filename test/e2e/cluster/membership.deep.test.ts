@@ -45,7 +45,10 @@ describe('members that come and go while the cluster is written to', () => {
     expect(await latchkey('member', 'add', 'n9', 'http://127.0.0.1:1')).toMatchObject({ code: 0 });
     const before = load.count;
     const refused = await latchkey('member', 'promote', 'n9');
-    expect(refused).toMatchObject({ code: UNAVAILABLE_EXIT_CODE, stderr: expect.stringContaining('too far behind') });
+    expect(refused).toMatchObject({
+      code: UNAVAILABLE_EXIT_CODE,
+      stderr: expect.stringMatching(/n9 has never connected .* http:\/\/127.0.0.1:1,/),
+    });
     expect(load.count).toBeGreaterThan(before + WRITES);
     expect(await latchkey('member', 'remove', 'n9')).toMatchObject({ code: 0 });
     expect(await latchkey('member', 'remove', 'n9')).toMatchObject({ code: NOT_FOUND_EXIT_CODE });

@@ -1,7 +1,8 @@
 import type { Member, MembersResult, TransferResult } from '@latchkey/contracts';
 import type { Membership, MembershipChange, NodeId } from '@latchkey/raft';
 import { ReplicaError, type Replica, type ReplicaStatus } from '@latchkey/replica';
-import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
+import { errorBodyOfReplica, wireError, type WireError } from '../wire/wire-error.js';
+import { isResponding, peerObstacle } from './peer-obstacle.js';
 import {
   decodeQuestion,
   encodeAnswer,
@@ -54,6 +55,8 @@ export class AdministrationDesk {
     try {
       await this.parts.replica.changeMembership(changeOf(question));
     } catch (error) {
+      if (error instanceof ReplicaError && error.reason === 'notCaughtUp')
+        throw this.blocked(`cannot promote ${question.node} yet`, [question.node]);
       // The core looks first whether a change is under way: what it finds done already is committed.
       const isFinal = error instanceof ReplicaError && error.code === 'MEMBERSHIP_REFUSED' && error.retry === 'never';
       if (!isFinal || !this.isAsWanted(question)) throw error;
@@ -87,18 +90,21 @@ export class AdministrationDesk {
   /** A change must not be what takes the cluster its majority: it could never be completed, nor taken back. @throws WireError */
   private refuseWithoutMajority({ type, node }: ChangeQuestion): void {
     if (type === 'addLearner') return;
-    const { membership, progress, nodeId } = this.parts.replica.status();
+    const status = this.parts.replica.status();
+    const { membership, nodeId } = status;
     const others = membership.voters.filter((voter) => voter !== node);
     const voters = type === 'promote' ? [...others, node] : others;
-    // One that is connected may still be silent: without its database it confirms nothing.
-    const answering = progress.filter(({ recentlyActive }) => recentlyActive).map(({ peer }) => peer);
-    const present = new Set<NodeId>([...answering, nodeId]);
-    const missing = voters.filter((voter) => !present.has(voter));
+    const missing = voters.filter((voter) => voter !== nodeId && !isResponding(status, voter));
     if (voters.length === 0 || voters.length - missing.length > voters.length / 2) return;
-    throw wireError(
-      'UNAVAILABLE',
-      `that would leave the cluster without a majority: of ${voters.join(', ')}, these are unreachable: ${missing.join(', ')}`,
-    );
+    throw this.blocked(`that would leave the cluster without a majority of ${voters.join(', ')}`, missing);
+  }
+
+  /** An UNAVAILABLE error that adds what holds each of the nodes back. */
+  private blocked(message: string, nodes: readonly NodeId[]): WireError {
+    const status = this.parts.replica.status();
+    const urlOf = (node: NodeId): string => this.parts.members().find(({ id }) => id === node)?.peerUrl ?? '';
+    const obstacles = nodes.flatMap((node) => peerObstacle(status, node, urlOf(node)) ?? []);
+    return wireError('UNAVAILABLE', obstacles.length === 0 ? message : `${message}: ${obstacles.join('; ')}`);
   }
 
   private isAsWanted(question: ChangeQuestion): boolean {
@@ -114,15 +120,26 @@ export class AdministrationDesk {
   }
 
   private async transfer({ to, leaderBefore, isRepeat }: TransferQuestion): Promise<TransferResult> {
-    const { nodeId, membership } = this.parts.replica.status();
+    const status = this.parts.replica.status();
+    const { nodeId, membership } = status;
     // Where nobody was known to lead before, whoever leads now will do: each leader would hand over again, for as long as it is asked.
     const isDone = isRepeat && to === null && leaderBefore !== nodeId;
     if (to === nodeId || isDone) return { leaderId: nodeId };
+    if (to !== null && membership.learners.includes(to))
+      throw wireError('INVALID_ARGUMENT', `to: ${to} is not a voter but a learner; promote it first`, { field: 'to' });
     if (membership.voters.length === 1)
       throw wireError('INVALID_ARGUMENT', `there is no other voter than ${nodeId}`, { field: 'to' });
     if (to !== null && !membership.voters.includes(to))
       throw wireError('INVALID_ARGUMENT', `to: ${to} is not a voter in this cluster`, { field: 'to' });
-    return { leaderId: await this.parts.replica.transferLeadership(to) };
+    const targets = to === null ? membership.voters.filter((voter) => voter !== nodeId) : [to];
+    // The leader accepts no writes during a transfer, so it does not start one that can only time out.
+    if (!targets.some((target) => isResponding(status, target)))
+      throw this.blocked('leadership transfer failed', targets);
+    try {
+      return { leaderId: await this.parts.replica.transferLeadership(to) };
+    } catch (error) {
+      throw error instanceof ReplicaError && error.reason === 'timedOut' ? this.blocked(error.message, targets) : error;
+    }
   }
 
   private membersAsLeader(): MembersResult {

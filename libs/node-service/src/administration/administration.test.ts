@@ -1,4 +1,11 @@
-import { logIndex, nodeId, type Membership, type MembershipChange, type NodeId } from '@latchkey/raft';
+import {
+  logIndex,
+  nodeId,
+  type Membership,
+  type MembershipChange,
+  type NodeId,
+  type PeerProgress,
+} from '@latchkey/raft';
 import { ReplicaError, type ReplicaStatus } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
@@ -12,6 +19,7 @@ const URL_OF_N4 = 'http://127.0.0.1:7404';
 const UNKNOWN = new ReplicaError('OUTCOME_UNKNOWN', 'onlyIfIdempotent', 'the leader changed');
 const CHANGE_PENDING = new ReplicaError('MEMBERSHIP_REFUSED', 'safe', 'another change is under way');
 const NOTHING_TO_CHANGE = new ReplicaError('MEMBERSHIP_REFUSED', 'never', 'there is nothing to change');
+const NOT_CAUGHT_UP = new ReplicaError('MEMBERSHIP_REFUSED', 'safe', 'it has not caught up', 'notCaughtUp');
 
 /** A node and its leader, n1, in one; what a change does to the membership is done by hand. */
 function world() {
@@ -19,6 +27,11 @@ function world() {
   const cluster = {
     membership: { voters: [N1, N2, N3], votersOutgoing: [], learners: [] } as Membership,
     answering: [N2, N3] as readonly NodeId[],
+    connected: [N2, N3] as readonly NodeId[],
+    everConnected: [N2, N3] as readonly NodeId[],
+    /** Overrides what the leader knows of each answering peer. */
+    progress: {} as Partial<PeerProgress>,
+    transferFailure: null as ReplicaError | null,
     changes: [] as MembershipChange[],
     /** What the next changes end with, in order; then they succeed. */
     failures: [] as { readonly error: ReplicaError; readonly isDone: boolean }[],
@@ -49,7 +62,15 @@ function world() {
         membership: cluster.membership,
         commitIndex: logIndex(7),
         lastLogIndex: logIndex(8),
-        progress: cluster.answering.map((peer) => ({ peer, matchIndex: logIndex(5), recentlyActive: true })),
+        connectedPeers: cluster.connected,
+        everConnectedPeers: cluster.everConnected,
+        progress: cluster.answering.map((peer) => ({
+          peer,
+          state: 'replicate',
+          matchIndex: logIndex(5),
+          recentlyActive: true,
+          ...cluster.progress,
+        })),
       }) as unknown as ReplicaStatus,
     changeMembership: async (change: MembershipChange) => {
       cluster.changes.push(change);
@@ -60,6 +81,7 @@ function world() {
     },
     transferLeadership: async (to: NodeId | null) => {
       cluster.transfers.push(to);
+      if (cluster.transferFailure !== null) throw cluster.transferFailure;
       cluster.leaderId = to ?? N2;
       return cluster.leaderId;
     },
@@ -157,14 +179,77 @@ describe('a change of the members', () => {
     const { cluster, administration, settled } = world();
     cluster.answering = [N2];
     const refused = await settled(administration.removeMember(N2));
-    expect(refused).toMatchObject({ body: { code: 'UNAVAILABLE', message: expect.stringContaining('n3') } });
+    expect(refused).toMatchObject({
+      body: { code: 'UNAVAILABLE', message: expect.stringContaining('n3 is connected but does not respond') },
+    });
     expect(cluster.changes).toEqual([]);
     // The one that is away may go.
     expect(idsOf(await settled(administration.removeMember(N3)))).toEqual(['n1 voter', 'n2 voter']);
   });
 });
 
+const unavailable = (message: RegExp): object => ({
+  body: { code: 'UNAVAILABLE', retry: 'safe', details: {}, message: expect.stringMatching(message) },
+});
+
+describe('a refused promotion', () => {
+  const ALL = [N2, N3, N4];
+  const present = { everConnected: ALL, connected: ALL, answering: ALL };
+
+  it.each([
+    [{}, /n4 has never connected to the leader n1 .*LATCHKEY_JOIN=true.*http:\/\/127.0.0.1:7404/],
+    [{ everConnected: ALL }, /n4 is no longer connected to the leader n1.*http:\/\/127.0.0.1:7404/],
+    [{ everConnected: ALL, connected: ALL }, /n4 is connected but does not respond/],
+    [{ ...present, progress: { state: 'snapshot' } }, /n4 is loading a snapshot/],
+    [{ ...present, progress: { state: 'probe' } }, /n4 has not yet accepted entries/],
+    [present, /n4 is 3 log entries behind/],
+  ])('says what holds the learner back: %#', async (situation, message) => {
+    const { cluster, administration, settled } = world();
+    await settled(administration.addMember(N4, URL_OF_N4));
+    Object.assign(cluster, situation);
+    cluster.failures = Array.from({ length: 1_000 }, () => ({ error: NOT_CAUGHT_UP, isDone: false }));
+    expect(await settled(administration.promoteMember(N4))).toMatchObject(unavailable(message));
+  });
+
+  it('says it too if the learner would be needed for the majority', async () => {
+    const { cluster, administration, settled } = world();
+    cluster.membership = { ...cluster.membership, voters: [N1] };
+    await settled(administration.addMember(N4, URL_OF_N4));
+    const refused = await settled(administration.promoteMember(N4));
+    expect(refused).toMatchObject(unavailable(/without a majority.*n4 has never connected/));
+  });
+});
+
 describe('a transfer of leadership', () => {
+  it.each([
+    [N3, [N2], /failed: n3 is no longer connected.*http:\/\/n3:1/],
+    [null, [], /failed: n2 is no longer connected.*n3 is no longer connected/],
+  ])('to %s is not started without a responding target, and says why', async (to, answering, message) => {
+    const { cluster, administration, settled } = world();
+    Object.assign(cluster, { answering, connected: answering });
+    expect(await settled(administration.transferLeadership(to))).toMatchObject(unavailable(message));
+    expect(cluster.transfers).toEqual([]);
+  });
+
+  it('that times out says how far the target is behind', async () => {
+    const { cluster, administration, settled } = world();
+    cluster.transferFailure = new ReplicaError('TRANSFER_FAILED', 'safe', 'not in time', 'timedOut');
+    const refused = await settled(administration.transferLeadership(N3));
+    expect(refused).toMatchObject(unavailable(/^not in time: n3 is 3 log entries behind/));
+  });
+
+  it('to a learner says that it must be promoted', async () => {
+    const { administration, settled } = world();
+    await settled(administration.addMember(N4, URL_OF_N4));
+    expect(await settled(administration.transferLeadership(N4))).toMatchObject({
+      body: {
+        code: 'INVALID_ARGUMENT',
+        details: { field: 'to' },
+        message: expect.stringContaining('promote it first'),
+      },
+    });
+  });
+
   it('is not made twice when its answer is lost with the old leader', async () => {
     const { cluster, administration, settled } = world();
     cluster.lostAnswers = [UNKNOWN];

@@ -147,6 +147,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       appliedIndex: this.driver.parts.applier.appliedIndex,
       checkpointIndex: this.driver.checkpoints?.savedIndex ?? logIndex(0),
       connectedPeers: [...this.driver.connected],
+      everConnectedPeers: [...this.driver.everConnected],
       phase: this.driver.phase,
       rejoining: this.driver.identity?.reason ?? null,
       storeTrouble: this.driver.durable.trouble,

@@ -54,6 +54,7 @@ export class ReplicaDriver<Outcome> {
   private readonly reports: RunReports;
   /** The connected peers. Updated only when the input is handled, in order with the messages. */
   readonly connected = new Set<NodeId>();
+  readonly everConnected = new Set<NodeId>();
   private readonly wakeUp: WakeUp;
   private scope: EffectScope<Outcome> | null = null;
   private runCount = 0;
@@ -267,6 +268,7 @@ export class ReplicaDriver<Outcome> {
   }
 
   private takePeerChange(type: 'peerUp' | 'peerDown', peer: NodeId): void {
+    if (type === 'peerUp') this.everConnected.add(peer);
     if (type === 'peerUp') this.connected.add(peer);
     else this.connected.delete(peer);
     peerChanged(this.parts, peer, type === 'peerUp');

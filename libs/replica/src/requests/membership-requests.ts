@@ -34,7 +34,7 @@ type Refusal = { readonly text: string; readonly retry: RetryClass };
 const REFUSALS: Readonly<Record<Exclude<MembershipRefusal, 'notLeader'>, Refusal>> = {
   changePending: { text: 'another change is in progress, or the leader was just elected', retry: 'safe' },
   transferring: { text: 'a leadership transfer is in progress', retry: 'safe' },
-  notCaughtUp: { text: 'the node is too far behind to be promoted', retry: 'safe' },
+  notCaughtUp: { text: 'the learner is not replicating, or has not caught up', retry: 'safe' },
   alreadyMember: { text: 'there is nothing to change', retry: 'never' },
   notMember: { text: 'the node is not a member of the cluster', retry: 'never' },
   notLearner: { text: 'only a learner can be promoted; add the node as a learner first', retry: 'never' },
@@ -73,7 +73,7 @@ export class MembershipRequests {
 
   refused(id: ProposalId, reason: MembershipRefusal): void {
     if (reason === 'notLeader') this.fail(id, notLeader());
-    else this.fail(id, membershipRefused(REFUSALS[reason]));
+    else this.fail(id, membershipRefused(reason));
   }
 
   /**
@@ -142,6 +142,7 @@ export class MembershipRequests {
   }
 }
 
-function membershipRefused({ text, retry }: Refusal): ReplicaError {
-  return new ReplicaError('MEMBERSHIP_REFUSED', retry, `membership change refused: ${text}`);
+function membershipRefused(reason: keyof typeof REFUSALS): ReplicaError {
+  const { text, retry } = REFUSALS[reason];
+  return new ReplicaError('MEMBERSHIP_REFUSED', retry, `membership change refused: ${text}`, reason);
 }

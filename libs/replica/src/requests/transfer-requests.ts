@@ -48,7 +48,7 @@ export class TransferRequests {
 
   /** The effect `transferFailed`. */
   failed(reason: TransferFailure): void {
-    this.take()?.reject(reason === 'notLeader' ? notLeader() : transferFailed(REASONS[reason]));
+    this.take()?.reject(reason === 'notLeader' ? notLeader() : transferFailed(REASONS[reason], reason));
   }
 
   leaderChanged(view: LeaderView): void {
@@ -85,6 +85,6 @@ export function notLeader(): ReplicaError {
   return new ReplicaError('NOT_LEADER', 'safe', 'this node is not the leader; request not executed');
 }
 
-function transferFailed(reason: string): ReplicaError {
-  return new ReplicaError('TRANSFER_FAILED', 'safe', `leadership transfer failed: ${reason}`);
+function transferFailed(text: string, reason?: TransferFailure): ReplicaError {
+  return new ReplicaError('TRANSFER_FAILED', 'safe', `leadership transfer failed: ${text}`, reason);
 }

@@ -113,6 +113,7 @@ export function statusOf(node: NodeId, changes: Partial<ReplicaStatus>): Replica
     appliedIndex: logIndex(0),
     checkpointIndex: logIndex(0),
     connectedPeers: [],
+    everConnectedPeers: [],
     phase: 'running',
     rejoining: null,
     storeTrouble: null,
