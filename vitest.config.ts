@@ -15,6 +15,7 @@ const isNamed = (part: string): boolean => process.argv.slice(2).some((argument)
 const isMutationRun = process.env['LATCHKEY_MUTANT'] !== undefined;
 const DEEP = '**/*.deep.test.ts';
 const UPGRADE = 'test/release/upgrade/**/*.test.ts';
+const KUBERNETES = 'test/release/kubernetes/*.test.ts';
 
 /** The tests of `npm run test:unit`, which need no build, process or server. */
 const UNIT = [
@@ -55,7 +56,7 @@ export default defineConfig({
     projects: [
       project({ name: 'unit', include: UNIT, exclude: [DEEP], isolate: false }),
       // A process for each file: sockets and timers that one file leaves behind would change the results of the next.
-      project({ name: 'integration', include: ALL, exclude: [...UNIT, DEEP, UPGRADE] }),
+      project({ name: 'integration', include: ALL, exclude: [...UNIT, DEEP, UPGRADE, KUBERNETES] }),
       project({
         name: 'deep',
         testTimeout: 300_000,
@@ -69,6 +70,11 @@ export default defineConfig({
         globalSetup: 'test/release/upgrade/released-build.ts',
         // Node loads the released SDK as it is, without Vite.
         server: { deps: { external: [/\/dist\//] } },
+      }),
+      project({
+        name: 'kubernetes',
+        testTimeout: 900_000,
+        include: isNamed('test/release/kubernetes') ? [KUBERNETES] : [],
       }),
     ],
     globalSetup: 'test/support/run-directory.ts',

@@ -92,8 +92,11 @@ securityContext:
     drop: [ALL]
 
 rollout:
-  # Runs a pod that replaces outdated nodes one at a time. With false, the chart needs no Role, and you delete the pods yourself.
+  # Kubernetes replaces outdated pods one at a time. With false, the chart needs no Role, and you delete the pods yourself.
   automatic: true
+
+# A deleted pod keeps running while the others need it for a majority, for at most this long.
+terminationGracePeriodSeconds: 3600
 
 # A node has this long to load its data before it is restarted.
 startupTimeoutSeconds: 600

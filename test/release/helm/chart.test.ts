@@ -31,7 +31,7 @@ describe('the defaults', () => {
     expect(podManagementPolicy).toBe('Parallel');
     expect(find(defaults, 'PodDisruptionBudget').spec).toEqual({ maxUnavailable: 1, selector });
     expect(template.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution).toEqual([
-      { topologyKey: 'kubernetes.io/hostname', labelSelector: selector },
+      { topologyKey: 'kubernetes.io/hostname', labelSelector: expect.objectContaining(selector) },
     ]);
     for (const name of ['latchkey', 'latchkey-headless'])
       expect(find(defaults, 'Service', name).spec.selector).toEqual(selector.matchLabels);
@@ -77,7 +77,9 @@ describe('values', () => {
 
   it('turn off TLS and authentication, with warnings', async () => {
     const release = await render(PLAIN);
-    expect(JSON.stringify(podOf(release))).not.toMatch(/tls|https|bootstrap/i);
+    // The hook's source is the same for all values, and calls the Kubernetes API.
+    const hook = JSON.stringify(readSource('deploy/helm/latchkey/files/pre-stop.mjs'));
+    expect(JSON.stringify(podOf(release)).replace(hook, '')).not.toMatch(/tls|https|bootstrap/i);
     const notes = await helm(['install', 'latchkey', CHART, '--dry-run=client'], PLAIN);
     expect(notes.match(/^WARNING: \S+/gm)).toEqual(['WARNING: auth.enabled', 'WARNING: tls.enabled']);
   });

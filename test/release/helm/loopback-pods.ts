@@ -92,6 +92,8 @@ export class LoopbackPods implements AsyncDisposable {
 
   private filesOf(volumeName: string): [path: string, content: string][] {
     const { secret, projected } = podOf(this.manifests).volumes.find(({ name }: Manifest) => name === volumeName) ?? {};
+    // Kubernetes fills the service account's token, and there is no API server here.
+    if (secret?.optional === true) return [];
     const sources = secret ? [{ secret: { name: secret.secretName } }] : (projected?.sources ?? []);
     return sources.flatMap(({ secret: { name, items } }: Manifest) => {
       const all = Object.keys(find(this.manifests, 'Secret', name).data).map((key) => ({ key, path: key }));

@@ -1,24 +1,65 @@
 // @module-tag helm
-import { describe, expect, it } from 'vitest';
-import { find, render } from './chart.js';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { renderUpgrade } from './api-server.js';
+import { CHART, find, helm, type Manifest, NAMESPACE, podOf, render } from './chart.js';
+
+const PLAIN = { tls: { enabled: false } };
+const strategyOf = (manifests: Manifest[]) => find(manifests, 'StatefulSet').spec.updateStrategy.type;
 
 describe('replacing pods', () => {
-  it.each([null, { automatic: true }, { automatic: false }])(
-    'is not left to Kubernetes with rollout %j',
-    async (rollout) => {
-      const manifests = await render({ rollout });
-      const { spec } = find(manifests, 'StatefulSet');
-      expect(spec).toMatchObject({ podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } });
-      expect(manifests.some(({ kind }) => kind === 'Deployment')).toBe(rollout?.automatic !== false);
-    },
-  );
+  it.each([
+    [null, 'RollingUpdate'],
+    [{ automatic: true }, 'RollingUpdate'],
+    [{ automatic: false }, 'OnDelete'],
+  ])('with rollout %j is by %s, behind the hook', async (rollout, strategy) => {
+    const manifests = await render({ ...PLAIN, rollout, terminationGracePeriodSeconds: null });
+    expect(strategyOf(manifests)).toBe(strategy);
+    expect(podOf(manifests).terminationGracePeriodSeconds).toBe(3600);
+    expect(podOf(manifests).containers[0].lifecycle.preStop.exec.command.join()).toContain('wait-safe-to-stop');
+    expect(manifests.some(({ kind }) => kind === 'Role')).toBe(strategy === 'RollingUpdate');
+  });
 
-  it('is done by a pod that no Service selects, and that reaches only its own release', async () => {
-    const manifests = await render();
+  it('needs only to read its own objects, and is followed by a pod that no Service selects', async () => {
+    const manifests = await render(PLAIN);
     const { labels } = find(manifests, 'Deployment', 'latchkey-rollout').spec.template.metadata;
     expect(labels).not.toMatchObject(find(manifests, 'Service').spec.selector);
-    const pods = ['latchkey-0', 'latchkey-1', 'latchkey-2'];
-    const names = [['latchkey'], pods, pods].map((resourceNames) => ({ resourceNames }));
-    expect(find(manifests, 'Role', 'latchkey-rollout').rules).toMatchObject(names);
+    expect(find(manifests, 'Role', 'latchkey-rollout').rules).toMatchObject([
+      { resources: ['statefulsets'], resourceNames: ['latchkey'], verbs: ['get'] },
+      { resources: ['namespaces'], resourceNames: [NAMESPACE], verbs: ['get'] },
+    ]);
   });
+
+  it('does not start while pods without the hook are a bare majority', async () => {
+    const installed = await render(PLAIN);
+    const withReady = (manifests: Manifest[], readyReplicas: number) => [
+      ...installed.filter(({ kind }) => kind !== 'StatefulSet'),
+      { ...find(manifests, 'StatefulSet'), status: { readyReplicas } },
+    ];
+    expect(strategyOf(await renderUpgrade(withReady(installed, 2), PLAIN))).toBe('RollingUpdate');
+    delete podOf(installed).containers[0].lifecycle;
+    const held = await renderUpgrade(withReady(installed, 2), PLAIN);
+    expect(strategyOf(held)).toBe('OnDelete');
+    expect(strategyOf(await renderUpgrade(withReady(held, 2), PLAIN))).toBe('OnDelete');
+    expect(strategyOf(await renderUpgrade(withReady(held, 3), PLAIN))).toBe('RollingUpdate');
+    expect(strategyOf(await renderUpgrade(withReady(installed, 0), PLAIN))).toBe('RollingUpdate');
+  });
+});
+
+it('makes valid labels of a version with build metadata', async () => {
+  const chart = mkdtempSync(join(tmpdir(), 'latchkey-chart-'));
+  onTestFinished(() => rmSync(chart, { recursive: true }));
+  cpSync(CHART, chart, { recursive: true });
+  const file = join(chart, 'Chart.yaml');
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replaceAll(/^(version|appVersion): .*/gm, `$1: 1.0.0+${'a'.repeat(70)}`),
+  );
+  const text = await helm(['template', 'latchkey', chart], PLAIN);
+  const values = [...text.matchAll(/(?:helm.sh\/chart|kubernetes.io\/version): "?([^"\n]*)/g)].map(
+    ([, value]) => value,
+  );
+  expect(new Set(values)).toEqual(new Set([`1.0.0_${'a'.repeat(57)}`, `latchkey-1.0.0_${'a'.repeat(48)}`]));
 });

@@ -7,11 +7,16 @@ app.kubernetes.io/name: latchkey
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
+{{/* A version may have build metadata, such as 0.4.0+abc, which a label cannot. */}}
+{{- define "latchkey.labelValue" -}}
+{{ regexReplaceAll "[^A-Za-z0-9._-]" . "_" | trunc 63 | trimAll "._-" | quote }}
+{{- end -}}
+
 {{- define "latchkey.labels" -}}
 {{ include "latchkey.selectorLabels" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
+app.kubernetes.io/version: {{ include "latchkey.labelValue" .Chart.AppVersion }}
+helm.sh/chart: {{ include "latchkey.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version) }}
 {{- end -}}
 
 {{/* Pod names, which are also the node ids, separated by spaces. */}}

@@ -1,22 +1,28 @@
-{{- /* `dig`: an upgrade with --reuse-values may not have this value. */}}
-{{- if dig "automatic" true (.Values.rollout | default dict) }}
+{{- if include "latchkey.isAutomatic" . }}
 {{- $set := include "latchkey.fullname" . }}
 {{- $name := printf "%s-rollout" $set }}
 {{- $metadata := dict "name" $name "namespace" .Release.Namespace "labels" (include "latchkey.labels" . | fromYaml) }}
 {{- /* The Services and the disruption budget must not select this pod. */}}
 {{- $labels := dict "app.kubernetes.io/name" "latchkey-rollout" "app.kubernetes.io/instance" .Release.Name }}
-{{- $pods := splitList " " (include "latchkey.pods" .) }}
 apiVersion: v1
 kind: ServiceAccount
 metadata: {{- toYaml $metadata | nindent 2 }}
+---
+# For the nodes' preStop hook. They keep the namespace's default account, which may carry pull secrets or a cloud identity.
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- toYaml $metadata | nindent 2 }}
+  annotations:
+    kubernetes.io/service-account.name: {{ $name }}
+type: kubernetes.io/service-account-token
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {{- toYaml $metadata | nindent 2 }}
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote $set }}], verbs: [get] }
-  - { apiGroups: [''], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [get, delete] }
-  - { apiGroups: [''], resources: [pods/eviction], resourceNames: {{ toJson $pods }}, verbs: [create] }
+  - { apiGroups: [''], resources: [namespaces], resourceNames: [{{ quote .Release.Namespace }}], verbs: [get] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -25,6 +31,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
 ---
+# Changes nothing. Pipelines written for the chart 0.3.0 wait for this Deployment after an upgrade.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- toYaml $metadata | nindent 2 }}
@@ -39,7 +46,7 @@ spec:
     metadata:
       labels: {{- merge (dict) $labels .Values.podLabels | toYaml | nindent 8 }}
       annotations:
-        # A new pod is ready only once the nodes are replaced, which is what `helm --wait` waits for.
+        # A new pod is ready only once the nodes are replaced.
         latchkey/stateful-set: {{ include (print .Template.BasePath "/statefulset.yaml") . | sha256sum | quote }}
     spec:
       serviceAccountName: {{ $name }}
@@ -58,23 +65,20 @@ spec:
             - node
             - --input-type=module
             - --eval
-            - | {{- .Files.Get "files/rollout.mjs" | nindent 14 }}
+            - | {{- .Files.Get "files/rollout-status.mjs" | nindent 14 }}
           env:
             - { name: STATEFUL_SET, value: {{ quote $set }} }
             - { name: NAMESPACE, value: {{ quote .Release.Namespace }} }
-            - { name: DONE_FILE, value: /tmp/done }
+            - { name: PORT, value: '8080' }
             - { name: TOKEN_FILE, value: /var/run/secrets/kubernetes.io/serviceaccount/token }
             - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
           readinessProbe:
-            exec: { command: [test, -f, /tmp/done] }
+            httpGet: { port: 8080 }
             periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 1
           resources:
             requests: { cpu: 10m, memory: 128Mi }
             limits: { memory: 256Mi }
           securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
-          volumeMounts:
-            - { name: tmp, mountPath: /tmp }
-      volumes:
-        - name: tmp
-          emptyDir: {}
 {{- end }}

@@ -6,6 +6,9 @@
 {{- $memory := dict "memory" (printf "%sMi" (include "latchkey.memoryMiB" .)) -}}
 {{- $selector := dict "matchLabels" (include "latchkey.selectorLabels" . | fromYaml) -}}
 {{- $scheme := include "latchkey.scheme" . | upper -}}
+{{- $isAutomatic := include "latchkey.isAutomatic" . -}}
+{{- $isUnguarded := include "latchkey.isUnguarded" . -}}
+{{- $mayShare := ternary (dict "latchkey/anti-affinity" "preferred") dict (eq .Values.antiAffinity "preferred") -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -15,24 +18,35 @@ metadata:
   annotations:
     latchkey/initial-members: {{ quote $initial }}
     {{- include "latchkey.fixed" . | nindent 4 }}
+    {{- if $isUnguarded }}
+    latchkey/unguarded: 'true'
+    {{- end }}
 spec:
   serviceName: {{ $name }}-headless
   replicas: {{ .Values.replicas }}
   # No pod is ready without the others, so they must start together.
   podManagementPolicy: Parallel
   updateStrategy:
-    # With Parallel, RollingUpdate deletes the highest pod even while a lower one is down. See rollout.yaml.
+    {{- if and $isAutomatic (not $isUnguarded) }}
+    # It deletes a pod even while another is down. The preStop hook keeps that pod running for as long as it is needed.
+    type: RollingUpdate
+    rollingUpdate:
+      # Stated, so that a pod that is deleted out of turn also gets the new template.
+      partition: 0
+    {{- else }}
     type: OnDelete
-  # Time for the other pods' DNS caches to learn a new address before the next pod is replaced.
-  minReadySeconds: 30
+    {{- end }}
+  # Spreads the replacements, so that clients' DNS caches never hold the old addresses of all pods.
+  minReadySeconds: 15
   selector: {{- toYaml $selector | nindent 4 }}
   template:
     metadata:
-      labels: {{- merge (dict) $selector.matchLabels .Values.podLabels | toYaml | nindent 8 }}
+      labels: {{- merge (dict) $selector.matchLabels $mayShare .Values.podLabels | toYaml | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 3600 | int }}
       automountServiceAccountToken: false
       # Their variables would start with LATCHKEY_, like settings.
       enableServiceLinks: false
@@ -47,7 +61,11 @@ spec:
           {{- if eq .Values.antiAffinity "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
-              labelSelector: {{- toYaml $selector | nindent 16 }}
+              labelSelector:
+                {{- toYaml $selector | nindent 16 }}
+                # The rule of a running pod also binds new ones, and would otherwise block a change to `preferred`.
+                matchExpressions:
+                  - { key: latchkey/anti-affinity, operator: NotIn, values: [preferred] }
           {{- end }}
           preferredDuringSchedulingIgnoredDuringExecution:
             {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
@@ -78,17 +96,22 @@ spec:
               containerPort: {{ .Values.ports.client }}
             - name: peer
               containerPort: {{ .Values.ports.peer }}
+          lifecycle:
+            preStop: {{- include "latchkey.preStop" . | nindent 14 }}
           startupProbe:
             httpGet: { path: /healthz, port: client, scheme: {{ $scheme }} }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: {{ div .Values.startupTimeoutSeconds 2 }}
+            # A node that hangs is not worth the pod's long grace period.
+            terminationGracePeriodSeconds: 30
           # Not /readyz: a restart does not bring back a leader or a database.
           livenessProbe:
             httpGet: { path: /healthz, port: client, scheme: {{ $scheme }} }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: client, scheme: {{ $scheme }} }
             periodSeconds: 2
@@ -100,6 +123,9 @@ spec:
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
             - { name: secrets, mountPath: /etc/latchkey/secrets, readOnly: true }
+            {{- if $isAutomatic }}
+            - { name: latchkey-account, mountPath: /etc/latchkey/account, readOnly: true }
+            {{- end }}
             {{- if .Values.tls.enabled }}
             # Without subPath, which would hide renewed certificates from the node.
             - { name: tls, mountPath: /etc/latchkey/tls, readOnly: true }
@@ -119,6 +145,13 @@ spec:
           secret:
             secretName: {{ include "latchkey.secretName" . | quote }}
             defaultMode: 288 # 0440
+        {{- if $isAutomatic }}
+        - name: latchkey-account
+          secret:
+            secretName: {{ $name }}-rollout
+            defaultMode: 288
+            optional: true
+        {{- end }}
         {{- if .Values.tls.enabled }}
         - name: tls
           projected:

@@ -1,0 +1,192 @@
+// Drains and stops the machines of the cluster in KUBECONFIG. See "Kubernetes" in docs/internals/verification.md.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { CHART } from '../helm/chart.js';
+import { execute, imageValues, Release, setting } from './release.js';
+
+const EMBEDDED = '--set=storage.type=embedded';
+const SMALL = '--set=resources.requests.cpu=100m';
+
+function useRelease(): Release {
+  const release = new Release();
+  beforeAll(async () => void (await release.kubectl('create', 'namespace', release.namespace)));
+  // Also a check: the deletion ends only if no pod keeps waiting.
+  afterAll(async () => void (await release.kubectl('delete', 'namespace', release.namespace, '--timeout=110s')));
+  return release;
+}
+
+const install = (release: Release, ...flags: string[]) =>
+  release.helm('install', 'latchkey', CHART, imageValues(setting('TEST_IMAGE')), SMALL, ...flags);
+
+describe('on the embedded store', () => {
+  const release = useRelease();
+  const machineOf = async (pod: string): Promise<string> => (await release.get(`pod/${pod}`)).spec.nodeName;
+  const uids = async () => (await release.pods()).map(({ metadata }) => metadata.uid);
+  const scenario = (name: string, act: () => Promise<unknown>, count = 3) =>
+    it(name, async () => {
+      await act();
+      await release.settled(count);
+      await release.expectUndisturbed();
+    });
+
+  async function drain(machine: string): Promise<void> {
+    onTestFinished(async () => void (await release.kubectl('uncordon', machine)));
+    const onlyNodes = '--pod-selector=app.kubernetes.io/name=latchkey';
+    await release.kubectl('drain', machine, onlyNodes, '--ignore-daemonsets', '--delete-emptydir-data');
+  }
+
+  beforeAll(async () => {
+    await install(release, EMBEDDED, '--wait');
+    expect(await release.areCurrent()).toBe(true);
+    await release.startClient();
+  }, 600_000);
+
+  scenario('helm upgrade --wait', async () => {
+    await release.upgrade('--set=podAnnotations.upgrade=first', '--wait');
+    expect(await release.areCurrent()).toBe(true);
+  });
+
+  scenario('consecutive drains', async () => {
+    for (const pod of ['latchkey-1', 'latchkey-0', 'latchkey-2']) {
+      const machine = await machineOf(pod);
+      await drain(machine);
+      await release.kubectl('uncordon', machine);
+    }
+  });
+
+  scenario('a deletion of all pods at once', () =>
+    release.kubectl('delete', 'pod', '-l', 'app.kubernetes.io/name=latchkey'),
+  );
+
+  scenario('a bad value and its rollback', async () => {
+    const good = (await uids()).slice(0, 2);
+    const upgrade = release.upgrade('--set=settings.logLevel=nonsense', '--atomic', '--timeout=60s');
+    await expect(upgrade).rejects.toThrow(/rolled back/);
+    expect((await uids()).slice(0, 2)).toEqual(good);
+  });
+
+  scenario('an upgrade while one node is down', async () => {
+    const machine = await machineOf('latchkey-1');
+    await drain(machine);
+    await release.upgrade('--set=podAnnotations.upgrade=second');
+    await release.logs('latchkey-2', 'latchkey-1 is not connected');
+    await expect(release.kubectl('rollout', 'status', 'statefulset/latchkey', '--timeout=10s')).rejects.toThrow(
+      'timed out',
+    );
+    await release.expectUndisturbed();
+    await release.kubectl('uncordon', machine);
+    await release.kubectl('rollout', 'status', 'deployment/latchkey-rollout');
+    expect(await release.areCurrent()).toBe(true);
+  });
+
+  scenario('kubectl rollout restart', async () => {
+    const before = await uids();
+    await release.kubectl('rollout', 'restart', 'statefulset/latchkey');
+    await release.kubectl('rollout', 'status', 'statefulset/latchkey');
+    expect(await release.areCurrent()).toBe(true);
+    expect((await uids()).filter((uid) => before.includes(uid))).toEqual([]);
+  });
+
+  scenario("the death of the leader's machine", async () => {
+    const machine = await machineOf('latchkey-2');
+    await release.cli('transfer-leader', '--to', 'latchkey-2');
+    await execute(setting('TEST_MACHINE_COMMAND'), ['stop', machine]);
+    try {
+      await release.kubectl('wait', `node/${machine}`, '--for=condition=Ready=Unknown', '--timeout=3m');
+      await release.expectUndisturbed();
+    } finally {
+      await execute(setting('TEST_MACHINE_COMMAND'), ['start', machine]);
+    }
+  });
+
+  scenario('a lost volume', async () => {
+    await release.kubectl('delete', 'pvc/data-latchkey-1', '--wait=false');
+    await release.kubectl('delete', 'pod/latchkey-1');
+    await release.settled();
+    await release.until(
+      'three voters',
+      async () => (await release.cli('member', 'list')).match(/voter/g)?.length === 3,
+    );
+  });
+
+  scenario(
+    'growing to five',
+    async () => {
+      await release.upgrade('--set=replicas=5,antiAffinity=preferred');
+      for (const pod of ['latchkey-3', 'latchkey-4']) {
+        await release.cli(
+          'member',
+          'add',
+          pod,
+          `http://${pod}.latchkey-headless.${release.namespace}.svc.cluster.local:7401`,
+        );
+        await release.kubectl('wait', `pod/${pod}`, '--for=condition=Ready', '--timeout=3m');
+        await release.cli('member', 'promote', pod);
+      }
+    },
+    5,
+  );
+
+  scenario('shrinking to three', async () => {
+    for (const pod of ['latchkey-4', 'latchkey-3']) await release.cli('member', 'remove', pod);
+    await release.upgrade('--set=replicas=3', '--wait');
+    expect(await release.areCurrent()).toBe(true);
+  });
+
+  it('helm uninstall leaves no pod waiting', async () => {
+    await release.helm('uninstall', 'latchkey');
+    await expect.poll(() => release.pods(), { interval: 1_000 }).toEqual([]);
+  });
+});
+
+describe('on Postgres', () => {
+  const release = useRelease();
+
+  it('installs, and replaces all pods', async () => {
+    await install(release, await release.startPostgres(), '--wait');
+    await release.startClient();
+    await release.kubectl('delete', 'pod', '-l', 'app.kubernetes.io/name=latchkey');
+    await release.settled();
+    await release.expectUndisturbed();
+  });
+});
+
+describe('with too few machines', () => {
+  const release = useRelease();
+
+  it('starts after a change to antiAffinity=preferred', async () => {
+    const { labels } = (await release.get('nodes')).items[0].metadata;
+    await install(
+      release,
+      EMBEDDED,
+      `--set-json=nodeSelector={"kubernetes.io/hostname":"${labels['kubernetes.io/hostname']}"}`,
+    );
+    await release.until('the pods', async () => (await release.pods()).length === 3);
+    expect(await release.upgrade('--set=antiAffinity=preferred')).toContain('delete them');
+    await release.kubectl('delete', 'pod', '-l', 'app.kubernetes.io/name=latchkey');
+    await release.kubectl('rollout', 'status', 'statefulset/latchkey');
+    expect(await release.areCurrent()).toBe(true);
+  });
+});
+
+describe.each([
+  ['0.3.0', 'b8a67b63', 'TEST_IMAGE_0_3', 'deployment/latchkey-rollout'],
+  ['0.2.0', '5d110d5', 'TEST_IMAGE_0_2', 'statefulset/latchkey'],
+])('from the chart %s', (_version, commit, image, documentedWait) => {
+  const release = useRelease();
+
+  it('upgrades, and the wait of that release ends when all pods are new', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'latchkey-chart-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    await execute('sh', ['-c', 'git archive "$0:deploy/helm/latchkey" | tar -x -C "$1"', commit, directory]);
+    await release.helm('install', 'latchkey', directory, imageValues(setting(image)), EMBEDDED, SMALL);
+    await release.settled();
+    await release.startClient();
+    await release.upgrade(imageValues(setting('TEST_IMAGE')));
+    await release.kubectl('rollout', 'status', documentedWait);
+    expect(await release.areCurrent()).toBe(true);
+    await release.expectUndisturbed();
+  });
+});
