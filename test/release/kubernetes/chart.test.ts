@@ -107,7 +107,7 @@ describe('on the embedded store', () => {
     await release.settled();
     await release.until(
       'three voters',
-      async () => (await release.cli('member', 'list')).match(/voter/g)?.length === 3,
+      async () => (await release.cli('member', 'list')).match(/voter|leader/g)?.length === 3,
     );
   });
 

@@ -1,8 +1,8 @@
 // An application in the cluster: holds one lock and writes without pause. It prints a line for each event that a test may look for.
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { connect } from '../../../apps/sdk/src/index.js';
 
-const { connect } = await import(`${process.cwd()}/dist/cli/apps/sdk/src/index.js`);
 const say = (line) => process.stdout.write(`${line}\n`);
 process.once('SIGTERM', () => process.exit(0));
 

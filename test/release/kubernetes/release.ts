@@ -1,13 +1,28 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { build } from 'rolldown';
 import { expect } from 'vitest';
 import { waitFor } from '../../support/wait-for.js';
 import { CHART, type Manifest } from '../helm/chart.js';
 
 const WAIT_MS = 300_000;
-const CLIENT = readFileSync(new URL('client.mjs', import.meta.url), 'utf8');
+
+/** The files of the client and the SDK, which the image does not offer as a module. */
+async function bundleClient(): Promise<Record<string, string>> {
+  const path = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+  const { output } = await build({
+    input: [path('client.mjs'), path('../../../apps/sdk/src/node/heartbeat.worker.ts')],
+    platform: 'node',
+    tsconfig: path('../../../tsconfig.json'),
+    external: ['bufferutil', 'utf-8-validate', 'supports-color'],
+    write: false,
+    output: { minify: true },
+  });
+  const files = output.flatMap((file) => (file.type === 'chunk' ? [[file.fileName, file.code]] : []));
+  return { ...Object.fromEntries(files), 'package.json': '{"type":"module"}' };
+}
 
 export function setting(name: string): string {
   const value = process.env[name];
@@ -89,15 +104,23 @@ export class Release {
       { name: 'ENDPOINTS', value: containers[0].env.find(({ name }: Manifest) => name === 'LATCHKEY_ENDPOINTS').value },
       { name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'latchkey-secrets', key: 'bootstrap-token' } } },
     ];
-    const command = ['node', '--input-type=module', '--eval', CLIENT];
-    const volumeMounts = [{ name: 'tls', mountPath: '/tls' }];
+    const command = ['node', '/client/client.js'];
+    const volumeMounts = [
+      { name: 'tls', mountPath: '/tls' },
+      { name: 'client', mountPath: '/client' },
+    ];
     const spec = {
       nodeName,
       restartPolicy: 'Never',
       enableServiceLinks: false,
       containers: [{ name: 'client', image: setting('TEST_IMAGE'), command, env, volumeMounts }],
-      volumes: [{ name: 'tls', secret: { secretName: 'latchkey-0-tls' } }],
+      volumes: [
+        { name: 'tls', secret: { secretName: 'latchkey-0-tls' } },
+        { name: 'client', configMap: { name: 'client' } },
+      ],
     };
+    const data = await bundleClient();
+    await this.create({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'client' }, data });
     await this.create({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'client' }, spec });
     await this.logs('client', 'wrote');
   }

@@ -105,7 +105,7 @@ async function waitForPods(needed, reason, isOver) {
     if (fate === 'leaves' || replicas < 3 || isOver()) return hasWaited;
     const others = endpoints.slice(0, replicas).filter((_, index) => index !== ordinal);
     const [isServing, ...ready] = await Promise.all([endpoints[ordinal], ...others].map(isReady));
-    if (!isServing || ready.filter(Boolean).length >= Math.min(needed(), others.length)) return hasWaited;
+    if (!isServing || ready.filter(Boolean).length >= Math.min(needed, others.length)) return hasWaited;
     log('waiting to stop', reason);
     await delay(POLL_MS);
     await updateFate();
@@ -117,19 +117,13 @@ if (failure === null) {
   // Peers find a replaced pod at once, but clients depend on DNS. Until it is current, this may be the only node that they can reach.
   const deadlineMs = Date.now() + MAX_DNS_WAIT_MS;
   const reason = 'cluster DNS leads to no other ready pod yet';
-  if (
-    await waitForPods(
-      () => 1,
-      reason,
-      () => Date.now() > deadlineMs,
-    )
-  )
-    failure = await waitUntilSafe();
+  const hasWaited = await waitForPods(1, reason, () => Date.now() > deadlineMs);
+  if (hasWaited) failure = await waitUntilSafe();
 }
 if (failure !== null) {
   // As with an image older than 0.4. Readiness says less than the command does, and pods cannot take turns by it.
   log('wait-safe-to-stop failed; going by the readiness of the other pods', failure);
-  const majority = () => Math.floor(replicas / 2) + 1;
+  const majority = Math.floor(replicas / 2) + 1;
   await waitForPods(majority, 'too few other pods are ready', () => fate !== 'returns');
 }
 process.exit(0);

@@ -20,12 +20,14 @@ async function progress() {
   return `${replicas} pods of ${spec.replicas}: ${updatedReplicas} current, ${readyReplicas} ready`;
 }
 
-// Process 1 has no default action for a signal.
-process.once('SIGTERM', () => process.exit(0));
 let last;
-createServer(async (_request, response) => {
+async function respond(response) {
   const state = await progress().catch((error) => error.cause?.message ?? error.message);
   if (state !== last) process.stdout.write(`${state}\n`);
   last = state;
   response.writeHead(state === DONE ? 200 : 503).end();
-}).listen(Number(PORT));
+}
+
+// Process 1 has no default action for a signal.
+process.once('SIGTERM', () => process.exit(0));
+createServer((_request, response) => void respond(response)).listen(Number(PORT));

@@ -81,7 +81,7 @@ async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint
 }
 
 function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {
-  const otherNodes = errors.flatMap(({ details }) => details['nodeId'] ?? []);
+  const otherNodes = errors.flatMap(({ details }) => details['nodeId'] ?? []).map(String);
   const unexplained = errors.filter(({ details }) => details['nodeId'] === undefined);
   const refusal = unexplained.find(({ retry }) => retry === 'never');
   if (refusal?.code === 'NOT_FOUND') return usageError('a node is too old for this command, which needs 0.4');
