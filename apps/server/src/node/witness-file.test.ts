@@ -10,7 +10,7 @@ it('warns of a note that it cannot read, but not of a missing one', () => {
   vi.stubEnv('XDG_STATE_HOME', home);
   const warn = vi.fn();
   const address = { clusterId: 'test', nodeId: nodeId('n1'), clientPort: 1, peerPort: 2, dataDir: home };
-  const witness = new WitnessFile(address, { ...console, info: vi.fn(), warn, fatal: console.error });
+  const witness = new WitnessFile(address, { ...console, info: vi.fn(), warn, fatal: vi.fn() });
   expect([witness.read(), warn.mock.calls]).toEqual([null, []]);
 
   witness.write({ storeId: 'store', term: term(1), keptIndex: logIndex(1) });

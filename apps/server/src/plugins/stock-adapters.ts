@@ -16,11 +16,17 @@ export async function createMemoryStores(): Promise<Stores> {
   };
 }
 
+const STDERR_LOGGER = {
+  info: (): void => undefined,
+  warn: (message: string, details: object = {}): void =>
+    void process.stderr.write(`${message} ${JSON.stringify(details)}\n`),
+};
+
 /** The embedded store, in `dataDir`. Without a `logger`, it prints its warnings on stderr. */
 export async function createEmbeddedStores(
   context: Pick<StorageContext, 'nodeId' | 'clusterId' | 'dataDir' | 'logger'>,
 ): Promise<Stores> {
-  const { nodeId, clusterId, dataDir, logger = { info: () => undefined, warn: console.warn } } = context;
+  const { nodeId, clusterId, dataDir, logger = STDERR_LOGGER } = context;
   if (!dataDir) throw new Error('the embedded store needs a dataDir');
   const { createLmdbStores } = await import('../node/lmdb-log-store.js');
   return createLmdbStores({ directory: dataDir, nodeId, clusterId, logger });
