@@ -4,7 +4,7 @@ import type { Command } from '../commands.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { grant, lease, put, revoke } from '../test-support/commands.js';
-import { restored, RowStore, rowsOf } from '../test-support/row-store.js';
+import { restored, RowStore } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 import type { StoredInstance } from './instance.js';
 
