@@ -7,12 +7,12 @@ import { BackupEncoder } from '@latchkey/backup';
 import { errorBody } from '@latchkey/contracts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
+import { findFreePort } from '../postgres/free-port.js';
 import { downloadBackup } from './download-backup.js';
 
 const ROWS = 2_000;
 const SHORT_PAUSE_MS = 100;
 const LONG_PAUSE_MS = 20_000;
-const NOBODY = 'http://127.0.0.1:9';
 
 /** A whole backup. */
 const BACKUP = backupBytes();
@@ -72,7 +72,7 @@ afterEach(() => {
 });
 
 async function nodeThat(answer: Answer): Promise<string> {
-  const server = createServer((_request, response) => answer(response));
+  const server = createServer(({ url }, response) => (url === '/healthz' ? response.end() : answer(response)));
   servers.push(server);
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -85,6 +85,7 @@ const download = (
 ) =>
   downloadBackup({
     endpoints,
+    timeoutMs: LONG_PAUSE_MS,
     file,
     replaces: more.replaces ?? false,
     signal: more.signal ?? new AbortController().signal,
@@ -101,7 +102,7 @@ describe('downloading a backup', () => {
   });
 
   it.each([
-    ['is not there', () => Promise.resolve(NOBODY)],
+    ['is not there', async () => `http://127.0.0.1:${await findFreePort()}`],
     ['has no leader', () => nodeThat(refuses('UNAVAILABLE'))],
     ['is making one already', () => nodeThat(refuses('OVERLOADED'))],
     ['breaks off', () => nodeThat(breaksOff)],

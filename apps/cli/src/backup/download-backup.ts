@@ -3,6 +3,7 @@ import type { ErrorBody } from '@latchkey/contracts';
 import type { Credentials } from '@latchkey/sdk-core';
 import { CliError, failure, messageOf } from '../cli-error.js';
 import { describeFailure, fetchWithCredentials } from '../client/fetch-with-credentials.js';
+import { responsiveEndpoints } from '../client/responsive-endpoints.js';
 import { ServiceError } from '../client/service-error.js';
 import { createBackupFile, sizeText, type CheckedBackup, type NewBackupFile } from './backup-file.js';
 
@@ -12,6 +13,8 @@ const MAX_PAUSE_MS = 75_000;
 
 export type DownloadOptions = NewBackupFile & {
   readonly endpoints: readonly string[];
+  /** For finding a node that responds; the download may take longer. */
+  readonly timeoutMs: number;
   readonly credentials?: Credentials;
   readonly maxPauseMs?: number;
   /** Receives the reason for each node that is skipped. */
@@ -28,7 +31,13 @@ export async function downloadBackup(options: DownloadOptions): Promise<CheckedB
 
 async function fetchFromAny(options: DownloadOptions, partial: string): Promise<void> {
   let last: ServiceError | null = null;
-  for (const endpoint of options.endpoints) {
+  let skipped = unavailable('no endpoint');
+  const onSkipped = (endpoint: string, reason: unknown): void => {
+    skipped = noResponse(endpoint, reason);
+    options.onFailure?.(skipped.message);
+  };
+  const search = { ...options, credentials: options.credentials ?? {}, isWrite: false, onSkipped };
+  for await (const endpoint of responsiveEndpoints(search)) {
     try {
       return await fetchFrom(endpoint, options, partial);
     } catch (error) {
@@ -37,7 +46,7 @@ async function fetchFromAny(options: DownloadOptions, partial: string): Promise<
       options.onFailure?.(error.message.includes(endpoint) ? error.message : `${endpoint}: ${error.message}`);
     }
   }
-  throw last ?? unavailable('no endpoint');
+  throw last ?? skipped;
 }
 
 async function fetchFrom(
@@ -50,7 +59,7 @@ async function fetchFrom(
   const timer = setTimeout(onPause, maxPauseMs);
   const broken = (error: unknown): Error => {
     if (error instanceof CliError || signal.aborted) return failure(messageOf(error));
-    return unavailable(`cannot download a backup from ${endpoint}: ${describeFailure(endpoint, error)}`);
+    return noResponse(endpoint, error);
   };
   try {
     progress?.(`waiting for a snapshot from ${endpoint}`);
@@ -115,6 +124,9 @@ async function refusalOf(endpoint: string, response: Response): Promise<ServiceE
   }
   return unavailable(`cannot download a backup from ${endpoint}: HTTP status ${response.status}`);
 }
+
+const noResponse = (endpoint: string, reason: unknown): ServiceError =>
+  unavailable(`cannot download a backup from ${endpoint}: ${describeFailure(endpoint, reason)}`);
 
 const unavailable = (message: string): ServiceError =>
   new ServiceError({ code: 'UNAVAILABLE', message, retry: 'safe', details: {} });

@@ -1,5 +1,5 @@
-import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
 import { hangUpHint, tlsFailure, type Credentials } from '@latchkey/sdk-core';
 import { messageOf } from '../cli-error.js';
 
@@ -8,39 +8,79 @@ type FetchOptions = {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly signal: AbortSignal;
+  /** Called when the connection is established, including TLS. Until then, no part of the request has been sent. */
+  readonly onConnected?: () => void;
 };
 
 const STATUSES_WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
+const MAX_REDIRECTS = 20;
 
-/** `fetch` with a bearer token and certificates. Node's own `fetch` has no option for certificates. */
+/**
+ * `fetch` with a bearer token and certificates. Node's own `fetch` has no option for certificates, does not tell whether a request
+ * was sent, and may never settle if the connection closes at once.
+ */
 export async function fetchWithCredentials(
   url: string,
-  { token, tls }: Credentials,
+  credentials: Credentials,
   options: FetchOptions,
 ): Promise<Response> {
-  const headers = { ...options.headers, ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) };
-  if (tls === undefined || !url.startsWith('https:')) return fetch(url, { ...options, headers });
-  const { method, signal, body } = options;
-  const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(url, { ...tls, method, signal, headers: { ...headers, ...length }, agent: false }, resolve)
-      .on('error', reject)
-      .end(body);
-  });
-  const status = response.statusCode ?? 0;
-  const init = { status, headers: Object.entries(response.headers).map(([name, value]) => [name, String(value)]) };
-  if (!STATUSES_WITHOUT_BODY.has(status)) return new Response(response, init);
-  response.resume();
-  return new Response(null, init);
+  let target = new URL(url);
+  const { origin } = target;
+  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
+    const response = await send(target, target.origin === origin ? credentials : {}, options);
+    const { statusCode: status = 0, headers } = response;
+    if (headers.location === undefined || !keepsMethod(status, options.method ?? 'GET')) {
+      const init = { status, headers: Object.entries(headers).map(([name, value]) => [name, String(value)]) };
+      if (!STATUSES_WITHOUT_BODY.has(status)) return new Response(response, init);
+      response.resume();
+      return new Response(null, init);
+    }
+    response.destroy();
+    target = new URL(headers.location, target);
+  }
+  throw new Error(`more than ${MAX_REDIRECTS} redirects`);
 }
 
-/** `fetch` wraps the system's error. */
-export function causeOf(reason: unknown): unknown {
-  return reason instanceof Error && reason.cause instanceof Error ? reason.cause : reason;
+/** Whether the status redirects the request as it is. A write that became a GET would seem to have succeeded. */
+function keepsMethod(status: number, method: string): boolean {
+  if (status === 301 || status === 302) return method !== 'POST';
+  return status === 303 ? method === 'GET' : status === 307 || status === 308;
+}
+
+function send(url: URL, { token, tls }: Credentials, options: FetchOptions): Promise<IncomingMessage> {
+  const { method, body, signal, onConnected = () => undefined } = options;
+  const isTls = url.protocol === 'https:';
+  const headers = {
+    'user-agent': 'node',
+    ...options.headers,
+    ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+    ...(body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }),
+  };
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const request = isTls ? httpsRequest(url, { ...tls, method, headers }) : httpRequest(url, { method, headers });
+    let response: IncomingMessage | null = null;
+    // With the `signal` option, the reader of a body would get a connection reset in place of the reason.
+    const abort = (): void => void (response ?? request).destroy(signal.reason);
+    signal.addEventListener('abort', abort);
+    request
+      .on('socket', (socket) => {
+        if (request.reusedSocket) onConnected();
+        else socket.once(isTls ? 'secureConnect' : 'connect', onConnected);
+      })
+      .on('response', (received) => resolve((response = received)))
+      .on('error', reject)
+      .on('close', () => {
+        signal.removeEventListener('abort', abort);
+        reject(new Error('the connection closed without a response'));
+      })
+      .end(body);
+  });
 }
 
 /** Why a request got no response. */
 export function describeFailure(endpoint: string, reason: unknown): string {
-  const cause = causeOf(reason);
-  return tlsFailure(cause) ?? messageOf(cause) + hangUpHint(endpoint, cause);
+  // A host with several addresses fails with an error for each, and no message of its own.
+  if (reason instanceof AggregateError) return reason.errors.map((each) => describeFailure(endpoint, each)).join(', ');
+  return tlsFailure(reason) ?? messageOf(reason) + hangUpHint(endpoint, reason);
 }

@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
 import { throttleDelayMs, tlsFailure, type Credentials } from '@latchkey/sdk-core';
-import { systemErrorCode } from '../cli-error.js';
-import { causeOf, describeFailure, fetchWithCredentials } from './fetch-with-credentials.js';
+import { messageOf } from '../cli-error.js';
+import { describeFailure, fetchWithCredentials } from './fetch-with-credentials.js';
+import { responsiveEndpoints } from './responsive-endpoints.js';
 import { ServiceError } from './service-error.js';
 
 export type HttpOptions = {
@@ -24,8 +25,8 @@ export type HttpRequest = {
 };
 
 /**
- * Asks one node after the other until one answers. A write carries an idempotency key, so that asking a second node after the first
- * broke off cannot do it twice.
+ * Asks one responsive node after the other until one answers. A write carries an idempotency key, so that asking a second node after
+ * the first broke off cannot do it twice. A request that is sent gets the whole timeout: cutting it short would leave its outcome unknown.
  * @throws ServiceError; OUTCOME_UNKNOWN when a node may have done it and nobody says so
  */
 export async function requestJson(
@@ -35,7 +36,15 @@ export async function requestJson(
   const idempotencyKey = randomUUID();
   let last: ServiceError | null = null;
   let unknown: ServiceError | null = null;
-  for (const endpoint of options.endpoints) {
+  // A node's own refusal tells more than an endpoint that is down.
+  let skipped = new ServiceError(errorBody('UNAVAILABLE', 'no endpoint'));
+  const endpoints = responsiveEndpoints({
+    ...options,
+    credentials: options.credentials?.() ?? {},
+    isWrite: request.method !== 'GET',
+    onSkipped: (endpoint, reason) => (skipped = unavailable(endpoint, reason)),
+  });
+  for await (const endpoint of endpoints) {
     try {
       await options.admit?.(endpoint);
       return await retryThrottled(options.timeoutMs, () => requestOne(endpoint, options, request, idempotencyKey));
@@ -47,9 +56,7 @@ export async function requestJson(
       if (error.code === 'OUTCOME_UNKNOWN') unknown = error;
     }
   }
-  throw (
-    unknown ?? last ?? new ServiceError({ code: 'UNAVAILABLE', message: 'no endpoint', retry: 'safe', details: {} })
-  );
+  throw unknown ?? last ?? skipped;
 }
 
 async function retryThrottled<Result>(timeoutMs: number, attempt: () => Promise<Result>): Promise<Result> {
@@ -71,9 +78,11 @@ async function requestOne(
   { method, path, body, headers }: HttpRequest,
   idempotencyKey: string,
 ): Promise<Readonly<Record<string, unknown>>> {
+  let isSent = false;
   const response = await fetchWithCredentials(`${endpoint}${path}`, credentials?.() ?? {}, {
     method,
     signal: AbortSignal.timeout(timeoutMs),
+    onConnected: () => (isSent = true),
     headers: {
       ...headers,
       'content-type': 'application/json',
@@ -81,7 +90,9 @@ async function requestOne(
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   }).catch((error: unknown) => {
-    throw method === 'GET' || wasRefused(error) ? unavailable(endpoint, error) : outcomeUnknown(endpoint, error);
+    // With TLS 1.3, a node rejects the client's certificate only after the client has finished its handshake.
+    const mayBeApplied = method !== 'GET' && isSent && tlsFailure(error) === null;
+    throw mayBeApplied ? outcomeUnknown(endpoint, error) : unavailable(endpoint, error);
   });
   const answer: unknown = await response.json().catch((cause: unknown) => {
     // Typically a proxy's error page.
@@ -98,24 +109,14 @@ async function requestOne(
   return answer as Readonly<Record<string, unknown>>;
 }
 
-const NO_CONNECTION: ReadonlySet<unknown> = new Set([
-  'ECONNREFUSED',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'UND_ERR_CONNECT_TIMEOUT',
-]);
-
-/** There was no connection, so nothing was sent. */
-const wasRefused = (reason: unknown): boolean =>
-  NO_CONNECTION.has(systemErrorCode(causeOf(reason))) || tlsFailure(causeOf(reason)) !== null;
-
-const noAnswer = (endpoint: string, reason: unknown): string =>
-  `request to ${endpoint} failed: ${describeFailure(endpoint, reason)}`;
-
 const unavailable = (endpoint: string, reason: unknown): ServiceError =>
-  new ServiceError(errorBody('UNAVAILABLE', noAnswer(endpoint, reason)));
+  new ServiceError(errorBody('UNAVAILABLE', `request to ${endpoint} failed: ${describeFailure(endpoint, reason)}`));
 
+/** Without hints on TLS, because the endpoint has responded to its probe. */
 const outcomeUnknown = (endpoint: string, reason: unknown): ServiceError =>
-  new ServiceError(errorBody('OUTCOME_UNKNOWN', `${noAnswer(endpoint, reason)}; the write may have been applied`));
+  new ServiceError(
+    errorBody(
+      'OUTCOME_UNKNOWN',
+      `request to ${endpoint} failed: ${messageOf(reason)}; the write may have been applied`,
+    ),
+  );

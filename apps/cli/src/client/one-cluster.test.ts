@@ -10,6 +10,7 @@ async function startNode(historyId: string | null, renewals: number, then: 'UNAV
   const node = { url: '', asked: 0 };
   const server = createServer((request, response) => {
     const send = (status: number, body: unknown) => void response.writeHead(status).end(JSON.stringify(body));
+    if (request.url === '/healthz') return send(200, {});
     if (historyId === null) return send(401, errorBody('UNAUTHENTICATED', 'unknown token'));
     if (request.url === '/v1/status') return send(200, { historyId });
     node.asked += 1;

@@ -78,7 +78,7 @@ async function makeBackup(
   { force: replaces, store, ...flags }: BackupFlags & { readonly store: StoreLocation | null },
   { command, output }: { readonly command: Command; readonly output: Output },
 ): Promise<void> {
-  const { endpoints, json, credentials } = globalOptions(command);
+  const { endpoints, timeoutMs, json, credentials } = globalOptions(command);
   const startedAt = performance.now();
   const interrupt = listenForInterrupt();
   const skipped: string[] = [];
@@ -86,7 +86,8 @@ async function makeBackup(
   try {
     const checked = await withProgress<CheckedBackup | BackupFromStore>({ json }, (progress) => {
       const target = { file, replaces, signal: interrupt.signal, progress };
-      if (store === null) return downloadBackup({ ...target, endpoints, credentials: credentials(), onFailure });
+      if (store === null)
+        return downloadBackup({ ...target, endpoints, timeoutMs, credentials: credentials(), onFailure });
       return backUpFromStore(store, { ...target, serverEntry: serverEntry(flags.serverEntry), onInstall: output.note });
     });
     const durationMs = Math.round(performance.now() - startedAt);

@@ -43,7 +43,9 @@ async function remove(
 
 describe('member remove', () => {
   it('has succeeded when the next node knows of no such member after an answer was lost', async () => {
-    const broken = await startNode((request) => request.socket.destroy());
+    const broken = await startNode(({ url, socket }, response) =>
+      url === '/healthz' ? response.end() : socket.destroy(),
+    );
     const { lines, exitCodes } = await remove([broken, await startNode(withoutIt)]);
     expect(lines).toEqual([expect.stringMatching(/^removed n3\n/)]);
     expect(exitCodes).toEqual([]);

@@ -13,8 +13,9 @@ afterEach(() => void server?.close());
 /** A node that renews a lease as often as it is told to, and then knows of none. */
 async function startNode(port: number, renewals: number, onLast: (node: Server) => void): Promise<void> {
   let left = renewals;
-  const node = createServer((_request, response) => {
+  const node = createServer(({ url }, response) => {
     response.setHeader('connection', 'close');
+    if (url === '/healthz') return void response.end();
     if (left === 0) {
       response.statusCode = 404;
       response.end(JSON.stringify({ code: 'LEASE_NOT_FOUND', message: 'it has ended', retry: 'never', details: {} }));
