@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig, type TestUserConfig, type ViteUserConfig } from 'vitest/config';
 import { checkRequirements } from './test/support/requirements.js';
@@ -6,7 +6,8 @@ import { SkipReporter } from './test/support/skip-reporter.js';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-const LIBS = readdirSync(source('./libs'));
+const ALIASES: Record<string, [string]> = JSON.parse(readFileSync(source('./tsconfig.json'), 'utf8')).compilerOptions
+  .paths;
 
 const requirements = await checkRequirements();
 
@@ -19,21 +20,18 @@ const KUBERNETES = 'test/release/kubernetes/*.test.ts';
 
 /** The tests of `npm run test:unit`, which need no build, process or server. */
 const UNIT = [
-  'libs/{bytes,config-rules,config-schemas,contracts,lessor,linearizability,node-service,raft,replica,simulator,state-machine,storage-key-value,storage-memory}',
+  'libs/{bytes,config/src/rules,config/src/schemas,contracts,node-service,raft,replica,state-machine,storage-key-value,storage-memory}',
   'apps/sdk/src/{config,connection,elections,errors,fencing,kv,leases,locks,requests,session,watch}',
   'test/raft/{mit-labs,paper,scenarios}',
+  'test/simulator',
 ].map((folder) => `${folder}/**/*.test.ts`);
-const ALL = ['apps/*/src/**/*.test.ts', 'libs/**/*.test.ts', 'test/**/*.test.ts'];
+const ALL = ['{apps,tools}/*/src/**/*.test.ts', 'libs/**/*.test.ts', 'test/**/*.test.ts'];
 
 function project({ exclude = [], ...options }: TestUserConfig): ViteUserConfig {
   return {
     plugins: [mutationPlugin()],
     resolve: {
-      alias: [
-        ...LIBS.map((name) => ({ find: `@latchkey/${name}`, replacement: source(`./libs/${name}/src/index.ts`) })),
-        { find: '@latchkey/sdk-core', replacement: source('./apps/sdk/src/core.ts') },
-        { find: '@latchkey/sdk', replacement: source('./apps/sdk/src/index.ts') },
-      ],
+      alias: Object.entries(ALIASES).map(([find, [path]]) => ({ find, replacement: source(path) })),
     },
     test: {
       exclude: [...defaultExclude, ...exclude],
@@ -60,7 +58,7 @@ export default defineConfig({
       project({
         name: 'deep',
         testTimeout: 300_000,
-        include: isNamed('.deep') || isMutationRun ? [`{apps,libs,test}/${DEEP}`] : [],
+        include: isNamed('.deep') || isMutationRun ? [`{apps,libs,test,tools}/${DEEP}`] : [],
         exclude: [UPGRADE],
       }),
       project({

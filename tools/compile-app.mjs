@@ -11,11 +11,11 @@ const isPackage = (specifier) =>
 
 /**
  * @param {string} root the checkout
- * @param {string} app a folder of apps/
+ * @param {string} app a folder of apps/ or tools/
  * @returns {Promise<void>}
  */
 export async function compileApp(root, app) {
-  const sources = join(root, 'apps', app, 'src');
+  const sources = join(root, ['bench', 'demo'].includes(app) ? 'tools' : 'apps', app, 'src');
   const dir = join(root, 'dist', app);
   rmSync(dir, { recursive: true, force: true });
   await build({

@@ -2,5 +2,5 @@
 import { register } from 'node:module';
 
 register('./typescript-hooks.mjs', import.meta.url);
-const { main } = await import('../libs/simulator/src/cli/main.ts');
+const { main } = await import('../test/simulator/cli/main.ts');
 process.exitCode = await main(process.argv.slice(2));

@@ -1,4 +1,4 @@
-// Lets Node import the TypeScript sources of this repository: `@latchkey/x` is libs/x, and `.js` names a `.ts` file.
+// Lets Node import the TypeScript sources of this repository: aliases are those of tsconfig.json, and `.js` names a `.ts` file.
 // What a source was made into is kept on disk, as long as the source stays as it is: a process starts without the compiler.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -6,16 +6,14 @@ import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { sourceUnderTest } from './mutation/apply-mutant.mjs';
 
-const ALIAS = '@latchkey/';
-const OTHER_ALIASES = { sdk: 'apps/sdk/src/index.ts', 'sdk-core': 'apps/sdk/src/core.ts' };
+const { paths } = createRequire(import.meta.url)('../tsconfig.json').compilerOptions;
 const OPTIONS = { target: 'ES2023', module: 'ESNext', inlineSourceMap: true, experimentalDecorators: true };
 const CACHE = fileURLToPath(new URL('../node_modules/.cache/latchkey-typescript/', import.meta.url));
 const { version } = createRequire(import.meta.url)('typescript/package.json');
 
 export async function resolve(specifier, context, nextResolve) {
-  if (specifier.startsWith(ALIAS)) {
-    const name = specifier.slice(ALIAS.length);
-    const path = OTHER_ALIASES[name] ?? `libs/${name}/src/index.ts`;
+  const path = paths[specifier]?.[0];
+  if (path !== undefined) {
     return { url: new URL(`../${path}`, import.meta.url).href, format: 'module', shortCircuit: true };
   }
   if (specifier.startsWith('.') && specifier.endsWith('.js') && context.parentURL !== undefined) {

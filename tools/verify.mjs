@@ -9,7 +9,11 @@ const CHECKS = [
   ['types', bin('tsc'), ['--noEmit', '--incremental', 'false']],
   ['dashboard types', bin('tsc'), ['--project', 'apps/dashboard']],
   ['lint', bin('oxlint'), ['--type-aware', '--quiet']],
-  ['imports', bin('depcruise'), ['--config', '.dependency-cruiser.mjs', 'apps', 'libs']],
+  [
+    'imports',
+    bin('depcruise'),
+    ['--config', '.dependency-cruiser.mjs', 'apps', 'libs', 'test/simulator', 'tools/bench', 'tools/demo'],
+  ],
   ['unused code', bin('knip'), ['--no-progress']],
   ['format', bin('prettier'), ['--check', '--log-level', 'warn', '.']],
   ['SDK reference', process.execPath, ['tools/sdk-reference.mjs', '--check']],

@@ -1,5 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { checkByRevision, checkRegistersBySearch, type AppliedWrite, type Operation } from '@latchkey/linearizability';
+import {
+  checkByRevision,
+  checkRegistersBySearch,
+  type AppliedWrite,
+  type Operation,
+} from '../simulator/linearizability/index.js';
 import { connect, LatchkeyError, OutcomeUnknownError, type Latchkey } from '@latchkey/sdk';
 import { waitFor } from './wait-for.js';
 

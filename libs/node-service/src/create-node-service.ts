@@ -1,5 +1,5 @@
-import { inProcessJobs, ValidatorCache, type ConfigJobs } from '@latchkey/config-jobs';
-import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from '@latchkey/lessor';
+import { inProcessJobs, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
+import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from './lessor/index.js';
 import { createReplica, type Clock, type PeerTransport, type StoreWitness } from '@latchkey/replica';
 import { AdministrationDesk } from './administration/administration-desk.js';
 import { Administration } from './administration/administration.js';

@@ -6,7 +6,7 @@ import {
   registerConformance,
 } from '@latchkey/conformance';
 import { describe, it } from 'vitest';
-import { SimulatedPlace } from '../../../libs/simulator/src/test-support/simulated-place.js';
+import { SimulatedPlace } from '../../simulator/test-support/simulated-place.js';
 
 /** Among them some whose interrupted writes happen, and some whose do not. */
 const SEEDS = [1, 2, 3, 4];

@@ -1,6 +1,6 @@
 import { NestFactory } from '@nestjs/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { LIMIT_CASES } from '../../../apps/bench/src/limits/cases/index.js';
+import { LIMIT_CASES } from '../../../tools/bench/src/limits/cases/index.js';
 import { startMemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { entryPointsOf } from '../permissions/matrix/entry-points.js';
 

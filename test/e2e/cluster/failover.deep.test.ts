@@ -1,4 +1,9 @@
-import { checkByRevision, checkRegistersBySearch, type AppliedWrite, type Operation } from '@latchkey/linearizability';
+import {
+  checkByRevision,
+  checkRegistersBySearch,
+  type AppliedWrite,
+  type Operation,
+} from '../../simulator/linearizability/index.js';
 import { connect, OutcomeUnknownError, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestCluster } from '../../support/test-cluster.js';

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { variableName } from '@latchkey/config-rules';
+import { variableName } from '@latchkey/config/rules';
 import { connect, SECRET_MASK, type Latchkey } from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { objectOf } from '../../../apps/sdk/src/config/live/settings-object.js';

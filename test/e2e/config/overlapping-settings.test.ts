@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readConfigFile, writeConfigFile } from '@latchkey/config-files';
+import { readConfigFile, writeConfigFile } from '@latchkey/config/files';
 import type { ConfigFormat } from '@latchkey/contracts';
 import { objectOf } from '../../../apps/sdk/src/config/live/settings-object.js';
-import { exportSettings, importSettings } from '../../../libs/config-jobs/src/file-jobs.js';
-import { packValues } from '../../../libs/config-jobs/src/packed-values.js';
+import { exportSettings, importSettings } from '../../../libs/config/src/jobs/file-jobs.js';
+import { packValues } from '../../../libs/config/src/jobs/packed-values.js';
 
 const BOTH = { db: { host: 'old', port: 1 }, 'db/host': 'new' };
 

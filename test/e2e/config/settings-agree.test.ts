@@ -1,9 +1,9 @@
 import { parse } from 'dotenv';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readConfigFile, writeConfigFile } from '@latchkey/config-files';
-import { variableName } from '@latchkey/config-rules';
-import { compileSchema, WorkBudget } from '@latchkey/config-schemas';
+import { readConfigFile, writeConfigFile } from '@latchkey/config/files';
+import { variableName } from '@latchkey/config/rules';
+import { compileSchema, WorkBudget } from '@latchkey/config/schemas';
 
 const read = (format: 'env' | 'yaml' | 'properties', text: string, current = {}) =>
   readConfigFile({ name: 'app', format, bytes: Buffer.from(text) }, new Map(Object.entries(current)));

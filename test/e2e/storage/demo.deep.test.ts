@@ -7,7 +7,7 @@ import { freePorts } from '../../support/launcher/free-ports.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { WITHOUT_POSTGRES } from './without-postgres.js';
 
-const DEMO_ENTRY = fileURLToPath(new URL('../../../dist/demo/apps/demo/src/main.js', import.meta.url));
+const DEMO_ENTRY = fileURLToPath(new URL('../../../dist/demo/tools/demo/src/main.js', import.meta.url));
 
 async function runDemo(environment: NodeJS.ProcessEnv, args: readonly string[] = []): Promise<string> {
   const cwd = scratchDirectory();

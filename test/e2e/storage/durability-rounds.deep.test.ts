@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { StorageKind } from '../../../apps/bench/src/cluster/process-cluster.js';
-import { runRounds } from '../../../apps/bench/src/rounds/rounds.js';
+import type { StorageKind } from '../../../tools/bench/src/cluster/process-cluster.js';
+import { runRounds } from '../../../tools/bench/src/rounds/rounds.js';
 
 /** Low, so that kills interrupt checkpoints and compactions of the log too. */
 const SETTINGS = { LATCHKEY_SNAPSHOT_ENTRIES: '100' };

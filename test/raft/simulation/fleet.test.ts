@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RolloutCounts } from '../../../libs/simulator/src/fleet/rollout-ledger.js';
-import { reportOf, simulate } from '../../../libs/simulator/src/index.js';
+import type { RolloutCounts } from '../../simulator/fleet/rollout-ledger.js';
+import { reportOf, simulate } from '../../simulator/index.js';
 
 /** The test goes on to more seeds only while an outcome is missing. */
 const SEEDS = { min: 6, max: 40 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OPERATIONS } from '@latchkey/contracts';
-import { reportOf, simulate } from '../../../libs/simulator/src/index.js';
+import { reportOf, simulate } from '../../simulator/index.js';
 
 /** The test stops at the first seed by which every operation was used. */
 const MAX_SEEDS = 8;
@@ -15,7 +15,7 @@ describe('the simulated workload', () => {
       if (result.violation !== null) expect.fail(reportOf(result));
       for (const operation of Object.keys(result.checkedOperations)) unused.delete(operation);
     }
-    expect([...unused], 'operations without a scenario in libs/simulator/src/scenarios').toEqual([]);
+    expect([...unused], 'operations without a scenario in test/simulator/scenarios').toEqual([]);
   });
 
   it('checks revocations under faults, with authentication on', async () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { reportOf, simulate, type PlanOptions } from '../../../libs/simulator/src/index.js';
+import { reportOf, simulate, type PlanOptions } from '../../simulator/index.js';
 import { MUTANTS } from '../../../tools/mutation/mutants.mjs';
 
 const SECONDS = 10;

@@ -2,7 +2,7 @@ import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import { lineOf, parseSource, typescriptFiles, walk } from './source-files.js';
 
-const PURE_LIBS = ['raft', 'state-machine', 'linearizability', 'bytes'];
+const PURE_LIBS = ['libs/raft', 'libs/state-machine', 'test/simulator/linearizability', 'libs/bytes'];
 
 /** Names through which time, chance or the outside world would enter. */
 const FORBIDDEN_NAMES = new Set([
@@ -49,9 +49,9 @@ export function impurities(file: ts.SourceFile): string[] {
 
 describe('purity of the core libs', () => {
   for (const lib of PURE_LIBS) {
-    it(`keeps time, chance and the outside world out of libs/${lib}`, () => {
+    it(`keeps time, chance and the outside world out of ${lib}`, () => {
       const files = typescriptFiles().filter(
-        (path) => path.startsWith(`libs/${lib}/src/`) && !path.endsWith('.test.ts') && !path.includes('/test-support/'),
+        (path) => path.startsWith(`${lib}/`) && !path.endsWith('.test.ts') && !path.includes('/test-support/'),
       );
       expect(files.length).toBeGreaterThan(0);
       expect(files.flatMap((path) => impurities(parseSource(path)))).toEqual([]);

@@ -9,7 +9,7 @@ const FUNCTION_LINES_MAX = 70;
 const ALLOWED_LONG_FILES: Readonly<Record<string, string>> = {};
 
 const isTest = (path: string) =>
-  path.startsWith('test/') || path.endsWith('.test.ts') || path.includes('/test-support/');
+  /^test\/(?!simulator)/.test(path) || path.endsWith('.test.ts') || path.includes('/test-support/');
 
 describe('sizes of files and functions', () => {
   it(`has no file over ${FILE_LINES_MAX} lines without a stated reason`, () => {

@@ -37,8 +37,16 @@ describe('workspace', () => {
     expect(projectsOf('library')).toEqual(folders('libs'));
   });
 
-  it('keeps the tests that span parts in six folders, and those of test/e2e in a folder per feature', () => {
-    expect(readdirSync(`${ROOT}/test`).toSorted()).toEqual(['contracts', 'e2e', 'raft', 'release', 'repo', 'support']);
+  it('keeps the tests that span parts in seven folders, and those of test/e2e in a folder per feature', () => {
+    expect(readdirSync(`${ROOT}/test`).toSorted()).toEqual([
+      'contracts',
+      'e2e',
+      'raft',
+      'release',
+      'repo',
+      'simulator',
+      'support',
+    ]);
     expect(readdirSync(`${ROOT}/test/e2e`).toSorted()).toEqual(folders('test/e2e'));
   });
 
@@ -57,9 +65,14 @@ describe('workspace', () => {
     expect(tracked).toMatch(/^100755 /);
   });
 
-  it('gives every lib (and the SDK, and its core) one alias', () => {
+  it('gives every entry point of the libs and the SDK one alias', () => {
     const expected = Object.fromEntries([
-      ...folders('libs').map((name) => [`@latchkey/${name}`, [`./libs/${name}/src/index.ts`]] as const),
+      ...folders('libs/config/src').map(
+        (name) => [`@latchkey/config/${name}`, [`./libs/config/src/${name}/index.ts`]] as const,
+      ),
+      ...folders('libs')
+        .filter((name) => name !== 'config')
+        .map((name) => [`@latchkey/${name}`, [`./libs/${name}/src/index.ts`]] as const),
       ['@latchkey/sdk', ['./apps/sdk/src/index.ts']] as const,
       ['@latchkey/sdk-core', ['./apps/sdk/src/core.ts']] as const,
     ]);
@@ -69,7 +82,7 @@ describe('workspace', () => {
 
   it('exports by name: no `export *`, no default export', () => {
     const offenders = typescriptFiles().filter(
-      (path) => /^(apps|libs)\//.test(path) && /^export (\*|default)/m.test(readSource(path)),
+      (path) => /^(apps|libs|tools|test\/simulator)\//.test(path) && /^export (\*|default)/m.test(readSource(path)),
     );
     expect(offenders).toEqual([]);
   });

@@ -1,4 +1,4 @@
-import { FLAG_FIELDS } from '@latchkey/config-rules';
+import { FLAG_FIELDS } from '@latchkey/config/rules';
 import type { ConfigValidator } from '../config/live/validation.js';
 import { isRecord } from './rule-problems.js';
 import { validateFlag, type FlagDefinition } from './validate-flag.js';

@@ -1,4 +1,4 @@
-import { FLAG_FIELDS } from '@latchkey/config-rules';
+import { FLAG_FIELDS } from '@latchkey/config/rules';
 import type { FlagValue } from '@openfeature/server-sdk';
 import { isRecord, missingVariant, ruleProblems, type FlagProblem } from './rule-problems.js';
 

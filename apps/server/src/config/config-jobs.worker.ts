@@ -1,5 +1,5 @@
 import { createContext, Script } from 'node:vm';
-import { runJob, ValidatorCache, type JobInput, type JobName, type JobResult } from '@latchkey/config-jobs';
+import { runJob, ValidatorCache, type JobInput, type JobName, type JobResult } from '@latchkey/config/jobs';
 
 export type JobMessage = {
   readonly name: JobName;

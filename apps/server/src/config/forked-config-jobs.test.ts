@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { packValues, type JobName } from '@latchkey/config-jobs';
+import { packValues, type JobName } from '@latchkey/config/jobs';
 import { ForkedConfigJobs } from './forked-config-jobs.js';
 import { ForkedProcess } from './job-process.js';
 

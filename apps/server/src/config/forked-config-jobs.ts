@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import type { ConfigJob, ConfigJobs, JobName, JobResult } from '@latchkey/config-jobs';
+import type { ConfigJob, ConfigJobs, JobName, JobResult } from '@latchkey/config/jobs';
 import { ForkedProcess, processFailure, WORKER_FILE, type JobProcess, type ProcessReply } from './job-process.js';
 import { TurnQueue } from './turn-queue.js';
 

@@ -1,5 +1,5 @@
 import { fork, type ChildProcess } from 'node:child_process';
-import type { JobName } from '@latchkey/config-jobs';
+import type { JobName } from '@latchkey/config/jobs';
 import { wireError } from '@latchkey/node-service';
 import type { JobMessage, JobReply } from './config-jobs.worker.js';
 

@@ -1,4 +1,4 @@
-import { keysAbove, layersView, type MergeSteps } from '@latchkey/config-rules';
+import { keysAbove, layersView, type MergeSteps } from '@latchkey/config/rules';
 import type { WireRange } from '@latchkey/contracts';
 import {
   eventLoopPacer,

@@ -1,7 +1,7 @@
 import { Controller, Get, Inject } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
-import { keysAbove } from '@latchkey/config-rules';
+import { keysAbove } from '@latchkey/config/rules';
 import type { WireRange } from '@latchkey/contracts';
 import { ClusterNode, type WatchSink } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';

@@ -1,6 +1,6 @@
 import { NestFactory } from '@nestjs/core';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { LeaseClient, Lessor } from '@latchkey/lessor';
+import { LeaseClient, Lessor } from '../../../../libs/node-service/src/lessor/index.js';
 import { Waiters, WatchHub, type NodeService } from '@latchkey/node-service';
 import { HistoryCompactor } from '../../../../libs/node-service/src/history/history-compactor.js';
 import { QueueTimes } from '../../../../libs/node-service/src/locks/queue-times.js';

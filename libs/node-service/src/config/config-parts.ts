@@ -1,4 +1,4 @@
-import type { ConfigJobs } from '@latchkey/config-jobs';
+import type { ConfigJobs } from '@latchkey/config/jobs';
 import type { RequestLimits } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import type { Command, CommandOrigin, Outcome, StateReader } from '@latchkey/state-machine';

@@ -1,4 +1,4 @@
-import { formatOfFileName } from '@latchkey/config-files';
+import { formatOfFileName } from '@latchkey/config/files';
 import {
   packValues,
   SECRET_PLACEHOLDER,
@@ -6,7 +6,7 @@ import {
   type ImportedSettings,
   type PackedSettings,
   type PrefixSchema,
-} from '@latchkey/config-jobs';
+} from '@latchkey/config/jobs';
 import { CONFIG_FILE_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
 import { isSecretValue, key as toKey, prefixRange } from '@latchkey/state-machine';
 import { pacerOf, type Steps } from '../pacing/pacer.js';

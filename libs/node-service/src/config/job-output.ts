@@ -1,4 +1,4 @@
-import type { JobName, JobOutput, JobResult } from '@latchkey/config-jobs';
+import type { JobName, JobOutput, JobResult } from '@latchkey/config/jobs';
 import { wireError } from '../wire/wire-error.js';
 
 type Wording = {

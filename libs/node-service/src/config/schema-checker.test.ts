@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { inProcessJobs, ValidatorCache, type ConfigJob, type JobInput } from '@latchkey/config-jobs';
+import { inProcessJobs, ValidatorCache, type ConfigJob, type JobInput } from '@latchkey/config/jobs';
 import { Pacer } from '../pacing/pacer.js';
 import { SchemaChecker } from './schema-checker.js';
 

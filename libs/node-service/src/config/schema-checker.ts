@@ -1,5 +1,5 @@
-import { packValues, ValidatorCache, type ConfigJobs } from '@latchkey/config-jobs';
-import { overBudget, WorkBudget, type SchemaProblem } from '@latchkey/config-schemas';
+import { packValues, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
+import { overBudget, WorkBudget, type SchemaProblem } from '@latchkey/config/schemas';
 import { isSecretValue, type SettingValue, type StateReader, type StoredSchema } from '@latchkey/state-machine';
 import type { Pacer, Steps } from '../pacing/pacer.js';
 import { andThen } from '../pacing/steps.js';

@@ -1,4 +1,4 @@
-import type { SchemaProblem } from '@latchkey/config-schemas';
+import type { SchemaProblem } from '@latchkey/config/schemas';
 import { errorBody, type ErrorBody, type SchemaViolation } from '@latchkey/contracts';
 import { CONFIG_PREFIX, type SchemaVerdict, type StoredSchema } from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';

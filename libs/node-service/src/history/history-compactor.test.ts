@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { keyOfText } from '../wire/key-text.js';
-import { LocalLog, NO_LEADER } from '../../../lessor/src/test-support/local-log.js';
+import { LocalLog, NO_LEADER } from '../lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { HistoryCompactor } from './history-compactor.js';
 

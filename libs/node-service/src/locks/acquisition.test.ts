@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { errorBody, type AcquireResult, type ErrorBody } from '@latchkey/contracts';
 import { leaseId, type Command, type LeaseId } from '@latchkey/state-machine';
 import { commandOf } from '../requests/handlers.js';
-import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../../../lessor/src/test-support/local-log.js';
+import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { Acquisition } from './acquisition.js';
 import { atOnce } from '../test-support/at-once.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { leaseId } from '@latchkey/state-machine';
-import { LocalLog } from '../../../lessor/src/test-support/local-log.js';
+import { LocalLog } from '../lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { atOnce } from '../test-support/at-once.js';
 import { LockView } from './lock-view.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { key, leaseId, type Command, type LeaseId } from '@latchkey/state-machine';
-import { LocalLog } from '../../../lessor/src/test-support/local-log.js';
+import { LocalLog } from '../lessor/test-support/local-log.js';
 import { entryKey } from './queue-entry-key.js';
 import { QueueTimes } from './queue-times.js';
 

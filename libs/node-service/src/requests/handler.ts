@@ -1,5 +1,5 @@
 import type { KindOf, OperationName, RequestOf, ResultOf, StatusResult } from '@latchkey/contracts';
-import type { LeaseClient } from '@latchkey/lessor';
+import type { LeaseClient } from '../lessor/index.js';
 import type { Clock } from '@latchkey/replica';
 import type { Command, CommandOrigin, LeaseId, Need, Outcome, StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';

@@ -1,5 +1,5 @@
 import { key, StateMachine, type Command } from '@latchkey/state-machine';
-import { LocalLog } from '../../../lessor/src/test-support/local-log.js';
+import { LocalLog } from '../lessor/test-support/local-log.js';
 
 /** Long enough to leave memory when it is old. */
 const VALUE_BYTES = 100;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { prefixRange, revision } from '@latchkey/state-machine';
-import { LocalLog } from '../../../lessor/src/test-support/local-log.js';
+import { LocalLog } from '../lessor/test-support/local-log.js';
 import { valueAtHand } from '../history/past-values.js';
 import { SLICE_MS } from '../pacing/pacer.js';
 import { atOnce } from '../test-support/at-once.js';

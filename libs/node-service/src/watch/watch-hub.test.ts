@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { WatchMessage } from '@latchkey/contracts';
 import { prefixRange, revision, type Command } from '@latchkey/state-machine';
 import { keyOfText, rangeOfWire } from '../wire/key-text.js';
-import { LocalLog } from '../../../lessor/src/test-support/local-log.js';
+import { LocalLog } from '../lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { valueAtHand } from '../history/past-values.js';
 import { SLICE_MS } from '../pacing/pacer.js';

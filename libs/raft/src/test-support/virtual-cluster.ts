@@ -3,7 +3,7 @@ import type { MembershipChange } from '../membership/membership.js';
 import type { RaftMessage } from '../messages.js';
 import type { RaftConfig } from '../raft-config.js';
 import { seededRandom, type RandomSource } from '../random-source.js';
-import { EventQueue } from '../../../simulator/src/world/event-queue.js';
+import { EventQueue } from '../../../../test/simulator/world/event-queue.js';
 import { membershipOf, raftConfig } from './raft-builders.js';
 import { hasQuorum } from '../membership/quorum.js';
 import { ensure, RaftOracle } from './raft-oracle.js';

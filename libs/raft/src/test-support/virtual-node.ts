@@ -6,7 +6,7 @@ import type { RaftConfig } from '../raft-config.js';
 import { RaftNode } from '../raft-node.js';
 import type { RaftStatus } from '../raft-status.js';
 import type { LogPosition, SnapshotMeta } from '../log/snapshot-meta.js';
-import type { EventQueue } from '../../../simulator/src/world/event-queue.js';
+import type { EventQueue } from '../../../../test/simulator/world/event-queue.js';
 import { ensure, type RaftOracle } from './raft-oracle.js';
 import type { StoredLog } from './stored-log.js';
 import { VirtualApplier } from './virtual-applier.js';

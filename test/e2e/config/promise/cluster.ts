@@ -4,7 +4,7 @@ import { nodeId } from '@latchkey/raft';
 import { Latchkey } from '@latchkey/sdk';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { readSettings } from '../../../../apps/sdk/src/connect-options.js';
-import type { Random } from '../../../../libs/simulator/src/world/random.js';
+import type { Random } from '../../../simulator/world/random.js';
 import { ClusterClock } from '../../../../libs/testing/src/cluster-clock.js';
 import { PeerNetwork } from '../../../../libs/testing/src/peer-network.js';
 import { TestClient } from '../../../../libs/testing/src/test-client.js';

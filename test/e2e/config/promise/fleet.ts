@@ -1,5 +1,5 @@
 import type { Latchkey, LiveConfig } from '@latchkey/sdk';
-import type { Random } from '../../../../libs/simulator/src/world/random.js';
+import type { Random } from '../../../simulator/world/random.js';
 import { accepts, liveOptionsOf, type Code, type ServiceName } from './application.js';
 import type { Cluster, Credential, Rights } from './cluster.js';
 import { canonical, NAMESPACES, withValue, type Namespace, type Store } from './settings.js';

@@ -1,5 +1,5 @@
 import type { ConfigClient, ConfigPlan, ConfigWarning, ConfigWrite, Rollout, RolloutPlan } from '@latchkey/sdk';
-import type { Random } from '../../../../libs/simulator/src/world/random.js';
+import type { Random } from '../../../simulator/world/random.js';
 import { SERVICE_NAMES } from './application.js';
 import type { Markers } from './callers.js';
 import {

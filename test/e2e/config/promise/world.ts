@@ -1,4 +1,4 @@
-import { Random } from '../../../../libs/simulator/src/world/random.js';
+import { Random } from '../../../simulator/world/random.js';
 import { accepts, usedOf } from './application.js';
 import { Caller, Markers, ROLES, type Role } from './callers.js';
 import { Cluster } from './cluster.js';

@@ -25,7 +25,7 @@ export async function readInput(path: string): Promise<Buffer> {
 /** Reads one JSON value, as strictly as an import does. @throws CliError (usage) */
 export async function readJsonInput(path: string, output: Output): Promise<unknown> {
   // Loaded here, because other commands should not wait for the parsers.
-  const { ConfigFileError, readJsonFile } = await import('@latchkey/config-files');
+  const { ConfigFileError, readJsonFile } = await import('@latchkey/config/files');
   try {
     const { value, warnings } = readJsonFile(path === '-' ? 'stdin' : path, await readInput(path));
     for (const warning of warnings) output.note(`warning: ${warning}`);

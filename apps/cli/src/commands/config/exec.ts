@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { variableName, withOverriddenFields } from '@latchkey/config-rules';
+import { variableName, withOverriddenFields } from '@latchkey/config/rules';
 import type { RevealOptions } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';

@@ -1,4 +1,4 @@
-import { keysAbove } from '@latchkey/config-rules';
+import { keysAbove } from '@latchkey/config/rules';
 import { LatchkeyError, type ConfigEntry, type LayeredConfig, type RevealOptions } from '@latchkey/sdk';
 
 export type Setting = Pick<ConfigEntry, 'key' | 'value' | 'secret'>;

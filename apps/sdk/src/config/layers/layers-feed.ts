@@ -1,4 +1,4 @@
-import { keysAbove, layersView, type LayersViewKind } from '@latchkey/config-rules';
+import { keysAbove, layersView, type LayersViewKind } from '@latchkey/config/rules';
 import type { WireRange, WireRecord } from '@latchkey/contracts';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { prefixEnd } from '../../kv/key-range.js';

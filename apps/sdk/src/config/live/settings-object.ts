@@ -1,4 +1,4 @@
-import { MergedLayers } from '@latchkey/config-rules';
+import { MergedLayers } from '@latchkey/config/rules';
 import type { WireRange } from '@latchkey/contracts';
 import { prefixEnd } from '../../kv/key-range.js';
 import type { SourcedSetting } from './config-feed.js';

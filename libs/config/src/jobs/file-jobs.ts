@@ -1,0 +1,129 @@
+import {
+  ConfigFileError,
+  readConfigFile,
+  SECRET_PLACEHOLDER,
+  writeConfigFile,
+  type ConfigFile,
+} from '@latchkey/config/files';
+import { withOverriddenFields } from '@latchkey/config/rules';
+import {
+  MAX_CHANGE_BYTES,
+  MAX_CHANGE_KEYS,
+  SECRET_MASK,
+  type ConfigFileFormat,
+  type EnvNames,
+} from '@latchkey/contracts';
+import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
+import { reconcileFields } from './object-fields.js';
+import { packValues, valueAt, type PackedSettings } from './packed-values.js';
+import { isSameJson, settingJson } from './setting-json.js';
+import { ValidatorCache } from './validator-cache.js';
+
+const MAX_EXPORT_BYTES = 32 * 1024 * 1024;
+/** Below this the node applies the exact limit, and can name a value that is too large. */
+const MAX_DIFFERING_BYTES = 2 * MAX_CHANGE_BYTES;
+const MAX_NAMED_PLACEHOLDERS = 20;
+
+type ImportInput = {
+  readonly file: ConfigFile;
+  readonly current: PackedSettings;
+  readonly schemas?: readonly PrefixSchema[];
+  readonly secretKeys?: readonly string[];
+};
+
+export type ImportedSettings = PackedSettings & {
+  /** For each key, 1 if the namespace has the same value. */
+  readonly isSame: Uint8Array;
+  /** Stored keys to delete, because the file gives the object that they are fields of. */
+  readonly replacedKeys: readonly string[];
+  readonly settingCount: number;
+  readonly warnings: readonly string[];
+};
+
+/**
+ * Reads a file into JSON values. Leaves out the placeholders of secrets that the namespace does not have.
+ * @throws ConfigFileError
+ */
+export function importSettings(
+  { file, current, schemas = [], secretKeys = [] }: ImportInput,
+  cache: ValidatorCache = new ValidatorCache(),
+): ImportedSettings | { readonly tooLarge: string } {
+  const indexes = new Map(current.keys.map((key, index) => [key, index]));
+  const heldAt = (index: number): unknown => valueOf(valueAt(current.values, index));
+  const {
+    settings,
+    replacedKeys,
+    warnings: fileWarnings,
+  } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
+    schemas: namespaceSchemas(schemas, cache),
+    secretKeys,
+  });
+  const stored = new Set(current.keys);
+  const warnings = fileWarnings.concat(
+    reconcileFields({ file, settings, stored, heldAt: (key) => heldAt(indexes.get(key) ?? 0) }),
+  );
+  const imported: { readonly key: string; readonly bytes: Buffer; readonly isSame: boolean }[] = [];
+  const missing: string[] = [];
+  const differing = { count: 0, bytes: 0 };
+  for (const [key, value] of settings) {
+    const index = indexes.get(key);
+    if (value === SECRET_PLACEHOLDER && index === undefined) {
+      missing.push(key);
+      continue;
+    }
+    const bytes = Buffer.from(JSON.stringify(value));
+    const isSame = index !== undefined && isSameJson(heldAt(index), value);
+    imported.push({ key, bytes, isSame });
+    if (isSame || (index !== undefined && (value === SECRET_PLACEHOLDER || value === SECRET_MASK))) continue;
+    differing.count += 1;
+    differing.bytes += key.length + bytes.length;
+    if (differing.count > MAX_CHANGE_KEYS)
+      return { tooLarge: `more than ${MAX_CHANGE_KEYS} keys in one change; the limit is ${MAX_CHANGE_KEYS}` };
+    if (differing.bytes > MAX_DIFFERING_BYTES)
+      return { tooLarge: `too many bytes of keys and values in one change; the limit is ${MAX_CHANGE_BYTES}` };
+  }
+  const skipped = `${file.name}: masked secrets were not imported (${missing.length}): ${missing.slice(0, MAX_NAMED_PLACEHOLDERS).join(', ')}`;
+  return {
+    keys: imported.map(({ key }) => key),
+    values: packValues(imported.map(({ bytes }) => bytes)),
+    isSame: Uint8Array.from(imported, ({ isSame }) => Number(isSame)),
+    replacedKeys,
+    settingCount: settings.size,
+    warnings: missing.length === 0 ? warnings : [...warnings, skipped],
+  };
+}
+
+/** Returns the file in UTF-8. @throws ConfigFileError */
+export function exportSettings({
+  settings: { keys, values },
+  format,
+  names,
+}: {
+  readonly settings: PackedSettings;
+  readonly format: ConfigFileFormat;
+  readonly names?: EnvNames | undefined;
+}): Uint8Array {
+  const stored = keys.map((key, index) => ({ key, value: valueOf(valueAt(values, index)) }));
+  // An env file holds what `config exec` sets.
+  const shown = format === 'env' ? withOverriddenFields(stored) : stored;
+  const text = writeConfigFile(new Map(shown.map(({ key, value }) => [key, value])), format, names);
+  const byteCount = Buffer.byteLength(text);
+  if (byteCount > MAX_EXPORT_BYTES)
+    throw new ConfigFileError(
+      `the file would have ${byteCount} bytes; the limit is ${MAX_EXPORT_BYTES}. Export as properties, which has no indentation`,
+    );
+  return Buffer.from(text);
+}
+
+/** What is not JSON is its text, as for every other reader. */
+function valueOf(bytes: Uint8Array): unknown {
+  const json = settingJson(bytes);
+  return json === undefined ? Buffer.from(bytes).toString('utf8') : json;
+}
+
+/** Reading a file needs only the type of a list or map, and whether it is empty. Parsed, one may take twenty times its size. */
+function outlineOf(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return [];
+  return Object.keys(value).length === 0 ? value : { field: null };
+}

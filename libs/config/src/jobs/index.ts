@@ -1,0 +1,15 @@
+export {
+  inProcessJobs,
+  runJob,
+  type ConfigJob,
+  type ConfigJobs,
+  type JobInput,
+  type JobName,
+  type JobOutput,
+  type JobResult,
+} from './config-jobs.js';
+export { SECRET_PLACEHOLDER } from '@latchkey/config/files';
+export type { ImportedSettings } from './file-jobs.js';
+export type { PrefixSchema } from './namespace-schemas.js';
+export { packValues, valueAt, type PackedSettings } from './packed-values.js';
+export { ValidatorCache } from './validator-cache.js';
