@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NodeDatabase } from './node-database.js';
 import { RecordedLoad } from './recorded-load.js';
-import { TestCluster } from './test-cluster.js';
+import { ServerCluster } from './server-cluster.js';
 import { waitFor } from './wait-for.js';
 
 const IDS = ['n1', 'n2', 'n3'] as const;
@@ -24,7 +24,7 @@ export class DatabaseCluster implements AsyncDisposable {
   private constructor(
     private readonly directory: string,
     private readonly databases: ReadonlyMap<string, NodeDatabase>,
-    readonly nodes: TestCluster,
+    readonly nodes: ServerCluster,
     readonly load: RecordedLoad,
   ) {}
 
@@ -37,7 +37,7 @@ export class DatabaseCluster implements AsyncDisposable {
     const databaseUrls = new Map(started.map(([id, database]) => [id, database.urlOverWire]));
     try {
       if (allowStandby) await Promise.all(started.map(([, database]) => database.allowStandby()));
-      const nodes = await TestCluster.start({ databaseUrls });
+      const nodes = await ServerCluster.start({ databaseUrls });
       return new DatabaseCluster(directory, databases, nodes, await RecordedLoad.start(nodes.endpoints));
     } catch (error) {
       await removeAll(databases, directory);

@@ -2,7 +2,7 @@ import { expect, onTestFinished } from 'vitest';
 import type { AuditEntry, Grant, IssuedToken } from '@latchkey/contracts';
 import { EventStreamReader } from '../../apps/server/src/test-support/event-stream-reader.js';
 import { callNode } from '../../apps/server/src/test-support/http-call.js';
-import { TestCluster, type TestClusterOptions } from './test-cluster.js';
+import { ServerCluster, type ServerClusterOptions } from './server-cluster.js';
 import { waitFor } from './wait-for.js';
 
 export const bearer = (token: string): Record<string, string> => ({ authorization: `Bearer ${token}` });
@@ -10,12 +10,12 @@ export const bearer = (token: string): Record<string, string> => ({ authorizatio
 /** Real node processes with authentication on, and an administrator's calls to them. */
 export class SecuredCluster implements AsyncDisposable {
   constructor(
-    readonly nodes: TestCluster,
+    readonly nodes: ServerCluster,
     readonly adminToken: string,
   ) {}
 
-  static async start(options: TestClusterOptions = {}): Promise<SecuredCluster> {
-    const nodes = await TestCluster.start({ storage: 'memory', ...options });
+  static async start(options: ServerClusterOptions = {}): Promise<SecuredCluster> {
+    const nodes = await ServerCluster.start({ storage: 'memory', ...options });
     const { body } = await callNode(nodes.url('n1'), 'POST', '/v1/auth/enable');
     return new SecuredCluster(nodes, String(body['token']));
   }
@@ -52,7 +52,7 @@ export class SecuredCluster implements AsyncDisposable {
     return reader;
   }
 
-  /** In place of `TestCluster.leader`, which has no token. */
+  /** In place of `ServerCluster.leader`, which has no token. */
   async ready(): Promise<void> {
     for (const id of this.nodes.runningIds)
       await waitFor(`${id} to be ready`, async () => (await fetch(`${this.nodes.url(id)}/readyz`)).ok || null, 60_000);

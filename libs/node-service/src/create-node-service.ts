@@ -1,7 +1,7 @@
 import { inProcessJobs, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
 import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from './lessor/index.js';
 import { createReplica, type Clock, type PeerTransport, type StoreWitness } from '@latchkey/replica';
-import { AdministrationDesk } from './administration/administration-desk.js';
+import { AdministrationHandler } from './administration/administration-handler.js';
 import { Administration } from './administration/administration.js';
 import { Browse } from './browse/browse.js';
 import { SystemClock } from './cluster/system-clock.js';
@@ -135,7 +135,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     clock,
     random,
     status: () => status.status(),
-    askLeader: (desk, question) => node.askLeader(desk, question),
+    askLeader: (handler, question) => node.askLeader(handler, question),
   });
   return {
     node,
@@ -284,8 +284,8 @@ function attachWatchHub({ node, access, clock }: Core, past: PastValues): WatchH
 function attachAdministration({ node, access, clock, options }: Core, status: NodeStatus): Administration {
   const members = (): ReturnType<NodeStatus['members']> => status.members();
   const { replica } = node;
-  const desk = new AdministrationDesk({ replica, members, canHavePeers: options.canHavePeers });
-  node.serveAsLeader('administration', (_from, question) => desk.answer(question));
+  const handler = new AdministrationHandler({ replica, members, canHavePeers: options.canHavePeers });
+  node.serveAsLeader('administration', (_from, question) => handler.answer(question));
   return new Administration({
     access,
     askLeader: (question) => node.askLeader('administration', question),

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { isolateFor, proposeOnBadNetwork, type Chance } from './test-support/bad-network.js';
-import { TestCluster, type TestNode } from './test-support/test-cluster.js';
+import { ReplicaCluster, type TestNode } from './test-support/replica-cluster.js';
 
 const EVERY = 5;
 const TRAILING = 3;
@@ -8,10 +8,10 @@ const TRAILING = 3;
 const MOST_ENTRIES_KEPT = 4 * EVERY + TRAILING;
 const WRITES = 60;
 
-let cluster: TestCluster;
+let cluster: ReplicaCluster;
 
 async function startCluster(): Promise<TestNode> {
-  cluster = new TestCluster(3, { everyEntries: EVERY, trailingEntries: TRAILING });
+  cluster = new ReplicaCluster(3, { everyEntries: EVERY, trailingEntries: TRAILING });
   await cluster.start();
   return cluster.agreedLeader();
 }
@@ -67,7 +67,7 @@ describe('a cluster with checkpoints', () => {
   });
 
   it('works on one node alone', async () => {
-    cluster = new TestCluster(1, { everyEntries: EVERY, trailingEntries: 0 });
+    cluster = new ReplicaCluster(1, { everyEntries: EVERY, trailingEntries: 0 });
     await cluster.start();
     await write(await cluster.agreedLeader(), 1, WRITES);
     await cluster.stop();

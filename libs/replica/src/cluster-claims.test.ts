@@ -3,7 +3,7 @@ import { MAX_REMEMBERED_CLAIMS, STORE_CLAIM_INTERVAL_MS } from './limits.js';
 import { LogStoreError } from './ports/log-store.js';
 import type { PeerMessage } from './ports/peer-transport.js';
 import { backupOf, IdentityCluster, LONG_MS, MANY, phaseOf } from './test-support/identity-cluster.js';
-import { TestNode } from './test-support/test-cluster.js';
+import { TestNode } from './test-support/replica-cluster.js';
 
 let cluster: IdentityCluster;
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { LogStoreError } from './ports/log-store.js';
 import type { PeerMessage } from './ports/peer-transport.js';
-import { ELECTION_TIMEOUT_MS, TestCluster, type TestNode } from './test-support/test-cluster.js';
+import { ELECTION_TIMEOUT_MS, ReplicaCluster, type TestNode } from './test-support/replica-cluster.js';
 
 const CHECKPOINTS = { everyEntries: 20, trailingEntries: 5 };
 const MANY = 60;
@@ -9,10 +9,10 @@ const MANY = 60;
 const LONG_MS = 60 * ELECTION_TIMEOUT_MS;
 const DAMAGE = new LogStoreError('corrupt', 'a row is not what was written');
 
-let cluster: TestCluster;
+let cluster: ReplicaCluster;
 
 async function startedCluster(size = 3, commandCount = MANY): Promise<TestNode> {
-  cluster = new TestCluster(size, CHECKPOINTS, true);
+  cluster = new ReplicaCluster(size, CHECKPOINTS, true);
   await cluster.start();
   const leader = await cluster.agreedLeader();
   await write(leader, commandCount);
@@ -198,7 +198,7 @@ describe('a running node whose store is found corrupt', () => {
   });
 
   it('fails for good when nobody looks at who the stores are', async () => {
-    cluster = new TestCluster(3, CHECKPOINTS);
+    cluster = new ReplicaCluster(3, CHECKPOINTS);
     await cluster.start();
     const [lost] = cluster.followersOf(await cluster.agreedLeader());
     lost.replica.storeFoundCorrupt(DAMAGE);

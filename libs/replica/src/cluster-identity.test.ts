@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { LogStoreError } from './ports/log-store.js';
 import type { PeerMessage } from './ports/peer-transport.js';
 import { backupOf, IdentityCluster, isVoterAt, LONG_MS, MANY, phaseOf } from './test-support/identity-cluster.js';
-import { ELECTION_TIMEOUT_MS, TestNode } from './test-support/test-cluster.js';
+import { ELECTION_TIMEOUT_MS, TestNode } from './test-support/replica-cluster.js';
 
 const N4 = nodeId('n4');
 

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { STORE_CLAIM_INTERVAL_MS } from './limits.js';
 import type { PeerMessage } from './ports/peer-transport.js';
 import { IdentityCluster, MANY } from './test-support/identity-cluster.js';
-import { ELECTION_TIMEOUT_MS, TestNode } from './test-support/test-cluster.js';
+import { ELECTION_TIMEOUT_MS, TestNode } from './test-support/replica-cluster.js';
 
 const N9 = nodeId('n9');
 const ADD: MembershipChange = { type: 'addLearner', node: N9, address: null };

@@ -3,7 +3,7 @@ import { MemoryDisk } from '@latchkey/storage-memory';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ADMISSION_LONE_GRACE_MS } from './limits.js';
 import { isolateFor, proposeOnBadNetwork, type Chance } from './test-support/bad-network.js';
-import { ELECTION_TIMEOUT_MS, TestCluster, TestNode } from './test-support/test-cluster.js';
+import { ELECTION_TIMEOUT_MS, ReplicaCluster, TestNode } from './test-support/replica-cluster.js';
 
 const MANY = 100;
 /** Many of them are more than `maxAppendBytes`. */
@@ -14,11 +14,11 @@ const N5 = nodeId('n5');
 const CHECKPOINTS = { everyEntries: 20, trailingEntries: 5 };
 const ADD_N4: MembershipChange = { type: 'addLearner', node: N4, address: null };
 
-let cluster: TestCluster;
+let cluster: ReplicaCluster;
 let joined: TestNode[] = [];
 
 async function startCluster(): Promise<TestNode> {
-  cluster = new TestCluster(3, CHECKPOINTS);
+  cluster = new ReplicaCluster(3, CHECKPOINTS);
   await cluster.start();
   return cluster.agreedLeader();
 }
@@ -165,7 +165,7 @@ describe('a node that joins, and whose settings name one member of several', () 
   }
 
   it.each([N0, N4])('is told by it who the others are, whose word it needs, and gets its vote (%s)', async (id) => {
-    cluster = new TestCluster(3, null, true);
+    cluster = new ReplicaCluster(3, null, true);
     await cluster.start();
     const leader = await cluster.agreedLeader();
     const joiner = await knowingOnly(cluster.followersOf(leader)[0], id);
@@ -180,7 +180,7 @@ describe('a node that joins, and whose settings name one member of several', () 
 
 describe('a member that was away while all others that it knew were removed', () => {
   it.each([false, true])('comes back by those of its settings (nodes know stores: %s)', async (knowsStores) => {
-    cluster = new TestCluster(1, null, knowsStores);
+    cluster = new ReplicaCluster(1, null, knowsStores);
     await cluster.start();
     const first = await cluster.agreedLeader();
     const away = await startJoiner(N4, [...cluster.ids, N4, N5]);
@@ -251,7 +251,7 @@ describe('a member that was removed, emptied and added again under its name', ()
   });
 
   it('does not lead by that time either when it is started alone in the middle of the log that it was sent', async () => {
-    cluster = new TestCluster(3, null, true);
+    cluster = new ReplicaCluster(3, null, true);
     await cluster.start();
     const only = await startLeader(await cluster.agreedLeader(), N4);
     for (const node of cluster.ids) await change(only, { type: 'demote', node });

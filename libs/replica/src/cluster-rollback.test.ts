@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LogStoreError } from './ports/log-store.js';
 import type { ConfirmedPosition } from './ports/store-witness.js';
 import { backupOf, IdentityCluster, LONG_MS, phaseOf } from './test-support/identity-cluster.js';
-import type { TestNode } from './test-support/test-cluster.js';
+import type { TestNode } from './test-support/replica-cluster.js';
 
 const UNAVAILABLE = new LogStoreError('unavailable', 'no connection');
 

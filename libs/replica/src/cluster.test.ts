@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { isolateFor, proposeOnBadNetwork, type Chance } from './test-support/bad-network.js';
-import { TestCluster, type TestNode } from './test-support/test-cluster.js';
+import { ReplicaCluster, type TestNode } from './test-support/replica-cluster.js';
 
 const MANY = 500;
 
-let cluster: TestCluster;
+let cluster: ReplicaCluster;
 
 async function startCluster(size = 3): Promise<TestNode> {
-  cluster = new TestCluster(size);
+  cluster = new ReplicaCluster(size);
   await cluster.start();
   return cluster.agreedLeader();
 }

@@ -1,6 +1,6 @@
 import SwaggerParser from '@apidevtools/swagger-parser';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { CheckedApi } from './checked-api.js';
 import { runWithGeneratedClient } from './generated-client.js';
 import { tourBrowse } from './tours/browse.js';
@@ -25,12 +25,12 @@ const TOURS = {
   tourBrowse,
 };
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let documentText: string;
 let api: CheckedApi;
 beforeAll(async () => {
   const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 'test key').toString('base64')}` };
-  cluster = await TestCluster.start({ size: 1, storage: 'memory', settings });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
   documentText = await (await fetch(`${cluster.url('n1')}/docs/openapi.json`)).text();
   api = new CheckedApi(cluster.url('n1'), documentText);
 });

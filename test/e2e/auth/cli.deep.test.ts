@@ -4,20 +4,20 @@ import { EXIT_CODE } from '../../../apps/cli/src/exit-code.js';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
 import { run } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const TOKEN_LINE = /^lk_[\w-]{43}\n$/;
 
 let authority: TestAuthority;
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let adminToken = '';
 let billing: IssuedToken;
 
 beforeAll(async () => {
   authority = await TestAuthority.create();
   const settings = tlsVariables('CLIENT', await authority.node());
-  cluster = await TestCluster.prepare({ size: 1, storage: 'memory', settings });
+  cluster = await ServerCluster.prepare({ size: 1, storage: 'memory', settings });
   cluster.startNode('n1');
   await waitFor('the node', async () => (await as('', 'status')).code === 0 || null, 60_000);
 });

@@ -8,7 +8,7 @@ import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { run } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { bearer, SecuredCluster } from '../../support/secured-cluster.js';
 
 const PASSWORD = 'the plain text of the password';
@@ -30,7 +30,7 @@ const statusesFor = ({ nodes }: SecuredCluster, token: string | null): Promise<n
 
 it('turns authentication on with a bootstrap token before any request asks for it', async () => {
   const token = randomBytes(32).toString('hex');
-  await using nodes = await TestCluster.prepare({ size: 1, settings: { LATCHKEY_BOOTSTRAP_TOKEN: token } });
+  await using nodes = await ServerCluster.prepare({ size: 1, settings: { LATCHKEY_BOOTSTRAP_TOKEN: token } });
   nodes.startNode('n1');
   await expect.poll(() => nodes.output('n1')).toContain('authentication enabled');
   expect(await new SecuredCluster(nodes, token).audit()).toMatchObject([{ action: 'auth.bootstrap' }]);
@@ -78,7 +78,7 @@ it('restores tokens, roles, the audit log and secrets from a backup that has no 
   const file = join(folder, 'backup');
   await cli(old, old.adminToken, 'backup', file);
 
-  await using nodes = await TestCluster.prepare({
+  await using nodes = await ServerCluster.prepare({
     storage: 'embedded',
     settings: { ...settings, LATCHKEY_CLUSTER_ID: 'restored' },
   });

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 /** What needs no cluster must ask none. */
@@ -63,7 +63,7 @@ class PairLoad {
 
 let directory: string;
 let file: string;
-let old: TestCluster;
+let old: ServerCluster;
 let oldClient: Latchkey;
 let heldBefore: Lock;
 let takenAfter: Lock;
@@ -76,7 +76,7 @@ let sessionLease: string;
 beforeAll(async () => {
   directory = scratchDirectory();
   file = join(directory, 'cluster.backup');
-  old = await TestCluster.start();
+  old = await ServerCluster.start();
   oldClient = await clientOf(old);
   await oldClient.config('payments').set('limits/max', 100);
   await oldClient.config('payments').set('limits/max', 200, { comment: 'doubled' });
@@ -105,17 +105,17 @@ afterAll(async () => {
   await old[Symbol.asyncDispose]();
 });
 
-const clientOf = (cluster: TestCluster): Promise<Latchkey> =>
+const clientOf = (cluster: ServerCluster): Promise<Latchkey> =>
   connect({ endpoints: cluster.endpoints, sessionTtlMs: SESSION_TTL_MS, requestTimeoutMs: REQUEST_TIMEOUT_MS });
 
-const restoreArguments = (cluster: TestCluster, id: string, clusterId: string, from = file): string[] => [
+const restoreArguments = (cluster: ServerCluster, id: string, clusterId: string, from = file): string[] => [
   ...['restore', from, '--node-id', id, '--cluster-id', clusterId],
   ...['--peers', cluster.peers, '--database-url', cluster.databaseUrl(id)],
 ];
 
 /** @returns a cluster of three whose databases were restored; it does not run yet */
-async function restoredCluster(clusterId: string): Promise<TestCluster> {
-  const cluster = await TestCluster.prepare({ settings: { LATCHKEY_CLUSTER_ID: clusterId } });
+async function restoredCluster(clusterId: string): Promise<ServerCluster> {
+  const cluster = await ServerCluster.prepare({ settings: { LATCHKEY_CLUSTER_ID: clusterId } });
   for (const id of cluster.ids) {
     const { code, stderr } = await runCli(NOWHERE, restoreArguments(cluster, id, clusterId));
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -152,7 +152,7 @@ describe('a backup of a running cluster', () => {
 });
 
 describe('a new cluster, restored from the backup', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
   beforeAll(async () => {
     cluster = await restoredCluster('restored');
@@ -239,7 +239,7 @@ describe('a new cluster, restored from the backup', () => {
     expect(await textOf('new')).toBe('before the restart');
     const second = join(directory, 'second.backup');
     expect((await runCli(cluster.endpoints, ['backup', second, '--json'])).code).toBe(0);
-    const target = await TestCluster.prepare({ size: 1, settings: { LATCHKEY_CLUSTER_ID: 'third' } });
+    const target = await ServerCluster.prepare({ size: 1, settings: { LATCHKEY_CLUSTER_ID: 'third' } });
     expect((await runCli(NOWHERE, restoreArguments(target, 'n1', 'third', second))).code).toBe(0);
     await using third = target;
     third.startNode('n1');

@@ -8,26 +8,26 @@ import { describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const PATIENT = { sessionTtlMs: 60_000, requestTimeoutMs: 30_000 };
 const directory = scratchDirectory();
 
-const storeFlags = (cluster: TestCluster, id: string) =>
+const storeFlags = (cluster: ServerCluster, id: string) =>
   cluster.storage === 'postgres'
     ? ['--database-url', cluster.databaseUrl(id)]
     : ['--data-dir', cluster.dataDirectory(id)];
 
 /** Changes with every write to the store. */
-async function fingerprint(cluster: TestCluster, id: string): Promise<unknown> {
+async function fingerprint(cluster: ServerCluster, id: string): Promise<unknown> {
   if (cluster.storage !== 'postgres')
     return ['log.mdb', 'state.mdb'].map((name) => readFileSync(join(cluster.dataDirectory(id), name), 'base64'));
   const versions = ['store', 'checkpoint', 'identity'].map((table) => `SELECT xmin::text FROM latchkey.${table}`);
   return queryOnce(cluster.databaseUrl(id), versions.join(' UNION ALL '));
 }
 
-async function markLost(cluster: TestCluster, id: string) {
+async function markLost(cluster: ServerCluster, id: string) {
   const owner = { nodeId: nodeId(id), clusterId: 'test' };
   const { logStore, identity } =
     cluster.storage === 'postgres'
@@ -38,7 +38,7 @@ async function markLost(cluster: TestCluster, id: string) {
   await logStore.close();
 }
 
-async function expectReadsWithoutLeader(cluster: TestCluster) {
+async function expectReadsWithoutLeader(cluster: ServerCluster) {
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
   const read = (...args: string[]) => runCli(cluster.endpoints.toReversed(), ['kv', ...args, '--serializable']);
   const [get, range] = await Promise.all([read('get', 'k/added'), read('range', 'k/')]);
@@ -50,7 +50,7 @@ async function expectReadsWithoutLeader(cluster: TestCluster) {
 }
 
 /** Leaves n1 running alone, with no knowledge of the last fencing token. */
-async function loseMajority(cluster: TestCluster, file: string) {
+async function loseMajority(cluster: ServerCluster, file: string) {
   const client = await connect({ endpoints: cluster.endpoints, ...PATIENT });
   for (const key of ['k/kept', 'k/changed', 'k/deleted']) await client.kv.put(key, 'old');
   // A backup makes the node save a checkpoint.
@@ -74,7 +74,7 @@ async function loseMajority(cluster: TestCluster, file: string) {
 
 async function recover(storage: 'postgres' | 'embedded') {
   const file = join(directory, storage);
-  await using old = await TestCluster.start({ storage });
+  await using old = await ServerCluster.start({ storage });
   const unseenToken = await loseMajority(old, file);
   const cli = (...args: string[]) => runCli([old.url('n1')], args);
   const backup = ['backup', file, '--from-store', ...storeFlags(old, 'n1')];
@@ -95,7 +95,7 @@ async function recover(storage: 'postgres' | 'embedded') {
   expect(made.committedRevision).toBeGreaterThan(1);
   expect(made.revision).toBeLessThan(unseenToken);
 
-  await using restored = await TestCluster.prepare({
+  await using restored = await ServerCluster.prepare({
     size: 1,
     storage: 'embedded',
     settings: { LATCHKEY_CLUSTER_ID: 'new' },

@@ -5,15 +5,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLI_ENTRY, run, start } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const SHORT_TTL = '1s';
 
 describe('latchkey on a cluster', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let environment: Readonly<Record<string, string>>;
   beforeAll(async () => {
-    cluster = await TestCluster.start({ storage: 'memory' });
+    cluster = await ServerCluster.start({ storage: 'memory' });
     environment = { LATCHKEY_ENDPOINTS: cluster.endpoints.join(',') };
   });
   afterAll(() => cluster[Symbol.asyncDispose]());

@@ -5,12 +5,12 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { hasVariable, listProcesses } from '../../../apps/cli/src/command-runner/process-table.js';
 import { identityOf } from '../../../apps/cli/src/supervisor/process-identity.js';
 import { LATCHKEY, startShell, type Shell } from '../../support/shell.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let client: Latchkey;
 beforeAll(async () => {
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   client = await connect({ endpoints: cluster.endpoints });
 });
 afterAll(async () => {

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { callCli, type CliResult } from '../../support/in-process-cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { LATCHKEY, startShell } from '../../support/shell.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 /** No test waits for these to pass. */
 const PATIENT = '--instance-timeout 1m';
@@ -18,11 +18,11 @@ const Limits = z.object({ max: z.number().positive(`max must be positive${CONTRO
 type Fleet = { readonly config: ConfigClient; readonly values: () => readonly number[] };
 
 const file = join(scratchDirectory(), 'input.json');
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let clients: readonly [Latchkey, Latchkey];
 beforeAll(async () => {
   const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 1).toString('base64')}` };
-  cluster = await TestCluster.start({ storage: 'memory', settings });
+  cluster = await ServerCluster.start({ storage: 'memory', settings });
   const instance = (zone: string): Promise<Latchkey> =>
     connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000, clientName: `app-${zone}`, labels: { zone } });
   clients = await Promise.all([instance('a'), instance('b')]);

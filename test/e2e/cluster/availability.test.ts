@@ -1,14 +1,14 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 describe('three real nodes on real Postgres', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
 
   beforeAll(async () => {
-    cluster = await TestCluster.start();
+    cluster = await ServerCluster.start();
     client = await connect({ endpoints: cluster.endpoints });
   });
   afterAll(async () => {

@@ -2,7 +2,7 @@ import { connect } from '@latchkey/sdk';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../libs/raft/src/random-source.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const PUTS = 300;
 const SEED = 20_261_120;
@@ -11,7 +11,7 @@ const LOST_REPLY_SHARE = 0.1;
 
 describe('exactly once', () => {
   it('puts once for each call although replies are lost and repeated through other nodes', async () => {
-    await using cluster = await TestCluster.start({ storage: 'memory' });
+    await using cluster = await ServerCluster.start({ storage: 'memory' });
     const wires = await Promise.all(cluster.ids.map((id) => TcpProxy.to(cluster.clientPort(id))));
     const client = await connect({ endpoints: wires.map(({ url }) => url), requestTimeoutMs: 20_000 });
     const random = seededRandom(SEED, 'lost replies');

@@ -6,7 +6,7 @@ import {
 } from '../../simulator/linearizability/index.js';
 import { connect, OutcomeUnknownError, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const CLIENTS = 4;
@@ -16,10 +16,10 @@ const WRITES_BETWEEN_KILLS = 200;
 const LEADER_TRANSFERS = 3;
 
 describe('fail-over under load', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
 
   beforeAll(async () => {
-    cluster = await TestCluster.start();
+    cluster = await ServerCluster.start();
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 

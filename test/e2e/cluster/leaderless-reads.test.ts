@@ -4,14 +4,14 @@ import { expect, it } from 'vitest';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { runCli } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { awkwardDirectory } from '../../support/scratch.js';
 
 const TOKEN = 't'.repeat(32);
 
 it('the CLI reads without a leader, with authentication on and the first endpoint dead', async () => {
   const settings = { LATCHKEY_BOOTSTRAP_TOKEN: TOKEN, LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
-  await using cluster = await TestCluster.prepare({ size: 2, storage: 'memory', settings });
+  await using cluster = await ServerCluster.prepare({ size: 2, storage: 'memory', settings });
   for (const id of cluster.ids) cluster.startNode(id);
   const call = async (method: string, path: string, body?: object) =>
     (await callNode(cluster.url('n2'), method, path, body, { authorization: `Bearer ${TOKEN}` })).body;

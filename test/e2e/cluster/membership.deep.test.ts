@@ -2,7 +2,7 @@ import { connect } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 
@@ -16,10 +16,10 @@ const UNAVAILABLE_EXIT_CODE = 3;
 const NOT_FOUND_EXIT_CODE = 4;
 
 describe('members that come and go while the cluster is written to', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let load: WriteLoad;
   beforeAll(async () => {
-    cluster = await TestCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
+    cluster = await ServerCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
     load = await WriteLoad.start(cluster.endpoints, { pauseMs: PAUSE_MS });
     await waitFor('a log that is compacted', () => (load.count >= WRITES ? true : null));
   });

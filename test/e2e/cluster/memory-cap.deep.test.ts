@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { connect } from '@latchkey/sdk';
 import { describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const VALUE = randomBytes(512 * 1024);
 const DEFAULT_QUOTA_BYTES = 256 * 1024 * 1024;
@@ -16,7 +16,7 @@ const CAPPED = {
 
 describe('a node with 1 GiB of memory and default settings', () => {
   it('refuses writes at the quota, restarts when full, and recovers after a delete', { timeout: 600_000 }, async () => {
-    await using cluster = await TestCluster.start({ size: 1, settings: CAPPED });
+    await using cluster = await ServerCluster.start({ size: 1, settings: CAPPED });
     const metrics = async (): Promise<string> => (await fetch(`${cluster.url('n1')}/metrics`)).text();
     await using writer = await connect({ endpoints: cluster.endpoints, ...PATIENT });
     const lock = await writer.lock('job').acquire();

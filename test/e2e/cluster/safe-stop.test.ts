@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { run, start } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const TOKEN = 'the-bootstrap-token-of-the-stop-test';
 const PEER_SECRET = { LATCHKEY_PEER_SECRET: 'a secret of the tests' };
 
 describe('latchkey wait-safe-to-stop', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   const endpoints = () => ({ LATCHKEY_ENDPOINTS: cluster.endpoints.join(',') });
   const inNode = (id: string) => ({ ...endpoints(), ...PEER_SECRET, LATCHKEY_NODE_ID: id });
   const wait = (id: string, ...flags: string[]) => start(['wait-safe-to-stop', ...flags], inNode(id));
@@ -20,7 +20,7 @@ describe('latchkey wait-safe-to-stop', () => {
   }
 
   beforeAll(async () => {
-    cluster = await TestCluster.prepare({
+    cluster = await ServerCluster.prepare({
       storage: 'embedded',
       settings: { LATCHKEY_BOOTSTRAP_TOKEN: TOKEN, LATCHKEY_LOG_LEVEL: 'info' },
     });

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let latchkey: Latchkey;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   latchkey = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 120_000, requestTimeoutMs: 120_000 });
 });
 afterAll(async () => {

@@ -6,14 +6,14 @@ import { EventStreamReader } from '../../../apps/server/src/test-support/event-s
 import { callNode, type HttpCall } from '../../../apps/server/src/test-support/http-call.js';
 import { runCli } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let latchkey: Latchkey;
 const folder = scratchDirectory();
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   latchkey = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000 });
 });
 afterAll(async () => {

@@ -2,17 +2,17 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { VERSION } from '@latchkey/node-service';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { Dashboard, PATIENT, useChromium } from './dashboard.js';
 import { startPrefixProxy } from './prefix-proxy.js';
 
 const QUOTA_BYTES = 64 * 1024;
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 useChromium();
 beforeAll(async () => {
   const settings = { LATCHKEY_QUOTA_BYTES: String(QUOTA_BYTES), LATCHKEY_ALLOWED_ORIGINS: 'http://listed.test' };
-  cluster = await TestCluster.start({ storage: 'embedded', settings });
+  cluster = await ServerCluster.start({ storage: 'embedded', settings });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -2,15 +2,15 @@
 import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { Dashboard, MARKUP, PATIENT, useChromium } from './dashboard.js';
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let latchkey: Latchkey;
 useChromium();
 beforeAll(async () => {
   const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 'test key').toString('base64')}` };
-  cluster = await TestCluster.start({ size: 1, storage: 'memory', settings });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
   latchkey = await connect({ endpoints: cluster.endpoints });
 });
 afterAll(async () => {

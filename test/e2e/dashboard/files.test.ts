@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const MAX_FIRST_LOAD_BYTES = 400_000;
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let root = '';
 beforeAll(async () => {
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   root = `${cluster.url('n1')}/ui/`;
 });
 afterAll(() => cluster[Symbol.asyncDispose]());

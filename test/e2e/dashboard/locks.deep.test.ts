@@ -1,14 +1,14 @@
 // @module-tag chromium
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { Dashboard, MARKUP, PATIENT, useChromium } from './dashboard.js';
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let url = '';
 useChromium();
 beforeAll(async () => {
-  cluster = await TestCluster.start({ storage: 'memory' });
+  cluster = await ServerCluster.start({ storage: 'memory' });
   url = `${cluster.url(await cluster.follower())}/ui/`;
 });
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -2,17 +2,17 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as z from 'zod';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { Dashboard, MARKUP, PATIENT, useChromium } from './dashboard.js';
 
 const UNUSABLE_MAX = 666;
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let operator: Latchkey;
 const instances: Latchkey[] = [];
 useChromium();
 beforeAll(async () => {
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   const options = { endpoints: cluster.endpoints, sessionTtlMs: 120_000 };
   operator = await connect(options);
   await operator.config('shop').set('limits/max', 120);

@@ -4,7 +4,7 @@ import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as z from 'zod';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { gate } from '../live/fleet.js';
 import { Dashboard, MARKUP, PATIENT, useChromium } from './dashboard.js';
 
@@ -12,14 +12,14 @@ const Limits = z.object({ max: z.number().min(1, `must be at least 1 ${MARKUP}`)
 const HOUR_MS = 3_600_000;
 const PLACE = `${hostname()}, pid ${process.pid}`;
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let operator: Latchkey;
 const instances: Latchkey[] = [];
 const limits: { readonly value: z.output<typeof Limits> }[] = [];
 useChromium();
 beforeAll(async () => {
   const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 'test key').toString('base64')}` };
-  cluster = await TestCluster.start({ size: 1, storage: 'memory', settings });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
   const options = { endpoints: cluster.endpoints, sessionTtlMs: 120_000 };
   operator = await connect({ ...options, clientName: 'operator' });
   await operator.config('payments').set('limits/max', 100);
@@ -222,7 +222,7 @@ it('shows another operator the change, and warns before a write aborts it or it 
 });
 
 it('explains that an old cluster has no instances or roll-outs, and still saves a draft', async () => {
-  await using old = await TestCluster.start({
+  await using old = await ServerCluster.start({
     size: 1,
     storage: 'memory',
     settings: { LATCHKEY_MAX_CLUSTER_VERSION: '5' },

@@ -4,19 +4,19 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { Dashboard, MARKUP, PATIENT, useChromium } from './dashboard.js';
 import { startPrefixProxy } from './prefix-proxy.js';
 
 const KEY = `k1:${Buffer.alloc(32, 'test key').toString('base64')}`;
 const keyFile = join(scratchDirectory(), 'keys');
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let adminToken = '';
 useChromium();
 beforeAll(async () => {
   writeFileSync(keyFile, KEY);
   const settings = { LATCHKEY_ENCRYPTION_KEYS_FILE: keyFile };
-  cluster = await TestCluster.start({ storage: 'memory', settings });
+  cluster = await ServerCluster.start({ storage: 'memory', settings });
   adminToken = String((await callNode(cluster.url('n1'), 'POST', '/v1/auth/enable')).body['token']);
   const { id: lease } = await admin('POST', '/v1/leases', { ttlMs: 600_000 });
   for (const name of ['jobs/open', 'private']) await admin('POST', `/v1/locks/${name}/acquire`, { lease });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type * as Sdk from '@latchkey/sdk';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 /** The worker must start and connect within it, also on a busy machine. */
 const SESSION_TTL_MS = 2_500;
@@ -11,7 +11,7 @@ const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta
 describe('heartbeat from a worker thread', () => {
   it('keeps the lock of a process whose event loop stands still for three times the TTL', async () => {
     const { connect } = (await import(/* @vite-ignore */ BUILT_SDK)) as typeof Sdk;
-    await using cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+    await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
     const holder = await connect({ endpoints: cluster.endpoints, sessionTtlMs: SESSION_TTL_MS });
     const other = await connect({ endpoints: cluster.endpoints });
     try {

@@ -1,14 +1,14 @@
 import { connect, LockHeldError, LockNotHeldError, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const WAITERS = 8;
 const SHORT_TTL_MS = 1_000;
 
 describe('locks on a real cluster', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   const clients: Latchkey[] = [];
 
   const newClient = async (options: { endpoints?: readonly string[]; sessionTtlMs?: number } = {}) => {
@@ -19,7 +19,7 @@ describe('locks on a real cluster', () => {
   const queueLength = async (client: Latchkey, name: string) => (await client.lock(name).inspect()).queue.length;
 
   beforeAll(async () => {
-    cluster = await TestCluster.start({ storage: 'embedded' });
+    cluster = await ServerCluster.start({ storage: 'embedded' });
   });
   afterAll(async () => {
     await Promise.all(clients.map((client) => client.close()));

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
 /** Longer than the default TTL. A shorter session would start the thread in `connect`. */
@@ -38,7 +38,7 @@ const PROGRAM = `
   console.log(JSON.stringify({ threadsOfReaders, threadsOfHolders, threads, isHeld, isWatching, heartbeat }));`;
 
 it('one late thread keeps locks in two clusters through a stall right after acquire, and lets the process exit', async () => {
-  const start = (): Promise<TestCluster> => TestCluster.start({ size: 1, storage: 'memory' });
+  const start = (): Promise<ServerCluster> => ServerCluster.start({ size: 1, storage: 'memory' });
   await using one = await start();
   await using two = await start();
   const options = JSON.stringify([{ endpoints: one.endpoints }, { endpoints: two.endpoints }]);

@@ -4,19 +4,19 @@ import { validForDays } from '../../../apps/cli/src/certificates/authority.js';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
 import { runCli } from '../../support/cli.js';
 import { runDoctor } from '../../support/doctor.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const MIB = 1024 * 1024;
 const DAY_MS = 86_400_000;
 const EXPIRING = { notBefore: new Date(Date.now() - 85 * DAY_MS), notAfter: new Date(Date.now() + 5 * DAY_MS) };
 const FAULTY_NODE = fileURLToPath(new URL('faulty-node.mjs', import.meta.url));
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let authority: TestAuthority;
 
 beforeAll(async () => {
   authority = await TestAuthority.create();
-  cluster = await TestCluster.prepare({ storage: 'memory', settings: { LATCHKEY_QUOTA_BYTES: String(MIB) } });
+  cluster = await ServerCluster.prepare({ storage: 'memory', settings: { LATCHKEY_QUOTA_BYTES: String(MIB) } });
   for (const id of cluster.ids) {
     const certificate = await authority.node(id, { validity: id === 'n2' ? EXPIRING : validForDays(90) });
     const faults = id === 'n3' ? { LATCHKEY_STORAGE: FAULTY_NODE } : {};

@@ -10,7 +10,7 @@ import type { Stores } from '@latchkey/node-service';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
 import { runCli } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { start } from '../tls/in-process-node.js';
 import { awkwardDirectory } from '../../support/scratch.js';
 
@@ -28,7 +28,7 @@ async function storageWith(change: (stores: Stores) => Stores) {
 describe('latchkey doctor', () => {
   it('finds different encryption keys before any secret exists, but not a rotation in progress', async () => {
     const [old, next] = [newEncryptionKey('old'), newEncryptionKey('next')];
-    await using cluster = await TestCluster.prepare({ size: 4, storage: 'memory' });
+    await using cluster = await ServerCluster.prepare({ size: 4, storage: 'memory' });
     const keys = { n1: `${old},${next}`, n2: `${next},${old}`, n3: `${old},${newEncryptionKey('next')}`, n4: '' };
     for (const [id, list] of Object.entries(keys))
       cluster.startNode(id, { settings: { LATCHKEY_ENCRYPTION_KEYS: list } });
@@ -88,7 +88,7 @@ describe('latchkey doctor', () => {
   });
 
   it('and status name a node that lost its data, when that leaves no majority', async () => {
-    await using cluster = await TestCluster.start({ storage: 'memory' });
+    await using cluster = await ServerCluster.start({ storage: 'memory' });
     await cluster.settled();
     await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
     cluster.startNode('n2');

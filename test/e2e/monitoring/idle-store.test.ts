@@ -5,17 +5,17 @@ import type { StatusResult } from '@latchkey/contracts';
 import { runCli, run } from '../../support/cli.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { SmallDisk } from '../../support/small-disk.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { awkwardDirectory } from '../../support/scratch.js';
 
 /** Once, not until it passes: the first run after a fault must find it. */
-async function expectFinding(cluster: TestCluster, cause: string) {
+async function expectFinding(cluster: ServerCluster, cause: string) {
   const { code, stdout } = await runCli([cluster.url('n1')], ['doctor']);
   expect(stdout).toMatch(new RegExp(`ERROR +disk .*${cause}`));
   expect(code).not.toBe(0);
 }
 
-const expectHealthy = (cluster: TestCluster) =>
+const expectHealthy = (cluster: ServerCluster) =>
   expect
     .poll(async () => (await runCli([cluster.url('n1')], ['doctor'])).stdout)
     .toMatch(/^(ok +disk$|WARNING +disk .*slow)/m);
@@ -26,7 +26,7 @@ describe('an idle node that cannot write', () => {
     if ('missing' in disk) throw new Error(disk.missing);
     await using _ = disk;
     const directory = `${disk.directory}/n2`;
-    await using cluster = await TestCluster.prepare({ size: 2, storage: 'embedded' });
+    await using cluster = await ServerCluster.prepare({ size: 2, storage: 'embedded' });
     cluster.startNode('n1');
     cluster.startNode('n2', { settings: { LATCHKEY_DATA_DIR: directory } });
     await cluster.leader();
@@ -50,7 +50,7 @@ describe('an idle node that cannot write', () => {
     await using _ = disk;
     const file = `${awkwardDirectory()}/backup`;
     {
-      await using cluster = await TestCluster.prepare({ storage: 'embedded' });
+      await using cluster = await ServerCluster.prepare({ storage: 'embedded' });
       cluster.startNode('n1', { settings: { LATCHKEY_DATA_DIR: `${disk.directory}/n1` } });
       for (const id of ['n2', 'n3']) cluster.startNode(id);
       await cluster.leader();
@@ -88,7 +88,7 @@ describe('an idle node that cannot write', () => {
     const admin = (text: string) => queryOnce(adminUrl, text);
     await admin(`CREATE ROLE idle LOGIN PASSWORD 'idle'; CREATE SCHEMA latchkey AUTHORIZATION idle`);
     const url = Object.assign(new URL(adminUrl), { username: 'idle', password: 'idle' }).href;
-    await using cluster = await TestCluster.start({
+    await using cluster = await ServerCluster.start({
       size: 1,
       storage: 'postgres',
       databaseUrls: new Map([['n1', url]]),
@@ -120,7 +120,7 @@ it('status, doctor and the log show a durability opt-out', { tags: ['postgres'] 
   const url = new URL(await createDatabase());
   url.searchParams.set('latchkey_durable_without', 'fsync');
   const databaseUrls = new Map([['n1', url.href]]);
-  await using cluster = await TestCluster.start({ size: 1, storage: 'postgres', databaseUrls });
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'postgres', databaseUrls });
   expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('turns off the check of fsync');
   expect((await runCli(cluster.endpoints, ['doctor'])).stdout).toMatch(/^UNKNOWN +disk +n1: latchkey_durable_without/m);
   await expect.poll(() => cluster.output('n1')).toContain('DURABILITY_WAIVED');

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { runCli, run } from '../../support/cli.js';
 import { runDoctor } from '../../support/doctor.js';
 import { UpCluster } from '../../support/launcher/up-cluster.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { awkwardDirectory } from '../../support/scratch.js';
 
 const git = (cwd: string, ...args: string[]): string =>
@@ -53,7 +53,7 @@ it(
 );
 
 it('status and doctor do not take a restarted survivor for an empty node', async () => {
-  await using cluster = await TestCluster.start({ storage: 'embedded' });
+  await using cluster = await ServerCluster.start({ storage: 'embedded' });
   expect((await runCli(cluster.endpoints, ['kv', 'put', 'a', 'b'])).code).toBe(0);
   await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.kill(id)));
   cluster.startNode('n2');
@@ -72,7 +72,7 @@ it('status and doctor do not take a restarted survivor for an empty node', async
 });
 
 it('status calls a node that waits for an initial member waiting', async () => {
-  await using cluster = await TestCluster.prepare({
+  await using cluster = await ServerCluster.prepare({
     storage: 'memory',
     settings: { LATCHKEY_BOOTSTRAP_TOKEN: 'a'.repeat(32) },
   });

@@ -7,7 +7,7 @@ import { fetchWithCredentials } from '../../../apps/cli/src/client/fetch-with-cr
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
 import { runCli } from '../../support/cli.js';
 import { runDoctor } from '../../support/doctor.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const PATIENCE = { timeout: 45_000, interval: 250 };
@@ -49,7 +49,7 @@ it('passes the alert cases, and has valid dashboard queries', { tags: ['promtool
 });
 
 describe('a secured cluster, with a token that grants nothing', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let url: string;
   let token: string;
   const get = (path: string, credentials: { token?: string } = {}): Promise<Response> =>
@@ -62,7 +62,7 @@ describe('a secured cluster, with a token that grants nothing', () => {
 
   beforeAll(async () => {
     const settings = { ...tlsVariables('CLIENT', await authority.node()), LATCHKEY_BOOTSTRAP_TOKEN: ADMIN_TOKEN };
-    cluster = await TestCluster.prepare({ size: 2, storage: 'memory', settings });
+    cluster = await ServerCluster.prepare({ size: 2, storage: 'memory', settings });
     for (const id of cluster.ids) cluster.startNode(id);
     url = cluster.url('n1').replace('http:', 'https:');
     await waitFor('a ready node', async () => (await get('/readyz')).ok || null, PATIENCE.timeout);

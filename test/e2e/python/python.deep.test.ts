@@ -8,7 +8,7 @@ import { Program } from '../../support/launcher/program.js';
 import { ROOT } from '../../support/package-install.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const EXAMPLE = join(ROOT, 'examples/python');
 /** Outlasts an election on a busy machine. */
@@ -19,11 +19,11 @@ const ROUNDS = 15;
 /** Python 3.12 warns of every fork in a process that has threads. */
 const FORK_WARNING = 'ignore:This process:DeprecationWarning';
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let node: Latchkey;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ storage: 'embedded' });
+  cluster = await ServerCluster.start({ storage: 'embedded' });
   node = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000, requestTimeoutMs: 60_000 });
 });
 

@@ -3,15 +3,15 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import type { RolloutSummary } from '@latchkey/contracts';
 import { runCli } from '../../support/cli.js';
 import { Program, type Ended } from '../../support/launcher/program.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const INSTANCE = fileURLToPath(new URL('./instance.mjs', import.meta.url));
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
 const ROLL_OUT = ['--rollout', '1,100%', '--bake', '100ms', '--instance-timeout', '2m'];
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.start({ storage: 'embedded' });
+  cluster = await ServerCluster.start({ storage: 'embedded' });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

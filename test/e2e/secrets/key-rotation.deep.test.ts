@@ -3,14 +3,14 @@ import { connect, SECRET_MASK } from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { runCli } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const [OLD, NEW] = [newEncryptionKey('old'), newEncryptionKey('new')];
 /** More than one batch of re-encryption, and of revealing. */
 const SECRETS = 1_100;
 
 it('rotates the key node by node while an application follows its secrets', async () => {
-  await using cluster = await TestCluster.start({
+  await using cluster = await ServerCluster.start({
     storage: 'embedded',
     settings: { LATCHKEY_ENCRYPTION_KEYS: `${OLD},${NEW}` },
   });

@@ -7,7 +7,7 @@ import { connect, type Latchkey } from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 /** Short, because parsers quote only a few characters. */
 const PLAIN = 'hunter2Q';
@@ -74,7 +74,7 @@ async function provokeErrors(latchkey: Latchkey, url: string): Promise<unknown[]
 async function searchEverywhere(storage: 'postgres' | 'embedded'): Promise<void> {
   const folder = scratchDirectory();
   const key = newEncryptionKey('k1');
-  await using cluster = await TestCluster.prepare({ size: 1, storage });
+  await using cluster = await ServerCluster.prepare({ size: 1, storage });
   let log = '';
   const settings = { LATCHKEY_ENCRYPTION_KEYS: key, LATCHKEY_LOG_LEVEL: 'trace' };
   cluster.startNode('n1', { settings, onOutput: (text) => (log += text) });

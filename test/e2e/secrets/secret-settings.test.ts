@@ -7,17 +7,17 @@ import { EventStreamReader } from '../../../apps/server/src/test-support/event-s
 import { callNode, type HttpCall } from '../../../apps/server/src/test-support/http-call.js';
 import { CLI_ENTRY, runCli } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const SECRET = { secret: true };
 const REVEAL = { reveal: true };
 const MASKED = { value: SECRET_MASK, secret: true };
 const folder = scratchDirectory();
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let latchkey: Latchkey;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({
+  cluster = await ServerCluster.start({
     size: 1,
     storage: 'memory',
     settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() },
@@ -100,7 +100,7 @@ describe('reading a secret', () => {
     const { revision } = await config.set('db/password', 'two', SECRET);
     await expect.poll(() => readFileSync(options.lastKnownGoodFile, 'utf8')).toContain(`"revision":${revision}`);
     expect(live.value).toEqual({ host: 'h', password: 'two' });
-    await using stopped = await TestCluster.prepare({ size: 1, storage: 'memory' });
+    await using stopped = await ServerCluster.prepare({ size: 1, storage: 'memory' });
     await using offline = await connect({ endpoints: stopped.endpoints, waitForCluster: false });
     using saved = await offline.config(config.namespace).live('db', options);
     expect(saved.value).toEqual(lastKnownGoodSecrets ? live.value : { host: 'h' });

@@ -5,16 +5,16 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { launchChromium } from '../../../tools/bench/src/dashboard/launch-chromium.js';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { LONG_MS, PATIENT, StockClient } from './stock-client.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let pagePort: number | undefined;
 beforeAll(async () => {
   [pagePort] = await freePorts(1);
-  cluster = await TestCluster.start({
+  cluster = await ServerCluster.start({
     storage: 'memory',
     settings: { LATCHKEY_ALLOWED_ORIGINS: `http://listed.test:${pagePort}` },
   });

@@ -1,20 +1,20 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { ManualPoller } from './manual-poller.js';
 import { LONG_MS, PATIENT, StockClient } from './stock-client.js';
 
 const LISTED = 'https://app.example';
 const LARGE = 'x'.repeat(400_000);
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let url: string;
 beforeAll(async () => {
   const settings = {
     LATCHKEY_ALLOWED_ORIGINS: LISTED,
     LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 'test key').toString('base64')}`,
   };
-  cluster = await TestCluster.start({ size: 1, storage: 'memory', settings });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
   url = cluster.url('n1');
 });
 afterAll(() => cluster[Symbol.asyncDispose]());

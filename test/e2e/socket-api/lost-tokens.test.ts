@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { httpCall } from '../../release/compatibility/http-call.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { LONG_MS, PATIENT, StockClient } from './stock-client.js';
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.start({ storage: 'memory' });
+  cluster = await ServerCluster.start({ storage: 'memory' });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

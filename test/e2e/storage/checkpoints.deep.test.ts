@@ -2,7 +2,7 @@ import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EventStreamReader } from '../../../apps/server/src/test-support/event-stream-reader.js';
 import { queryOnce } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 
@@ -13,10 +13,10 @@ const MAX_STORED_ENTRIES = 4 * SNAPSHOT_ENTRIES;
 const SESSION_TTL_MS = 30_000;
 
 describe('a state that is saved every few entries', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
   beforeAll(async () => {
-    cluster = await TestCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
+    cluster = await ServerCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
     client = await connect({ endpoints: cluster.endpoints, sessionTtlMs: SESSION_TTL_MS, requestTimeoutMs: 20_000 });
   });
   afterAll(async () => {
@@ -92,7 +92,7 @@ describe('a state that is saved every few entries', () => {
   });
 });
 
-async function storedEntries(cluster: TestCluster, id: string): Promise<number> {
+async function storedEntries(cluster: ServerCluster, id: string): Promise<number> {
   const [row] = await queryOnce(
     cluster.databaseUrl(id),
     'SELECT coalesce(sum(last_index - first_index + 1), 0)::int AS count FROM latchkey.log_batch',
@@ -100,12 +100,12 @@ async function storedEntries(cluster: TestCluster, id: string): Promise<number> 
   return Number(row?.['count']);
 }
 
-async function snapshotsTaken(cluster: TestCluster, id: string): Promise<number> {
+async function snapshotsTaken(cluster: ServerCluster, id: string): Promise<number> {
   const text = await (await fetch(`${cluster.url(id)}/metrics`)).text();
   return Number(/latchkey_snapshot_transfers_total\{direction="in",result="completed"\} (\d+)/.exec(text)?.[1] ?? 0);
 }
 
-async function sameHashes(cluster: TestCluster): Promise<boolean> {
+async function sameHashes(cluster: ServerCluster): Promise<boolean> {
   const statuses = await cluster.settled();
   return new Set(statuses.map(({ stateHash }) => stateHash)).size === 1;
 }

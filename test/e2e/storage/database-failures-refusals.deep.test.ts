@@ -2,17 +2,17 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { withServerSetting, endSessions } from '../../support/postgres.js';
 import { RecordedLoad } from '../../support/recorded-load.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 /** docs/reference/node-settings.md, `node`: it cannot use its database. */
 const DATABASE_EXIT_CODE = 4;
 const WRITES_BETWEEN = 30;
 
 describe('a database that a node must not go on with, under load', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let load: RecordedLoad;
   beforeAll(async () => {
-    cluster = await TestCluster.start();
+    cluster = await ServerCluster.start();
     load = await RecordedLoad.start(cluster.endpoints);
     return async () => {
       await load.stop();
@@ -70,8 +70,8 @@ describe('a database that a node must not go on with, under load', () => {
 });
 
 /** A process with the same name on the same database, as an overlapping restart on another machine would start it. */
-function twinOf(cluster: TestCluster, id: string): Promise<TestCluster> {
-  return TestCluster.prepare({
+function twinOf(cluster: ServerCluster, id: string): Promise<ServerCluster> {
+  return ServerCluster.prepare({
     settings: { LATCHKEY_PEERS: cluster.peers },
     databaseUrls: new Map([[id, cluster.databaseUrl(id)]]),
   });

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { connect } from '@latchkey/sdk';
 import { SmallDisk } from '../../support/small-disk.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const MIB = 1024 * 1024;
@@ -15,7 +15,7 @@ it('serves every new client while one node has no room for the snapshot that it 
   const mounted = await SmallDisk.mount(DISK_BYTES);
   if ('missing' in mounted) return context.skip(mounted.missing);
   await using disk = mounted;
-  await using cluster = await TestCluster.prepare({
+  await using cluster = await ServerCluster.prepare({
     storage: 'embedded',
     settings: { LATCHKEY_SNAPSHOT_ENTRIES: '20' },
   });

@@ -2,7 +2,7 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { queryOnce, testPostgres } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { expectRejoined, expectRejoining, untilVoterAgain } from './rejoin.js';
@@ -11,14 +11,14 @@ const SNAPSHOT_ENTRIES = 50;
 /** Several checkpoints, and a log after the last one. */
 const WRITES = 180;
 
-const databaseOf = (cluster: TestCluster, id: string): string => new URL(cluster.databaseUrl(id)).pathname.slice(1);
+const databaseOf = (cluster: ServerCluster, id: string): string => new URL(cluster.databaseUrl(id)).pathname.slice(1);
 
 async function onServer(statement: string): Promise<void> {
   await queryOnce((await testPostgres()).url, statement);
 }
 
 /** The database of a node that does not run, as it is. @returns the name of the copy */
-async function backUp(cluster: TestCluster, id: string): Promise<string> {
+async function backUp(cluster: ServerCluster, id: string): Promise<string> {
   const copy = `${databaseOf(cluster, id)}_backup`;
   await waitFor('the sessions of the node to end', async () => {
     await onServer(`CREATE DATABASE ${copy} TEMPLATE ${databaseOf(cluster, id)}`);
@@ -27,7 +27,7 @@ async function backUp(cluster: TestCluster, id: string): Promise<string> {
   return copy;
 }
 
-async function replaceDatabase(cluster: TestCluster, id: string, template: string): Promise<void> {
+async function replaceDatabase(cluster: ServerCluster, id: string, template: string): Promise<void> {
   const name = databaseOf(cluster, id);
   await onServer(`DROP DATABASE ${name} WITH (FORCE)`);
   await onServer(`CREATE DATABASE ${name} TEMPLATE ${template}`);
@@ -38,7 +38,7 @@ const flipBit = (table: string, column: string, row: string): string =>
   `UPDATE latchkey.${table} SET ${column} = set_byte(${column}, 0, get_byte(${column}, 0) # 1) WHERE ${row}`;
 
 /** Damages the database of a node that does not run. */
-type Harm = (cluster: TestCluster, id: string) => Promise<void>;
+type Harm = (cluster: ServerCluster, id: string) => Promise<void>;
 
 const HARMS: readonly (readonly [what: string, reason: string, harm: Harm])[] = [
   ['was wiped', 'replaced', (cluster, id) => replaceDatabase(cluster, id, 'template0')],
@@ -66,10 +66,10 @@ const HARMS: readonly (readonly [what: string, reason: string, harm: Harm])[] = 
 ];
 
 describe('a node whose database, FAILURE-MODES 29, 32,', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
   beforeAll(async () => {
-    cluster = await TestCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
+    cluster = await ServerCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
     client = await connect({ endpoints: cluster.endpoints, requestTimeoutMs: 20_000 });
   });
   afterAll(async () => {

@@ -1,7 +1,7 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { queryOnce } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 /** Few, so that nearly all of the history is in a checkpoint. */
@@ -19,13 +19,13 @@ type Versions = {
 };
 
 describe('history that nodes keep in their databases only', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
   /** By revision, what `written/a` was from then on. */
   const written = new Map<number, string>();
 
   beforeAll(async () => {
-    cluster = await TestCluster.start({
+    cluster = await ServerCluster.start({
       settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES), LATCHKEY_HISTORY_MEMORY_BYTES: '0' },
     });
     client = await connect({ endpoints: cluster.endpoints, requestTimeoutMs: 20_000 });

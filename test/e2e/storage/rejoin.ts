@@ -1,13 +1,13 @@
 import type { Latchkey } from '@latchkey/sdk';
 import { expect } from 'vitest';
-import type { TestCluster } from '../../support/test-cluster.js';
+import type { ServerCluster } from '../../support/server-cluster.js';
 import type { WriteLoad } from '../../support/write-load.js';
 
-export const metricsOf = async (cluster: TestCluster, id: string): Promise<string> =>
+export const metricsOf = async (cluster: ServerCluster, id: string): Promise<string> =>
   (await fetch(`${cluster.url(id)}/metrics`)).text();
 
 /** Waits until a node that has given up its store has been sent the state, and votes again. */
-export async function untilVoterAgain(cluster: TestCluster, id: string): Promise<void> {
+export async function untilVoterAgain(cluster: ServerCluster, id: string): Promise<void> {
   await expect.poll(() => cluster.output(id)).toContain('rejoin complete');
   const others = cluster.runningIds.filter((other) => other !== id);
   const members = async () => (await cluster.status(await cluster.leader(others))).members;
@@ -16,7 +16,12 @@ export async function untilVoterAgain(cluster: TestCluster, id: string): Promise
 }
 
 /** For a node that cannot rejoin yet. `words` are those of `/readyz`. */
-export async function expectRejoining(cluster: TestCluster, id: string, reason: string, words: string): Promise<void> {
+export async function expectRejoining(
+  cluster: ServerCluster,
+  id: string,
+  reason: string,
+  words: string,
+): Promise<void> {
   await expect.poll(() => cluster.status(id)).toMatchObject({ phase: 'rejoining', rejoining: reason });
   const ready = await fetch(`${cluster.url(id)}/readyz`);
   expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining(words)]);
@@ -25,7 +30,7 @@ export async function expectRejoining(cluster: TestCluster, id: string, reason: 
 
 /** Waits for the rejoin, stops the load, and checks that no write is lost and that the node's vote counts. */
 export async function expectRejoined(
-  { cluster, client, load }: { cluster: TestCluster; client: Latchkey; load: WriteLoad },
+  { cluster, client, load }: { cluster: ServerCluster; client: Latchkey; load: WriteLoad },
   id: string,
   reason: string,
 ): Promise<void> {

@@ -2,14 +2,14 @@ import { copyFileSync, cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { queryOnce, testPostgres } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const TIMEOUT_MS = 120_000;
 const HISTORY_LOST_EXIT_CODE = 6;
 
 /** Copies the store of a node as it is now. Returns a function that puts the copy in its place. */
-type CopyStore = (cluster: TestCluster, id: string) => Promise<() => Promise<void>>;
+type CopyStore = (cluster: ServerCluster, id: string) => Promise<() => Promise<void>>;
 
 const copyDatabase: CopyStore = async (cluster, id) => {
   const name = new URL(cluster.databaseUrl(id)).pathname.slice(1);
@@ -51,7 +51,7 @@ type Story = {
   isEmptiedFirst?: boolean;
 };
 
-async function phaseOf(cluster: TestCluster, id: string): Promise<string> {
+async function phaseOf(cluster: ServerCluster, id: string): Promise<string> {
   return (await cluster.status(id)).phase;
 }
 
@@ -62,7 +62,7 @@ async function loseWrite({
   isStoppedAtOnce = false,
   isEmptiedFirst = false,
 }: Story) {
-  await using cluster = await TestCluster.start({ storage: copyStore === copyDatabase ? 'postgres' : 'embedded' });
+  await using cluster = await ServerCluster.start({ storage: copyStore === copyDatabase ? 'postgres' : 'embedded' });
   await cluster.settled();
   await cluster.stop('n3');
   if (isCopyOfEarlierProcess) await cluster.stop('n2');

@@ -2,7 +2,7 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { queryOnce } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { expectRejoined, expectRejoining, metricsOf, untilVoterAgain } from './rejoin.js';
@@ -29,7 +29,7 @@ const HARMS = [
 ] as const;
 
 describe('a running node with a flipped bit in its database, FAILURE-MODES 29, 34,', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
 
   /** The state as it was saved has all the writes of the test in it. */
@@ -41,7 +41,7 @@ describe('a running node with a flipped bit in its database, FAILURE-MODES 29, 3
   }
 
   beforeAll(async () => {
-    cluster = await TestCluster.start({ settings: { LATCHKEY_VERIFY_INTERVAL_MS: String(VERIFY_INTERVAL_MS) } });
+    cluster = await ServerCluster.start({ settings: { LATCHKEY_VERIFY_INTERVAL_MS: String(VERIFY_INTERVAL_MS) } });
     client = await connect({ endpoints: cluster.endpoints, requestTimeoutMs: 20_000 });
   });
   afterAll(async () => {

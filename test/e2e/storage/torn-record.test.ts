@@ -2,12 +2,12 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const SECTOR_BYTES = 512;
 
 it('a node logs the torn record that it drops, and keeps what it had acknowledged', async () => {
-  await using cluster = await TestCluster.start({ size: 1, storage: 'embedded' });
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'embedded' });
   await runCli(cluster.endpoints, ['kv', 'put', 'key', 'acknowledged']);
   await cluster.kill('n1');
   const directory = cluster.dataDirectory('n1');

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { UpCluster } from '../../support/launcher/up-cluster.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { WITHOUT_POSTGRES } from './without-postgres.js';
 
 const LONGEST_KEY = 'é'.repeat(256);
@@ -59,7 +59,7 @@ describe('the embedded store in real processes', () => {
 
   it('migrates to Postgres and back with backup and restore', { tags: ['postgres'] }, async () => {
     const [toPostgres, toEmbedded] = [join(root, 'first.backup'), join(root, 'second.backup')];
-    await using source = await TestCluster.start({ size: 1, storage: 'embedded' });
+    await using source = await ServerCluster.start({ size: 1, storage: 'embedded' });
     await writeSamples(source);
     const firstToken = await expectSamples(source);
     await succeed(source.endpoints, 'backup', toPostgres);
@@ -92,7 +92,7 @@ describe('the embedded store in real processes', () => {
     expect(embedded.program.stdout.split('\n')[0]).toContain('its own embedded store');
     expect(await expectSamples(embedded)).toBeGreaterThan(secondToken);
 
-    await using node = await TestCluster.prepare({ size: 1, storage: 'embedded' });
+    await using node = await ServerCluster.prepare({ size: 1, storage: 'embedded' });
     const target = ['--node-id=n1', '--cluster-id=test', '--peers', node.peers, '--data-dir', node.dataDirectory('n1')];
     await succeed(source.endpoints, 'restore', toEmbedded, '--storage=embedded', ...target);
     node.startNode('n1');
@@ -101,17 +101,17 @@ describe('the embedded store in real processes', () => {
   });
 
   it('stops the older of two processes on one directory, and loses nothing', async () => {
-    await using older = await TestCluster.start({ size: 1, storage: 'embedded' });
+    await using older = await ServerCluster.start({ size: 1, storage: 'embedded' });
     await writeSamples(older);
     const settings = { LATCHKEY_DATA_DIR: older.dataDirectory('n1') };
-    await using newer = await TestCluster.start({ size: 1, storage: 'embedded', settings });
+    await using newer = await ServerCluster.start({ size: 1, storage: 'embedded', settings });
     expect(await older.ended('n1')).toBe(4);
     expect(older.output('n1')).toContain('run one node per data directory');
     await expectSamples(newer);
   });
 
   it('resyncs a node whose log was altered, and one whose directory was removed', async () => {
-    await using cluster = await TestCluster.start({
+    await using cluster = await ServerCluster.start({
       storage: 'embedded',
       settings: { LATCHKEY_SNAPSHOT_ENTRIES: '1' },
     });

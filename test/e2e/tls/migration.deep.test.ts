@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connect } from '@latchkey/sdk';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { httpsCall } from './https-call.js';
@@ -16,7 +16,7 @@ describe('a running cluster', () => {
     const authority = await TestAuthority.create();
     onTestFinished(() => authority.remove());
     const tls = { ca: authority.ca };
-    await using cluster = await TestCluster.start({
+    await using cluster = await ServerCluster.start({
       storage: 'embedded',
       settings: { LATCHKEY_PEER_SECRET: OLD_SECRET },
     });

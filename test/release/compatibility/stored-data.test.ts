@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { queryOnce, testPostgres } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { keyValueSettings } from './build-stores.js';
 import { EMBEDDED_CLUSTERS, KEY_VALUE_CLUSTERS, RELEASES, type Fixtures } from './fixture.js';
@@ -10,14 +10,14 @@ import { readViews, type ViewContents } from './sql-views.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 
-async function startOn(fixtures: Fixtures): Promise<TestCluster> {
+async function startOn(fixtures: Fixtures): Promise<ServerCluster> {
   const storage = fixtures.has('n1.sql') ? 'postgres' : 'embedded';
   const settings = {
     LATCHKEY_CLUSTER_ID: fixtures.json<{ clusterId: string }>('cluster.json').clusterId,
     ...(fixtures.has('encryption-keys') ? { LATCHKEY_ENCRYPTION_KEYS: fixtures.text('encryption-keys').trim() } : {}),
     ...(KEY_VALUE_CLUSTERS.includes(fixtures) ? keyValueSettings(ROOT) : {}),
   };
-  const cluster = await TestCluster.prepare({ storage, settings });
+  const cluster = await ServerCluster.prepare({ storage, settings });
   for (const id of NODES) {
     if (storage === 'postgres') await queryOnce(cluster.databaseUrl(id), fixtures.text(`${id}.sql`));
     else fixtures.copyStore(id, cluster.dataDirectory(id));
@@ -34,7 +34,7 @@ describe.each([...EMBEDDED_CLUSTERS, ...KEY_VALUE_CLUSTERS])('the current build 
 
 function checkStores(fixtures: Fixtures): void {
   const { calls, revision, token } = fixtures.expected;
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   const ready = (id: string): Promise<boolean> =>
     waitFor(
       () => `${id}: ${cluster.output(id)}`,

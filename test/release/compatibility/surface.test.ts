@@ -5,7 +5,7 @@ import { runProgram } from '../../../apps/cli/src/program.js';
 import { Environment } from '../../../apps/server/src/settings/environment.js';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { RELEASE_0_1, RELEASE_0_2, RELEASES, RELEASES_SINCE_0_2 } from './fixture.js';
@@ -24,9 +24,9 @@ const HARMLESS: Readonly<Record<string, string>> = {
 
 const harmful = (breaks: readonly string[]): string[] => breaks.filter((problem) => !(problem in HARMLESS));
 
-async function startCluster(size: number): Promise<TestCluster> {
+async function startCluster(size: number): Promise<ServerCluster> {
   const settings = { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
-  const cluster = await TestCluster.start({ size, storage: 'memory', settings });
+  const cluster = await ServerCluster.start({ size, storage: 'memory', settings });
   await waitFor(
     'the newest cluster version',
     async () => (await httpCall(cluster.url('n1'), { path: '/v1/status' })).body['historyId'],
@@ -36,7 +36,7 @@ async function startCluster(size: number): Promise<TestCluster> {
 }
 
 describe('the current build', () => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   beforeAll(async () => {
     // Some metrics have labels only on a node with a peer.
     cluster = await startCluster(2);

@@ -8,7 +8,7 @@ import { freePorts } from '../../support/launcher/free-ports.js';
 import { checkoutVersions, ROOT } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { APPLICATION } from './neighbours-application.js';
 
 /** Nest 11 is the newest that @openfeature/nestjs-sdk accepts. */
@@ -56,7 +56,7 @@ const INCREMENTS = 40;
 const flag = (defaultVariant: string) => ({ state: 'ENABLED', variants: { on: true, off: false }, defaultVariant });
 
 let project: PackageProject;
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let admin: Latchkey;
 let databaseUrl: string;
 
@@ -68,7 +68,7 @@ beforeAll(async () => {
     'tsconfig.json': await readFile(join(ROOT, 'examples/nest-orders/tsconfig.json'), 'utf8'),
   };
   project = await PackageProject.create({ files, dependencies: DEPENDENCIES });
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   admin = await connect({ endpoints: cluster.endpoints });
   await admin.lock('orders/held').acquire();
   databaseUrl = await createDatabase();

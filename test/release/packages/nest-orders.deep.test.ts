@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Program } from '../../support/launcher/program.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const PATIENCE = { timeout: 60_000, interval: 200 };
 /** The window in which the test freezes a replica between its read and its write. */
@@ -13,7 +13,7 @@ const SLOW_PARTNER_MS = 3_000;
 type Replica = { readonly process: Program; readonly url: string };
 
 let project: PackageProject;
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let admin: Latchkey;
 let databaseUrl: string;
 let replicas: readonly [Replica, Replica];
@@ -21,7 +21,7 @@ let replicas: readonly [Replica, Replica];
 beforeAll(async () => {
   project = await PackageProject.create({ copy: 'examples/nest-orders' });
   await project.run('tsc');
-  cluster = await TestCluster.start();
+  cluster = await ServerCluster.start();
   admin = await connect({ endpoints: cluster.endpoints });
   databaseUrl = await createDatabase();
   replicas = await Promise.all([startReplica(), startReplica()]);

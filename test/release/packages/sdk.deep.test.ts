@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packedTarballs, ROOT } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 /** Holds a lock while the event loop is blocked for longer than the session's TTL, which only a working heartbeat thread survives. */
 const SCENARIO = `
@@ -63,12 +63,12 @@ const FILES = {
 };
 
 let project: PackageProject;
-let cluster: TestCluster;
+let cluster: ServerCluster;
 let env: Record<string, string>;
 
 beforeAll(async () => {
   project = await PackageProject.create({ files: FILES });
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   env = { ENDPOINT: cluster.url('n1') };
 }, INSTALL_TIMEOUT_MS);
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { runDoctor } from '../../support/doctor.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { RELEASE_0_1 } from './released-build.js';
 
 /** The Date header is the only clock that the release shows, and Node does not take it from `Date.now`. */
@@ -9,7 +9,7 @@ const SLOW_CLOCK = `
   subscribe('http.server.request.start', ({ response }) => response.setHeader('date', new Date(Date.now() - 60000).toUTCString()));`;
 
 it('doctor examines a cluster with nodes of the release, with and without a leader', async () => {
-  await using cluster = await TestCluster.prepare({ storage: 'memory' });
+  await using cluster = await ServerCluster.prepare({ storage: 'memory' });
   const settings = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(SLOW_CLOCK)}` };
   cluster.startNode('n1', { entry: RELEASE_0_1.server });
   cluster.startNode('n2', { entry: RELEASE_0_1.server, settings });

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import { connect } from '@latchkey/sdk';
 import { run } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_1 } from './released-build.js';
 
 it('enables authentication only when every member is upgraded, and names those that are not', async () => {
-  await using cluster = await TestCluster.prepare({ storage: 'postgres' });
+  await using cluster = await ServerCluster.prepare({ storage: 'postgres' });
   for (const id of cluster.ids) cluster.startNode(id, { entry: RELEASE_0_1.server });
   await cluster.leader();
   const released = await importReleasedSdk();

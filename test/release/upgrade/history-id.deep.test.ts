@@ -1,11 +1,11 @@
 // @module-tag postgres
 import { connect } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_1 } from './released-build.js';
 
 it('keeps one history for released and current clients through a rolling upgrade and a restart', async () => {
-  await using cluster = await TestCluster.prepare({ storage: 'postgres' });
+  await using cluster = await ServerCluster.prepare({ storage: 'postgres' });
   for (const id of cluster.ids) cluster.startNode(id, { entry: RELEASE_0_1.server });
   await cluster.leader();
   const options = { endpoints: cluster.endpoints, sessionTtlMs: 120_000, requestTimeoutMs: 60_000 };

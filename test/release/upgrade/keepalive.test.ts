@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { httpCall } from '../compatibility/http-call.js';
 import { StockClient } from '../../e2e/socket-api/stock-client.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RELEASE_0_1, RELEASE_0_2 } from './released-build.js';
 
 const BODIES = [null, '', 'null', '{}', '{"ttlMs":1000}', '[]', '3', '"text"', 'a=b'];
 
 it('accepts every keepalive that a release accepts, and holding under an older leader', async () => {
-  await using cluster = await TestCluster.prepare({ storage: 'memory' });
+  await using cluster = await ServerCluster.prepare({ storage: 'memory' });
   cluster.startNode('n1', { entry: RELEASE_0_1.server });
   cluster.startNode('n2', { entry: RELEASE_0_2.server });
   cluster.startNode('n3');

@@ -6,7 +6,7 @@ import * as core from '@nestjs/core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as sdk from '@latchkey/sdk';
 import * as nest from '../../../apps/sdk/src/nest/index.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_2 } from './released-build.js';
 
 const released = (path: string) => import(pathToFileURL(join(RELEASE_0_2.root, path)).href);
@@ -19,9 +19,9 @@ const OLD: typeof CURRENT = {
   version: RELEASE_0_2.version,
 };
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { connect } from '@latchkey/sdk';
 import { recordTelemetry } from '../../support/telemetry.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { RELEASE_0_1, RELEASE_0_2 } from './released-build.js';
 
 const PATIENT = { sessionTtlMs: 60_000, requestTimeoutMs: 30_000 };
@@ -24,7 +24,7 @@ async function expectRollbacks(endpoint: string, namespace: string) {
 }
 
 it('rolls a key back on every build at cluster version 4, and names the upgrade that a lock kind needs', async () => {
-  await using cluster = await TestCluster.prepare({ storage: 'memory' });
+  await using cluster = await ServerCluster.prepare({ storage: 'memory' });
   cluster.startNode('n1', { entry: RELEASE_0_1.server });
   cluster.startNode('n2', { entry: RELEASE_0_2.server });
   cluster.startNode('n3');
@@ -39,7 +39,7 @@ it('rolls a key back on every build at cluster version 4, and names the upgrade 
 });
 
 it('takes a traced lock on every build, and every build shows its owner', async () => {
-  await using cluster = await TestCluster.prepare({ storage: 'memory' });
+  await using cluster = await ServerCluster.prepare({ storage: 'memory' });
   cluster.startNode('n1', { entry: RELEASE_0_1.server });
   cluster.startNode('n2', { entry: RELEASE_0_2.server });
   cluster.startNode('n3');
@@ -57,7 +57,7 @@ it('takes a traced lock on every build, and every build shows its owner', async 
 });
 
 it('rolls a key back on a 0.2 node at cluster version 5', async () => {
-  await using cluster = await TestCluster.prepare({ size: 1, storage: 'memory' });
+  await using cluster = await ServerCluster.prepare({ size: 1, storage: 'memory' });
   cluster.startNode('n1', { entry: RELEASE_0_2.server });
   await cluster.leader();
   await using latchkey = await connect({ endpoints: cluster.endpoints, ...PATIENT });

@@ -7,7 +7,7 @@ import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.
 import { CLI_ENTRY, runCli } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_2 } from './released-build.js';
 
 const PATIENT = { sessionTtlMs: 60_000, requestTimeoutMs: 60_000 };
@@ -20,11 +20,11 @@ describe.each([
   { build: '0.2.0', isCurrent: false, sdk: releasedSdk, cli: RELEASE_0_2.cli, node: { entry: RELEASE_0_2.server } },
   { build: 'the current build', isCurrent: true, sdk: currentSdk, cli: CLI_ENTRY, node: {} },
 ])('on $build', ({ isCurrent, sdk, cli, node }) => {
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
   beforeAll(async () => {
     const settings = { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
-    cluster = await TestCluster.prepare({ size: 1, storage: 'memory', settings });
+    cluster = await ServerCluster.prepare({ size: 1, storage: 'memory', settings });
     cluster.startNode('n1', node);
     await cluster.leader();
     client = await sdk.connect({ endpoints: cluster.endpoints, ...PATIENT });
@@ -128,7 +128,7 @@ describe.each([
 });
 
 it('a short wait outlasts an outage on 0.2.0, and with the retry of the upgrade guide', async () => {
-  await using cluster = await TestCluster.start({ size: 1, storage: 'memory' });
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   await using proxy = await TcpProxy.to(cluster.clientPort('n1'));
   await using released = await releasedSdk.connect({ endpoints: [proxy.url], ...PATIENT });
   await using current = await currentSdk.connect({ endpoints: [proxy.url], ...PATIENT });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RELEASE_0_1 } from './released-build.js';
 
@@ -11,11 +11,11 @@ const OLD = { entry: RELEASE_0_1.server };
 const SETTING = '/v1/config/app/limit';
 const PATIENCE = { timeout: 60_000, interval: 100 };
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 const directory = scratchDirectory();
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare({ storage: 'postgres', size: 1, settings: { LATCHKEY_SNAPSHOT_ENTRIES: '2' } });
+  cluster = await ServerCluster.prepare({ storage: 'postgres', size: 1, settings: { LATCHKEY_SNAPSHOT_ENTRIES: '2' } });
   cluster.startNode('n1', OLD);
   await cluster.leader();
   await fetch(`${cluster.url('n1')}${SETTING}`, {
@@ -41,7 +41,7 @@ async function expectRestoreRefused(args: readonly string[]): Promise<void> {
   expect((await runCli([cluster.url('n1')], args, RELEASE_0_1.cli)).stderr).toContain('unknown section');
 }
 
-async function expectStoreRefused(nodes: TestCluster, id: string): Promise<void> {
+async function expectStoreRefused(nodes: ServerCluster, id: string): Promise<void> {
   nodes.startNode(id, OLD);
   expect(await nodes.ended(id)).toBe(4);
   expect(nodes.output(id)).toContain('the database was written by a newer Latchkey');
@@ -71,7 +71,7 @@ describe('a cluster whose version was raised', { timeout: 200_000 }, () => {
   });
 
   it.each(['old', 'new'])('is restored from its %s backup at the newest version', async (backup) => {
-    await using restored = await TestCluster.prepare({ size: 1, settings: { LATCHKEY_CLUSTER_ID: 'restored' } });
+    await using restored = await ServerCluster.prepare({ size: 1, settings: { LATCHKEY_CLUSTER_ID: 'restored' } });
     const target = ['--node-id', 'n1', '--cluster-id', 'restored', '--peers', restored.peers];
     const restore = ['restore', join(directory, backup), ...target, '--database-url', restored.databaseUrl('n1')];
     if (backup === 'new') await expectRestoreRefused(restore);

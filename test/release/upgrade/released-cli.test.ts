@@ -6,7 +6,7 @@ import { scratchDirectory } from '../../support/scratch.js';
 import { httpCall } from '../compatibility/http-call.js';
 import { shapeOf } from '../compatibility/shape.js';
 import { CLI_ENTRY, runCli, start } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_1, RELEASE_0_3 } from './released-build.js';
 
 const LEASE = '00000000000000aa';
@@ -53,14 +53,14 @@ describe.each([RELEASE_0_1, RELEASE_0_3])(
   'the CLI of $version against the current server, and the current CLI in its place',
   (release) => {
     // Three identical single-node clusters. The released CLI on the released server gives the expected output.
-    let reference: TestCluster;
-    let forReleased: TestCluster;
-    let forCurrent: TestCluster;
-    const clusters: TestCluster[] = [];
+    let reference: ServerCluster;
+    let forReleased: ServerCluster;
+    let forCurrent: ServerCluster;
+    const clusters: ServerCluster[] = [];
     const instances: Latchkey[] = [];
 
-    async function startServer(options: { readonly entry?: string }): Promise<TestCluster> {
-      const cluster = await TestCluster.prepare({ size: 1, storage: 'memory' });
+    async function startServer(options: { readonly entry?: string }): Promise<ServerCluster> {
+      const cluster = await ServerCluster.prepare({ size: 1, storage: 'memory' });
       clusters.push(cluster);
       cluster.startNode('n1', options);
       const url = cluster.url(await cluster.leader());
@@ -86,7 +86,7 @@ describe.each([RELEASE_0_1, RELEASE_0_3])(
       await Promise.all(clusters.map((cluster) => cluster[Symbol.asyncDispose]()));
     });
 
-    async function expectSame(observe: (cluster: TestCluster, cli: string) => Promise<object>): Promise<void> {
+    async function expectSame(observe: (cluster: ServerCluster, cli: string) => Promise<object>): Promise<void> {
       const [expected, released, current] = await Promise.all([
         observe(reference, release.cli),
         observe(forReleased, release.cli),

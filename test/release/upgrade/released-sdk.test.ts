@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { importReleasedSdk, RELEASES } from './released-build.js';
 
@@ -10,11 +10,11 @@ const PATIENT = { sessionTtlMs: 60_000, requestTimeoutMs: 60_000 };
 
 describe.each(RELEASES)('the SDK of $version against the current server', async (release) => {
   const sdk = await importReleasedSdk(release);
-  let cluster: TestCluster;
+  let cluster: ServerCluster;
   let client: Latchkey;
   let other: Latchkey;
   beforeAll(async () => {
-    cluster = await TestCluster.start({ settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() } });
+    cluster = await ServerCluster.start({ settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() } });
     client = await sdk.connect({ endpoints: cluster.endpoints, ...PATIENT });
     other = await sdk.connect({ endpoints: [cluster.url(await cluster.follower())], ...PATIENT });
   });

@@ -3,7 +3,7 @@ import { VERSION } from '@latchkey/node-service';
 import { connect } from '@latchkey/sdk';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCli } from '../../support/cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_1, RELEASE_0_2, RELEASE_0_3 } from './released-build.js';
 import { UpgradeFleet } from './upgrade-fleet.js';
 import { UpgradeLoad } from './upgrade-load.js';
@@ -16,13 +16,13 @@ const SETTINGS = { LATCHKEY_SNAPSHOT_ENTRIES: '20' };
 
 const HELD = { settings: { LATCHKEY_MAX_CLUSTER_VERSION: '6' } };
 
-let cluster: TestCluster;
+let cluster: ServerCluster;
 
 async function start(
   storage: 'postgres' | 'embedded',
-  builds: readonly Parameters<TestCluster['startNode']>[1][],
+  builds: readonly Parameters<ServerCluster['startNode']>[1][],
 ): Promise<void> {
-  cluster = await TestCluster.prepare({ storage, settings: SETTINGS });
+  cluster = await ServerCluster.prepare({ storage, settings: SETTINGS });
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   for (const [position, id] of cluster.ids.entries()) cluster.startNode(id, builds[position]);
   await cluster.leader();
@@ -45,7 +45,7 @@ async function lead(to: string): Promise<void> {
 async function replace(
   load: UpgradeLoad,
   id: string,
-  build: Parameters<TestCluster['startNode']>[1] = {},
+  build: Parameters<ServerCluster['startNode']>[1] = {},
 ): Promise<void> {
   expect(await cluster.stop(id)).toBe(0);
   await load.progress();

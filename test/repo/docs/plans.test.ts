@@ -2,7 +2,7 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { callCli } from '../../support/in-process-cli.js';
-import { TestCluster } from '../../support/test-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { readSource, ROOT } from '../rules/source-files.js';
 import { codeBlocks } from './documents.js';
 import { linkedProject, open, printed, type Terminal } from './page-shell.js';
@@ -10,7 +10,7 @@ import { linkedProject, open, printed, type Terminal } from './page-shell.js';
 const PAGE = 'docs/guide/plans.md';
 
 it('the guide to plans works as it is printed', { tags: ['linux'] }, async () => {
-  await using cluster = await TestCluster.start({ storage: 'memory', size: 1 });
+  await using cluster = await ServerCluster.start({ storage: 'memory', size: 1 });
   const folder = linkedProject();
   symlinkSync(join(ROOT, 'node_modules/zod'), join(folder, 'node_modules/zod'));
   const admin = (await callCli(cluster.endpoints, ['auth', 'enable'])).stdout.trim();

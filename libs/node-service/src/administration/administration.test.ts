@@ -10,7 +10,7 @@ import { ReplicaError, type ReplicaStatus } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { WireError } from '../wire/wire-error.js';
-import { AdministrationDesk } from './administration-desk.js';
+import { AdministrationHandler } from './administration-handler.js';
 import { Administration, PATIENCE_MS } from './administration.js';
 import { OPEN_ACCESS } from '../test-support/open-access.js';
 
@@ -35,7 +35,7 @@ function world() {
     changes: [] as MembershipChange[],
     /** What the next changes end with, in order; then they succeed. */
     failures: [] as { readonly error: ReplicaError; readonly isDone: boolean }[],
-    /** What the next answers of the desk are lost by. */
+    /** What the next answers of the handler are lost by. */
     lostAnswers: [] as ReplicaError[],
     leaderId: N1,
     /** Whether the node that is asked knows who leads when the operator asks. */
@@ -94,11 +94,11 @@ function world() {
       (id) => ({ id, role: 'learner', peerUrl: cluster.membership.addresses?.[id] ?? '', connected: false }) as const,
     ),
   ];
-  const desk = new AdministrationDesk({ replica, members, canHavePeers: true });
+  const handler = new AdministrationHandler({ replica, members, canHavePeers: true });
   const administration = new Administration({
     access: OPEN_ACCESS,
     askLeader: async (question) => {
-      const answer = await desk.answer(question);
+      const answer = await handler.answer(question);
       const lost = cluster.lostAnswers.shift();
       if (lost !== undefined) throw lost;
       return answer;

@@ -19,7 +19,12 @@ import { AdmissionWait } from './admission-wait.js';
 import { AppliedState } from './applied-state.js';
 import { FollowerCheck } from './follower-check.js';
 import { handOver } from './handover.js';
-import { addressedTo, LeaderDesks, type DeskName, type LeaderDesk } from './leader-desks.js';
+import {
+  addressedTo,
+  LeaderRequestRouter,
+  type HandlerName,
+  type LeaderRequestHandler,
+} from './leader-request-router.js';
 import type { NodeEvents } from './node-events.js';
 import { StoreScrubber } from './store-scrubber.js';
 import { PeriodicCheckpoints } from './periodic-checkpoints.js';
@@ -85,7 +90,7 @@ export class ClusterNode {
   private readonly followerCheck: FollowerCheck;
   private readonly reclaimer: HistoryReclaimer;
   private readonly updater: ClusterUpdater;
-  private readonly desks = new LeaderDesks();
+  private readonly router = new LeaderRequestRouter();
   private readonly commitAwaiters: (() => boolean)[] = [];
   private readonly periodicCheckpoints: PeriodicCheckpoints;
   /** Null: what the node keeps cannot be looked at. */
@@ -122,7 +127,7 @@ export class ClusterNode {
       checkpoints: { store: stores.checkpoints, stateMachine: this.state, ...checkpointOptions(settings) },
       clock,
       observer: events,
-      onLeaderRequest: (from, body) => this.desks.answer(from, body),
+      onLeaderRequest: (from, body) => this.router.answer(from, body),
       awaitsCommits: () => this.commitAwaiters.some((awaitsCommits) => awaitsCommits()),
       incarnation: randomIncarnation(random),
     });
@@ -187,12 +192,12 @@ export class ClusterNode {
   }
 
   /** Who answers what other nodes ask this one while it leads. */
-  serveAsLeader(name: DeskName, desk: LeaderDesk): void {
-    this.desks.serve(name, desk);
+  serveAsLeader(name: HandlerName, handler: LeaderRequestHandler): void {
+    this.router.serve(name, handler);
   }
 
-  /** Asks that desk at the leader, which may be this node. @throws ReplicaError */
-  askLeader(name: DeskName, question: Uint8Array): Promise<Uint8Array> {
+  /** Asks that handler at the leader, which may be this node. @throws ReplicaError */
+  askLeader(name: HandlerName, question: Uint8Array): Promise<Uint8Array> {
     return this.explained(this.replica.askLeader(addressedTo(name, question)));
   }
 

@@ -1,6 +1,6 @@
 import { ReplicaError, type Clock, type Timer } from '@latchkey/replica';
 import type { ApplyResult, LeaseChange, LeaseId } from '@latchkey/state-machine';
-import { decodeAnswers, encodeQuestion, MAX_LEASES_PER_QUESTION } from './lessor-desk.js';
+import { decodeAnswers, encodeQuestion, MAX_LEASES_PER_QUESTION } from './lessor-handler.js';
 import type { Remaining, RenewAnswer } from './lessor.js';
 
 export type LeaseClientOptions = {

@@ -10,7 +10,7 @@ import type { LockView } from '../locks/lock-view.js';
 import type { Steps } from '../pacing/pacer.js';
 import type { WireError } from '../wire/wire-error.js';
 import type { ReadSink } from './read-sink.js';
-import type { DeskName } from '../cluster/leader-desks.js';
+import type { HandlerName } from '../cluster/leader-request-router.js';
 
 export type HandlerParts = {
   readonly reader: StateReader;
@@ -24,7 +24,7 @@ export type HandlerParts = {
   readonly requireUpgrade: (feature: string, version?: number) => Promise<void>;
   readonly status: () => StatusResult;
   /** @throws ReplicaError */
-  readonly askLeader: (desk: DeskName, question: Uint8Array) => Promise<Uint8Array>;
+  readonly askLeader: (handler: HandlerName, question: Uint8Array) => Promise<Uint8Array>;
 };
 
 export type Call = { readonly guard: Guard; readonly sink: ReadSink };

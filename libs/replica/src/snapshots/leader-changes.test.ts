@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MAX_SNAPSHOT_CHUNK_BYTES } from '../limits.js';
-import { ELECTION_TIMEOUT_MS, TestCluster, type TestNode } from '../test-support/test-cluster.js';
+import { ELECTION_TIMEOUT_MS, ReplicaCluster, type TestNode } from '../test-support/replica-cluster.js';
 
 const CHUNKS = 12;
 /** A whole transfer takes four times as long as a leader lasts. */
@@ -9,7 +9,7 @@ const CHECKPOINTS = { everyEntries: 4, trailingEntries: 2 };
 
 /** A follower has lost its disk. Each round lets a few more chunks through to it. */
 async function wipeFollower() {
-  const cluster = new TestCluster(5, CHECKPOINTS, true);
+  const cluster = new ReplicaCluster(5, CHECKPOINTS, true);
   onTestFinished(() => cluster.stop());
   await cluster.start();
   const first = await cluster.agreedLeader();

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { chances } from './chances.js';
-import type { TestCluster } from './test-cluster.js';
+import type { ReplicaCluster } from './replica-cluster.js';
 
 export type Chance = (below: number) => number;
 
@@ -14,7 +14,7 @@ type Story = {
 };
 
 /** Proposes at every node in every round, and checks that each proposal is applied at most once, and every acknowledged one. */
-export async function proposeOnBadNetwork(cluster: TestCluster, story: Story) {
+export async function proposeOnBadNetwork(cluster: ReplicaCluster, story: Story) {
   const chance = chances(story.seed);
   cluster.network.fateOf = () => {
     const number = chance(100);
@@ -43,7 +43,7 @@ export async function proposeOnBadNetwork(cluster: TestCluster, story: Story) {
   return { acknowledged, failures, applied };
 }
 
-export function isolateFor(cluster: TestCluster, position: number, ms: number): void {
+export function isolateFor(cluster: ReplicaCluster, position: number, ms: number): void {
   const id = cluster.ids[position];
   if (id === undefined) return;
   cluster.network.isolate(id);

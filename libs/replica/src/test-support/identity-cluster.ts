@@ -1,6 +1,6 @@
 import { MemoryDisk } from '@latchkey/storage-memory';
 import type { PeerMessage } from '../ports/peer-transport.js';
-import { ELECTION_TIMEOUT_MS, TestCluster, type TestNode } from './test-cluster.js';
+import { ELECTION_TIMEOUT_MS, ReplicaCluster, type TestNode } from './replica-cluster.js';
 
 const CHECKPOINTS = { everyEntries: 20, trailingEntries: 5 };
 /** How many commands `begun` replicates. */
@@ -9,7 +9,7 @@ export const MANY = 60;
 export const LONG_MS = 20 * ELECTION_TIMEOUT_MS;
 
 /** A cluster with store identity checks enabled. */
-export class IdentityCluster extends TestCluster {
+export class IdentityCluster extends ReplicaCluster {
   constructor(size = 3) {
     super(size, CHECKPOINTS, true);
   }

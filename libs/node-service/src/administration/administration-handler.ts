@@ -12,7 +12,7 @@ import {
   type TransferQuestion,
 } from './questions.js';
 
-export type AdministrationDeskParts = {
+export type AdministrationHandlerParts = {
   readonly replica: Pick<Replica<unknown>, 'status' | 'changeMembership' | 'transferLeadership'>;
   /** As this node knows them, with their addresses. */
   readonly members: () => readonly Member[];
@@ -20,9 +20,9 @@ export type AdministrationDeskParts = {
   readonly canHavePeers: boolean;
 };
 
-/** Carries out, at the leader, what operators ask at any node. */
-export class AdministrationDesk {
-  constructor(private readonly parts: AdministrationDeskParts) {}
+/** Handles on the leader the administration requests that any node has received. */
+export class AdministrationHandler {
+  constructor(private readonly parts: AdministrationHandlerParts) {}
 
   /** @throws ReplicaError (as a rejection) when this node does not lead: then nothing was done */
   async answer(question: Uint8Array): Promise<Uint8Array> {

@@ -26,7 +26,7 @@ type StartOptions = {
   readonly settings?: Variables;
 };
 
-export type TestClusterOptions = {
+export type ServerClusterOptions = {
   readonly size?: number;
   /** Default: Postgres if the machine has it, otherwise the embedded store. */
   readonly storage?: 'postgres' | 'embedded' | 'memory';
@@ -36,19 +36,19 @@ export type TestClusterOptions = {
 };
 
 /** Real node processes, each with a store of its own. A node that exits unasked fails the test. */
-export class TestCluster extends Cluster implements AsyncDisposable {
-  readonly storage: NonNullable<TestClusterOptions['storage']>;
+export class ServerCluster extends Cluster implements AsyncDisposable {
+  readonly storage: NonNullable<ServerClusterOptions['storage']>;
   private readonly nodes = new Map<string, TestNode>();
   private readonly dataDirectories: string[] = [];
 
-  private constructor(private readonly options: TestClusterOptions) {
+  private constructor(private readonly options: ServerClusterOptions) {
     super();
     this.storage = options.storage ?? (inject('hasPostgres') ? 'postgres' : 'embedded');
   }
 
   /** Starts `size` nodes and waits for a leader that all of them follow. */
-  static async start(options: TestClusterOptions = {}): Promise<TestCluster> {
-    const cluster = await TestCluster.prepare(options);
+  static async start(options: ServerClusterOptions = {}): Promise<ServerCluster> {
+    const cluster = await ServerCluster.prepare(options);
     for (const id of cluster.ids) cluster.startNode(id);
     try {
       await cluster.leader();
@@ -60,8 +60,8 @@ export class TestCluster extends Cluster implements AsyncDisposable {
   }
 
   /** As `start`, but none of the nodes runs yet, and their stores are empty. */
-  static async prepare(options: TestClusterOptions = {}): Promise<TestCluster> {
-    const cluster = new TestCluster(options);
+  static async prepare(options: ServerClusterOptions = {}): Promise<ServerCluster> {
+    const cluster = new ServerCluster(options);
     const places = await Promise.all(nodeIds(options.size ?? 3).map(placeNode));
     for (const place of places) await cluster.prepareNode(place, { LATCHKEY_PEERS: peerList(places) });
     return cluster;

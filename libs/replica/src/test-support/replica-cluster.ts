@@ -58,7 +58,7 @@ export class TestNode {
 
   constructor(
     readonly id: NodeId,
-    private readonly cluster: TestCluster,
+    private readonly cluster: ReplicaCluster,
     public disk = new MemoryDisk(`store of ${id}`),
     /** For a joining node, the peers in its settings. Null for an initial member, which connects to every node. */
     private readonly configuredPeers: readonly NodeId[] | null = null,
@@ -215,7 +215,7 @@ class FaultyIdentityStore extends MemoryIdentityStore {
 }
 
 /** Replicas of one cluster in one process: virtual time, a network and disks that tests can break. */
-export class TestCluster {
+export class ReplicaCluster {
   readonly clock = new VirtualClock();
   readonly network = new InMemoryNetwork(this.clock, LATENCY_MS);
   readonly ids: readonly NodeId[];
