@@ -57,7 +57,7 @@ export type RaftMessage =
     }
   /**
    * `matchIndex` is the last index that this request showed to match the leader's log and that is durable on the
-   * responder.
+   * responder. It is lower while the responder has too much to apply.
    */
   | {
       readonly type: 'appendAccepted';

@@ -19,7 +19,10 @@ export type RaftConfig = {
   readonly maxInFlightBytes: number;
   /** Entry bytes in one append message; a single larger entry still travels alone. */
   readonly maxAppendBytes: number;
-  /** Bytes appended by this leader and not yet committed; above it proposals are refused as `overloaded`. */
+  /**
+   * Bytes appended by this leader and not yet committed; above it proposals are refused as `overloaded`. Also the
+   * committed bytes that a follower acknowledges beyond what it has applied.
+   */
   readonly maxUncommittedBytes: number;
   /** Entries kept in the log before the latest checkpoint, for peers that are a little behind (FAILURE-MODES 20). */
   readonly trailingEntries: number;

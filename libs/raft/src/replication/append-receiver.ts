@@ -120,7 +120,9 @@ function accept(state: RaftState, from: NodeId, request: AppendRequest, verified
   const { durability } = state;
   const { durableIndex } = durability;
   const waits = request.entries.length > 0 && verifiedIndex > durableIndex;
-  const matchIndex = waits ? verifiedIndex : logIndex(Math.min(verifiedIndex, durableIndex));
+  const matchIndex = logIndex(
+    Math.min(waits ? verifiedIndex : Math.min(verifiedIndex, durableIndex), acknowledgementLimit(state)),
+  );
   const response = {
     type: 'appendAccepted',
     term: state.currentTerm,
@@ -129,6 +131,18 @@ function accept(state: RaftState, from: NodeId, request: AppendRequest, verified
     wantsCommitNotice: state.wantsCommitNotices,
   } as const;
   state.output.send(from, response, waits ? durability.latestWrite : durability.hardStateWrite);
+}
+
+/**
+ * The highest index to acknowledge; not in the paper. The log is held in memory until it is applied, so a node that
+ * applies too slowly reports less than it has, which is always safe. The leader's in-flight window then fills up, and
+ * the responses to its heartbeats reopen it. Only committed entries count, because the others may need this node's
+ * acknowledgement before they can be applied.
+ */
+function acknowledgementLimit({ log, lastApplied, handedOutIndex, config }: RaftState): number {
+  const after = lastApplied > log.baseIndex ? lastApplied : log.baseIndex;
+  if (handedOutIndex <= after || log.sizeBytes(after, handedOutIndex) <= config.maxUncommittedBytes) return Infinity;
+  return log.lastIndexWithin(logIndex(after + 1), config.maxUncommittedBytes);
 }
 
 /**

@@ -90,7 +90,7 @@ export function createDriverParts<Outcome>(
       clock: options.clock,
       successorWaitMs: electionTimeoutMs,
     }),
-    snapshots: new SnapshotTransfers({ ...options, appliedIndex: () => applier.appliedIndex }, transport),
+    snapshots: new SnapshotTransfers({ ...options, applier }, transport),
     roster: new PeerRoster({
       nodeId,
       configured: options.configuredPeers,

@@ -20,6 +20,8 @@ export type SnapshotReceiverOptions = {
   readonly observer: ReplicaObserver;
   /** The last entry that this node has applied. */
   readonly appliedIndex: () => LogIndex;
+  /** Whether many entries wait to be applied. A snapshot queues behind them, and would let the leader send as many again. */
+  readonly isBacklogged: () => boolean;
 };
 
 /**
@@ -45,7 +47,7 @@ export class SnapshotReceiver {
       this.answer(from, chunk, 'complete');
     } else if (isCurrent) current.take(chunk);
     else if (this.mustRefuse(from, chunk, view)) this.answer(from, chunk, 'refused');
-    else if (this.mustWait(from)) {
+    else if (this.mustWait(from) || this.options.isBacklogged()) {
       // The sender will repeat its first chunk.
       this.waitingKey = keyOf(from, chunk.transferId);
       this.answer(from, chunk, 'receiving');

@@ -21,11 +21,11 @@ export class SnapshotTransfers {
   constructor(
     options: Pick<ReplicaOptions<unknown>, 'raft' | 'clock' | 'incarnation' | 'observer'> & {
       readonly checkpoints: Pick<CheckpointOptions<unknown>, 'store' | 'crc32'> | null;
-      readonly appliedIndex: () => LogIndex;
+      readonly applier: { readonly appliedIndex: LogIndex; readonly backlogBytes: number };
     },
     private readonly calls: DriverCalls,
   ) {
-    const { clock, incarnation, observer, appliedIndex, checkpoints } = options;
+    const { clock, incarnation, observer, applier, checkpoints } = options;
     const { heartbeatIntervalMs, electionTimeoutMs } = options.raft;
     const shared =
       checkpoints === null
@@ -39,8 +39,12 @@ export class SnapshotTransfers {
     };
     const idleMs = SNAPSHOT_IDLE_ELECTION_TIMEOUTS * electionTimeoutMs;
     this.sender = shared === null ? null : new SnapshotSender({ ...shared, timing, incarnation });
+    const appliedIndex = (): LogIndex => applier.appliedIndex;
+    const isBacklogged = (): boolean => applier.backlogBytes > options.raft.maxUncommittedBytes / 2;
     this.receiver =
-      shared === null ? null : new SnapshotReceiver({ ...shared, idleMs, takeoverMs: timing.giveUpMs, appliedIndex });
+      shared === null
+        ? null
+        : new SnapshotReceiver({ ...shared, idleMs, takeoverMs: timing.giveUpMs, appliedIndex, isBacklogged });
   }
 
   /** The effect `sendSnapshot`. */

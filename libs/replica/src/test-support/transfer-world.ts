@@ -29,6 +29,7 @@ class End {
   readonly observed: string[] = [];
   failure: unknown = null;
   appliedIndex: LogIndex = logIndex(0);
+  readonly backlogBytes = 0;
   private readonly wakeUp: WakeUp;
   private isTurnDue = false;
 
@@ -60,7 +61,7 @@ class End {
         clock,
         incarnation: nodeNumber,
         checkpoints: { store: notUsed(this.store), crc32 },
-        appliedIndex: () => this.appliedIndex,
+        applier: this,
         observer: {
           warning: (message, details) => this.warnings.push(`${message}: ${String(details['problem'])}`),
           snapshotTransfer: ({ direction, state }) => this.observed.push(`${direction} ${state}`),
