@@ -12,10 +12,10 @@ import { UPLOAD_CASES } from './upload-cases.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
-const [, table = ''] = read('docs/reference/limits.md').split(/\n\n(?=\|)|(?<=\|)\n\n/);
-const ROWS = table
-  .split('\n')
-  .slice(2)
+const ROWS = ['docs/reference/limits.md', 'docs/reference/overload.md']
+  .flatMap((page) => read(page).split('\n\n'))
+  .filter((block) => block.startsWith('| Scope '))
+  .flatMap((table) => table.trim().split('\n').slice(2))
   .map((line) => {
     const [, scope, limit, value = '', refusal = ''] = line.split('|').map((cell) => cell.trim());
     return { name: `${scope}: ${limit}`, value, refusal };
@@ -37,7 +37,7 @@ const spellingsOf = (limit: number): RegExp => {
   return new RegExp(`(?<![\\d,.])(${spellings.join('|')})(?![\\d]|,\\d)`);
 };
 
-it('every row of docs/reference/limits.md has a case here, or a test in tested-elsewhere.ts', () => {
+it('every row of limits.md and overload.md has a case here, or a test in tested-elsewhere.ts', () => {
   expect(ROWS.filter(({ name }) => !COVERED.some((start) => name.startsWith(start))).map(({ name }) => name)).toEqual(
     [],
   );
