@@ -25,7 +25,7 @@ export const DEMO = {
   limitMs: 120_000,
 } as const;
 
-/** The committed order file; made by make-orders.ts. */
+/** The input of `makeOrders`. */
 export const ORDERS = { seed: 20_260_117, count: 3_000, minHandlingMs: 20, maxHandlingMs: 60 } as const;
 
 export const CONFIG_NAMESPACE = 'workers';

@@ -13,7 +13,7 @@ import {
   waitForProgress,
   type Stage,
 } from './events.js';
-import { readOrders } from './order-file.js';
+import { makeOrders } from './make-orders.js';
 import { openOrders } from './open-orders.js';
 import { assertChosenPortsFree, readOptions, USAGE, type DemoOptions } from './options.js';
 import { ProbeWriter } from './probe-writer.js';
@@ -52,7 +52,7 @@ async function startOrders({ storage }: DemoCluster, report: DemoReport): Promis
 }
 
 async function prepare(options: DemoOptions, report: DemoReport, signal: AbortSignal): Promise<Stage> {
-  const orders = readOrders();
+  const orders = makeOrders();
   await assertChosenPortsFree(options);
   report.step(`starting a cluster of ${DEMO.nodes} nodes`);
   const cluster = await startCluster(options, (note) => report.step(note));
@@ -80,7 +80,7 @@ async function prepare(options: DemoOptions, report: DemoReport, signal: AbortSi
 
 async function play(stage: Stage): Promise<Outcome> {
   const { workers, report } = stage;
-  const orders = readOrders().length;
+  const orders = makeOrders().length;
   const finished = Promise.all(workers.map((worker) => worker.next('finished')));
   finished.catch(() => undefined);
   const badValue = await rollOutBadValue(stage);

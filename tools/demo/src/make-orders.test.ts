@@ -1,22 +1,13 @@
-import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { createHash } from 'node:crypto';
+import { expect, it } from 'vitest';
 import { ORDERS } from './config.js';
 import { makeOrders } from './make-orders.js';
-import { orderFilePath, parseOrders, renderOrders } from './order-file.js';
 
-describe('the committed order file', () => {
-  it('is what the seeded script makes, byte for byte', () => {
-    expect(readFileSync(orderFilePath(), 'utf8')).toBe(renderOrders(makeOrders(ORDERS)));
-  });
-
-  it('reads back as the same orders, each with an id of its own', () => {
-    const orders = makeOrders(ORDERS);
-    expect(parseOrders(renderOrders(orders))).toEqual(orders);
-    expect(new Set(orders.map((order) => order.id)).size).toBe(ORDERS.count);
-  });
-
-  it('is refused with the line number when a line is damaged', () => {
-    const [heading = '', first = ''] = renderOrders(makeOrders(ORDERS)).split('\n');
-    expect(() => parseOrders(`${heading}\n${first}\no-1,c-1,bolt,none,5,5\n`)).toThrow('line 3 of the order file');
-  });
+it('generates the same orders in every process, each with an id of its own', () => {
+  const orders = makeOrders();
+  const lines = orders.map((order) => `${Object.values(order).join()}\n`).join('');
+  expect(createHash('sha256').update(lines).digest('hex')).toBe(
+    'af2d5862bb001f7a36450e75840725322e9baf9994c383b8331b330eda8c162d',
+  );
+  expect(new Set(orders.map(({ id }) => id)).size).toBe(ORDERS.count);
 });

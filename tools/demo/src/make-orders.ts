@@ -1,16 +1,24 @@
-import { writeFileSync } from 'node:fs';
-import { pathToFileURL } from 'node:url';
 import { ORDERS } from './config.js';
-import { orderFilePath, renderOrders, type Order } from './order-file.js';
 import { seededRandom } from './random.js';
+
+/** `handlingMs` is how long a worker takes for the order. */
+export type Order = {
+  readonly id: string;
+  readonly customer: string;
+  readonly sku: string;
+  readonly quantity: number;
+  readonly amountCents: number;
+  readonly handlingMs: number;
+};
 
 const CUSTOMERS = 400;
 const SKUS = ['anvil', 'bolt', 'crate', 'drill', 'easel', 'flask', 'gasket', 'hinge'] as const;
 const MAX_QUANTITY = 12;
 const MAX_PRICE_CENTS = 25_000;
 
-/** The orders of a seed; the committed file is `makeOrders(ORDERS)`. */
-export function makeOrders({ seed, count, minHandlingMs, maxHandlingMs }: typeof ORDERS): readonly Order[] {
+/** The orders come from a fixed seed, so the demo and each of its workers generate the same ones. */
+export function makeOrders(): readonly Order[] {
+  const { seed, count, minHandlingMs, maxHandlingMs } = ORDERS;
   const random = seededRandom(seed);
   const between = (least: number, most: number): number => least + Math.floor(random() * (most - least + 1));
   return Array.from({ length: count }, (_, at) => {
@@ -24,9 +32,4 @@ export function makeOrders({ seed, count, minHandlingMs, maxHandlingMs }: typeof
       handlingMs: between(minHandlingMs, maxHandlingMs),
     };
   });
-}
-
-// Run as a program (node dist/demo/tools/demo/src/make-orders.js), it writes the file anew.
-if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.argv[1]).href) {
-  writeFileSync(orderFilePath(), renderOrders(makeOrders(ORDERS)));
 }

@@ -1,5 +1,5 @@
 import { appendFileSync, closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs';
-import type { Order } from './order-file.js';
+import type { Order } from './make-orders.js';
 import type {
   Attempt,
   Batch,

@@ -1,4 +1,4 @@
-import type { Order } from './order-file.js';
+import type { Order } from './make-orders.js';
 
 export type ClaimOutcome = 'claimed' | 'done before' | 'refused';
 export type WriteOutcome = 'written' | 'refused';

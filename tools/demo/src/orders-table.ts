@@ -1,5 +1,5 @@
 import { Pool } from 'pg';
-import type { Order } from './order-file.js';
+import type { Order } from './make-orders.js';
 import type {
   Attempt,
   Batch,

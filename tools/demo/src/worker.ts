@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect, LatchkeyError, type Latchkey, type LiveConfig, type Lock } from '@latchkey/sdk';
 import { z } from 'zod';
 import { CONFIG_NAMESPACE, DEMO, ORDERS } from './config.js';
-import { readOrders } from './order-file.js';
+import { makeOrders } from './make-orders.js';
 import { openOrders } from './open-orders.js';
 import type { OrdersStore } from './orders-store.js';
 import { pick, seededRandom } from './random.js';
@@ -26,7 +26,7 @@ class Worker {
   readonly #name: string;
   readonly #latchkey: Latchkey;
   readonly #table: OrdersStore;
-  readonly #handlingMs = new Map(readOrders().map((order) => [order.id, order.handlingMs]));
+  readonly #handlingMs = new Map(makeOrders().map((order) => [order.id, order.handlingMs]));
   readonly #random: () => number;
   readonly #counts: Counts = { processed: 0, heldByOthers: 0, doneBefore: 0, refused: 0, interrupted: 0 };
   #stallNext = false;
