@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { UpCluster, BUILT_CLI } from '../../../../test/support/launcher/up-cluster.js';
 import { connectOneOfMany } from '../peers/latchkey-crowd.js';
-import { issueWorkloadToken } from '../security/workload-token.js';
+import { issueWorkloadToken } from './workload-token.js';
 
 /** `folder` is a checkout in which `npm run build` has run. */
 export type Build = {

@@ -19,10 +19,12 @@ export function buildsCommand(): Command {
     .description('Runs the same load against several builds of Latchkey in turns, to tell whether a change pays.')
     .argument('<folders...>', 'checkouts in which `npm run build` has run; the others are compared with the first')
     .addOption(new Option('--store <kind>').choices(STORAGE_KINDS).default('postgres'))
-    .action((folders: readonly string[], options: BuildsOptions & { readonly store: string }) =>
-      measureBuilds(
-        folders.map((folder) => ({ name: folder, folder, storage: options.store })),
-        options,
-      ),
+    .addOption(new Option('--secure', 'also run each build with TLS and tokens').conflicts('fleet'))
+    .action(
+      (folders: readonly string[], options: BuildsOptions & { readonly store: string; readonly secure?: boolean }) => {
+        const open = folders.map((folder) => ({ name: folder, folder, storage: options.store }));
+        const secured = open.map((build) => ({ ...build, name: `${build.name} with TLS and tokens`, secure: true }));
+        return measureBuilds(options.secure === true ? [...open, ...secured] : open, options);
+      },
     );
 }

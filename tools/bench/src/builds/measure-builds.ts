@@ -82,7 +82,7 @@ export async function inTurns<Subject, Result>(
 }
 
 /** The median rate of one subject, and its ratio to that of the first. */
-export function described(rates: readonly (readonly number[])[], at: number): string {
+function described(rates: readonly (readonly number[])[], at: number): string {
   const [first = [], own = []] = [rates[0], rates[at]];
   const perSecond = summarize(own).p50.toFixed(0).padStart(7);
   if (at === 0) return `${perSecond} ${''.padEnd(TIMES_WIDTH)}`;

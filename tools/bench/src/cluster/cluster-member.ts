@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { launchNode, type NodePlace } from '../../../../test/support/launcher/nodes.js';
 import type { Program } from '../../../../test/support/launcher/program.js';
@@ -110,14 +110,6 @@ export class ClusterMember {
   async endNode(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     this.shallRun = false;
     await this.node?.stop(signal);
-  }
-
-  /** Node and Postgres end, and the next start is one on an empty disk. */
-  async wipe(): Promise<void> {
-    await this.endNode('SIGTERM');
-    await this.postgres?.stop();
-    this.postgres = null;
-    rmSync(this.storeDirectory, { recursive: true, force: true });
   }
 
   beginWindow(): void {

@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { ProbeQuestion, ProbeReport } from './node-probe-messages.js';
 
 /*
@@ -7,12 +6,8 @@ import type { ProbeQuestion, ProbeReport } from './node-probe-messages.js';
  * process's own channel, and ends the node when the bench has gone, however it went.
  */
 
-/** Node's histogram takes the time between two samples, so that this is part of every value. */
 const SAMPLE_MS = 10;
 const NANOSECONDS_PER_MS = 1e6;
-
-const delay = monitorEventLoopDelay({ resolution: SAMPLE_MS });
-delay.enable();
 
 let longestBlockMs = 0;
 let lastCpuMs = Infinity;
@@ -27,7 +22,6 @@ function sampleCpu(): void {
 process.on('message', (question: ProbeQuestion) => {
   // After the next sample, which ends the block that may have just run.
   if (question.type === 'report') return void setTimeout(() => process.send?.(report()), 2 * SAMPLE_MS);
-  delay.reset();
   longestBlockMs = 0;
 });
 process.on('disconnect', () => process.exit(1));
@@ -35,17 +29,5 @@ process.on('disconnect', () => process.exit(1));
 process.channel?.unref();
 
 function report(): ProbeReport {
-  const lateness = (nanoseconds: number) => Math.max(0, nanoseconds / NANOSECONDS_PER_MS - SAMPLE_MS);
-  const { rss, heapUsed, heapTotal, external, arrayBuffers } = process.memoryUsage();
-  return {
-    eventLoopDelayMs: {
-      p50: lateness(delay.percentile(50)),
-      p99: lateness(delay.percentile(99)),
-      p999: lateness(delay.percentile(99.9)),
-      max: lateness(delay.max),
-    },
-    longestBlockMs,
-    samples: delay.count,
-    memory: { rss, heapUsed, heapTotal, external, arrayBuffers },
-  };
+  return { longestBlockMs, residentBytes: process.memoryUsage.rss() };
 }

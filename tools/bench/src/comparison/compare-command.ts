@@ -1,5 +1,4 @@
 import { Command } from 'commander';
-import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listOf, positiveInteger, positiveNumber } from '../option-parsers.js';
@@ -10,13 +9,10 @@ import { describeMachine, isMemoryFolder } from './machine.js';
 import { Reporter } from './report/reporter.js';
 import { runComparison } from './run-comparison.js';
 import { SystemProcess } from './system-process.js';
-import { OURS } from './verdict.js';
 import type { Stage } from './workload.js';
 import { selectContests, WORKLOAD_CHOICES } from './workloads/all-workloads.js';
-import { sdkEntryOf } from './workloads/read-only-client.js';
 
-const PEER_NAMES = SYSTEM_NAMES.filter((name) => name !== OURS);
-const DEFAULT_PEERS = PEER_NAMES.filter((name) => name !== 'redis');
+const PEER_NAMES = SYSTEM_NAMES.filter((name) => name !== 'latchkey');
 
 type CompareFlags = Partial<ComparisonSettings> & {
   readonly quick?: boolean;
@@ -28,21 +24,20 @@ type CompareFlags = Partial<ComparisonSettings> & {
   readonly dataFolder: string;
 };
 
-/** The same work against Latchkey and every peer that is installed, with tables, JSON and a chart. */
+/** The same work against Latchkey and every peer that is installed. */
 export function compareCommand(): Command {
   return new Command('compare')
     .description('Runs the same work against Latchkey and each installed peer, in turns, with three members each.')
     .option('--quick', 'a smoke test: one short round at small sizes')
     .option('--all', 'add the optional workloads, and run each workload on every peer that supports it')
     .option('--only <workloads>', WORKLOAD_CHOICES.join(', '), listOf(WORKLOAD_CHOICES))
-    .option('--peers <names>', `${PEER_NAMES.join(', ')} or none`, listOf([...PEER_NAMES, 'none']), DEFAULT_PEERS)
-    .option('--baseline <folder>', 'a built checkout of 0.1.0, to compare the read-only client with')
+    .option('--peers <names>', `${PEER_NAMES.join(', ')} or none`, listOf([...PEER_NAMES, 'none']), PEER_NAMES)
     .option('--rounds <count>', `default ${FULL_SETTINGS.rounds}`, positiveInteger)
     .option('--time-scale <factor>', 'multiplies the length of turns and warm-up windows', positiveNumber)
     .option('--sessions <count>', `idle sessions; default ${FULL_SETTINGS.sessions}`, positiveInteger)
     .option('--large-keys <count>', `keys at the restart; default ${FULL_SETTINGS.largeKeys}`, positiveInteger)
     .option('--minutes <count>', 'stop after this time, and report what is missing', positiveNumber)
-    .option('--out <folder>', 'for results.md, results.json and results.svg', join('dist', 'benchmarks'))
+    .option('--out <folder>', 'for results.md and results.json', join('dist', 'benchmarks'))
     .option('--data-folder <folder>', 'where the members keep their data while they run', tmpdir())
     .action(compare);
 }
@@ -52,8 +47,6 @@ async function compare(flags: CompareFlags, command: Command): Promise<void> {
   const settings = { ...(quick ? QUICK_SETTINGS : FULL_SETTINGS), ...sizes };
   if (await isMemoryFolder(dataFolder))
     command.error(`${dataFolder} is in memory, where fsync costs nothing: choose another --data-folder`);
-  if (settings.baseline !== null && !existsSync(sdkEntryOf(settings.baseline)))
-    command.error(`--baseline: ${sdkEntryOf(settings.baseline)} does not exist; run npm run build in that checkout`);
   const { systems, skipped } = installed(peers);
   for (const { name, missing } of skipped) console.log(`${name} is skipped: ${missing} is not installed`);
   const reporter = new Reporter(out, {
@@ -85,7 +78,9 @@ function installed(peers: CompareFlags['peers']): {
   readonly systems: readonly System[];
   readonly skipped: readonly { readonly name: SystemName; readonly missing: string }[];
 } {
-  const systems = SYSTEM_NAMES.filter((name) => name === OURS || peers.includes(name)).map((name) => ALL_SYSTEMS[name]);
+  const systems = SYSTEM_NAMES.filter((name) => name === 'latchkey' || peers.includes(name)).map(
+    (name) => ALL_SYSTEMS[name],
+  );
   const checked = systems.map((system) => ({ system, missing: system.missing() }));
   return {
     systems: checked.filter(({ missing }) => missing === null).map(({ system }) => system),

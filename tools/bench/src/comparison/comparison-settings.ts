@@ -8,8 +8,6 @@ export type ComparisonSettings = {
   /** Keys in the stage that measures the restart. */
   readonly largeKeys: number;
   readonly sessions: number;
-  /** A built checkout whose SDK the read-only client is compared with. */
-  readonly baseline: string | null;
 };
 
 export const FULL_SETTINGS: ComparisonSettings = {
@@ -19,7 +17,6 @@ export const FULL_SETTINGS: ComparisonSettings = {
   keys: 10_000,
   largeKeys: 1_000_000,
   sessions: 10_000,
-  baseline: null,
 };
 
 export const QUICK_SETTINGS: ComparisonSettings = {
@@ -29,5 +26,4 @@ export const QUICK_SETTINGS: ComparisonSettings = {
   keys: 2_000,
   largeKeys: 5_000,
   sessions: 100,
-  baseline: null,
 };

@@ -1,28 +1,27 @@
-/** What can be measured, its unit for people, and which way is better. */
+/** What can be measured, and how it is printed. */
 export const QUANTITIES = {
-  perSecond: { label: 'per second', unit: '/s', better: 'higher', digits: 0 },
-  p50Ms: { label: 'p50', unit: 'ms', better: 'lower', digits: 2 },
-  p99Ms: { label: 'p99', unit: 'ms', better: 'lower', digits: 2 },
-  serverCpuMicros: { label: 'CPU of all servers per operation', unit: 'µs', better: 'lower', digits: 0 },
-  clientCpuMicros: { label: 'CPU of the client per operation', unit: 'µs', better: 'lower', digits: 0 },
-  oldestPercent: { label: 'went to the oldest waiter', unit: '%', better: 'higher', digits: 1 },
-  longestWaitMs: { label: 'longest wait', unit: 'ms', better: 'lower', digits: 0 },
-  deliveredPercent: { label: 'changes delivered', unit: '%', better: 'higher', digits: 1 },
-  gapMs: { label: 'longest gap without a write', unit: 'ms', better: 'lower', digits: 0 },
-  failedWrites: { label: 'writes that failed, per round', unit: '', better: 'lower', digits: 1 },
-  restartMs: { label: 'until the first read', unit: 'ms', better: 'lower', digits: 0 },
-  memoryMiB: { label: 'memory of all servers', unit: 'MiB', better: 'lower', digits: 0 },
-  peakRssMiB: { label: 'peak RSS, all processes added up', unit: 'MiB', better: 'lower', digits: 0 },
-  cpuPercent: { label: 'CPU of all servers, of one core', unit: '%', better: 'lower', digits: 1 },
-  lostSessions: { label: 'lost', unit: '', better: 'lower', digits: 0 },
-  connectMs: { label: 'time to connect', unit: 'ms', better: 'lower', digits: 0 },
-  clientMiB: { label: 'added memory', unit: 'MiB', better: 'lower', digits: 1 },
+  perSecond: { label: 'per second', unit: '/s', digits: 0 },
+  p50Ms: { label: 'p50', unit: 'ms', digits: 2 },
+  p99Ms: { label: 'p99', unit: 'ms', digits: 2 },
+  serverCpuMicros: { label: 'CPU of all servers per operation', unit: 'µs', digits: 0 },
+  clientCpuMicros: { label: 'CPU of the client per operation', unit: 'µs', digits: 0 },
+  oldestPercent: { label: 'went to the oldest waiter', unit: '%', digits: 1 },
+  longestWaitMs: { label: 'longest wait', unit: 'ms', digits: 0 },
+  deliveredPercent: { label: 'changes delivered', unit: '%', digits: 1 },
+  gapMs: { label: 'longest gap without a write', unit: 'ms', digits: 0 },
+  failedWrites: { label: 'writes that failed, per round', unit: '', digits: 1 },
+  restartMs: { label: 'until the first read', unit: 'ms', digits: 0 },
+  memoryMiB: { label: 'memory of all servers', unit: 'MiB', digits: 0 },
+  peakRssMiB: { label: 'peak RSS, all processes added up', unit: 'MiB', digits: 0 },
+  cpuPercent: { label: 'CPU of all servers, of one core', unit: '%', digits: 1 },
+  lostSessions: { label: 'lost', unit: '', digits: 0 },
+  connectMs: { label: 'time to connect', unit: 'ms', digits: 0 },
+  clientMiB: { label: 'added memory', unit: 'MiB', digits: 1 },
 } as const satisfies Record<string, QuantityShape>;
 
 type QuantityShape = {
   readonly label: string;
   readonly unit: string;
-  readonly better: 'higher' | 'lower';
   readonly digits: number;
 };
 

@@ -1,4 +1,4 @@
-/** How each workload is called in tables, charts and goals. */
+/** The name of each workload in the results. */
 export const WORKLOAD_NAMES = {
   load: (operation: LoadOperation, inFlight: number) => `${operation}, one client, ${inFlight} in flight`,
   contended: 'one lock, 32 waiters',
@@ -12,7 +12,6 @@ export const WORKLOAD_NAMES = {
   http: (operation: LoadOperation) => `HTTP ${operation}, 64 clients`,
   sessions: (count: number) => `${count.toLocaleString('en-US')} idle sessions`,
   reader: 'read-only client',
-  baselineReader: 'read-only client, baseline',
   restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
   memory: 'after load',

@@ -4,14 +4,11 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { STORAGE_KINDS } from '../cluster/process-cluster.js';
 import { positiveInteger } from '../option-parsers.js';
 import { measureRounds, type MeasureRoundsOptions } from '../rounds/measure-rounds.js';
-import { measureCatchUp, type CatchUpOptions } from './catch-up.js';
 import { withSetting, type NodeSettings } from './node-settings.js';
 import type { ResultSheet } from './result-sheet.js';
 import { runMeasurement } from './run-measurement.js';
-import { measureSizes, type SizesOptions } from './sizes.js';
 import { MINUTES_MIN } from './sustained-goals.js';
 import { measureSustained, type SustainedOptions } from './sustained.js';
-import { measurePausedRejoin, type PausedRejoinOptions } from './paused-rejoin.js';
 
 /** As commander names them. */
 type Shared = { readonly set: NodeSettings; readonly json?: string };
@@ -20,7 +17,7 @@ const SECONDS_PER_MINUTE = 60;
 
 /** What docs/internals/durability.md reports. Each exits with 1 when something was lost, a goal was missed, or it failed. */
 export function durabilityCommands(): readonly Command[] {
-  return [roundsCommand(), sizesCommand(), catchUpCommand(), pausedRejoinCommand(), sustainedCommand()];
+  return [roundsCommand(), sustainedCommand()];
 }
 
 function roundsCommand(): Command {
@@ -31,40 +28,6 @@ function roundsCommand(): Command {
     .addOption(new Option('--storage <kind>', 'of the nodes').choices(STORAGE_KINDS).default('postgres'))
     .option('--seed <number>', 'which kills', positiveInteger, 1)
     .addHelpText('after', '\nShort form: --rounds 6. Data and logs of the nodes are kept when a problem is found.');
-}
-
-function sizesCommand(): Command {
-  const snapshotTo = new Option('--snapshot-to <follower>', 'one with an empty database, or one whose state is old')
-    .choices(['wiped', 'outdated'])
-    .default('wiped');
-  const command = measuring('sizes', (options: SizesOptions, sheet) => measureSizes(options, sheet));
-  return command
-    .description('memory, restart, speed and snapshot of a large key space')
-    .option('--keys <count>', 'of 256 B', positiveInteger, 1_000_000)
-    .addOption(snapshotTo)
-    .addHelpText('after', '\nShort form: --keys 20000');
-}
-
-function catchUpCommand(): Command {
-  const command = measuring('catch-up', (options: CatchUpOptions, sheet) => measureCatchUp(options, sheet));
-  return command
-    .description('a follower comes back that has missed many writes')
-    .option('--megabytes <count>', 'that it has missed', positiveInteger, 200)
-    .addHelpText('after', '\nShort form: --megabytes 10 --set LATCHKEY_SNAPSHOT_ENTRIES=1000');
-}
-
-function pausedRejoinCommand(): Command {
-  const command = measuring('paused-rejoin', (options: PausedRejoinOptions, sheet) =>
-    measurePausedRejoin(options, sheet),
-  );
-  return command
-    .description('a wiped follower rejoins under load while the nodes are paused in turn')
-    .option('--keys <count>', 'of 256 B', positiveInteger, 1_000_000)
-    .addOption(new Option('--storage <kind>', 'of the nodes').choices(STORAGE_KINDS).default('postgres'))
-    .option('--pause-ms <count>', 'length of each pause', positiveInteger, 2_000)
-    .option('--run-ms <count>', 'time between pauses', positiveInteger, 2_000)
-    .option('--limit-seconds <count>', 'until the follower must be ready', positiveInteger, 360)
-    .addHelpText('after', '\nShort form: --keys 100000');
 }
 
 function sustainedCommand(): Command {

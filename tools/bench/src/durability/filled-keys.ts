@@ -31,9 +31,8 @@ export class FilledKeys {
     return new Uint8Array(words.buffer, 0, this.valueBytes);
   }
 
-  /** Writes every key once. @returns how long that took, in seconds */
-  async fill(client: Latchkey): Promise<number> {
-    const startMs = performance.now();
+  /** Writes every key once. */
+  async fill(client: Latchkey): Promise<void> {
     let next = 0;
     const worker = async () => {
       while (next < this.count) {
@@ -49,20 +48,11 @@ export class FilledKeys {
       }
     };
     await Promise.all(Array.from({ length: TRANSACTIONS_IN_FLIGHT }, worker));
-    return (performance.now() - startMs) / 1000;
   }
 
   puts(client: Latchkey, load: { inFlight: number; durationMs: number }): Promise<Throughput> {
     // One buffer for all: what is measured is the cluster, not the making of values.
     const value = this.valueAt(0);
     return loop(load, (position) => client.kv.put(this.keyAt(position), value));
-  }
-
-  linearizableGets(client: Latchkey, load: { inFlight: number; durationMs: number }): Promise<Throughput> {
-    return loop(load, async (position) => {
-      const key = this.keyAt(position);
-      // To find nothing is quicker, and wrong.
-      if ((await client.kv.get(key)) === null) throw new Error(`${key} was written and is not there`);
-    });
   }
 }

@@ -58,7 +58,7 @@ async function measureMinute(
   const { p50, p99, max } = latencyMs;
   const databases = [...(await sizes.takeMost()).values()].map((bytes) => bytes / MEBIBYTE);
   const reports = await Promise.all(cluster.ids.map((id) => cluster.member(id).report()));
-  const resident = reports.map(({ memory }) => memory.rss / MEBIBYTE);
+  const resident = reports.map(({ residentBytes }) => residentBytes / MEBIBYTE);
   console.log(
     [
       `minute ${String(minute).padStart(3)}`,

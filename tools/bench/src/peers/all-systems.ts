@@ -1,8 +1,6 @@
 import { bareSystem } from './bare/bare-system.js';
 import { etcdSystem } from './etcd-system.js';
 import { embeddedSystem, latchkeySystem } from './latchkey-system.js';
-import { natsSystem } from './nats-system.js';
-import { redisSystem } from './redis-system.js';
 import { redlockSystem } from './redlock-system.js';
 import type { System, SystemName } from './system.js';
 import { zookeeperSystem } from './zookeeper-system.js';
@@ -12,8 +10,6 @@ export const ALL_SYSTEMS: Readonly<Record<SystemName, System>> = {
   embedded: embeddedSystem,
   etcd: etcdSystem,
   zookeeper: zookeeperSystem,
-  nats: natsSystem,
   redlock: redlockSystem,
-  redis: redisSystem,
   bare: bareSystem,
 };

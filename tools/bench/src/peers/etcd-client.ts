@@ -61,10 +61,6 @@ export class EtcdClient implements Client {
     watcher.on('put', ({ value }) => onValue(value));
   }
 
-  announce(key: string, value: Uint8Array): Promise<unknown> {
-    return this.put(key, value);
-  }
-
   close(): Promise<void> {
     // The lease is left to its TTL: the cluster is thrown away.
     this.#lease?.release();

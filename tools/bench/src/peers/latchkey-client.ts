@@ -33,10 +33,6 @@ export class LatchkeyClient implements Client {
     await stream.opened;
   }
 
-  announce(key: string, value: Uint8Array): Promise<unknown> {
-    return this.latchkey.kv.put(key, value);
-  }
-
   close(): Promise<void> {
     return this.latchkey.close();
   }

@@ -54,10 +54,6 @@ class RedlockClient implements Client {
     throw notForValues();
   }
 
-  announce(): Promise<unknown> {
-    throw notForValues();
-  }
-
   close(): Promise<void> {
     for (const server of this.servers) server.disconnect();
     return Promise.resolve();

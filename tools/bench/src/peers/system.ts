@@ -1,8 +1,8 @@
 /**
- * `latchkey` runs on Postgres and `embedded` on the embedded store. `redis` is one unreplicated server; `redlock` is three of them with the
+ * `latchkey` runs on Postgres and `embedded` on the embedded store. `redlock` is three Redis servers with the
  * redlock client, for locks alone. `bare` shows what Node allows.
  */
-export const SYSTEM_NAMES = ['latchkey', 'embedded', 'etcd', 'zookeeper', 'nats', 'redlock', 'redis', 'bare'] as const;
+export const SYSTEM_NAMES = ['latchkey', 'embedded', 'etcd', 'zookeeper', 'redlock', 'bare'] as const;
 export type SystemName = (typeof SYSTEM_NAMES)[number];
 
 /** What a workload needs. `kv`: also reads. `leader`: more than one member, one of which can be lost. `sdk`: serves Latchkey's SDK. */
@@ -74,10 +74,8 @@ export interface Client {
   acquire(name: string): Promise<HeldLock>;
   /** Whatever a system needs before locks of these names can be taken; not measured. */
   prepareLocks(names: readonly string[]): Promise<void>;
-  /** Resolves when the watch is in place: every later `announce` of the key reaches `onValue`. */
+  /** Resolves when the watch is in place: every later `put` of the key reaches `onValue`. */
   watch(key: string, onValue: (value: Uint8Array) => void): Promise<void>;
-  /** `put` in the way that reaches watchers. */
-  announce(key: string, value: Uint8Array): Promise<unknown>;
   close(): Promise<void>;
 }
 

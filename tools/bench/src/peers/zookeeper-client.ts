@@ -97,10 +97,6 @@ class ZooKeeperClient implements Client {
     await read();
   }
 
-  announce(key: string, value: Uint8Array): Promise<unknown> {
-    return this.put(key, value);
-  }
-
   close(): Promise<void> {
     this.client.close();
     return Promise.resolve();

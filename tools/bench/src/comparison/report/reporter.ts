@@ -4,10 +4,8 @@ import type { SystemName } from '../../peers/system.js';
 import { ComparisonResults } from '../comparison-results.js';
 import { QUANTITIES, formatValue, type Sample } from '../quantity.js';
 import type { ComparisonListener, Failure, WarmUpRecord } from '../run-comparison.js';
-import { chartSvg, type ChartTitle } from './chart-svg.js';
 import { resultJson, type ComparisonReport } from './result-json.js';
 import { resultMarkdown } from './result-markdown.js';
-import { resultSummary } from './result-summary.js';
 import { resultTable } from './result-table.js';
 
 type RunDescription = Omit<ComparisonReport, 'rows' | 'failures' | 'warmUps'>;
@@ -54,28 +52,19 @@ export class Reporter implements ComparisonListener {
     this.#write();
     const rows = this.#results.rows();
     const systems = this.run.systems.map(({ name }) => name);
-    console.log(`\n${resultTable(rows, systems)}\n${resultSummary(rows, this.#failures)}`);
-    console.log(`\nWritten after ${Math.round(process.uptime())} s: ${join(this.folder, 'results')}.{md,json,svg}`);
+    console.log(`\n${resultTable(rows, systems)}`);
+    for (const { system, workload, message } of this.#failures)
+      console.log(`Incomplete: ${system}, ${workload}: ${message}`);
+    console.log(`\nWritten after ${Math.round(process.uptime())} s: ${join(this.folder, 'results')}.{md,json}`);
   }
 
   #write(): void {
     const report = { ...this.run, rows: this.#results.rows(), failures: this.#failures, warmUps: this.#warmUps };
     writeFileSync(join(this.folder, 'results.json'), resultJson(report));
     writeFileSync(join(this.folder, 'results.md'), resultMarkdown(report));
-    writeFileSync(join(this.folder, 'results.svg'), chartSvg(report.rows, chartTitle(this.run)));
   }
 }
 
 function describeSample({ quantity, value }: Sample): string {
   return `${formatValue(quantity, value)} ${QUANTITIES[quantity].unit || QUANTITIES[quantity].label}`;
-}
-
-function chartTitle({ startedAt, mode, settings, machine }: RunDescription): ChartTitle {
-  return {
-    title: mode === 'quick' ? 'Latchkey and its peers (smoke test)' : 'Latchkey and its peers',
-    subtitles: [
-      `${startedAt.slice(0, 10)} · median and range of ${settings.rounds} rounds · 3 members and all clients on ${machine.cores} × ${machine.cpu} · 256 B values`,
-      '×n: Latchkey is n times as good, so below 1 it is behind · NATS acknowledges before fsync · redlock has no replication, queue or fencing token',
-    ],
-  };
 }

@@ -19,13 +19,22 @@ export type ComparisonReport = {
   readonly rows: readonly ResultRow[];
 };
 
-/** For programs: every single value, with its unit. */
-export function resultJson({ rows, ...report }: ComparisonReport): string {
-  const results = rows.map(({ workload, quantity, bySystem }) => {
-    const { unit, better } = QUANTITIES[quantity];
-    return { workload, quantity, unit, better, systems: Object.fromEntries(bySystem) };
-  });
-  // The file is published, and a local path means nothing to its readers.
-  const settings = { ...report.settings, baseline: undefined };
-  return `${JSON.stringify({ ...report, settings, results }, null, 2)}\n`;
+/** The setup of the run and its medians, with one line for each item of a list. */
+export function resultJson({ rows, warmUps, ...report }: ComparisonReport): string {
+  const unsteady = warmUps.filter(({ isSteady }) => !isSteady).map(({ system, workload }) => ({ system, workload }));
+  const results = rows.map(({ workload, quantity, bySystem }) => ({
+    workload,
+    quantity,
+    unit: QUANTITIES[quantity].unit,
+    medians: Object.fromEntries([...bySystem].map(([system, { median }]) => [system, Number(median.toFixed(3))])),
+  }));
+  const fields = Object.entries({ ...report, unsteady, results }).map(
+    ([name, value]) => `  "${name}": ${fieldJson(value)}`,
+  );
+  return `{\n${fields.join(',\n')}\n}\n`;
+}
+
+function fieldJson(value: unknown): string {
+  if (!Array.isArray(value) || value.length === 0) return JSON.stringify(value);
+  return `[\n${value.map((item) => `    ${JSON.stringify(item)}`).join(',\n')}\n  ]`;
 }

@@ -1,6 +1,4 @@
 import type { ResultRow } from '../comparison-results.js';
-import { describeLimit, describeMeasured, describeSubject, goalOutcomes, type Goal } from '../goal-outcomes.js';
-import { LEADS, TARGETS } from '../goals.js';
 import { QUANTITIES, formatValue, type Quantity } from '../quantity.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
 import type { ComparisonReport } from './result-json.js';
@@ -8,7 +6,7 @@ import type { ComparisonReport } from './result-json.js';
 /** Left to the JSON file, except for the rows that `isShown` names. */
 const DETAILS = new Set<Quantity>(['p50Ms', 'p99Ms', 'serverCpuMicros', 'clientCpuMicros', 'peakRssMiB']);
 
-/** The tables of docs/reference/performance.md. */
+/** The table of docs/reference/performance.md. */
 export function resultMarkdown(report: ComparisonReport): string {
   const { rows, systems, settings, machine, failures, warmUps } = report;
   const versions = systems.map(({ name, version }) => `${name} ${version}`).join(', ');
@@ -30,8 +28,6 @@ export function resultMarkdown(report: ComparisonReport): string {
     ...(report.mode === 'quick' ? ['**A smoke test, too short to quote.**'] : []),
     `Medians of ${settings.rounds} rounds on ${report.startedAt.slice(0, 10)}, with Node ${machine.node} on ${machine.cores} × ${machine.cpu} and ${machine.memoryGiB} GiB.\nVersions: ${versions}.`,
     table(['Workload', ...systems.map(({ name }) => name)], figures),
-    goalTable('Target', TARGETS, rows),
-    goalTable('Lead of 0.1.0', LEADS, rows),
     caveats.join('\n'),
   ];
   return `${parts.join('\n\n').trimEnd()}\n`;
@@ -41,15 +37,6 @@ function isShown({ workload, quantity }: ResultRow): boolean {
   if (quantity === 'p50Ms') return workload.endsWith(' 1 in flight') || workload.includes('watchers');
   if (quantity === 'serverCpuMicros') return workload === WORKLOAD_NAMES.fleet('put', 64);
   return !DETAILS.has(quantity);
-}
-
-function goalTable(heading: string, goals: readonly Goal[], rows: readonly ResultRow[]): string {
-  const lines = goals.map((goal) => {
-    const [outcome] = goalOutcomes(rows, [goal]);
-    const result = outcome ? [describeMeasured(outcome), outcome.reached ? 'yes' : '**no**'] : ['not measured', ''];
-    return [describeSubject(goal), describeLimit(goal), ...result];
-  });
-  return table([heading, 'Goal', 'Measured', 'Met'], lines);
 }
 
 function table(header: readonly string[], lines: readonly (readonly string[])[]): string {

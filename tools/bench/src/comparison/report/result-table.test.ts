@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ResultRow } from '../comparison-results.js';
 import { spreadOf } from '../spread.js';
-import { formatAdvantage, resultTable } from './result-table.js';
+import { resultTable } from './result-table.js';
 
 const ROWS: readonly ResultRow[] = [
   {
@@ -24,27 +24,17 @@ const ROWS: readonly ResultRow[] = [
 ];
 
 describe('table of results', () => {
-  it('names each workload once, and every value with how much better Latchkey is', () => {
+  it('names each workload once, with the median and range of each system', () => {
     expect(resultTable(ROWS, ['latchkey', 'etcd', 'redlock'])).toBe(
       [
-        '                   latchkey        etcd  redlock',
+        '                   latchkey   etcd  redlock',
         'put, 64 in flight',
-        '  per second, /s     17,884  2,205 ×8.1        –',
-        '  p50, ms              4.00  29.00 ×7.3        –',
+        '  per second, /s     17,884  2,205        –',
+        '  p50, ms              4.00  29.00        –',
         '                  3.00–5.00',
         'one lock',
-        '  per second, /s          –           –      613',
+        '  per second, /s          –      –      613',
       ].join('\n'),
     );
-  });
-
-  it.each([
-    [12.34, '×12'],
-    [2.44, '×2.4'],
-    [1, '×1.0'],
-    [0.534, '×0.53'],
-    [0.0043, '×0.004'],
-  ])('writes an advantage of %d as %s', (advantage, words) => {
-    expect(formatAdvantage(advantage)).toBe(words);
   });
 });

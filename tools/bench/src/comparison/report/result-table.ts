@@ -1,15 +1,11 @@
 import type { SystemName } from '../../peers/system.js';
 import type { ResultRow } from '../comparison-results.js';
 import { QUANTITIES, formatValue } from '../quantity.js';
-import { OURS, advantageOver } from '../verdict.js';
 
 const NOT_MEASURED = '–';
 const COLUMN_GAP = '  ';
 
-/**
- * One block per workload, one line per quantity; medians, and for every other system how much better Latchkey is (×2 = twice as good,
- * ×0.5 = half as good). With several runs, a second line with the least and the most.
- */
+/** One block per workload, with a line of medians per quantity. After several rounds, a second line has their range. */
 export function resultTable(rows: readonly ResultRow[], systems: readonly SystemName[]): string {
   const header = ['', '', ...systems];
   const body = rows.flatMap((row, position) => {
@@ -27,18 +23,7 @@ function valueLine(row: ResultRow, systems: readonly SystemName[]): readonly str
 
 function valueCell(row: ResultRow, system: SystemName): string {
   const spread = row.bySystem.get(system);
-  if (spread === undefined) return NOT_MEASURED;
-  const value = formatValue(row.quantity, spread.median);
-  if (system === OURS) return value;
-  const advantage = advantageOver(system, row);
-  return advantage === null ? value : `${value} ${formatAdvantage(advantage)}`;
-}
-
-/** `×12`, `×2.4`, `×0.53`, `×0.004` */
-export function formatAdvantage(advantage: number): string {
-  if (advantage >= 9.95) return `×${advantage.toFixed(0)}`;
-  if (advantage >= 0.995) return `×${advantage.toFixed(1)}`;
-  return advantage >= 0.01 || advantage === 0 ? `×${advantage.toFixed(2)}` : `×${advantage.toPrecision(1)}`;
+  return spread === undefined ? NOT_MEASURED : formatValue(row.quantity, spread.median);
 }
 
 function rangeLine(row: ResultRow, systems: readonly SystemName[]): readonly (readonly string[])[] {

@@ -40,7 +40,7 @@ const fanOut = (watchers: number, connections: WatchConnections): Workload => ({
       const log = record();
       await sendSteadily({ perSecond, count }, (write) => {
         log.sent(write, performance.now());
-        return context.client.announce(key, valueOf(write));
+        return context.client.put(key, valueOf(write));
       });
       await log.untilQuiet(QUIET_MS);
       const { p50, p99 } = summarize(log.delaysMs);
@@ -68,7 +68,7 @@ const ceiling: Workload = {
           const own = write++;
           await log.untilAllReach(own - CEILING_AHEAD);
           log.sent(own, performance.now());
-          await context.client.announce(key, valueOf(own));
+          await context.client.put(key, valueOf(own));
         }
       };
       await Promise.race([
@@ -98,7 +98,7 @@ async function openWatchers(
 ): Promise<Watched> {
   const key = `watched/${randomUUID()}`;
   await client.insert(key, valueOf(0));
-  await client.announce(key, valueOf(0));
+  await client.put(key, valueOf(0));
   // Events before the first record belong to the setting up.
   let log: DeliveryLog | null = null;
   const shared = connections === 'shared' ? await cluster.connect('crowd') : null;

@@ -64,7 +64,6 @@ function bareClient(socket: Socket): Client {
     acquire: unsupported,
     prepareLocks: unsupported,
     watch: unsupported,
-    announce: unsupported,
     close: async () => void socket.destroy(),
   };
 }
