@@ -1,29 +1,31 @@
 /**
- * Numbers of the ways in which an entry is read and applied. The first byte of every batch is the number it was proposed
- * under, and it is applied as that number says for as long as a log may hold it: a node that starts from an old log must
- * come to the same state as the nodes that applied it when it was new.
+ * Versions of the rules for decoding and applying a log entry. The first byte of every batch is the behaviour that it
+ * was proposed under. Old behaviours stay supported for as long as a log may contain them: a node that replays an old
+ * log must reach the same state as the nodes that first applied it.
  *
- * A change of format or of behaviour adds a number with its reason, and the code asks for it where the ways part.
+ * To change the format or the rules, add a number with its reason, and branch on it where the code differs.
  *
- * The same numbers are cluster versions. A build takes a batch with an unknown number for malformed and would diverge, so nodes
- * propose under the replicated cluster version, which rises only when every member supports it (docs/operate/upgrading.md).
+ * The same numbers are cluster versions. A build treats a batch with an unknown number as malformed and would diverge,
+ * so nodes propose under the replicated cluster version, which rises only when every member supports it
+ * (docs/operate/upgrading.md).
  */
 export const BEHAVIOURS = {
-  /** Semantics of etcd v3, and refusals for what would give two holders of a lock the same or a falling token. */
+  /** The semantics of etcd v3, but refuses writes that would make a lock's fencing token repeat or decrease. */
   first: 1,
   /**
-   * What one command reads is limited (`read-budget.ts`). A single transaction could read all keys a thousand times, and so take
-   * the memory of all nodes, again whenever they started.
+   * Limits how much one command reads (`read-budget.ts`). Without the limit, one transaction can read all keys a
+   * thousand times and exhaust the memory of every node, and do so again at each replay of the log.
    */
   limitedReads: 2,
   /**
-   * What the answers kept for all sessions hold is limited (`Sessions.forgetLargest`). A small request can be answered with 16 MiB,
-   * and each session may keep as much: a hundred of them made checkpoints of gigabytes, which a node that starts has to hold.
+   * Limits the total size of the outcomes cached for all sessions (`Sessions.forgetLargest`). A small request can have
+   * an outcome of 16 MiB, and each session may cache that much. Without the limit, a hundred sessions produce a
+   * checkpoint of gigabytes, which a starting node must hold in memory.
    */
   limitedAnswers: 3,
   /**
-   * A lease that is in a queue under both spellings of its key removes both entries at once. Before, it kept the lock
-   * through the second one, although it had released it.
+   * A lease can be in a queue twice: with and without leading zeros in the key's lease id. Leaving removes both
+   * entries. Under earlier behaviours, the lease keeps the lock through the second entry after releasing it.
    */
   leavesWithBothKeys: 4,
   /** Latchkey 0.2: the replicated cluster version, the quota, and every command with a tag from 24 on. */

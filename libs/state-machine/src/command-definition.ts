@@ -8,7 +8,10 @@ import type { ByteSource } from './codec/byte-source.js';
 import type { Command, CommandOf } from './commands.js';
 import type { Outcome } from './outcomes.js';
 
-/** All that the state machine knows of one command. Logs replay through it, so only `work` may change once it is released. */
+/**
+ * How one type of command is authorized, encoded and executed. Old logs are replayed with this definition, so only
+ * `work` may change after a release.
+ */
 export type CommandDefinition<Type extends Command['type']> = {
   /** The command's first byte in the log. No two commands have the same. */
   readonly tag: number;
@@ -16,7 +19,9 @@ export type CommandDefinition<Type extends Command['type']> = {
   readonly since: Behaviour;
   /** What the caller's roles must allow. It never depends on the data. */
   readonly needs: (command: CommandOf<Type>) => readonly Need[];
-  /** A note for the audit log. Changes of settings, locks and elections are noted anyway, by the keys that were written. */
+  /**
+   * A note for the audit log. Changes of settings, locks and elections are noted anyway, by the keys that were written.
+   */
   readonly audit: ((command: CommandOf<Type>) => AuditNote | null) | null;
   /** Writes what follows the tag. */
   readonly encode: (sink: ByteSink, command: CommandOf<Type>) => void;
@@ -24,7 +29,10 @@ export type CommandDefinition<Type extends Command['type']> = {
   readonly decode: (source: ByteSource) => CommandOf<Type>;
   /** Takes effect as a whole, under at most one revision, or is refused. */
   readonly execute: (context: ApplyContext, command: CommandOf<Type>) => Work<Outcome>;
-  /** About how many records it writes or reads. This only decides whether the node pauses, and need not count beyond `maxWork`. */
+  /**
+   * Estimates how many records the command reads or writes. The estimate only decides whether the entry is applied in
+   * steps, so counting may stop above `maxWork`.
+   */
   readonly work: (command: CommandOf<Type>, state: ReplicatedState, maxWork: number) => number;
   /** True if no client request translates to the command. Nodes propose such a command without a credential. */
   readonly isHousekeeping?: (command: CommandOf<Type>) => boolean;

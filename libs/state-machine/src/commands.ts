@@ -13,13 +13,13 @@ export type PutOperation = {
   readonly type: 'put';
   readonly key: Key;
   readonly value: Uint8Array;
-  /** The key vanishes with this lease; null detaches it from any. */
+  /** The key is deleted when this lease ends. Null detaches the key from its lease. */
   readonly leaseId: LeaseId | null;
-  /** Refused unless the key's modRevision is this one; 0 = the key must not exist; null = whatever it is. */
+  /** The put is refused unless the key has this modRevision. 0: the key must not exist. Null: no condition. */
   readonly expectedModRevision: Revision | null;
-  /** Answer with the version that was there before. */
+  /** Include the key's previous record in the outcome. */
   readonly wantPrevious: boolean;
-  /** Keep the value (lease) that the key has; refused as KEY_NOT_FOUND when there is none. */
+  /** These two keep the key's current value or lease. Refused as KEY_NOT_FOUND if the key does not exist. */
   readonly keepValue: boolean;
   readonly keepLease: boolean;
 };
@@ -39,7 +39,10 @@ export type RangeOperation = {
   readonly keysOnly: boolean;
 };
 
-/** etcd's Compare: all must hold; over a range, for every key in it (a missing single key compares as zeros). */
+/**
+ * A condition of a transaction (etcd: Compare). It must hold for every key in the range; see `holds` for a range
+ * without keys.
+ */
 export type Comparison = {
   readonly range: KeyRange;
   readonly result: 'equal' | 'notEqual' | 'greater' | 'less';
@@ -56,7 +59,7 @@ export type TransactionOperation = {
   readonly failure: readonly Operation[];
 };
 
-/** What may stand inside a transaction. */
+/** An operation that a transaction may contain. */
 export type Operation = PutOperation | DeleteOperation | RangeOperation | TransactionOperation;
 
 /** Commands that list settings to write, now or at the end of a roll-out. */
@@ -67,7 +70,10 @@ export const isChangeCommand = (command: Command | Operation | undefined): comma
 
 export type ValueCommand = PutOperation | TransactionOperation | ChangeCommand;
 
-/** A write with the result of validating it. Refused as SCHEMA_CHANGED if the schemas are no longer those it was checked against. */
+/**
+ * A write with the result of validating it. Refused as SCHEMA_CHANGED if the schemas are no longer those it was checked
+ * against.
+ */
 type SchemaCheckedCommand = {
   readonly type: 'schemaChecked';
   readonly schemaRevision: number;
@@ -75,7 +81,7 @@ type SchemaCheckedCommand = {
   readonly command: ValueCommand;
 };
 
-/** Each has its definition in `<feature>/commands.ts`. */
+/** A request to change the replicated state. Each type has its `CommandDefinition` in `<feature>/commands.ts`. */
 export type Command =
   | PutOperation
   | DeleteOperation
@@ -86,15 +92,21 @@ export type Command =
   | AuthCommand
   | InstanceRegisterCommand
   | RolloutCommand
-  /** Refused as LEASE_EXISTS when the id is or was taken: whoever repeats its own grant sees that it worked, if it lives still. */
+  /**
+   * Refused as LEASE_EXISTS if the id is in use or ended recently. A client that retries its own grant learns from this
+   * that the first attempt succeeded, provided that the lease is still live.
+   */
   | { readonly type: 'leaseGrant'; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly type: 'leaseRevoke'; readonly leaseId: LeaseId }
   /**
-   * The leader of `lessorTerm` saw the lease run out. Without effect when the entry stands in another term: a newer
-   * leader counts anew (FAILURE-MODES 39).
+   * The leader of `lessorTerm` saw the lease expire. Has no effect if the log entry has another term, because a new
+   * leader restarts the countdown (FAILURE-MODES 39).
    */
   | { readonly type: 'leaseExpire'; readonly leaseId: LeaseId; readonly lessorTerm: number }
-  /** So much was left: what a later leader counts from, so that changing leaders cannot extend a lease for ever (40). */
+  /**
+   * Records the remaining TTL. A later leader counts down from it, so that leader changes cannot extend a lease
+   * indefinitely (FAILURE-MODES 40).
+   */
   | {
       readonly type: 'leaseCheckpoint';
       readonly leaseId: LeaseId;
@@ -104,9 +116,9 @@ export type Command =
   /** Clears a checkpoint; must be applied before a renewal of a checkpointed lease is acknowledged. */
   | { readonly type: 'leaseRenew'; readonly leaseId: LeaseId }
   /**
-   * Enters the queue, or finds the entry that the lease already has in it (then nothing changes). With `wait` false a
-   * lock that is held by somebody else is answered with its holder and nothing is written, also when the lease waits
-   * in the queue already. `name` is bytes, as a Key is; not empty.
+   * Adds the lease to the queue, or reports its existing entry and changes nothing. If `wait` is false and another
+   * entry holds the lock, the outcome names that holder and nothing is written, even if this lease is already waiting.
+   * `name` is a non-empty byte string, like a `Key`.
    */
   | {
       readonly type: 'queueEnter';
@@ -117,7 +129,7 @@ export type Command =
       /** Lock: owner metadata as JSON text bytes `{mode, owner}`. Election: the proclaimed value. */
       readonly value: Uint8Array;
     }
-  /** Leaves the queue, whether holding or waiting. `onlyIfWaiting`: a grant that came first stands. */
+  /** Removes the lease's queue entry. With `onlyIfWaiting`, an entry that already holds the lock is kept. */
   | {
       readonly type: 'queueLeave';
       readonly space: QueueSpace;
@@ -139,11 +151,11 @@ export type CommandOrigin = RetryIdentity & { readonly credential?: string };
 
 /** How a repeated command is recognised, for exactly-once effect. */
 type RetryIdentity =
-  /** Not repeated by anybody. */
+  /** The batch is not deduplicated. */
   | { readonly type: 'none' }
   /**
-   * Command i of the batch has the session's sequence `sequences[i]`. Outcomes up to and including `acknowledgedThrough`
-   * have reached the client and need not be kept.
+   * Command i of the batch has the session's sequence `sequences[i]`. Outcomes up to and including
+   * `acknowledgedThrough` have reached the client and need not be kept.
    */
   | {
       readonly type: 'session';
@@ -154,5 +166,5 @@ type RetryIdentity =
   /** A key chosen by an HTTP client; the batch has exactly one command. */
   | { readonly type: 'idempotencyKey'; readonly idempotencyKey: string };
 
-/** What one log entry carries. Applied in order; each command by itself takes effect or is refused. */
+/** The payload of one log entry. The commands are applied in order, and each succeeds or is refused on its own. */
 export type CommandBatch = { readonly origin: CommandOrigin; readonly commands: readonly Command[] };

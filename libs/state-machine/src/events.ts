@@ -16,13 +16,13 @@ export type KeyEvent = EventOf<KeyRecord>;
 /** Everything one transaction changed. Watches never split or merge these. */
 export type RevisionEvents = RevisionOf<KeyEvent>;
 
-/** An event as it is found in the history. */
+/** An event read from the history. The values of its records may have been evicted from memory. */
 export type PastKeyEvent = EventOf<PastRecord>;
 export type PastRevisionEvents = RevisionOf<PastKeyEvent>;
 
 /**
- * A key became a holder of its queue; its `createRevision` is the fencing token. Told once per key, for every way to get
- * there: also for a `queueEnter` that is answered `acquired` at once, and for keys that were put directly.
+ * A queue key became a holder; its `createRevision` is the fencing token. Emitted exactly once per holder, including
+ * for a `queueEnter` that acquires immediately and for a key that was written by a plain put.
  */
 export type QueueGrant = {
   readonly space: QueueSpace;

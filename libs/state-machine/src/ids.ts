@@ -2,8 +2,8 @@ import type { Brand } from './brand.js';
 import { invariant, StateInvariantViolation } from './invariant.js';
 
 /**
- * A key: bytes, held as a string with one character (0–255) per byte, so that `<` on strings is the byte order.
- * Text becomes a key by way of its UTF-8 bytes, at the edge; plain ASCII text is its own key.
+ * A key: bytes, held as a string with one character (0–255) per byte, so that `<` on strings is the byte order. The API
+ * layer converts text to a key by encoding it as UTF-8, which leaves ASCII unchanged.
  */
 export type Key = Brand<string, 'Key'>;
 /** Store revision: 1 for the empty store, one more for every transaction that writes. */

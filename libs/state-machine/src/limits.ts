@@ -1,23 +1,26 @@
-/** Bounds that `apply` itself enforces, so they are part of the replicated behaviour: same on every node, for ever. */
+/** `apply` enforces the limits in this file, so they must be equal on every node and can never change. */
 export const MAX_TRANSACTION_OPERATIONS = 128;
 export const MAX_TRANSACTION_DEPTH = 32;
 /** Comparisons and operations of a whole transaction tree, all branches counted. */
 export const MAX_TRANSACTION_TREE_OPERATIONS = 1_024;
-/** Records that one command looks at in ranges: compares, or answers with. As many as a range read answers with. */
+/** Records that one command may compare or return. Equal to the limit of a range read. */
 export const MAX_READ_RECORDS = 10_000;
-/** Bytes of these records, by `outcomeBytes`; of a value only where it is compared or answered with. */
+/** Total size of those records, counted as in `outcomeBytes`. A value counts only if it is compared or returned. */
 export const MAX_READ_BYTES = 16 * 1024 * 1024;
 export const MAX_KEY_BYTES = 512;
 export const MAX_VALUE_BYTES = 512 * 1024;
-/** Outcomes kept for one session: a client may have this many writes on the way. */
+/** Outcomes cached per session, and so the number of unacknowledged writes that a client may have in flight. */
 export const MAX_SESSION_OUTCOMES = 4_096;
 /** Bytes of records (previous versions, ranges) in the outcomes kept for one session, by `outcomeBytes`. */
 export const MAX_SESSION_OUTCOME_BYTES = 16 * 1024 * 1024;
-/** The same for all sessions together, with the keys of the records: with more, those that hold most lose such answers. */
+/**
+ * As above, for all sessions together and including the records' keys. Beyond it, the largest sessions lose their
+ * cached outcomes that contain records.
+ */
 export const MAX_ALL_SESSIONS_OUTCOME_BYTES = 128 * 1024 * 1024;
 /**
- * How far below that they get. Enough that the sessions are seldom put in order, and no more: small answers would be forgotten by the
- * hundred thousand, and all nodes stand still for that, at the same entry.
+ * How far below that limit an eviction brings the total. Large enough that the sessions rarely need sorting. A larger
+ * value could evict hundreds of thousands of small outcomes at once, which stalls all nodes at the same entry.
  */
 export const FORGOTTEN_OUTCOME_BYTES = 8 * 1024 * 1024;
 /** Outcomes kept for idempotency keys, oldest dropped first. */

@@ -18,9 +18,11 @@ export type RefusalCode =
   | 'QUOTA_EXCEEDED'
   /** The session's lease has ended: whether an earlier attempt took effect is no longer known. */
   | 'SESSION_NOT_FOUND'
-  /** The client said that it has this answer already. A bug of the client. */
+  /** The client has already acknowledged the outcome of this sequence number. This is a bug in the client. */
   | 'SEQUENCE_ACKNOWLEDGED'
-  /** To a repeat: an earlier attempt was executed, but what it was answered was too large to be kept. */
+  /**
+   * Returned to a retry: an earlier attempt was executed, but its outcome was evicted from the cache to save memory.
+   */
   | 'ANSWER_FORGOTTEN'
   /** The idempotency key was used before, for another command. */
   | 'IDEMPOTENCY_KEY_REUSED'
@@ -28,7 +30,7 @@ export type RefusalCode =
   | 'INVALID_TTL'
   /**
    * The key was detached from its lease and so left its queue. It cannot come back under its old `createRevision`,
-   * which would pass every entry added since: delete it and enter again.
+   * which would overtake every entry added since: delete it and enter again.
    */
   | 'QUEUE_PLACE_LOST'
   /** The semaphore is in use with the permit count in `revisionDetail`. */
@@ -41,7 +43,7 @@ export type RefusalCode =
   /** The node computed the command from a state that has changed since. */
   | 'BASIS_CHANGED'
   | 'READERS_FULL'
-  /** These four refuse the start of a roll-out. `revisionDetail` is the id of the one that runs. */
+  /** These five refuse the start of a roll-out or plan. For ROLLOUT_RUNNING, `revisionDetail` is that roll-out's id. */
   | 'ROLLOUT_RUNNING'
   | 'ROLLOUTS_FULL'
   | 'PLANS_FULL'
@@ -65,7 +67,10 @@ export type RefusalCode =
 export type Refusal = {
   readonly type: 'refused';
   readonly code: RefusalCode;
-  /** Current modRevision (REVISION_MISMATCH; 0 = key absent), compacted revision (COMPACTED), …; null when nothing fits. */
+  /**
+   * The current modRevision for REVISION_MISMATCH (0: the key is absent), the compacted revision for COMPACTED, and so
+   * on. Null if the code has no detail.
+   */
   readonly revisionDetail: Revision | null;
 };
 
@@ -73,7 +78,7 @@ export type RangeOutcome = {
   readonly type: 'range';
   readonly revision: Revision;
   readonly records: readonly KeyRecord[];
-  /** All keys in the range, whatever the limit. */
+  /** The number of keys in the range, regardless of the limit. */
   readonly count: number;
   readonly more: boolean;
 };
@@ -98,7 +103,7 @@ export type OperationOutcome = PutOutcome | DeleteOutcome | RangeOutcome | Trans
 
 export type QueueHolder = { readonly key: Key; readonly leaseId: LeaseId; readonly record: KeyRecord };
 
-/** `revision` is the store's revision after the command, changed or not. */
+/** The result of a command. `revision` is the store's revision after the command, whether or not it wrote. */
 export type Outcome =
   | PutOutcome
   | DeleteOutcome
@@ -110,7 +115,10 @@ export type Outcome =
       readonly leaseId: LeaseId;
       readonly deletedCount: number;
     }
-  /** Of `leaseExpire`, `leaseCheckpoint`, `leaseRenew`: `changed` false when it came too late to matter. */
+  /**
+   * The outcome of `leaseCheckpoint`, `leaseRenew`, `instanceRegister` and a stale `leaseExpire`. `changed` is false if
+   * the command had no effect.
+   */
   | { readonly type: 'leaseUpdated'; readonly revision: Revision; readonly changed: boolean }
   | { readonly type: 'acquired'; readonly revision: Revision; readonly fencingToken: Revision }
   | {
@@ -120,7 +128,10 @@ export type Outcome =
       readonly position: number;
     }
   | { readonly type: 'held'; readonly revision: Revision; readonly holder: QueueHolder }
-  /** `left` false: the lease was not in the queue, or (`onlyIfWaiting`) it already holds: then `fencingToken` is its grant. */
+  /**
+   * `left` is false if the lease was not in the queue, or if `onlyIfWaiting` was set and the lease holds the lock.
+   * `fencingToken` is set only in the second case.
+   */
   | {
       readonly type: 'queueLeft';
       readonly revision: Revision;
@@ -132,7 +143,7 @@ export type Outcome =
   | { readonly type: 'evicted'; readonly revision: Revision; readonly holder: QueueHolder | null }
   | { readonly type: 'compacted'; readonly revision: Revision; readonly compactRevision: Revision }
   | { readonly type: 'clusterUpdated'; readonly revision: Revision }
-  /** `count`: of the settings, versions or schemas that a configuration command changed. */
+  /** `count` is the number of settings, versions or schemas that the command changed. */
   | { readonly type: 'configChanged'; readonly revision: Revision; readonly count: number }
   /** `id` is 0 if the command concerned no roll-out. */
   | { readonly type: 'rolloutChanged'; readonly revision: Revision; readonly id: number }

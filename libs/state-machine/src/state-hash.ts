@@ -12,20 +12,20 @@ export type HashLanes = { readonly even: number; readonly odd: number };
 const FIRST_LANES: HashLanes = { even: 0x243f6a88, odd: 0x85a308d3 };
 
 /**
- * Rolling hash of everything that was applied, in two 32-bit lanes: equal on nodes that applied the same entries, and
- * so a cheap alarm when one of them went another way (FAILURE-MODES 34). Not made to withstand somebody who forges.
+ * Rolling hash of everything that was applied, in two 32-bit lanes. It is equal on nodes that applied the same entries,
+ * so comparing it detects divergence cheaply (FAILURE-MODES 34). It is not cryptographic.
  */
 export class StateHash {
   #even: number;
   #odd: number;
 
-  /** @param lanes of a hash to go on from */
+  /** @param lanes the saved state of a hash to resume */
   constructor(lanes: HashLanes = FIRST_LANES) {
     this.#even = lanes.even;
     this.#odd = lanes.odd;
   }
 
-  /** All there is to know to go on from here, each from 0 to 2^32 - 1. */
+  /** The complete state of the hash, as two unsigned 32-bit integers. */
   get lanes(): HashLanes {
     return { even: this.#even >>> 0, odd: this.#odd >>> 0 };
   }
@@ -37,7 +37,7 @@ export class StateHash {
     this.#odd = ((odd << 15) | (odd >>> 17)) ^ even;
   }
 
-  /** A whole number from 0 to 2^53. */
+  /** Mixes in an integer from 0 to 2^53. */
   mixNumber(value: number): void {
     this.mixWord(value | 0);
     if (value >= TWO_POW_32) this.mixWord(Math.floor(value / TWO_POW_32));
@@ -55,7 +55,7 @@ export class StateHash {
     this.mixWord(word);
   }
 
-  /** Eight bytes a step, four into each lane, so that the two multiplications run side by side. */
+  /** Consumes eight bytes per iteration, four per lane, so that the CPU can run the two multiplications in parallel. */
   mixBytes(bytes: Uint8Array): void {
     let even = this.#even;
     let odd = this.#odd;
@@ -71,7 +71,7 @@ export class StateHash {
     this.mixWord(bytes.length);
   }
 
-  /** The same as `mixBytes` of its bytes, without making them. */
+  /** Equivalent to `mixBytes` on the value's bytes, but does not unpack a packed value. */
   #mixValue(value: StoredValue): void {
     if (typeof value !== 'string') return this.mixBytes(value);
     const length = lengthOfValue(value);
@@ -124,7 +124,7 @@ export class StateHash {
   }
 }
 
-/** Put together by hand: the same on a big-endian machine, and the bytes need not be aligned. */
+/** Reads byte by byte, so that it works on unaligned data and gives the same result on a big-endian machine. */
 function littleEndianWord(bytes: Uint8Array, index: number): number {
   return (
     (bytes[index] ?? 0) |

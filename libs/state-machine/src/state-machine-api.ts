@@ -29,7 +29,7 @@ export type ApplyResult = {
 export type LeaseInfo = {
   readonly leaseId: LeaseId;
   readonly ttlMs: number;
-  /** Set by the last checkpoint since the last renewal; null = a full TTL is to be counted. */
+  /** The remaining TTL at the last `leaseCheckpoint` since the last renewal. Null: the full TTL applies. */
   readonly remainingTtlMs: number | null;
   readonly keys: readonly Key[];
 };
@@ -61,10 +61,10 @@ export type RangeQuery = {
 
 type RangeOf<Version> = { readonly records: readonly Version[]; readonly count: number; readonly more: boolean };
 
-/** A long read that does a little with each `next`. Entries may be applied between two steps. */
+/** A long read that does a bounded amount of work per `next` call. Entries may be applied between two steps. */
 export type ReadSteps<Result> = Generator<void, Result, void>;
 
-/** No further revision is begun once either is reached. */
+/** A read of events stops at the end of the revision in which it reaches either limit. */
 export type EventLimits = { readonly maxRevisions: number; readonly maxEvents: number };
 
 /** The first `limit` names above `after`. */
@@ -74,16 +74,16 @@ export type RangeResult = RangeOf<KeyRecord>;
 export type PastRangeResult = RangeOf<PastRecord>;
 
 /**
- * Reads of one node's applied state. All synchronous, nothing is copied: records are immutable. Records of the past may be
- * cold: the value is in the checkpoint only. What is current never is.
+ * Read access to one node's applied state. Reads are synchronous and return immutable records without copying them. A
+ * past record may be cold, which means that its value is only in the checkpoint. A current record is never cold.
  */
 export interface StateReader {
-  /** Index of the last entry applied or advanced over; 0 = none: there is no state yet, not even an old one. */
+  /** Index of the last entry applied, with or without a command. 0: the node has no state yet, not even a stale one. */
   readonly lastApplied: number;
   readonly revision: Revision;
-  /** Reads below it, and events up to and including it, are gone; reads at it are answered. 0 before the first compaction. */
+  /** The oldest readable revision. Events are available only after it. 0 before the first compaction. */
   readonly compactRevision: Revision;
-  /** Bytes of values that are in memory though their versions are not current; short values do not count. */
+  /** Total size of the superseded values that are still in memory, excluding those too short to evict. */
   readonly hotHistoryBytes: number;
   /** The behaviour that every member supports, and under which nodes propose. */
   readonly clusterVersion: Behaviour;
@@ -107,31 +107,34 @@ export interface StateReader {
   get(key: Key): KeyRecord | null;
   /** Refused as COMPACTED or FUTURE_REVISION when `revision` cannot be read. */
   getAt(key: Key, revision: Revision): PastRecord | null | Refusal;
-  /** Now: is never refused, and every record has its value. */
+  /** A read of the current state is never refused, and returns no cold records. */
   range(query: RangeQuery & { readonly revision: null }): RangeResult;
   range(query: RangeQuery): PastRangeResult | Refusal;
-  /** As `range`. Refused as COMPACTED also if that happens between two steps. */
+  /** As `range`, in steps. Also refused as COMPACTED if the revision is compacted between two steps. */
   rangeSteps(query: RangeQuery & { readonly revision: Revision }): ReadSteps<PastRangeResult | Refusal>;
   /** Whether this version can still be read, at some revision. */
   isReadable(version: Pick<PastRecord, 'key' | 'modRevision'>): boolean;
   /** Every version of `key` still held, oldest first; `null` values mark deletions. */
   history(key: Key): readonly { readonly revision: Revision; readonly record: PastRecord | null }[];
   /**
-   * Events from `fromRevision` on (inclusive), at most `maxRevisions` revisions of them, in order, each with what was
-   * there before; none yet when `fromRevision` is above the current revision. COMPACTED when `fromRevision` is at or
-   * below `compactRevision`: whoever read a range at the compacted revision goes on from the one after it.
+   * The events of up to `maxRevisions` revisions from `fromRevision` on (inclusive), in order, each with the key's
+   * previous record. Empty if `fromRevision` is in the future. Refused as COMPACTED if `fromRevision` is at or below
+   * `compactRevision`: a client that read a range at the compacted revision resumes from the next one.
    */
   eventsFrom(fromRevision: Revision, maxRevisions: number): readonly PastRevisionEvents[] | Refusal;
-  /** As `eventsFrom`. Refused as COMPACTED also if that happens between two steps. */
+  /** As `eventsFrom`, in steps. Also refused as COMPACTED if `fromRevision` is compacted between two steps. */
   eventSteps(fromRevision: Revision, limits: EventLimits): ReadSteps<readonly PastRevisionEvents[] | Refusal>;
   lease(leaseId: LeaseId): LeaseInfo | null;
-  /** The keys of a living lease, not sorted and mostly not copied: they change with the state, and their order differs between nodes. */
+  /**
+   * The keys attached to a live lease, in an order that differs between nodes. The result is usually not a copy, so
+   * later entries change it.
+   */
   leaseKeys(leaseId: LeaseId): ReadonlySet<Key> | readonly Key[] | null;
-  /** In no order that means anything: it may differ between nodes. */
+  /** All live leases, in an order that may differ between nodes. */
   leases(): IterableIterator<LeaseInfo>;
   /** In order, the holder first; empty when nobody holds or waits. */
   queue(space: QueueSpace, name: string, limit?: number): readonly QueueEntryInfo[];
-  /** How many hold or wait; O(1). */
+  /** The number of holders and waiters. O(1). */
   queueLength(space: QueueSpace, name: string): number;
   /** The entry of one lease in a queue, O(1) for holders. */
   queueEntry(
@@ -140,7 +143,7 @@ export interface StateReader {
     leaseId: LeaseId,
     caller?: string,
   ): { readonly holding: boolean; readonly record: KeyRecord } | null;
-  /** Null for a key that stands in no queue. */
+  /** Null if the key is not in a queue. */
   queueKeyDetails(key: string): QueueKeyDetails | null;
   /** Names of the queues that are not empty and begin with `prefix`, in key order. */
   queueNames(space: QueueSpace, prefix: string, page?: NamePage): readonly string[];

@@ -39,10 +39,10 @@ import { UnfinishedEntry } from './apply/unfinished-entry.js';
 import type { QueueReader } from './locks/queue-reader.js';
 import type { KeySpace } from './mvcc/key-space.js';
 
-/** Records written or read in one step of a large entry: a few milliseconds. A full frame of puts is no large entry. */
+/** Records read or written per step of a large entry: a few milliseconds. A full frame of puts fits in one step. */
 const WORK_PER_STEP = 2_048;
 
-/** Where an entry stands in the log. */
+/** The position and timestamp of a log entry. */
 export type EntryMeta = {
   readonly index: number;
   readonly term: number;
@@ -51,7 +51,7 @@ export type EntryMeta = {
 };
 
 export type StateMachineOptions = {
-  /** Values of versions that are not current, to be kept in memory though a checkpoint has them. */
+  /** How many bytes of superseded values may stay in memory after a checkpoint has saved them. */
   readonly maxHotHistoryBytes?: number;
   /** See `beginApply`. With 0 every entry pauses wherever it can. */
   readonly workPerStep?: number | undefined;
@@ -60,15 +60,15 @@ export type StateMachineOptions = {
 type Entry = EntryMeta & { readonly command: Uint8Array };
 
 /**
- * The replicated state of one node: keys with their history, leases, lock and election queues, and the answers kept for
- * exactly-once. Deterministic: the same entries give the same state, outcomes, events and `stateHash` on every node.
+ * The replicated state of one node: keys with their history, leases, lock and election queues, and the outcomes cached
+ * for retries. Deterministic: the same entries give the same state, outcomes, events and `stateHash` on every node.
  * Never throws for what a client sent; a throw is a bug and the node must stop.
  */
 export class StateMachine implements StateReader {
   #state: ReplicatedState;
   #lastApplied = 0;
   #lastTerm = 0;
-  /** Where the changes were taken that are not known to be saved. */
+  /** `lastApplied` at the latest `takeChanges`; null once `changesSaved` has confirmed it. */
   #takenAt: number | null = null;
   /** An entry was applied since the last `tidy`. */
   #isUntidy = false;
@@ -85,11 +85,11 @@ export class StateMachine implements StateReader {
   }
 
   /**
-   * The rows of `state-rows.ts` that are new, different or gone since the last call or the restore; the first call gives
-   * all rows there are. Captured now, at a cost that grows with the changes only; encoded page by page when gone through,
-   * any number of times, with the same rows.
-   * What changes until the next call is noted only where it cannot be found later, and holds at most one reference per
-   * key and per row that was given out: nothing piles up when this is never called again.
+   * Returns the rows (`state-rows.ts`) that were added, changed or deleted since the last call or restore; the first
+   * call on a new machine returns all rows. The changes are captured now, in time proportional to their number. They
+   * are encoded page by page during iteration, and every iteration yields the same rows.
+   * Between calls, only changes that cannot be derived later are tracked, with at most one reference per key and per
+   * row already returned. Memory therefore stays bounded if this is never called again.
    */
   takeChanges(): StateChanges {
     invariant(this.#unfinished === null, 'a checkpoint was taken inside an entry');
@@ -98,7 +98,7 @@ export class StateMachine implements StateReader {
     return takeStateChanges(this.#state, { index: this.#lastApplied, term: this.#lastTerm });
   }
 
-  /** The changes that were taken after the entry at `index` are durable: readers find cold records in the rows from now on. */
+  /** Reports that the changes taken at entry `index` are durable, so their old values may be evicted from memory. */
   changesSaved(index: number): void {
     if (index !== this.#takenAt) return;
     this.#takenAt = null;
@@ -106,9 +106,9 @@ export class StateMachine implements StateReader {
   }
 
   /**
-   * Begins to build another state from all of its rows. This one stays as it is, also when that fails, until `finish`
-   * puts the other in its place; then `apply` goes on from there and `takeChanges` counts from there. The rows must be
-   * where cold records are read from.
+   * Starts building a new state from a complete set of rows. The current state is untouched, even on failure, until
+   * `finish` replaces it; `apply` and `takeChanges` then continue from the new state. The rows must also be in the
+   * store from which the node reads evicted values.
    */
   beginRestore(): StateRestore {
     return new StateRestore(this.#state, ({ state, position }) => {
@@ -122,7 +122,7 @@ export class StateMachine implements StateReader {
   }
 
   /**
-   * Applies one committed entry. Bytes that are no batch have the one outcome MALFORMED.
+   * Applies one committed entry. An entry that cannot be decoded has the single outcome MALFORMED.
    * @throws StateInvariantViolation when the entry does not directly follow the last one.
    */
   apply(entry: Entry): ApplyResult {
@@ -130,8 +130,8 @@ export class StateMachine implements StateReader {
   }
 
   /**
-   * As `apply`, but returns null for an entry of more work than one step. `continueApply` must then be called until it returns the result,
-   * which is that of `apply`. Until then all reads show the state before the entry, and no changes can be taken.
+   * As `apply`, but returns null if the entry needs several steps. The caller must then call `continueApply` until it
+   * returns the result. Until then, reads see the state before the entry, and `takeChanges` must not be called.
    */
   beginApply(entry: Entry): ApplyResult | null {
     const batch = decodeOrNull(entry.command);
@@ -143,7 +143,7 @@ export class StateMachine implements StateReader {
     return null;
   }
 
-  /** One more step; null while others are left. */
+  /** Runs the next step of the entry. Returns null if more steps remain. */
   continueApply(): ApplyResult | null {
     invariant(this.#unfinished !== null, 'no entry is being applied');
     const result = this.#unfinished.step();
@@ -151,7 +151,7 @@ export class StateMachine implements StateReader {
     return result;
   }
 
-  /** `apply` for a batch at hand, as in tests; null stands for bytes that are no batch. */
+  /** As `apply`, for a decoded batch. A null batch means that decoding failed. */
   applyBatch(batch: CommandBatch | null, entry: EntryMeta, behaviour: Behaviour = CURRENT_BEHAVIOUR): ApplyResult {
     this.tidy();
     this.advance(entry.index, entry.term);
@@ -189,8 +189,8 @@ export class StateMachine implements StateReader {
   }
 
   /**
-   * Frees some of what is compacted. No outcome depends on it, and it takes nearly as long as the entry itself, so whoever waits for
-   * that entry should have his answer first. What is not called for is done before the next entry.
+   * Frees some compacted history. No outcome depends on this, and it takes nearly as long as applying the entry, so
+   * call it after responding to the entry's clients. If the caller does not, it runs before the next entry.
    */
   tidy(): void {
     if (!this.#isUntidy) return;
@@ -203,7 +203,7 @@ export class StateMachine implements StateReader {
     return this.#unfinished === null && this.#state.keySpace.reclaim();
   }
 
-  /** One step of evicting every old value that a checkpoint holds, whatever the limit. Returns whether more steps are needed. */
+  /** Runs one step of evicting all saved old values, regardless of the limit. Returns true if more steps remain. */
   evictHistory(): boolean {
     return this.#unfinished !== null || this.#state.keySpace.evictHistory();
   }
@@ -219,7 +219,7 @@ export class StateMachine implements StateReader {
   }
 
   /**
-   * Passes an entry without a command.
+   * Applies an entry without a command.
    * @throws StateInvariantViolation when it does not directly follow the last one.
    */
   advance(index: number, term: number): void {
@@ -230,7 +230,7 @@ export class StateMachine implements StateReader {
     this.#state.hash.mixNumber(term);
   }
 
-  /** As readers see it. */
+  /** The key space that readers see, which hides an unfinished entry. */
   get #keySpace(): KeySpace {
     return this.#unfinished?.keySpace ?? this.#state.keySpace;
   }

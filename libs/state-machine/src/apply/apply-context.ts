@@ -61,7 +61,7 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
 /** One entry being applied: the state it changes and what it has done so far. */
 export type ApplyContext = {
   readonly state: ReplicatedState;
-  /** What the entry was proposed under, or the cluster version if that was raised above it. */
+  /** The behaviour that the entry was proposed under, or the cluster version if that was raised above it. */
   readonly behaviour: Behaviour;
   readonly term: number;
   readonly proposedAtMs: number;
@@ -71,7 +71,7 @@ export type ApplyContext = {
   /** The session that sent the entry. */
   readonly session: LeaseId | null;
   readonly leaseChanges: LeaseChange[];
-  /** Of the entry; empty if it has none. */
+  /** The credential that the entry carries; empty if it has none. */
   readonly credential: string;
   /** Null while authentication is off, or if the credential is not valid. */
   actor: Actor | null;
@@ -79,9 +79,9 @@ export type ApplyContext = {
 };
 
 /**
- * Ends the revision that was written, if anything was: leases and queues follow its events, and whoever now stands in
- * front holds, in this same step of the log (FAILURE-MODES 37).
- * @param reason why the holders whose keys it removes lose their locks
+ * Commits the pending writes, if any, as one revision. Updates leases and queues from its events, and grants locks to
+ * the waiters that are now at the front, within the same log entry (FAILURE-MODES 37).
+ * @param reason why the holders whose keys were removed lose their locks
  */
 export function commitRevision(
   context: ApplyContext,
@@ -143,7 +143,7 @@ function grantLocks(context: ApplyContext, written: RevisionEvents, maxWork: num
   }
 }
 
-/** A write to one key of a request for several locks ends the whole request, in a revision of its own. */
+/** Deletes the remaining keys of each multi-lock request that lost a key, in a separate revision. */
 function* deleteOrphans(context: ApplyContext): Steps<undefined> {
   const { keySpace, queues } = context.state;
   for (const orphans of queues.takeOrphans()) {

@@ -8,8 +8,8 @@ import type { KeySpace } from '../mvcc/key-space.js';
 const NO_LEASE = '0000000000000000';
 
 /**
- * Whether the comparison holds for every key of its range. Where there is no key, it compares with zeros, but a value
- * comparison fails: there is no saying "no value". Source: etcd applyCompare.
+ * Whether the comparison holds for every key in its range. If there is no key, the operand is compared with zero,
+ * except that a value comparison fails because no operand can express "no value". Source: etcd applyCompare.
  */
 export function holds(keySpace: KeySpace, comparison: Comparison): boolean {
   const records = recordsIn(keySpace, comparison);
@@ -40,7 +40,7 @@ function fits(comparison: Comparison, record: KeyRecord | null): boolean {
   }
 }
 
-/** Below, at or above zero as the record's part is below, equal to or above the operand. */
+/** Negative, zero or positive if the record's field is less than, equal to or greater than the operand. */
 function compare(comparison: Comparison, record: KeyRecord | null): number {
   switch (comparison.target) {
     case 'version':
@@ -48,7 +48,7 @@ function compare(comparison: Comparison, record: KeyRecord | null): number {
     case 'modRevision':
       return (record?.[comparison.target] ?? 0) - comparison.operand;
     case 'lease':
-      // 16 hex digits each: the order of the texts is the order of the numbers.
+      // Lease ids have 16 hex digits, so string order equals numeric order.
       return compareTexts(record?.leaseId ?? NO_LEASE, comparison.operand ?? NO_LEASE);
     case 'value':
       return record === null ? -1 : compareBytes(record.value, comparison.operand);

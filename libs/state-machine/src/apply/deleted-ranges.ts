@@ -2,12 +2,12 @@ import { intersection, type KeyRange } from '../mvcc/key-range.js';
 
 type DeletedRange = { readonly range: KeyRange; readonly count: number };
 
-/** What the deletions of one transaction take away: how many keys of any range. */
+/** Tracks the ranges that a transaction deletes, and counts the deleted keys within any range. */
 export class DeletedRanges {
-  /** None overlaps another: no key counts twice, and a read cuts through two of them at most. */
+  /** Disjoint, so no key is counted twice, and a read partly overlaps at most two of them. */
   #deleted: DeletedRange[] = [];
 
-  /** @param liveCount of keys as the transaction finds them */
+  /** @param liveCount counts the keys in a range, in the state before the transaction */
   constructor(private readonly liveCount: (range: KeyRange) => number) {}
 
   add(added: KeyRange): void {
@@ -32,7 +32,7 @@ export class DeletedRanges {
   }
 }
 
-/** Of two ranges that overlap. */
+/** The union of two overlapping ranges. */
 const hull = (first: KeyRange, second: KeyRange): KeyRange => ({
   start: first.start < second.start ? first.start : second.start,
   end: first.end === null || second.end === null ? null : first.end > second.end ? first.end : second.end,

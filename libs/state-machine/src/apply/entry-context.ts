@@ -3,7 +3,7 @@ import type { CommandBatch } from '../commands.js';
 import type { ApplyContext, ReplicatedState } from './apply-context.js';
 import type { Pace } from './steps.js';
 
-/** The context in which an entry begins. `behaviour` is what it was proposed under. */
+/** Creates the context for applying an entry that was proposed under `behaviour`. */
 export function entryContext(
   state: ReplicatedState,
   batch: CommandBatch | null,

@@ -3,8 +3,8 @@ import type { Command } from '../commands.js';
 import type { ReplicatedState } from './apply-context.js';
 
 /**
- * Whether the commands may write or read more than `maxWork` records, and can be applied in steps. No result depends on this estimate:
- * it only decides whether the node pauses while it applies them.
+ * Whether the commands may write or read more than `maxWork` records, and can be applied in steps. No result depends on
+ * this estimate: it only decides whether the node pauses while it applies them.
  */
 export function needsSteps(state: ReplicatedState, commands: readonly Command[], maxWork: number): boolean {
   const isCrowded = state.queues.groupedCount > maxWork;
@@ -16,7 +16,10 @@ export function needsSteps(state: ReplicatedState, commands: readonly Command[],
   return false;
 }
 
-/** These are not hidden from readers while an entry is unfinished. Nodes propose each in an entry of its own. */
+/**
+ * Whether the command changes cluster settings, credentials or roles. An unfinished entry cannot hide such changes from
+ * readers, so they are never applied in steps. Nodes propose each in an entry of its own.
+ */
 function changesSettingsOfCluster(command: Command): boolean {
   const { type } = command;
   if (type === 'schemaChecked') return changesSettingsOfCluster(command.command);

@@ -14,7 +14,10 @@ import { finish, stepsOf, Unfinished, UNPACED, type Steps, type Work } from './s
 
 type SessionOrigin = Extract<CommandOrigin, { readonly type: 'session' }>;
 
-/** Executes the commands of a batch in order, each by itself: a repeat beside a new one is answered from memory. */
+/**
+ * Executes the commands of a batch in order. Each is deduplicated separately: a retried command returns its cached
+ * outcome, even if others in the batch are new.
+ */
 export function executeBatch(context: ApplyContext, batch: CommandBatch): Work<Outcome[]> {
   const { origin, commands } = batch;
   switch (origin.type) {
@@ -81,14 +84,14 @@ type SessionRequest = { readonly leaseId: LeaseId; readonly sequence: number };
 function executeOnce(context: ApplyContext, request: SessionRequest, command: Command): Work<Outcome> {
   const { leases, sessions } = context.state;
   const { leaseId, sequence } = request;
-  // Asked for every command: the one before may have ended the session.
+  // Checked for every command, because the previous one may have ended the session.
   if (!leases.has(leaseId)) return refusal('SESSION_NOT_FOUND');
   const remembered = sessions.recall(leaseId, sequence);
   if (remembered === 'acknowledged') return refusal('SEQUENCE_ACKNOWLEDGED');
   if (remembered !== null) return recalledFor(context, remembered);
   const denied = refuseCommand(context, command);
   if (denied !== null) return denied;
-  // Not remembered itself: the same sequence may be tried again once answers were acknowledged.
+  // This refusal is not cached: the client may retry the sequence number after acknowledging earlier outcomes.
   if (sessions.isFull(leaseId)) return refusal('TOO_MANY');
   const work = executeCommand(context, command);
   if (work instanceof Unfinished) return work.map((outcome) => keepForSession(context, request, outcome));
@@ -130,7 +133,10 @@ function executeWithKey(context: ApplyContext, clientKey: string, command: Comma
   return work instanceof Unfinished ? work.map(keep) : keep(work);
 }
 
-/** Of the command under the first behaviour, whatever it was proposed under: a repeat after an upgrade is the same command. */
+/**
+ * Hashes a command, to detect an idempotency key that is reused for a different one. The encoding always uses
+ * `BEHAVIOURS.first`, so that a retry after a cluster upgrade has the same hash.
+ */
 function hashCommand(command: Command): string {
   const hash = new StateHash();
   hash.mixBytes(encodeCommandBatch({ origin: { type: 'none' }, commands: [command] }, BEHAVIOURS.first));

@@ -10,7 +10,7 @@ import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
 import { growsData, isOverQuota } from '../cluster/quota.js';
 import { Unfinished, type Steps, type Work } from './steps.js';
 
-/** Keys of a range that are looked up at a time, so that no list of a million is made. */
+/** A range deletion fetches this many keys at a time, so that it never builds a list of the whole range. */
 const KEYS_PER_PAGE = 256;
 
 /** A put as a transaction of its own. */
@@ -32,7 +32,7 @@ export function executeDelete(context: ApplyContext, operation: DeleteOperation)
   return work instanceof Unfinished ? work.map((outcome) => committed(context, outcome)) : committed(context, work);
 }
 
-/** Writes without asking: the guards have agreed, and the caller commits. */
+/** Writes the key without any checks. The caller runs the guards first and commits afterwards. */
 export function put({ state, proposedAtMs }: ApplyContext, operation: PutOperation): PutOutcome {
   const { keySpace } = state;
   const current = operation.keepValue || operation.keepLease ? keySpace.get(operation.key) : null;
@@ -41,7 +41,7 @@ export function put({ state, proposedAtMs }: ApplyContext, operation: PutOperati
   return { type: 'put', revision: keySpace.revisionInside, previous: operation.wantPrevious ? previous : null };
 }
 
-/** Deletes without asking: the guards have agreed, and the caller commits. */
+/** Deletes the keys without any checks. The caller runs the guards first and commits afterwards. */
 export function deleteRange(context: ApplyContext, operation: DeleteOperation): Work<DeleteOutcome> {
   const { range, wantPrevious } = operation;
   if (!isSingleKey(range) || range.start === '') return new Unfinished(deleteKeys(context, operation));

@@ -11,11 +11,11 @@ import { valueBytes } from '../mvcc/stored-record.js';
 type Read = { readonly range: KeyRange; readonly limit: number; readonly keysOnly: boolean };
 
 /**
- * What one command may read, counted before it writes anything: one that would read more is refused as a whole.
+ * Counts what a command will read before it writes anything, so that a command over the limit is refused as a whole.
  *
- * Counted on the state as the command finds it. What it puts itself counts for the reads after that, and after a deletion a
- * read with a limit counts as many keys more as were deleted in its range: it may come that much further. So it is never less
- * than what is read.
+ * The count is an upper bound, computed from the state before the command. The command's own puts count towards its
+ * later reads. A read with a limit is extended by the number of keys deleted earlier in its range, because it can reach
+ * that much further.
  */
 export class ReadBudget {
   readonly #keySpace: KeySpace;
@@ -33,13 +33,15 @@ export class ReadBudget {
     return this.#recordsLeft < 0 || this.#bytesLeft < 0;
   }
 
-  /** False when it must not be made any more. */
+  /**
+   * Charges the comparison's reads. Returns false if the budget is exceeded, in which case it must not be evaluated.
+   */
   allows({ range, target }: Comparison): boolean {
     this.#read({ range, limit: 0, keysOnly: target !== 'value' });
     return !this.isExceeded;
   }
 
-  /** The next operation that will run. */
+  /** Charges an operation. Must be called in execution order. */
   add(operation: PutOperation | DeleteOperation | RangeOperation): void {
     switch (operation.type) {
       case 'put':
@@ -66,7 +68,7 @@ export class ReadBudget {
     const reach = limit === 0 ? Infinity : limit + this.#deleted.countIn(range);
     const count = Math.min(reach, this.#keySpace.liveCount(range));
     this.#spend(count, count * RECORD_BYTES);
-    // Keys are gone through only when there are few enough of them.
+    // Visit the keys only if their number is within the budget.
     if (keysOnly || count === 0 || this.isExceeded) return;
     for (const key of this.#keySpace.liveKeys(range, count)) {
       const record = this.#keySpace.get(key);
@@ -80,6 +82,6 @@ export class ReadBudget {
   }
 }
 
-/** Null for what was proposed before reads had a limit. */
+/** Null for an entry that was proposed before `BEHAVIOURS.limitedReads`. */
 export const readBudgetOf = ({ behaviour, state }: ApplyContext): ReadBudget | null =>
   behaviour >= BEHAVIOURS.limitedReads ? new ReadBudget(state.keySpace) : null;

@@ -11,7 +11,7 @@ export class Unfinished<Result> {
   }
 }
 
-/** Ordinary commands return their result itself, and so pay for no generator. */
+/** A result, or the steps that will compute it. Small commands return the result directly, to avoid a generator. */
 export type Work<Result> = Result | Unfinished<Result>;
 
 function* chained<Result, Next>(steps: Steps<Result>, next: (result: Result) => Work<Next>): Steps<Next> {
@@ -47,5 +47,5 @@ export class Pace {
   }
 }
 
-/** Of an entry that is applied at once. */
+/** The pace of an entry that is applied without pauses. */
 export const UNPACED = new Pace(Infinity);

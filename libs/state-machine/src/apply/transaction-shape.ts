@@ -6,7 +6,7 @@ import { refusal } from '../refusal.js';
 
 type Writes = { readonly puts: Set<string>; readonly deletes: KeyRange[] };
 
-/** Why a transaction is refused whatever the state: it is too large, or would write one key twice. */
+/** Runs the checks that need no state: refuses a transaction that is too large or may write a key twice. */
 export function refuseShape(transaction: TransactionOperation): Refusal | null {
   const size = { depth: 1, budget: MAX_TRANSACTION_OPERATIONS };
   if (!isWithinLimits(transaction, size) || treeSize(transaction) > MAX_TRANSACTION_TREE_OPERATIONS) {
@@ -17,7 +17,7 @@ export function refuseShape(transaction: TransactionOperation): Refusal | null {
   return success === null || failure === null ? refusal('DUPLICATE_KEY') : null;
 }
 
-/** Source: etcd checkTxnRequest: the widest list of a transaction is taken off the budget of those nested in it. */
+/** A transaction's longest list is subtracted from the budget of its nested ones. Source: etcd checkTxnRequest. */
 function isWithinLimits(
   { comparisons, success, failure }: TransactionOperation,
   { depth, budget }: { readonly depth: number; readonly budget: number },
@@ -29,7 +29,7 @@ function isWithinLimits(
   return success.every(fits) && failure.every(fits);
 }
 
-/** Called within the depth limit only. */
+/** Counts the comparisons and operations of all branches. Recursive, so the depth must be checked first. */
 function treeSize({ comparisons, success, failure }: TransactionOperation): number {
   let size = comparisons.length + success.length + failure.length;
   for (const list of [success, failure]) {
@@ -39,9 +39,10 @@ function treeSize({ comparisons, success, failure }: TransactionOperation): numb
 }
 
 /**
- * What a list of operations may write; null when a key would be put twice, or put and deleted. Both branches of a nested
- * transaction count against its neighbours, but not against each other: only one of them runs.
- * Source: etcd checkIntervals, which overlooks a put in one nested transaction that a later one deletes.
+ * Collects the writes that a list of operations may make. Returns null if a key could be put twice, or put and deleted.
+ * Both branches of a nested transaction are checked against its siblings, but not against each other, because only one
+ * of them runs.
+ * Source: etcd checkIntervals, which misses a put in one nested transaction that a later one deletes.
  */
 function writesOf(operations: readonly Operation[]): Writes | null {
   const all: Writes = { puts: new Set(), deletes: [] };

@@ -12,14 +12,14 @@ import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
 import { growsData, isOverQuota } from '../cluster/quota.js';
 import { Unfinished, type Steps, type Work } from './steps.js';
 
-/** A transaction whose branch is chosen, all the way down. */
+/** The chosen branch of a transaction, with its nested transactions resolved too. */
 type Branch = { readonly type: 'branch'; readonly succeeded: boolean; readonly steps: readonly Step[] };
 type Step = PutOperation | DeleteOperation | RangeOperation | Branch;
 
 /**
- * Runs a transaction: all comparisons, also nested ones, and all guards of the operations that will run are decided on
- * the state before any write; then either everything is written, under one revision, or nothing. Because no key may be
- * written twice, no guard could turn out otherwise half way through. What it will read is counted before that, too.
+ * Runs a transaction atomically. All comparisons (including nested ones), the read budget and the guards of the chosen
+ * operations are evaluated before the first write. Then either everything is written under one revision, or nothing.
+ * Evaluating the guards early is safe because a transaction cannot write a key twice.
  */
 export function executeTransaction(
   context: ApplyContext,
@@ -36,7 +36,7 @@ export function executeTransaction(
   return new Unfinished(run(context, branch)).map((outcome) => committed(context, outcome));
 }
 
-/** When the budget is exceeded the branch means nothing. */
+/** Evaluates the comparisons and selects the branch to run. The result is invalid if the budget was exceeded. */
 function choose(state: ReplicatedState, transaction: TransactionOperation, budget: ReadBudget | null): Branch {
   const succeeded = transaction.comparisons.every(
     (comparison) => budget?.allows(comparison) !== false && holds(state.keySpace, comparison),
@@ -50,7 +50,10 @@ function choose(state: ReplicatedState, transaction: TransactionOperation, budge
   return { type: 'branch', succeeded, steps };
 }
 
-/** @param entered the queues that steps before these enter; two entries of one revision would have one fencing token. */
+/**
+ * @param entered the queues that earlier steps enter. A transaction may enter a queue only once, because two entries
+ *   created in one revision would share a fencing token.
+ */
 function refuseSteps(state: ReplicatedState, branch: Branch, entered: Set<string>): Refusal | null {
   for (const step of branch.steps) {
     const refused = refuseStep(state, step, entered);

@@ -16,8 +16,8 @@ const selfHiding = (state: ReplicatedState): readonly { freeze(): void; thaw(): 
 ];
 
 /**
- * An entry that is applied in steps. Until its last step readers get the state before it, as if it were still waiting to be applied.
- * The sections that are not listed here hide the entry behind their own `reader`.
+ * An entry that is applied in steps. Until its last step readers get the state before it, as if it were still waiting
+ * to be applied. The sections that are not listed here hide the entry behind their own `reader`.
  */
 export class UnfinishedEntry {
   readonly keySpace: KeySpace;
@@ -26,7 +26,7 @@ export class UnfinishedEntry {
   readonly dataBytes: number;
   readonly stateHash: string;
 
-  /** @param steps not begun */
+  /** @param steps a generator that has not started yet */
   constructor(
     private readonly state: ReplicatedState,
     private readonly steps: Steps<ApplyResult>,
@@ -39,7 +39,7 @@ export class UnfinishedEntry {
     for (const section of selfHiding(state)) section.freeze();
   }
 
-  /** Null while steps are left. */
+  /** Runs the next step. Returns null if more steps remain. */
   step(): ApplyResult | null {
     const step = this.steps.next();
     if (step.done !== true) return null;

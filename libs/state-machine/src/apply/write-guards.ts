@@ -11,7 +11,7 @@ import { refusal } from '../refusal.js';
 /** The modRevision of a key that does not exist. */
 const ABSENT = revision(0);
 
-/** Why a put may not be done on the state as it is; null when it may. */
+/** Checks a put against the current state. Returns null if it is allowed. */
 export function refusePut(state: ReplicatedState, operation: PutOperation): Refusal | null {
   if (operation.key.length > MAX_KEY_BYTES || operation.value.length > MAX_VALUE_BYTES) return refusal('TOO_LARGE');
   const current = state.keySpace.get(operation.key);
@@ -25,7 +25,7 @@ export function refusePut(state: ReplicatedState, operation: PutOperation): Refu
 export const leaseAfterPut = (operation: PutOperation, current: KeyRecord | null): LeaseId | null =>
   operation.keepLease && current !== null ? current.leaseId : operation.leaseId;
 
-/** Why a deletion may not be done on the state as it is; null when it may. */
+/** Checks a deletion against the current state. Returns null if it is allowed. */
 export function refuseDelete(state: ReplicatedState, operation: DeleteOperation): Refusal | null {
   if (operation.expectedModRevision === null) return null;
   if (!isSingleKey(operation.range) || operation.range.start === '') return refusal('MALFORMED');
@@ -45,7 +45,8 @@ function refuseLease(
 ): Refusal | null {
   if (after.leaseId === null || after.leaseId === current?.leaseId) return null;
   if (!state.leases.has(after.leaseId)) return refusal('LEASE_NOT_FOUND');
-  // Its createRevision is older than those of keys that may hold by now: two holders, and a token that goes back.
+  // An existing key must not join a queue: its createRevision may be older than the current holder's, which would give
+  // two holders and a decreasing fencing token.
   const returns = current !== null && entryIdOfKey(after.key, after.leaseId) !== null;
   return returns ? refusal('QUEUE_PLACE_LOST') : null;
 }

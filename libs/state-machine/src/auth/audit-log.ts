@@ -3,10 +3,12 @@ import { NOTE, TEXT, type Codec } from './auth-codec.js';
 import type { AuditNote } from './command-types.js';
 import { RowTable } from './row-table.js';
 
-/** Kept of each kind. */
+/** The number of entries kept per `AuditKind`. */
 export const MAX_AUDIT_ENTRIES = 5_000;
 
-/** Each kind has its own bound, so that a client that writes settings cannot push out the record of a token or a backup. */
+/**
+ * Each kind has its own bound, so that a client that writes settings cannot push out the record of a token or a backup.
+ */
 export type AuditKind = 'administration' | 'data';
 
 export type StoredAuditEntry = AuditNote & {
@@ -44,7 +46,7 @@ export class AuditLog {
     data: new RowTable(SECTIONS.dataAudit, ENTRY),
   };
   #lastId = 0;
-  /** The log before an unfinished entry, with what that entry has pushed out. */
+  /** While an entry is applied in steps: the last audit id before it, and the audit entries that it has evicted. */
   #frozen: { readonly lastId: number; readonly dropped: StoredAuditEntry[] } | null = null;
 
   /** `entries` shows no change until `thaw`. */

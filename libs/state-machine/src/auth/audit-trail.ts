@@ -10,7 +10,7 @@ import { CLUSTER_IDENTITY, tokenIdOf, type AuditNote } from './command-types.js'
 const MAX_DETAIL_BYTES = 900;
 /** One range deletion must not flush the audit log. */
 const MAX_ENTRIES_PER_COMMAND = 32;
-/** A put of another key writes nothing else, and leaves no note. */
+/** Keys whose puts are audited. A put of any other key changes no audited key either, so it is skipped. */
 const AUDITED_KEY = /^(?:config|locks|elections)\//;
 /** Captures the namespace and the name. */
 export const SETTING_KEY = /^config\/([^/]*)\/?(.*)$/s;
@@ -34,7 +34,7 @@ export function audit(context: ApplyContext, kind: AuditKind, { action, target, 
   for (const text of [identity, action, target, detail]) state.hash.mixText(text);
 }
 
-/** As many items as fit in an entry, and the number of the others. */
+/** Joins as many items as fit in an audit entry, followed by "and N more" for the rest. */
 export function listed(items: readonly string[]): string {
   const list = new DetailList();
   for (const item of items) list.add(item);
@@ -62,7 +62,7 @@ type NoteGroups = Map<string, { readonly action: string; readonly target: string
 
 type Definition = CommandDefinition<Command['type']>;
 
-/** A command that has run, and the first of the entry's revisions that it wrote. */
+/** An executed command. `firstRevision` is the index in `context.revisions` at which its revisions start. */
 type Executed = {
   readonly command: Command;
   readonly definition: Definition;
@@ -70,11 +70,14 @@ type Executed = {
   readonly usesOwnLease: boolean;
 };
 
-/** Executes a command and audits it by the keys that it changed, whichever operation it came from. Values are never recorded. */
+/**
+ * Executes a command and audits it by the keys that it changed, whichever operation it came from. Values are never
+ * recorded.
+ */
 export function executeAudited(context: ApplyContext, command: Command, definition: Definition): Work<Outcome> {
   const { revisions, state, actor } = context;
   const firstRevision = revisions.length;
-  // Asked first: a revoked lease has no owner afterwards.
+  // Checked before execution, because a revoked lease has no owner.
   const usesOwnLease =
     command.type !== 'put' && 'leaseId' in command && state.auth.leaseOwner(command.leaseId) === actor?.identity;
   const executed = { command, definition, firstRevision, usesOwnLease };

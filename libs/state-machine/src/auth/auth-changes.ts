@@ -17,7 +17,7 @@ import {
 import { isExpired } from './auth-state.js';
 import { losesLastAdmin } from './last-admin.js';
 
-/** What was done, or why nothing was. */
+/** The audit note of a successful change, or the code with which it was refused. */
 export type AuthResult = AuditNote | RefusalCode;
 
 export function issue(context: ApplyContext, command: IssueCommand): AuthResult {
@@ -94,7 +94,7 @@ function grantsAfter(before: readonly StoredGrant[], { step, grants }: RoleComma
   return [...after.values()];
 }
 
-/** Also takes it from its credentials, which would otherwise gain a later role of the same name. */
+/** Also removes the role from all credentials, which would otherwise gain a later role of the same name. */
 function deleteRole({ state }: ApplyContext, name: string): void {
   const { roles, credentials } = state.auth;
   roles.delete(name);

@@ -18,7 +18,7 @@ export type AuthReader = Pick<
   readonly audit: Pick<AuditLog, 'entries'>;
 };
 
-/** What an unfinished entry has changed, as it was. */
+/** The previous values of the lease owners and lease counts that an unfinished entry has changed. */
 type Frozen = { readonly owners: Map<LeaseId, string | undefined>; readonly counts: Map<string, number> };
 
 const ENABLED = 'enabled';
@@ -33,7 +33,7 @@ export class AuthState {
   readonly credentials = new RowTable(SECTIONS.credentials, CREDENTIAL);
   readonly roles = new RowTable(SECTIONS.roles, GRANTS);
   readonly audit = new AuditLog();
-  /** `enabled`, and each token from a node's settings that has been installed. */
+  /** A set of flags: `enabled`, and one for each bootstrap or recovery token that has been used. */
   readonly #marks = new RowTable(SECTIONS.authMarks, TEXT);
   readonly #leaseOwners = new RowTable(SECTIONS.leaseOwners, TEXT);
   readonly #leaseCounts = new Map<string, number>();

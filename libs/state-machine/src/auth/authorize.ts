@@ -8,12 +8,15 @@ import type { OperationOutcome, Outcome, Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { leaseNeed, meetsInLog, type AccessView, type Need } from './needs.js';
 
-/** Decides by the credentials and roles at this position of the log. Such a refusal is never cached for retries. */
+/**
+ * Authorizes a command against the credentials and roles at this log position. Returns null if it is allowed. The
+ * refusal is never cached for retries.
+ */
 export function refuseCommand(context: ApplyContext, command: Command): Refusal | null {
   if (!context.state.auth.isEnabled) return null;
   const { needs, isHousekeeping } = definitionOf(command.type);
   if (context.credential === '' && isHousekeeping?.(command) === true) return null;
-  // An administrator who intervenes in a lease must not take it from its client.
+  // Returns before `refuse`, which would make an administrator the owner of a client's unowned lease.
   if (context.actor?.permissions.isAdmin === true) return null;
   return refuse(context, needs(command));
 }
@@ -21,7 +24,10 @@ export function refuseCommand(context: ApplyContext, command: Command): Refusal 
 export const refuseSession = (context: ApplyContext, session: LeaseId): Refusal | null =>
   context.state.auth.isEnabled ? refuse(context, [leaseNeed(session)]) : null;
 
-/** A session recalls an outcome by its sequence alone, so the command that was just authorized says nothing about its contents. */
+/**
+ * Returns a cached outcome if the actor may read all its records, and a refusal otherwise. The cache is keyed by
+ * sequence number alone, so the outcome may belong to a different command than the one just sent.
+ */
 export function recalledFor({ actor }: ApplyContext, outcome: Outcome): Outcome {
   const mayRead =
     actor === null || recordsIn(outcome).every(({ key }) => actor.permissions.covers('read', singleKey(key)));

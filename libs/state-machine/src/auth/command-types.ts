@@ -1,4 +1,4 @@
-/** The positions in these four lists stand in logs and rows: never reordered. */
+/** Logs and rows store indexes into these four lists, so never reorder them. */
 export const PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'admin', 'plan'] as const;
 export const RESOURCES = ['key', 'config', 'lock', 'election'] as const;
 export const ROLE_STEPS = ['create', 'set', 'grant', 'revoke', 'delete'] as const;

@@ -78,7 +78,10 @@ export const AUTH_COMMANDS: CommandTable<AuthCommand['type']> = {
   }),
 };
 
-/** It ignores the quota: an operator must be able to log in and to revoke in a full cluster. */
+/**
+ * Defines a command for administrators. Such commands ignore the quota, because an operator must be able to log in and
+ * revoke credentials in a full cluster.
+ */
 function administrative<Type extends AuthCommand['type']>({
   tag,
   since,
@@ -90,7 +93,7 @@ function administrative<Type extends AuthCommand['type']>({
     tag,
     since,
     needs: () => ADMIN_ONLY,
-    // Its note depends on the state, and is kept even while authentication is off, so `execute` writes it.
+    // `execute` writes the audit note, because it depends on the state and is needed even with authentication off.
     audit: null,
     encode,
     decode,
@@ -102,7 +105,7 @@ function administrative<Type extends AuthCommand['type']>({
       const { type }: Command = command;
       if (type !== 'auditNote') auth.changed();
       audit(context, 'administration', result);
-      // For the remaining commands of this entry.
+      // The remaining commands of this entry must see the changed permissions.
       context.actor = auth.isEnabled ? auth.actor(context.credential, context.proposedAtMs) : null;
       return { type: 'clusterUpdated', revision: keySpace.revision };
     },

@@ -2,7 +2,7 @@ import type { ApplyContext } from '../apply/apply-context.js';
 import { ADMIN_ROLE, type StoredCredential, type StoredGrant } from './command-types.js';
 import { isExpired } from './auth-state.js';
 
-/** A credential or role, and what it is about to become; nothing if it is removed. */
+/** A credential or role with its new value. The value is absent for a removal. */
 type PlannedChange = {
   readonly credential?: string;
   readonly stored?: StoredCredential;

@@ -31,7 +31,10 @@ type Coverage = 'covers' | 'coversByName';
 /** The access decision of the node that receives a request. */
 export const meets = (view: AccessView, actor: Actor, need: Need): boolean => decide(view, actor, need, 'coversByName');
 
-/** The access decision when a command is applied. It goes by key ranges alone, because existing logs must replay unchanged. */
+/**
+ * The access decision when a command is applied. It goes by key ranges alone, because existing logs must replay
+ * unchanged.
+ */
 export const meetsInLog = (view: AccessView, actor: Actor, need: Need): boolean => decide(view, actor, need, 'covers');
 
 function decide(view: AccessView, { identity, permissions }: Actor, need: Need, coverage: Coverage): boolean {

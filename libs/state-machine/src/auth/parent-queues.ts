@@ -1,10 +1,13 @@
 import { intersection, prefixRange, type KeyRange } from '../mvcc/key-range.js';
 import type { StoredGrant } from './command-types.js';
 
-/** How the last part of a queue key can begin: a lease id, then perhaps a caller. */
+/** Matches any prefix of a queue key's last segment, `<lease id>[.<caller>]`. */
 const ENTRY_START = /^[0-9a-f]{0,16}(\.[\w-]*)?$/;
 
-/** The keys of the grant `shard/1*` begin with `locks/shard/1`, and so can those of the lock `shard`, which it does not name. */
+/**
+ * A queue whose keys a wildcard grant covers by accident. The grant `shard/1*` covers all keys that start with
+ * `locks/shard/1`. These include entries of the lock `shard` whose lease id starts with 1.
+ */
 export type ParentQueue = { readonly prefix: string; readonly shared: KeyRange };
 
 export function parentQueuesOf({ resource, name }: StoredGrant): readonly ParentQueue[] {
@@ -20,7 +23,7 @@ export function reachesQueue(range: KeyRange, { prefix, shared }: ParentQueue): 
   const overlap = intersection(range, shared);
   if (overlap === null) return false;
   const { start, end } = overlap;
-  // An entry must begin with whatever all keys of the range begin with.
+  // Every key in the range has the range's common prefix, so that must be a valid start of a queue key.
   for (let length = prefix.length + 1; length <= start.length; length += 1) {
     const limit = prefixRange(start.slice(0, length)).end;
     if (limit !== null && (end === null || end > limit)) break;

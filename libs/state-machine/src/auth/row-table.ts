@@ -29,7 +29,9 @@ export class RowTable<Value> {
     if (this.#values.delete(name)) this.#changed.deleted(name);
   }
 
-  /** Captures the changed values now; the returned functions encode them, so that a checkpoint can do it page by page. */
+  /**
+   * Captures the changed values now; the returned functions encode them, so that a checkpoint can do it page by page.
+   */
   takeChanges(): readonly (() => StateRowChange)[] {
     return this.#changed.take().map((name) => {
       const value = this.#values.get(name);

@@ -13,15 +13,15 @@ import type { PlacedVersion, VersionWithValue } from '../rows/version-rows.js';
 import { VersionStore } from '../mvcc/version-store.js';
 
 const EMPTY_STORE_REVISION = FIRST_WRITTEN_REVISION - 1;
-/** Take a millisecond or two. */
+/** Sized so that a step takes 1 to 2 ms. */
 const KEYS_PER_STEP = 2_048;
 const COOLED_VERSIONS_PER_REVISION = 2;
 /** Enough for the largest revision that writes values. */
 const MAX_COOLED_VERSIONS = 20_000;
 
 /**
- * Builds a key space from its versions in the order of their revisions. Each version must follow from the one before it,
- * and each revision that can still be asked for must be whole, as far as can be told.
+ * Builds a key space from versions in revision order. Checks that each version is a valid successor of its key's
+ * previous one and, as far as the rows can show, that each readable revision is complete.
  */
 export class KeySpaceRestore {
   readonly #meta: StateMeta;
@@ -30,11 +30,11 @@ export class KeySpaceRestore {
   readonly #keys = new SortedRuns<Key>();
   /** Keys whose newest version is a deletion. */
   readonly #departed = new KeyMap<Key, true>();
-  /** Keys that some version has attached to a lease; a key that was attached again is there again. */
+  /** Keys that have a version attached to a lease. May contain duplicates. */
   readonly #attached: Key[] = [];
-  /** Keys of which a version is here that compaction has made unreadable. */
+  /** Keys with a compacted version that the sweep still has to free. */
   readonly #unswept: Key[] = [];
-  /** Of the revisions after `readableFrom`: of others no events can be asked. */
+  /** Holds only the revisions after `readableFrom`, because earlier events cannot be requested. */
   readonly #log: RevisionLog;
   readonly #cooling: HistoryCooling;
   #liveBytes = 0;
@@ -42,9 +42,9 @@ export class KeySpaceRestore {
   #open: PlacedVersion[] = [];
 
   /**
-   * @param present in use meanwhile, and let go of when the new one takes its place. Records that are in both are in
-   * memory once, so that two states side by side cost little more than one.
-   * @throws CorruptStateRows when the revisions do not fit together
+   * @param present the key space that stays in use until the restored one replaces it. The two share identical records,
+   *   so holding both costs little more memory than one.
+   * @throws CorruptStateRows if the revisions in `meta` are inconsistent
    */
   constructor(meta: StateMeta, present: KeySpace) {
     const { revision, compactRevision, readableFrom } = meta;
@@ -62,7 +62,7 @@ export class KeySpaceRestore {
     return this.#attached;
   }
 
-  /** @throws CorruptStateRows when no state can have this version after those before it */
+  /** @throws CorruptStateRows if the version is inconsistent with those added before */
   add({ version, position }: PlacedVersion): void {
     const { modRevision } = version;
     const { revision, readableFrom } = this.#meta;
@@ -84,8 +84,8 @@ export class KeySpaceRestore {
   }
 
   /**
-   * What is left to do when all versions are there, step by step.
-   * @throws CorruptStateRows when a revision is missing at the end
+   * Builds the key index in steps, after the last version has been added.
+   * @throws CorruptStateRows if the last revisions are missing
    */
   *finish(): Generator<undefined, KeySpace> {
     const { revision, compactRevision, readableFrom } = this.#meta;
@@ -111,7 +111,7 @@ export class KeySpaceRestore {
     });
   }
 
-  /** The same version, with as little new memory as possible. */
+  /** Returns an equal version that reuses an existing record or key string where possible, to save memory. */
   #kept(version: VersionWithValue, newest: KeyVersion | null): VersionWithValue {
     const { key, modRevision } = version;
     if (isRecord(version) && modRevision <= this.#present.revision) {
@@ -135,10 +135,10 @@ export class KeySpaceRestore {
       const follows = version.createRevision === previous.createRevision && version.version === previous.version + 1;
       checkRows(follows, `at ${modRevision} a version does not follow from the one before it`);
     } else if (newest !== null || modRevision > this.#meta.readableFrom) {
-      // Whatever was there before could still be read, and so would have a row.
+      // A previous record would still be readable and so have a row. There is none, so this must create the key.
       checkRows(isCreation, `at ${modRevision} the version before it is missing`);
     } else {
-      // At most one version in each revision: a number above that would end all nodes when it passes 2^53.
+      // A key gets at most one version per revision. A corrupt, larger number could pass 2^53 and stop every node.
       const isLater = version.version > 1 && version.version - 1 <= modRevision - version.createRevision;
       checkRows(isCreation || isLater, `at ${modRevision} version ${version.version} of ${version.createRevision}`);
     }
@@ -158,7 +158,7 @@ export class KeySpaceRestore {
     else if (entry !== undefined) this.#entries.set(key, new KeyHistory([entry, version]));
   }
 
-  /** Ends the revision that is open; the next one that is here is `next`. */
+  /** Appends the collected versions to the revision log, and starts collecting those of revision `next`. */
   #close(next: number): void {
     if (this.#open.length > 0) {
       this.#log.append(this.#inOrder());
@@ -176,7 +176,7 @@ export class KeySpaceRestore {
   #inOrder(): KeyVersion[] {
     const placed = this.#open;
     const isWhole = (): boolean => placed.every(({ position }, index) => position === index);
-    // The largest revisions, those of a deleted range, come in order.
+    // The largest revisions come from range deletions, and are already in order.
     if (isWhole()) return placed.map(({ version }) => version);
     placed.sort((left, right) => left.position - right.position);
     checkRows(isWhole(), `revision ${this.#openRevision} is not whole`);

@@ -17,10 +17,10 @@ import { attachmentOf } from '../rows/version-rows.js';
 
 /** Finds, in all rows of a state, the keys that are attached to a lease. */
 export class AttachedKeys {
-  /** Keys that some version had attached, and whether the newest has. */
+  /** For each key that has any version attached to a lease: whether its newest version is attached. */
   readonly #keys = new Map<string, boolean>();
 
-  /** Rows in key order: the versions of a key come oldest first. */
+  /** Scans the next rows. They must be in key order, so that each key's newest version comes last. */
   note(rows: readonly StateRow[]): void {
     for (const row of rows) {
       if (row.key[0] !== SECTIONS.versions) continue;
@@ -35,9 +35,9 @@ export class AttachedKeys {
 }
 
 /**
- * Makes of the rows of a state, which stand in a backup, those of the first state of a new cluster. Every lease has ended
- * there, and with it its session and its keys: a client of the old cluster must not renew what it holds there and take
- * that for a lock that it was granted after the backup. Everything else is as it was.
+ * Converts the rows of a backup into the initial state of a new cluster. Every lease is ended, and its session and keys
+ * are dropped. Otherwise a client of the old cluster could renew its lease and believe that it still holds a lock that
+ * it acquired after the backup. Readers, roll-outs and the history id are dropped too; the rest is kept.
  */
 export class NewClusterRows {
   readonly #meta: StateMeta;
@@ -50,22 +50,22 @@ export class NewClusterRows {
   #isPastLeases = false;
 
   /**
-   * @param meta that of the backup, raised
-   * @param attached has seen all rows of the backup
+   * @param meta the backup's metadata after `raiseRevisions`
+   * @param attached must have scanned all rows of the backup
    */
   constructor(meta: StateMeta, attached: AttachedKeys) {
     this.#meta = meta;
     this.#attached = attached;
   }
 
-  /** What takes the place of the next rows, in key order like them. @throws CorruptStateRows, MalformedCommandBatch */
+  /** Converts the next rows. Input and output are in key order. @throws CorruptStateRows, MalformedCommandBatch */
   take(rows: readonly StateRow[]): readonly StateRow[] {
     const taken: StateRow[] = [];
     for (const row of rows) this.#add(row, taken);
     return taken;
   }
 
-  /** What comes after the last rows. */
+  /** Returns the rows that are still to be written after the last `take`. */
   finish(): readonly StateRow[] {
     const taken: StateRow[] = [];
     this.#endLeases(taken);
@@ -122,7 +122,7 @@ export class NewClusterRows {
     }
   }
 
-  /** As many ended ones as a state remembers: the last. */
+  /** Emits the ended-lease rows, once. The backup's live leases come last, and the last `MAX_ENDED_LEASES` are kept. */
   #endLeases(taken: StateRow[]): void {
     if (this.#isPastLeases) return;
     this.#isPastLeases = true;

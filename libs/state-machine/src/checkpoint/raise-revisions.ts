@@ -2,19 +2,19 @@ import { revision } from '../ids.js';
 import type { StateMeta } from '../rows/section-rows.js';
 
 /**
- * By how much a restore raises the revision, and with it every fencing token to come. The cluster that the backup was of
- * may have gone on afterwards: what it has given out since stays below, unless that was a million million writes (two
- * years of 18,000 a second).
+ * How much a restore raises the revision, and so all future fencing tokens. The original cluster may have kept running
+ * after the backup. Its tokens stay below the new ones unless it made about 10^12 more writes (two years at 18,000 per
+ * second).
  */
 export const RESTORE_REVISION_STEP = 2 ** 40;
-/** What must remain above a raised number: as much as the next restore needs. Below 2^53 there is room for 8,190 of them. */
+/** Leaves one step of headroom below 2^53, which allows 8,190 restores. */
 const MAX_RAISED = Number.MAX_SAFE_INTEGER - RESTORE_REVISION_STEP;
 
 /**
- * The state as the first one of another cluster. All history is compacted, so that who asks for an old revision, or for one
- * that only the old cluster has had, is told so. The index is raised as well and the term is another: no entry of the old
- * cluster can ever be taken for one of the new.
- * @returns null when there is no room left below 2^53
+ * Returns the metadata for a new cluster that is restored from this state. All history counts as compacted, so a client
+ * gets COMPACTED for any revision of the old cluster, even one from after the backup. The index and term are raised
+ * too, so that no log entry of the old cluster can be mistaken for one of the new.
+ * @returns null if a number would get too close to 2^53
  */
 export function raiseRevisions(meta: StateMeta): StateMeta | null {
   const { position, hash } = meta;

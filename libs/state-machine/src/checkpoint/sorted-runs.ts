@@ -2,12 +2,12 @@ import { at } from '../at.js';
 
 const RUN_LENGTH = 2_048;
 
-/** A run that is being merged: its first text that is not taken yet, and where the one after it stands. */
+/** A sorted run during the merge. `head` is its smallest remaining string, and `next` the index after it. */
 type OpenRun<Text> = { readonly texts: readonly Text[]; head: Text; next: number };
 
 /**
- * Sorts many texts without ever taking long: those that come are sorted run by run, and the runs are merged as the result
- * is asked for. An index that is given its keys in order is filled in a third of the time.
+ * An incremental merge sort for many strings, in which no call blocks for long. Strings are sorted in short runs as
+ * they are added, and the runs are merged lazily. A `KeyIndex` fills three times faster from sorted keys.
  */
 export class SortedRuns<Text extends string> {
   readonly #runs: Text[][] = [];
@@ -18,10 +18,9 @@ export class SortedRuns<Text extends string> {
     if (this.#open.length === RUN_LENGTH) this.#closeRun();
   }
 
-  /** All of them in order. */
   *inOrder(): IterableIterator<Text> {
     if (this.#open.length > 0) this.#closeRun();
-    // Ordered by their heads, which makes them a heap.
+    // An array sorted by `head` is a valid min-heap.
     const heap = this.#runs.map((texts): OpenRun<Text> => ({ texts, head: at(texts, 0), next: 1 }));
     heap.sort((left, right) => (left.head < right.head ? -1 : 1));
     for (let first = heap[0]; first !== undefined; first = heap[0]) {
@@ -39,14 +38,14 @@ export class SortedRuns<Text extends string> {
     }
   }
 
-  /** The default order of strings is that of their characters, and faster than a comparison of our own. */
+  /** The default sort compares character codes, and is faster than a custom comparator. */
   #closeRun(): void {
     this.#runs.push(this.#open.sort());
     this.#open = [];
   }
 }
 
-/** Puts the first of a heap where it belongs. */
+/** Moves the root down until the array is a min-heap again. */
 function sinkFirst<Text extends string>(heap: OpenRun<Text>[]): void {
   const sinking = at(heap, 0);
   let place = 0;

@@ -23,7 +23,7 @@ import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { decodeVersionRow } from '../rows/version-rows.js';
 import { MAX_AUTH_TEXT_BYTES } from '../auth/auth-codec.js';
 
-/** Take a millisecond or two. */
+/** Sized so that a step takes 1 to 2 ms. */
 const ATTACHED_PER_STEP = 2_048;
 const COMMAND_HASH_LENGTH = { minLength: 16, maxLength: 16 };
 /** With authentication, a stored key starts with its identity and a separator. */
@@ -38,14 +38,14 @@ export class StateBuilder {
 
   /**
    * @param present see `KeySpaceRestore`
-   * @throws CorruptStateRows when the revisions in it do not fit together
+   * @throws CorruptStateRows if the revisions in `meta` are inconsistent
    */
   constructor(meta: StateMeta, present: KeySpace) {
     this.#meta = meta;
     this.#keys = new KeySpaceRestore(meta, present);
   }
 
-  /** Of the state that is being built. */
+  /** The last log entry that the restored state includes. */
   get position(): AppliedPosition {
     return this.#meta.position;
   }
@@ -97,7 +97,7 @@ export class StateBuilder {
     }
   }
 
-  /** All that was added so far has rows that were given out. To be called now and then, so that little is noted down. */
+  /** Discards the changes tracked while adding rows, which are saved already. Call it regularly to bound memory. */
   settle(): void {
     const { leases, sessions, idempotencyKeys } = this.#state;
     leases.takeChanges();
@@ -106,8 +106,8 @@ export class StateBuilder {
   }
 
   /**
-   * What is left to do when all rows are there, step by step.
-   * @throws CorruptStateRows when rows are missing
+   * Completes the state in steps, after the last row has been added.
+   * @throws CorruptStateRows if rows are missing
    */
   *finish(): Generator<undefined, ReplicatedState> {
     this.#parts.finish();
@@ -163,11 +163,11 @@ export class StateBuilder {
     checkRows(number === idempotencyKeys.nextNumber, `idempotency key ${number}, not ${idempotencyKeys.nextNumber}`);
     const { size } = idempotencyKeys;
     idempotencyKeys.remember(idempotencyKey, command);
-    // The row of one that is forgotten here would stay, and be in the way of a later restore.
+    // If this evicted an older key, that key's row would never be deleted and would break a later restore.
     checkRows(idempotencyKeys.size > size, 'more idempotency keys than a state remembers');
   }
 
-  /** Leases and queues follow from the keys. */
+  /** Rebuilds the queues and each lease's set of keys from the key space. */
   *#attachKeys(keySpace: KeySpace): Generator<undefined, void> {
     const { leases, queues } = this.#state;
     for (const [index, key] of this.#keys.attached.entries()) {

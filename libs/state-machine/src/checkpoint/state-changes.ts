@@ -24,9 +24,12 @@ import type { TakenVersions } from '../mvcc/version-changes.js';
 import { versionKey, versionRow } from '../rows/version-rows.js';
 
 export const MAX_PAGE_ROWS = 512;
-/** A page ends with the row that reaches it, so it is longer than this by less than one row. */
+/** A page ends with the row that reaches this size, so it may exceed it by less than one row. */
 export const MAX_PAGE_BYTES = 256 * 1024;
-/** Sorted at a time. Larger revisions come from deleting a range or ending a lease, and are nearly always in order already. */
+/**
+ * The most versions that are sorted at once. Larger revisions come from deleting a range or ending a lease, and are
+ * nearly always in order already.
+ */
 const MAX_SORTED_VERSIONS = 16_384;
 
 type CapturedChanges = {
@@ -45,8 +48,9 @@ type CapturedChanges = {
 };
 
 /**
- * Everything that has changed in the state since the last call, as it is now: versions and outcomes never change, the
- * rest is copied here. Encoded when it is gone through; without versions that were compacted before the first time.
+ * Captures all changes to the state since the last call. Versions and outcomes are immutable and are captured by
+ * reference; the rest is copied. Rows are encoded during iteration, and omit the versions that compaction has freed
+ * before the first iteration.
  */
 export function takeStateChanges(state: ReplicatedState, position: AppliedPosition): StateChanges {
   const { keySpace, leases, sessions, idempotencyKeys, hash } = state;
@@ -112,7 +116,7 @@ function* leaseRows({ leases, ended, forgotten }: LeaseChanges): IterableIterato
   }
 }
 
-/** New ones come in the order of their keys: so a store can put them behind one another. */
+/** Yields new version rows in row-key order, so that a store can append them sequentially. */
 function* versionRows({ gone: freed, slots, compacted }: TakenVersions): IterableIterator<StateRowChange> {
   const pool = new BytePool();
   for (const version of freed) yield gone(versionKey(version));
@@ -130,7 +134,7 @@ function* versionRows({ gone: freed, slots, compacted }: TakenVersions): Iterabl
   }
 }
 
-/** Those of one revision at a time. */
+/** Groups consecutive versions by revision, with at most `MAX_SORTED_VERSIONS` in a group. */
 function* byRevision(versions: Iterable<KeyVersion>): IterableIterator<KeyVersion[]> {
   let ofOne: KeyVersion[] = [];
   for (const version of versions) {

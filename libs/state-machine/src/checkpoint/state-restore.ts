@@ -10,12 +10,12 @@ type Restored = { readonly state: ReplicatedState; readonly position: AppliedPos
 
 const NO_KEY = new Uint8Array(0);
 
-/** Another state being built from rows, beside the one in use. Given up by forgetting it. */
+/** Builds a new state from rows while the current one stays in use. To cancel the restore, drop this object. */
 export class StateRestore {
   readonly #install: (restored: Restored) => void;
   readonly #present: ReplicatedState;
   #builder: StateBuilder | null = null;
-  /** Of what is left to do, once all rows are there. */
+  /** The work that remains after the last row; null until the first `prepare`. */
   #steps: Generator<undefined, ReplicatedState> | null = null;
   #built: ReplicatedState | null = null;
   #lastKey: Uint8Array = NO_KEY;
@@ -28,8 +28,8 @@ export class StateRestore {
   }
 
   /**
-   * Takes the next rows, in the order of their keys. Keeps nothing of the arrays.
-   * @throws CorruptStateRows when they cannot be rows of a state; the restore is over then.
+   * Adds the next rows, which must be in key order. Keeps no reference to their buffers.
+   * @throws CorruptStateRows if the rows are invalid, which ends the restore
    */
   add(rows: readonly StateRow[]): void {
     invariant(!this.#isOver, 'rows after the end of a restore');
@@ -46,9 +46,9 @@ export class StateRestore {
   }
 
   /**
-   * All rows are there: does the next millisecond or two of what is left to do, of which `finish` would do all at once.
-   * Whether something is still left.
-   * @throws CorruptStateRows when something is missing; the restore is over then.
+   * After the last row, does 1 to 2 ms of the work that `finish` would otherwise do all at once. Returns true if work
+   * remains.
+   * @throws CorruptStateRows if rows are missing, which ends the restore
    */
   prepare(): boolean {
     invariant(!this.#isOver, 'steps after the end of a restore');
@@ -64,8 +64,8 @@ export class StateRestore {
   }
 
   /**
-   * The rows were those of the state after the entry at `position`: it takes the place of the present one.
-   * @throws CorruptStateRows when something is missing, or they are the rows of another position.
+   * Replaces the current state with the restored one, which must be the state after the entry at `position`.
+   * @throws CorruptStateRows if rows are missing or belong to another position
    */
   finish(position: AppliedPosition): void {
     invariant(!this.#isOver, 'a restore ends once');
@@ -82,7 +82,7 @@ export class StateRestore {
     this.#install({ state, position });
   }
 
-  /** With one kind of error for all that can be wrong with rows. */
+  /** Runs `work`, and ends the restore if it throws. Decoding errors are rethrown as CorruptStateRows. */
   #endingOnThrow(work: () => void): void {
     this.#isOver = true;
     try {

@@ -7,7 +7,9 @@ import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 const HISTORY_OFFSET = 9;
 const ROW_BYTES = 17;
 
-/** The replicated settings. They have no row at the base version, so that Latchkey 0.1 can still read the checkpoint. */
+/**
+ * The replicated settings. They have no row at the base version, so that Latchkey 0.1 can still read the checkpoint.
+ */
 export class ClusterSettings {
   #version: Behaviour = BASE_CLUSTER_VERSION;
   #quotaBytes = 0;
@@ -28,14 +30,14 @@ export class ClusterSettings {
   }
 
   /**
-   * The behaviour that applies to an entry. A node that has not yet applied a version raise still proposes under the old
-   * number; its entries must obey the new rules all the same.
+   * The behaviour that applies to an entry. A node that has not yet applied a version raise still proposes under the
+   * old number; its entries must obey the new rules all the same.
    */
   behaviourFor(proposed: Behaviour): Behaviour {
     return this.#version > BASE_CLUSTER_VERSION && this.#version > proposed ? this.#version : proposed;
   }
 
-  /** The time of the first update identifies the history: a cluster that replaces this one is founded at another. */
+  /** The time of the first update becomes the history id, so a cluster that replaces this one gets a different id. */
   update(version: Behaviour, quotaBytes: number, proposedAtMs: number): void {
     this.#history ||= Math.max(1, Math.floor(proposedAtMs));
     if (version > this.#version) this.#version = version;
@@ -67,7 +69,9 @@ export class ClusterSettings {
   }
 }
 
-/** The cluster row for a restored cluster, whose first leader then assigns a new history id. Other rows are unchanged. */
+/**
+ * The cluster row for a restored cluster, whose first leader then assigns a new history id. Other rows are unchanged.
+ */
 export function withoutHistoryId({ key, value }: StateRow): StateRow {
   if (key[0] !== SECTIONS.cluster) return { key, value };
   return { key, value: Uint8Array.from(value).fill(0, HISTORY_OFFSET, ROW_BYTES) };

@@ -25,7 +25,9 @@ export const CLUSTER_COMMANDS: CommandTable<'clusterUpdate'> = {
   },
 };
 
-/** @throws StateInvariantViolation for a version that this build does not know: applying further entries would diverge */
+/**
+ * @throws StateInvariantViolation for a version that this build does not know: applying further entries would diverge
+ */
 function executeClusterUpdate(
   { state, proposedAtMs }: ApplyContext,
   { version, quotaBytes }: CommandOf<'clusterUpdate'>,

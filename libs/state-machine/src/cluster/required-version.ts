@@ -2,7 +2,10 @@ import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../behaviour-flags.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { CLUSTER_COMMANDS } from './commands.js';
 
-/** How the leader's raise begins: behaviour, no origin, one command, its tag. The new version follows. */
+/**
+ * The first bytes of a batch that raises the cluster version: behaviour, no origin, one command, the command's tag. The
+ * next byte is the new version.
+ */
 const RAISE = [BEHAVIOURS.clusterVersion, 0, 1, CLUSTER_COMMANDS.clusterUpdate.tag];
 
 /** The cluster version that a build must support to apply an encoded batch. */

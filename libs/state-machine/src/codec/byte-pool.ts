@@ -3,15 +3,14 @@ import { SHARED_VALUE_BYTES, SMALL_VALUE_BYTES, WINDOW_BYTES } from './byte-sour
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Arrays for byte strings that come one after the other: neighbours of middle size share a window, as in
- * `ByteSource.bytes`, since an array buffer for each would cost more than the bytes in it. Whoever keeps one of them
- * holds on to one window at most.
+ * Allocates byte arrays. Consecutive medium-sized arrays share one buffer (a window), as in `ByteSource.bytes`, because
+ * an ArrayBuffer for each would cost more than its contents. A retained array keeps at most one window alive.
  */
 export class BytePool {
   #window = NO_BYTES;
   #used = 0;
 
-  /** All zeros. */
+  /** Returns a zero-filled array. */
   take(size: number): Uint8Array {
     if (size <= SMALL_VALUE_BYTES || size > SHARED_VALUE_BYTES) return size === 0 ? NO_BYTES : new Uint8Array(size);
     if (this.#used + size > this.#window.length) {

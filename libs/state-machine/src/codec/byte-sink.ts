@@ -6,7 +6,7 @@ import { copyValue, lengthOfValue, type StoredValue } from '../mvcc/stored-value
 export const LEASE_ID_BYTES = 8;
 const TWO_POW_32 = 2 ** 32;
 
-/** Takes the parts of an encoding: the counter to learn the size, then the writer to fill exactly that. */
+/** The output of an encoder. An encoder runs twice: on a `ByteCounter` to get the size, then on a `ByteWriter`. */
 export interface ByteSink {
   byte(value: number): void;
   /** A whole number from 0 to 2^53 - 1. */
@@ -51,12 +51,12 @@ export class ByteWriter implements ByteSink {
   readonly #target: Uint8Array;
   #position = 0;
 
-  /** @param target of exactly the size that is needed, or that size */
+  /** @param target the exact size of the encoding, or an array of that size to write into */
   constructor(target: number | Uint8Array) {
     this.#target = typeof target === 'number' ? new Uint8Array(target) : target;
   }
 
-  /** @throws StateInvariantViolation when the counter counted something else. */
+  /** @throws StateInvariantViolation if the bytes written do not fill the target exactly */
   finish(): Uint8Array {
     invariant(this.#position === this.#target.length, 'an encoding has the size that was counted');
     return this.#target;
@@ -87,7 +87,7 @@ export class ByteWriter implements ByteSink {
     this.uint16(value & 0xffff);
   }
 
-  /** A whole number from 0 to 2^53 - 1 in eight bytes, high ones first: in byte order as in number order. */
+  /** Writes an integer from 0 to 2^53 - 1 as eight big-endian bytes, so that byte order equals numeric order. */
   uint64(value: number): void {
     if (!isNatural(value)) refuseNumber(value);
     this.uint32(Math.floor(value / TWO_POW_32));
@@ -99,7 +99,7 @@ export class ByteWriter implements ByteSink {
     this.restText(text);
   }
 
-  /** One byte per character, for a text that ends with the encoding. */
+  /** Writes one byte per character, without a length prefix. */
   restText(text: string): void {
     let seen = 0;
     for (let index = 0; index < text.length; index += 1) {
@@ -107,7 +107,7 @@ export class ByteWriter implements ByteSink {
       seen |= code;
       this.#target[this.#position + index] = code;
     }
-    // As for numbers.
+    // Not `invariant`, which would build the message for every valid string too.
     if (seen > 0xff) {
       throw new StateInvariantViolation(`a text of bytes holds a character above 255: ${JSON.stringify(text)}`);
     }
@@ -119,13 +119,13 @@ export class ByteWriter implements ByteSink {
     this.rest(bytes);
   }
 
-  /** The bytes alone, for those that end with the encoding. */
+  /** Writes the bytes without a length prefix. */
   rest(bytes: Uint8Array): void {
     this.#target.set(bytes, this.#position);
     this.#position += bytes.length;
   }
 
-  /** The bytes alone of a value of the store. */
+  /** Writes the bytes of a stored value without a length prefix. */
   restValue(value: StoredValue): void {
     copyValue(value, this.#target, this.#position);
     this.#position += lengthOfValue(value);
@@ -134,10 +134,10 @@ export class ByteWriter implements ByteSink {
 
 const isNatural = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
-/** Apart, so that the message is not put together for every number that is right. */
+/** Used instead of `invariant`, which would build the message for every valid number too. */
 function refuseNumber(value: number): never {
   throw new StateInvariantViolation(`not a whole number from 0 to 2^53: ${value}`);
 }
 
-/** Of a lower-case hex digit's character code. */
+/** Converts the character code of a lower-case hex digit to its value. */
 const hexDigit = (code: number): number => (code <= 57 ? code - 48 : code - 87);

@@ -3,34 +3,37 @@ import { LEASE_ID_BYTES } from './byte-sink.js';
 import { isLeaseId, type LeaseId } from '../ids.js';
 
 const TWO_POW_32 = 2 ** 32;
-/** Values up to this size live inside their own small object; larger ones would each cost an array buffer. */
+/** V8 stores a typed array up to this size on the heap. A larger one needs a separately allocated buffer. */
 export const SMALL_VALUE_BYTES = 64;
-/** Values up to this size share memory with what stands around them, and keep that alive. */
+/** Medium-sized values, up to this size, share a buffer with neighbouring data and keep all of it alive. */
 export const SHARED_VALUE_BYTES = 4_096;
-/** A buffer up to this size is kept as it is, for as long as a value in it; of a larger one windows are copied. */
+/** Medium-sized values are views of an input buffer up to this size. From a larger one, windows are copied out. */
 export const KEPT_BUFFER_BYTES = 256 * 1_024;
 const MIN_SHARE_OF_BUFFER = 0.99;
 export const WINDOW_BYTES = 16_384;
 const NO_BYTES = new Uint8Array(0);
 
-/** Bytes that are not the encoding they should be, whoever made them. In `apply` this is a refusal. */
+/** The bytes are not a valid encoding of a batch, outcome or row. `apply` turns this into the refusal MALFORMED. */
 export class MalformedCommandBatch extends Error {
   override readonly name = 'MalformedCommandBatch';
 }
 
-/** Reads an encoding from front to back and refuses everything that is not exactly one. */
+/** A sequential decoder. Throws MalformedCommandBatch for invalid or non-canonical input. */
 export class ByteSource extends ByteReader {
   /** A copy of the batch from `#windowStart` on. */
   #window = NO_BYTES;
   #windowStart = 0;
-  /** The locks of a batch have one lease and mostly one value, which their records keep for as long as the history: they share them. */
+  /**
+   * The last lease id and small value decoded, reused if they repeat. The lock commands of a batch have one lease and
+   * usually one value, and their records retain both until compaction.
+   */
   #lastLeaseId: LeaseId | null = null;
   #lastLeaseIdStart = 0;
   #lastSmallValue = NO_BYTES;
   #lastSmallValueStart = 0;
 
   constructor(bytes: Uint8Array) {
-    // A plain Uint8Array, whatever came: `slice` of a Node Buffer is a view and would keep the whole entry alive.
+    // Convert to a plain Uint8Array: `slice` of a Node Buffer is a view, and would keep the whole entry alive.
     super(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   }
 
@@ -67,7 +70,10 @@ export class ByteSource extends ByteReader {
     return textAt(this.input, this.skip(length), length);
   }
 
-  /** A view of the batch, or a copy of its own or of a window that neighbouring values share, when that keeps too much in memory. */
+  /**
+   * Reads a length-prefixed value. Returns a view of the input, unless that would keep too much memory alive. In that
+   * case it copies the value, alone or in a window that neighbouring values share.
+   */
   bytes(): Uint8Array {
     const length = this.varint();
     const start = this.skip(length);
@@ -95,7 +101,7 @@ export class ByteSource extends ByteReader {
     return this.#lastSmallValue;
   }
 
-  /** Whether the `length` bytes that were read last stand at `earlier` too. */
+  /** Whether the last `length` bytes read equal those at offset `earlier`. */
   #repeats(earlier: number, length: number): boolean {
     const start = this.position - length;
     for (let index = 0; index < length; index += 1) {
@@ -105,7 +111,7 @@ export class ByteSource extends ByteReader {
   }
 }
 
-/** Four bytes, high ones first. The caller has seen that they are there, as for the three below. */
+/** Reads four big-endian bytes. For this function and the next three, the caller checks the bounds. */
 export const uint32At = (bytes: Uint8Array, index: number): number =>
   (((bytes[index] ?? 0) << 24) |
     ((bytes[index + 1] ?? 0) << 16) |
@@ -120,7 +126,7 @@ export function uint64At(bytes: Uint8Array, index: number): number {
   return value;
 }
 
-/** @throws MalformedCommandBatch when the eight bytes are no lease id */
+/** @throws MalformedCommandBatch when the eight bytes are not a valid lease id */
 export function leaseIdAt(bytes: Uint8Array, start: number): LeaseId {
   const digits = digitsOfLength(LEASE_ID_BYTES * 2);
   for (let index = 0; index < LEASE_ID_BYTES; index += 1) {
@@ -140,7 +146,7 @@ export function textAt(bytes: Uint8Array, start: number, length: number): string
   return String.fromCharCode(...codes);
 }
 
-/** One scratch array per length: a string made from an array of known length costs half of one that is put together. */
+/** One scratch array per length. Building a string from an array of known length costs half as much as appending. */
 const scratch: number[][] = [];
 
 function digitsOfLength(length: number): number[] {

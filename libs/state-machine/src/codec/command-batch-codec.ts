@@ -7,18 +7,19 @@ import { assertNever, invariant } from '../invariant.js';
 import { MAX_IDEMPOTENCY_KEY_LENGTH } from '../limits.js';
 import { TEXT } from '../auth/auth-codec.js';
 
-/** Numbers of the batch encoding. They stand in logs: never changed, never given twice. */
+/** Logs store indexes into this list, so never change or reuse a position. */
 const ORIGIN_TYPES = ['none', 'session', 'idempotencyKey'] as const satisfies readonly CommandOrigin['type'][];
 /** In place of an origin type: a credential follows, and then the origin type. */
 const CREDENTIAL_TAG = 64;
 const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_IDEMPOTENCY_KEY_LENGTH };
 
 /**
- * The bytes of a log entry: behaviour number, credential if any, origin, number of commands, commands; for a session each command after its
- * sequence. There is one encoding of a batch. Sized first, then written into one allocation.
- * @throws StateInvariantViolation for what no edge may let through: a number that is not whole, negative or above 2^53,
- *   a character above 255 in a key, name or idempotency key, a wrong number of sequences. Lengths are not checked here:
- *   over-long keys make the whole batch MALFORMED where it is applied.
+ * Encodes the payload of a log entry: behaviour number, credential if any, origin, number of commands, commands. In a
+ * session's batch, each command is preceded by its sequence number. A batch has exactly one valid encoding. The size is
+ * computed first, so that one allocation is enough.
+ * Lengths are not checked here: a key that is too long makes the whole batch MALFORMED when it is applied.
+ * @throws StateInvariantViolation for input that the API layer must reject: a number that is fractional, negative or
+ *   above 2^53; a character above 255 in a key, name or idempotency key; a wrong number of sequences
  */
 export function encodeCommandBatch(batch: CommandBatch, behaviour: Behaviour = CURRENT_BEHAVIOUR): Uint8Array {
   const counter = new ByteCounter();
@@ -28,7 +29,7 @@ export function encodeCommandBatch(batch: CommandBatch, behaviour: Behaviour = C
   return writer.finish();
 }
 
-/** What a batch was proposed under. @throws MalformedCommandBatch when this node does not know it */
+/** The behaviour that a batch was proposed under. @throws MalformedCommandBatch if this build does not know it */
 export function behaviourOf(bytes: Uint8Array): Behaviour {
   const behaviour = bytes[0];
   if (isBehaviour(behaviour)) return behaviour;
@@ -36,8 +37,9 @@ export function behaviourOf(bytes: Uint8Array): Behaviour {
 }
 
 /**
- * Values of middle size are views: of `bytes`, which must not change any more, or of copies of up to 16 KiB when these lie in a
- * buffer of more than 128 KiB. So mind `byteOffset` when you look at a value's `buffer`.
+ * Decodes the payload of a log entry. Values may be views of `bytes`, so the caller must not modify it afterwards. In a
+ * buffer above `KEPT_BUFFER_BYTES`, medium-sized values are views of shared copies of up to 16 KiB instead. Always use
+ * `byteOffset` when accessing a value's `buffer`.
  * @throws MalformedCommandBatch for everything that `encodeCommandBatch` could not have written.
  */
 export function decodeCommandBatch(bytes: Uint8Array): CommandBatch {
@@ -52,7 +54,7 @@ export function decodeCommandBatch(bytes: Uint8Array): CommandBatch {
   return credential === null ? batch : { origin: { ...batch.origin, credential }, commands: batch.commands };
 }
 
-/** Null for bytes that are no batch. */
+/** Returns null if the bytes are not a valid batch. */
 export function decodeOrNull(command: Uint8Array): CommandBatch | null {
   try {
     return decodeCommandBatch(command);

@@ -7,7 +7,7 @@ export const KEY_LENGTH = { minLength: 1, maxLength: MAX_KEY_BYTES };
 export const NAME_LENGTH = { minLength: 0, maxLength: MAX_KEY_BYTES };
 export const TEXT_LENGTH = { minLength: 0, maxLength: MAX_VALUE_BYTES };
 
-/** Reads a position in `values`. */
+/** Reads a one-byte index, and returns that element of `values`. */
 export function decodeChoice<Value>(source: ByteSource, values: readonly Value[]): Value {
   const value = values[source.byte()];
   if (value === undefined) throw new MalformedCommandBatch(`not one of ${values.join(', ')}`);
@@ -27,7 +27,7 @@ export function encodePresence<Value>(sink: ByteSink, value: Value | null): valu
   return value !== null;
 }
 
-/** Grows by what is really there, so a length that lies costs nothing. */
+/** Reads a length-prefixed list. Does not preallocate, so a corrupt length cannot cause a large allocation. */
 export function decodeList<Element>(source: ByteSource, decodeElement: (source: ByteSource) => Element): Element[] {
   const elements: Element[] = [];
   for (let left = source.varint(); left > 0; left -= 1) elements.push(decodeElement(source));

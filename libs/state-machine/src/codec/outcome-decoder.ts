@@ -47,7 +47,7 @@ function decodeAny(source: ByteSource, depth: number): AnyOutcome {
 
 type OtherType = Exclude<AnyOutcome['type'], OperationOutcome['type'] | 'refused'>;
 
-/** Outcomes of leases, queues and compaction. */
+/** Decodes the outcomes that are neither refusals nor those of key-value operations. */
 function decodeOther(source: ByteSource, type: OtherType, at: Revision): Outcome {
   switch (type) {
     case 'leaseGranted':
@@ -111,7 +111,7 @@ function decodeRevisionOrNone(source: ByteSource): Revision | null {
   return decodeFlag(source) ? revision(source.varint()) : null;
 }
 
-/** Grows by what is really there, so a length that lies costs nothing. */
+/** Reads a length-prefixed list. Does not preallocate, so a corrupt length cannot cause a large allocation. */
 function decodeList<Element>(source: ByteSource, decodeElement: (source: ByteSource) => Element): Element[] {
   const length = source.varint();
   const elements: Element[] = [];

@@ -7,8 +7,8 @@ import type { OperationOutcome, Outcome, QueueHolder } from '../outcomes.js';
 import { encodeNames } from './fields.js';
 
 /**
- * Writes an outcome as it is remembered for exactly-once: its type, then its parts. The records in it are written in
- * full, since compaction may have dropped their versions.
+ * Encodes an outcome that is cached for retries: its type, then its fields. The records in it are written in full,
+ * since compaction may have dropped their versions.
  */
 export function encodeOutcome(sink: ByteSink, outcome: Outcome | OperationOutcome): void {
   sink.byte(OUTCOME_TYPES[outcome.type]);
@@ -69,7 +69,7 @@ export function encodeOutcome(sink: ByteSink, outcome: Outcome | OperationOutcom
   }
 }
 
-/** The holder's key is its record's. */
+/** Omits `holder.key`, which equals the record's key. */
 function encodeHolder(sink: ByteSink, holder: QueueHolder): void {
   sink.leaseId(holder.leaseId);
   encodeRecord(sink, holder.record);

@@ -1,6 +1,6 @@
 import type { OperationOutcome, Outcome, RefusalCode } from '../outcomes.js';
 
-/** Numbers of the outcome encoding. They stand in checkpoints: never changed, never given twice. */
+/** Checkpoints store the numbers in this file, so never change or reuse one. */
 export const OUTCOME_TYPES = {
   put: 0,
   deleted: 1,

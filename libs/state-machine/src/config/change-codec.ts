@@ -4,7 +4,7 @@ import { decodeChoice, decodeFlag, decodeList, encodePresence, NAME_LENGTH, TEXT
 import { revision } from '../ids.js';
 import type { ConfigChangeCommand, SettingsChange, SettingWrite } from './command-types.js';
 
-/** The positions stand in logs: never reordered. */
+/** Logs store indexes into this list, so never reorder it. */
 const WRITE_KINDS = ['delete', 'set', 'replaceSecret'] as const;
 
 export function encodeChange(sink: ByteSink, command: SettingsChange): void {

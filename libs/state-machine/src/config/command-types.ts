@@ -23,9 +23,15 @@ export type ConfigChangeCommand = ChangeNote & {
   readonly writes: readonly SettingWrite[];
   /** Refused as LOCK_NOT_HELD unless this grant still holds the lock. */
   readonly lock: { readonly name: string; readonly fencingToken: number } | null;
-  /** Refused as BASIS_CHANGED unless the other keys under `prefix` number `count` and are no newer than `revision`. */
+  /**
+   * The state that the writes were computed from. Refused as BASIS_CHANGED unless `prefix` has exactly `count` other
+   * keys without a lease, none of them modified after `revision`.
+   */
   readonly basis: { readonly revision: number; readonly count: number } | null;
-  /** Of the request that a node computed the writes from, or empty. A repeated request may compute other writes. */
+  /**
+   * Hash of the request from which a node computed the writes, or empty. It identifies a retry, whose computed writes
+   * may differ.
+   */
   readonly requestHash: string;
 };
 

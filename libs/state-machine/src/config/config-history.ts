@@ -13,24 +13,24 @@ import { decodeSettingVersion, settingVersionKey, settingVersionRow, type Settin
 
 export const NO_NOTE: ChangeNote = { author: '', comment: '' };
 
-/** `sinceRevision`: when the namespace's history was last cut on request. */
+/** A namespace's history limit. `sinceRevision` is the revision of its last purge or change of retention. */
 type Retention = { readonly keptVersions: number; readonly sinceRevision: number };
 
 const DEFAULT_RETENTION: Retention = { keptVersions: 100, sinceRevision: 0 };
-/** In place of a namespace: its `sinceRevision` is where the cluster began to keep this history. */
+/** A pseudo-namespace whose `sinceRevision` is the revision at which the cluster began to keep this history. */
 const WHOLE_CLUSTER = '*';
 
 export type ConfigHistoryReader = {
-  /** Oldest first. Empty for a setting that has not changed since the upgrade. */
+  /** Oldest first. Empty for a setting that has not changed since the upgrade to cluster version 5. */
   readonly versions: (key: Key) => readonly SettingVersion[];
   /** The first `limit` keys with a history, in order; 0 for all. */
   readonly keys: (prefix: string, limit: number, after?: string | null) => readonly Key[];
   readonly retentionOf: (key: string) => Retention;
-  /** Changes up to this revision were made before the upgrade, and may be missing. */
+  /** Changes up to this revision were made before the upgrade to cluster version 5, and may be missing. */
   readonly sinceRevision: number;
 };
 
-/** The history before an unfinished entry; of versions and retentions only those that it has changed. */
+/** The history before an unfinished entry. `versions` and `retentions` hold only what that entry has changed. */
 type Frozen = {
   readonly index: KeyIndex;
   readonly versions: KeyMap<Key, readonly SettingVersion[]>;
@@ -41,7 +41,10 @@ const NO_VERSIONS: readonly SettingVersion[] = [];
 
 const namespaceOf = (key: string): string => key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
 
-/** The last versions of each setting, apart from the key space and its compaction. A value on a lease counts as absent. */
+/**
+ * The most recent versions of each setting. They are stored outside the key space, so compaction does not affect them.
+ * A value that is attached to a lease counts as absent.
+ */
 export class ConfigHistory {
   /** A list is replaced, never changed: a reader may still have it. */
   readonly #versions = new KeyMap<Key, readonly SettingVersion[]>();
@@ -49,7 +52,7 @@ export class ConfigHistory {
   readonly #retentions = new Map<string, Retention>();
   readonly #changedRetentions = new Map<string, Retention>();
   #unsaved = new Set<SettingVersion>();
-  /** Not the versions themselves, whose values are to be freed now. */
+  /** The rows to delete. Holds ids instead of versions, so that the values can be freed immediately. */
   #gone: Pick<SettingVersion, 'key' | 'modRevision'>[] = [];
   #byteCount = 0;
   #frozen: Frozen | null = null;

@@ -140,7 +140,7 @@ function chainsOf(schemas: readonly StoredSchema[]): readonly (readonly StoredSc
   });
 }
 
-/** By bisection: `holds` must be true for the first items only. */
+/** Counts the leading items for which `holds` is true, by binary search. It must be false for all later items. */
 function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
   let [low, high] = [0, items.length];
   while (low < high) {

@@ -27,7 +27,9 @@ export function settingValuesOf(command: Command | Operation): readonly SettingV
   }
 }
 
-/** Refuses a write that was not found valid under the present schemas, and withdraws the candidates that it may break. */
+/**
+ * Refuses a write that was not found valid under the present schemas, and withdraws the candidates that it may break.
+ */
 export function enforceSchemas(state: ReplicatedState, command: Command): Refusal | null {
   const { configSchemas: schemas } = state;
   if (command.type !== 'schemaChecked') {

@@ -9,8 +9,8 @@ import type { Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 
 /**
- * What every stored secret starts with. No JSON text does, and the random part keeps a value that was written through `kv` before
- * secrets existed from matching. The SDK has a copy.
+ * What every stored secret starts with. No JSON text does, and the random part keeps a value that was written through
+ * `kv` before secrets existed from matching. The SDK has a copy.
  */
 export const SECRET_MARKER = 'latchkey:secret:6fe6033a9d53554e:';
 
@@ -20,7 +20,7 @@ export function isSecretValue(value: Uint8Array): boolean {
   return true;
 }
 
-/** A secret that the command may replace with plain text, in any branch, without saying that it means to. */
+/** Finds a secret that the command, in any branch, may overwrite with plain text without setting `replacesSecret`. */
 export function overwrittenSecret(
   records: { get(key: Key): KeyRecord | null },
   command: Command | Operation,
@@ -36,7 +36,10 @@ export function overwrittenSecret(
   return null;
 }
 
-/** Catches the write of a node that had not applied the secret yet. The code makes that node check the write again, and refuse it. */
+/**
+ * Refuses a plain-text overwrite of a secret that the proposing node had not applied yet. SCHEMA_CHANGED makes that
+ * node check the write again, and refuse it itself.
+ */
 export const protectSecrets = ({ state, behaviour }: ApplyContext, command: Command): Refusal | null =>
   behaviour >= BEHAVIOURS.clusterVersion && overwrittenSecret(state.keySpace, command) !== null
     ? refusal('SCHEMA_CHANGED')

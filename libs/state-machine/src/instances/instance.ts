@@ -3,7 +3,7 @@ import { decodeList } from '../codec/fields.js';
 import type { LeaseId } from '../ids.js';
 import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 
-/** The process behind a session, as its client describes it. Texts are bytes, as a `Key` is. */
+/** The process behind a session, as its client describes it. Strings are byte strings, like a `Key`. */
 export type StoredInstance = {
   readonly name: string;
   readonly host: string;
@@ -20,7 +20,7 @@ export type InstanceRegisterCommand = {
   readonly instance: StoredInstance;
 };
 
-/** Also the format of its row, which the SQL view `instances` reads. */
+/** The encoding of an instance in the log and in its row. The SQL view `instances` reads the row. */
 export const INSTANCE: Codec<StoredInstance> = {
   encode: (sink, { name, host, pid, version, labels }) => {
     sink.text(name);
@@ -46,7 +46,7 @@ export const textsOf = ({ name, host, version, labels }: StoredInstance): readon
   ...labels.flat(),
 ];
 
-/** What a label takes in memory besides its texts: a pair and two string headers. */
+/** The memory that a label needs besides its characters: a pair and two string headers. */
 const LABEL_OVERHEAD_BYTES = 96;
 
 /** What an instance counts against the quota; 0 for none. */

@@ -9,9 +9,9 @@ import { INSTANCE, instanceBytes, type StoredInstance } from './instance.js';
 export type InstancesReader = {
   /** Null if the lease has ended or its client has not registered. */
   get(leaseId: LeaseId): StoredInstance | null;
-  /** As `get`, but also for one of the last leases that have ended, without its labels. */
+  /** As `get`, but also finds the instance of a recently ended lease, without its labels. */
   lastKnown(leaseId: LeaseId): StoredInstance | null;
-  /** The living leases that have an instance, as a copy, in an order that may differ between nodes. */
+  /** The live leases that have an instance, as a copy, in an order that may differ between nodes. */
   leaseIds(): LeaseId[];
 };
 
@@ -23,15 +23,16 @@ export function endedInstanceRow({ key, value }: StateRow): StateRow {
 }
 
 /**
- * The instance of each session that has registered one. It ends with the lease, but the history of locks can name it for as long as
- * the lease's id is remembered. That remainder is bounded, so it does not count against the quota.
+ * The instance of each session that has registered one. After the lease ends, the instance is kept for as long as the
+ * lease id is remembered, so that the lock history can name it. The number of ended instances is bounded, so they do
+ * not count against the quota.
  */
 export class Instances {
   readonly #instances = new Map<LeaseId, StoredInstance>();
   readonly #ended = new Map<LeaseId, StoredInstance>();
   readonly #changed = new ChangedRows<LeaseId>();
   #byteCount = 0;
-  /** What an unfinished entry has changed, as it was. */
+  /** The previous values of the instances that an unfinished entry has changed. */
   #frozen: Map<LeaseId, StoredInstance | null> | null = null;
 
   readonly reader: InstancesReader = {
@@ -79,7 +80,7 @@ export class Instances {
     this.#replace(leaseId, null);
   }
 
-  /** The id of an ended lease is no longer remembered. */
+  /** Drops the instance of an ended lease whose id is no longer remembered. */
   forget(leaseId: LeaseId): void {
     if (this.#ended.delete(leaseId)) this.#changed.deleted(leaseId);
   }

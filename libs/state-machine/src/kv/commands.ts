@@ -19,7 +19,7 @@ import {
   OPERATION_TAGS,
 } from './operation-codec.js';
 
-/** A value that the entry does not carry is hashed all the same. */
+/** The estimated work of a put with `keepValue`. Its entry is small, but the existing value must still be hashed. */
 const KEPT_VALUE_WORK = 100;
 
 export const KV_COMMANDS: CommandTable<'put' | 'delete' | 'transaction' | 'compact'> = {
@@ -90,7 +90,7 @@ const readsToo = ({ wantPrevious, expectedModRevision }: PutOperation | DeleteOp
 function needsOfPut(put: PutOperation): readonly Need[] {
   const { key, leaseId } = put;
   const range = singleKey(key);
-  // A leader proclaims by writing its own queue key.
+  // The leader of an election proclaims a value by writing its own queue key, which needs only `lock`.
   const proclaims = leaseId !== null && entryIdOfKey(key, leaseId)?.space === 'elections';
   const needs: Need[] = [{ permission: proclaims ? 'lock' : 'write', range }];
   if (readsToo(put)) needs.push(readNeed(range));

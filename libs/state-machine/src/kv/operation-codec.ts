@@ -8,7 +8,7 @@ import { assertNever } from '../invariant.js';
 import { MAX_KEY_BYTES } from '../limits.js';
 import { isSingleKey, singleKey, type KeyRange } from '../mvcc/key-range.js';
 
-// These numbers and positions stand in logs, and never change.
+// Logs store these numbers and list indexes, so never change them.
 export const OPERATION_TAGS = { put: 0, delete: 1, range: 2, transaction: 3 } as const;
 const COMPARISON_RESULTS = ['equal', 'notEqual', 'greater', 'less'] as const satisfies readonly Comparison['result'][];
 
@@ -26,10 +26,13 @@ const DELETE_FLAGS = { expected: 1, wantPrevious: 2 } as const;
 /** How a range is written: a single key, the usual case, needs no second bound. */
 const RANGE_FORMS = { singleKey: 0, bounded: 1, unbounded: 2 } as const;
 
-/** Nesting that a decoder follows before it gives up; more than `apply` takes, so that it is a refusal there. */
+/**
+ * The deepest nesting that is decoded. It exceeds `MAX_TRANSACTION_DEPTH`, so that a transaction slightly over that
+ * limit is refused alone, instead of making its batch malformed.
+ */
 const MAX_DECODED_DEPTH = 64;
 
-/** The bound right after the longest key is one byte longer. */
+/** A range bound can be a key followed by a zero byte, so it may be one byte longer than a key. */
 const BOUND_LENGTH = { minLength: 0, maxLength: MAX_KEY_BYTES + 1 };
 const ALL_PUT_FLAGS = 31;
 const ALL_DELETE_FLAGS = 3;

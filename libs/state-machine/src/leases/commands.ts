@@ -17,7 +17,7 @@ const workOfEnd = (
   { leases, sessions, readers, rollouts }: ReplicatedState,
 ): number => {
   const readerCount = readers.countOf(leaseId);
-  // A canary that leaves is replaced from among all participants.
+  // Replacing a canary that leaves scans all participants of the roll-out.
   const fleetWork = readerCount === 0 ? 0 : readerCount + rollouts.partCount;
   return 1 + leases.keyCount(leaseId) + sessions.outcomeCount(leaseId) + fleetWork;
 };

@@ -12,7 +12,8 @@ import { endReaders } from '../rollouts/interruptions.js';
 export function executeLeaseGrant(context: ApplyContext, { leaseId, ttlMs }: CommandOf<'leaseGrant'>): Outcome {
   const { leases, keySpace } = context.state;
   if (ttlMs < MIN_LEASE_TTL_MS || ttlMs > MAX_LEASE_TTL_MS) return refusal('INVALID_TTL');
-  // An id that has ended too: with it would come back an empty session, in which a late copy of a command takes effect again.
+  // Ended ids are refused too. Reusing one would revive its session without the cached outcomes, and a delayed
+  // duplicate of a command would take effect again.
   if (leases.isTaken(leaseId)) return refusal('LEASE_EXISTS');
   if (leases.size >= MAX_LEASES) return refusal('TOO_MANY');
   leases.grant(leaseId, ttlMs);
@@ -24,14 +25,16 @@ export function* executeLeaseRevoke(context: ApplyContext, { leaseId }: CommandO
   return (yield* endLease(context, { leaseId, reason: 'revoked' })) ?? refusal('LEASE_NOT_FOUND');
 }
 
-/** Ends the lease, unless the leader that counted it out is not the leader of this entry (FAILURE-MODES 39). */
+/** Ends the lease, unless the expiry was decided by the leader of another term than the entry's (FAILURE-MODES 39). */
 export function* executeLeaseExpire(context: ApplyContext, command: CommandOf<'leaseExpire'>): Steps<Outcome> {
   const { leaseId, lessorTerm } = command;
   const ended = lessorTerm === context.term ? yield* endLease(context, { leaseId, reason: 'expired' }) : null;
   return ended ?? updated(context, false);
 }
 
-/** Never more than the TTL: a checkpoint is there to shorten what a new leader counts (FAILURE-MODES 40). */
+/**
+ * Records the remaining TTL, capped at the full TTL: it may only shorten a new leader's countdown (FAILURE-MODES 40).
+ */
 export function executeLeaseCheckpoint(context: ApplyContext, command: CommandOf<'leaseCheckpoint'>): Outcome {
   const { leases } = context.state;
   const { leaseId } = command;
@@ -43,7 +46,10 @@ export function executeLeaseCheckpoint(context: ApplyContext, command: CommandOf
   return updated(context, changed);
 }
 
-/** Never brings a lease back (FAILURE-MODES 41). `changed` also when there was no checkpoint to clear. */
+/**
+ * Clears the recorded remaining TTL; `changed` is true even if there was none. Never revives an ended lease
+ * (FAILURE-MODES 41).
+ */
 export function executeLeaseRenew(context: ApplyContext, { leaseId }: CommandOf<'leaseRenew'>): Outcome {
   const { leases } = context.state;
   if (!leases.has(leaseId)) return refusal('LEASE_NOT_FOUND');
@@ -52,7 +58,7 @@ export function executeLeaseRenew(context: ApplyContext, { leaseId }: CommandOf<
   return updated(context, true);
 }
 
-/** The lease, its keys (all in one revision) and its session go together; null when it is not alive. */
+/** Ends the lease and its session, and deletes its keys in one revision. Returns null if the lease is not live. */
 function* endLease(
   context: ApplyContext,
   { leaseId, reason }: { readonly leaseId: LeaseId; readonly reason: 'revoked' | 'expired' },
@@ -74,7 +80,7 @@ function* endLease(
   return { type: 'leaseEnded', revision: keySpace.revision, leaseId, deletedCount: deleted.length };
 }
 
-/** Never the order in which keys were attached: a node that starts from a snapshot would know another one. */
+/** Sorts the keys in steps. The set's own order is not deterministic: it differs on a node restored from a snapshot. */
 function* inKeyOrder(keys: ReadonlySet<Key>, pace: Pace): Steps<readonly Key[]> {
   const runs = new SortedRuns<Key>();
   for (const key of keys) {

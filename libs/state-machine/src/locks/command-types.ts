@@ -1,6 +1,6 @@
 import type { LeaseId } from '../ids.js';
 
-/** The positions stand in logs and rows: never reordered. */
+/** Logs and rows store indexes into this list, so never reorder it. */
 export const LOCK_MODES = ['exclusive', 'shared', 'semaphore'] as const;
 
 /** Stands for the lease itself: `queueLeave` also releases this caller's entries. */

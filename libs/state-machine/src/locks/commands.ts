@@ -18,12 +18,12 @@ import { LOCK_MODES, type LockCommand, type LockEnterCommand } from './command-t
 import { executeLockEnter } from './lock-enter.js';
 import { executeQueueEnter, executeQueueEvict, executeQueueLeave } from './queue-changes.js';
 
-/** The positions stand in logs: never reordered. */
+/** Logs store indexes into this list, so never reorder it. */
 const QUEUE_SPACES = ['locks', 'elections'] as const satisfies readonly QueueSpace[];
-/** Following a queue's links is about so much cheaper than writing a record. */
+/** Walking past this many waiters in a queue costs about as much as writing one record. */
 const WAITERS_PER_WORK = 100;
 
-/** A holder whose role was narrowed can still release. */
+/** Leaving needs only the lease, so a holder that has lost its permission on the lock can still release it. */
 const needsOfLeave = ({ leaseId }: CommandOf<'queueLeave' | 'lockLeave'>): readonly Need[] => [leaseNeed(leaseId)];
 
 export const LOCK_COMMANDS: CommandTable<'queueEnter' | 'queueLeave' | 'queueEvict' | LockCommand['type']> = {

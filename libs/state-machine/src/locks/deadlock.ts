@@ -10,14 +10,16 @@ const MAX_REPORTED_NAMES = 16;
 type Waiter = { readonly terms: LockTerms; readonly names: readonly string[]; isServed: boolean };
 /** A holder that does not release before these requests of its call chain are served. */
 type BlockedHolder = { readonly terms: LockTerms; readonly waitsFor: readonly Waiter[] };
-/** `waiters`: the front of the queue last. */
+/** A queue during the search. `waiters` is reversed, so that `pop` removes the front. */
 type QueueModel = { readonly holders: readonly BlockedHolder[]; readonly waiters: Waiter[] };
 
 /**
- * The cycle that the request would close by waiting: lock names from one that it asks for to one that its call chain holds.
+ * The cycle that the request would close by waiting: lock names from one that it asks for to one that its call chain
+ * holds.
  *
- * A cycle in the wait-for graph is not enough, because another holder of a semaphore may free the permits. So the queues are first
- * played forward, with every holder releasing as soon as it can. Only a request that is still not served is deadlocked.
+ * A cycle in the wait-for graph is not enough, because another holder of a semaphore may free the permits. So the
+ * queues are first played forward, with every holder releasing as soon as it can. Only a request that is still not
+ * served is deadlocked.
  */
 export function findDeadlock(queues: Queues, command: LockEnterCommand): readonly string[] | null {
   return command.chain.length === 0 ? null : new DeadlockSearch(queues, command).run();

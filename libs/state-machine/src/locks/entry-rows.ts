@@ -7,7 +7,10 @@ import { LOCK_MODES } from './command-types.js';
 import { modeAt, NUMBER_BYTES, numberAt, numbersValue } from './lock-rows.js';
 import type { QueueEntry, LockRequest } from './queue.js';
 
-/** What a queue entry has besides its key. An uncontended plain lock has neither, and so no row. */
+/**
+ * The state of a queue entry that its key does not store. For an uncontended plain lock both fields are null, so it
+ * needs no row.
+ */
 type EntryDetails = Pick<QueueEntry, 'request' | 'granted'>;
 
 const GRANT_NUMBERS = 2;
@@ -26,7 +29,7 @@ function entryRow(key: string, details: EntryDetails): StateRowChange {
   return { key: namedKey(SECTIONS.lockEntries, key), value: hasRow(details) ? numbersValue(numbers) : null };
 }
 
-/** The entries that differ from the rows given out last. It keeps the entries themselves, so that taking them needs no lookups. */
+/** Tracks the queue entries whose rows changed since the last `take`. Holds references, so `take` needs no lookups. */
 export class ChangedEntries {
   #withoutRow = new Map<string, QueueEntry>();
   /** Null: the row is to be deleted. */

@@ -4,14 +4,17 @@ import { KeyMap } from '../mvcc/key-map.js';
 import { QueueReader } from './queue-reader.js';
 import { Queue, type QueueEntry } from './queue.js';
 
-/** A queue that has changed: the entries that are still in `live`, and those that have left it. */
+/** A queue that changed after the freeze. It is rebuilt on demand from `live` and the entries that have `left`. */
 type ChangedQueue = { readonly live: Queue; readonly left: QueueEntry[]; rebuilt: Queue | null };
 
-/** The queues as they were at one revision. The live ones report each change before they make it. */
+/** A copy-on-write view of the queues at one revision. `Queues` calls a `will…` method before each change. */
 export class FrozenQueues extends QueueReader {
-  /** Entries that have changed or left, as they were. */
+  /** The original state of the entries that have changed or left since the freeze. */
   readonly #entries = new KeyMap<string, QueueEntry>();
-  /** An entry stands for a queue of which it was the only one, and null for none: most locks have no waiters. */
+  /**
+   * The queues that have changed. Null means that the queue was empty. A queue with a single entry is stored as that
+   * entry, because most locks have no waiters.
+   */
   readonly #queues: Record<QueueSpace, KeyMap<string, ChangedQueue | QueueEntry | null>> = {
     locks: new KeyMap(),
     elections: new KeyMap(),

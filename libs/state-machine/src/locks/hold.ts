@@ -8,9 +8,9 @@ import { modeAt, NUMBER_BYTES, numberAt, numbersValue } from './lock-rows.js';
 import { parseLockKey, queueKey, type QueueEntryId } from './queue-key.js';
 import { termsOf, type QueueEntry } from './queue.js';
 
-/** The positions stand in rows. `forced` includes deleting or detaching the queue key. */
+/** Rows store indexes into this list, so never reorder it. `forced` includes deleting or detaching the queue key. */
 const END_REASONS = ['released', 'forced', 'expired', 'revoked'] as const;
-/** More than any acquire writes. */
+/** The history omits longer values. An acquire never writes that much. */
 const MAX_KEPT_VALUE_BYTES = 16 * 1024;
 const KEY_OFFSET = 9 * NUMBER_BYTES;
 

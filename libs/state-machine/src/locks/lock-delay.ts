@@ -6,8 +6,8 @@ import { StateHash } from '../state-hash.js';
 import { isDelayed } from './queue.js';
 
 /**
- * Moves the keys of an expired lease that hold a lock with a delay to a new lease, whose TTL is that delay. They keep their position
- * and weight until it expires in turn, so the delay survives leader changes as any lease does.
+ * Moves the keys of an expired lease that hold a lock with a delay to a new lease, whose TTL is that delay. They keep
+ * their position and weight until it expires in turn, so the delay survives leader changes as any lease does.
  * @returns the other keys, which are to be deleted
  */
 export function* startLockDelays(context: ApplyContext, keys: readonly Key[]): Steps<readonly Key[]> {

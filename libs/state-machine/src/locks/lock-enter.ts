@@ -58,7 +58,7 @@ function isWellFormed({ names, caller, chain, terms }: LockEnterCommand): boolea
   return chain.length <= MAX_CHAIN_TOKENS && CALLER.test(caller);
 }
 
-/** The outcome if the caller has one of the keys already; otherwise null. */
+/** Handles a repeated request, in which one of the caller's keys already exists. Returns null for a new request. */
 function answerRepeat(context: ApplyContext, command: LockEnterCommand, keys: readonly Key[]): Outcome | null {
   const { keySpace, queues } = context.state;
   const existing = keys.find((each) => keySpace.get(each) !== null);

@@ -50,7 +50,7 @@ export function executeQueueLeave(
     return { type: 'queueLeft', revision: keySpace.revision, left: false, fencingToken };
   }
   deleteKeysOf(context, entry);
-  // One revision, in which the next in line is granted as well.
+  // The same revision grants the lock to the next waiter.
   return commitRevision(context, undefined, 'released')?.map(() => left(context)) ?? left(context);
 }
 

@@ -18,7 +18,7 @@ export const queueKey = (id: QueueEntryId): string =>
     ? `${id.space}/${id.name}/${id.leaseId}`
     : `${id.space}/${id.name}/${id.leaseId}.${id.caller}`;
 
-/** The inverse of `queueKey`, for a key that is known to stand or have stood in a lock's queue. */
+/** The inverse of `queueKey`, for a key that is known to be, or to have been, in a lock's queue. */
 export function parseLockKey(key: string): QueueEntryId | null {
   const [, name, digits = '', caller] = /^locks\/(.+)\/([0-9a-f]+)(?:\.([\w-]+))?$/s.exec(key) ?? [];
   const leaseId = digits.padStart(16, '0');
@@ -29,8 +29,8 @@ export function parseLockKey(key: string): QueueEntryId | null {
 export const unpaddedQueueKey = (id: QueueEntryId): string => `${id.space}/${id.name}/${unpadded(id.leaseId)}`;
 
 /**
- * The queue entry that `key` is when attached to `leaseId`; null unless the key names that lease, in one of the two
- * spellings. The queue's name may contain slashes, but is not empty.
+ * Parses a key that is attached to `leaseId` as a queue entry. Returns null unless its last segment is that lease id,
+ * with or without leading zeros. The queue's name may contain slashes, but must not be empty.
  */
 export function entryIdOfKey(key: string, leaseId: LeaseId): QueueEntryId | null {
   const space = SPACES.find((candidate) => key.startsWith(candidate) && key[candidate.length] === '/');

@@ -7,25 +7,25 @@ import { isDelayed, termsOf, type Queue, type QueueEntry } from './queue.js';
 
 /** Lookups in the queues of locks and elections. */
 export abstract class QueueReader {
-  /** @param nameIndexes of the queues that are not empty */
+  /** @param nameIndexes the names of the non-empty queues in each space */
   constructor(protected readonly nameIndexes: Readonly<Record<QueueSpace, KeyIndex<string>>>) {}
 
   abstract queue(space: QueueSpace, name: string): Queue | null;
 
   abstract entry(key: string): QueueEntry | null;
 
-  /** The front of the queue: a holder, or a request for several locks that waits for its others. */
+  /** The front of the queue: a holder, or a request for several locks that waits for another of them. */
   holder(space: QueueSpace, name: string): QueueEntry | null {
     return this.queue(space, name)?.head ?? null;
   }
 
-  /** The entry of the lease; the older one if both spellings of its key are there. */
+  /** Finds an entry. If the lease has keys both with and without leading zeros, returns the older one. */
   find(id: QueueEntryId): QueueEntry | null {
     if (id.caller !== undefined) {
       const entry = this.entry(queueKey(id));
       return entry === null || isDelayed(entry) ? null : entry;
     }
-    // Mostly the lock is free or its holder asks, and no key need be put together.
+    // Fast path that builds no key: usually the lock is free, or the lease is its holder.
     const holder = this.holder(id.space, id.name);
     if (holder === null || (holder.request === null && holder.id.leaseId === id.leaseId)) return holder;
     const padded = this.entry(queueKey(id));

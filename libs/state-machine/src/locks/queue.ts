@@ -24,11 +24,14 @@ export type QueueEntry = {
   /** Null for a plain key, which is exclusive. */
   readonly request: LockRequest | null;
   record: KeyRecord;
-  /** In the compatible prefix of this queue. A request holds once all of its entries are. */
+  /**
+   * Whether the entry is in the queue's compatible prefix: the leading entries that can hold the lock together. A
+   * request holds once all of its entries are admitted.
+   */
   isAdmitted: boolean;
   /** Null while it waits, and for a plain key that was granted when it was created or before cluster version 5. */
   granted: Moment | null;
-  /** Once true it stays so until the key leaves: nobody can enter in front of a holder. */
+  /** Stays true until the entry leaves, because no entry can be inserted ahead of a holder. */
   holding: boolean;
   before: QueueEntry | null;
   after: QueueEntry | null;
@@ -36,12 +39,12 @@ export type QueueEntry = {
 
 export const termsOf = (entry: QueueEntry): LockTerms => entry.request?.terms ?? PLAIN_TERMS;
 
-/** Its lease has expired, and it only keeps others out until the lock delay is over. */
+/** Whether the holder's lease has expired, so that the entry only blocks others until the lock delay ends. */
 export const isDelayed = ({ record, id }: QueueEntry): boolean => record.leaseId !== id.leaseId;
 
 /** The entries of one queue in the order of their `createRevision`. A linked list, so that any entry leaves in O(1). */
 export class Queue {
-  /** Somebody has entered or left, and who holds now is not settled yet. */
+  /** True if an entry was added or removed, and `Queues.settle` has not yet updated the holders. */
   isTouched = false;
   #head: QueueEntry | null = null;
   #tail: QueueEntry | null = null;
@@ -58,7 +61,7 @@ export class Queue {
     return this.#semaphoreCount > 0 ? this.#permits : null;
   }
 
-  /** Whether some entry also stands in another queue. */
+  /** Whether any entry belongs to a request for several locks. */
   get hasMultiLocks(): boolean {
     return this.#multiLockCount > 0;
   }
@@ -129,7 +132,7 @@ export class Queue {
     this.#size -= 1;
   }
 
-  /** For entries that were appended in any order. False when two of them were created in one revision. */
+  /** Sorts restored entries by `createRevision`. Returns false if two have the same one. */
   sort(): boolean {
     const entries = [...this.entries()].sort((left, right) => left.record.createRevision - right.record.createRevision);
     this.#head = null;
@@ -145,7 +148,7 @@ export class Queue {
     return true;
   }
 
-  /** 0 for the front. Counts along the queue: for one answer, not for a loop. */
+  /** The entry's position, 0 for the front. O(n), so avoid calling it in a loop. */
   positionOf(entry: QueueEntry): number {
     if (entry === this.#tail) return this.#size - 1;
     let position = 0;
@@ -168,7 +171,7 @@ export class Queue {
     this.#permits = terms.permits;
   }
 
-  /** Behind all others. */
+  /** Links the entry at the tail. */
   #link(entry: QueueEntry): void {
     this.#next ??= entry;
     entry.before = this.#tail;

@@ -18,13 +18,14 @@ import { isDelayed, Queue, type QueueEntry, type LockRequest } from './queue.js'
 const NO_ENTRIES: readonly QueueEntry[] = [];
 const NO_GRANTS: readonly QueueGrant[] = [];
 
-/** Take a millisecond or two, unless they are all in one queue. */
+/** Sized so that a step takes 1 to 2 ms. A queue is never split, so a longer queue takes longer. */
 const ENTRIES_PER_STEP = 2_048;
 
 /**
- * Locks and elections, derived from the key space: a key `<space>/<name>/<lease>` that is attached to that very lease
- * stands in the queue, whoever wrote it. It enters when it is created and leaves when it is deleted or detached, so a
- * queue only ever grows at its end. The keys of a `LockRequest`, `locks/<name>/<lease>.<caller>`, enter only through `lockEnter`.
+ * The queues of locks and elections, derived from the key space. A key `<space>/<name>/<lease>` that is attached to the
+ * lease that it names is a queue entry, whichever command wrote it. It enters when it is created and leaves when it is
+ * deleted or detached, so a queue grows only at its tail. The keys of a `LockRequest`, `locks/<name>/<lease>.<caller>`,
+ * enter only through `lockEnter`.
  */
 export class Queues extends QueueReader {
   readonly nestedWaits = new NestedWaits();
@@ -35,9 +36,9 @@ export class Queues extends QueueReader {
   readonly #broken = new Set<LockRequest>();
   readonly #entries = new KeyMap<string, QueueEntry>();
   readonly #queues: Record<QueueSpace, KeyMap<string, Queue>> = { locks: new KeyMap(), elections: new KeyMap() };
-  /** Entered or left since they were last settled, each once. */
+  /** The queues that gained or lost an entry since the last `settle`, without duplicates. */
   #touched: Queue[] = [];
-  /** How many of them are settled. */
+  /** How many of `#touched` an interrupted `settle` has processed. */
   #settledCount = 0;
   #frozen: FrozenQueues | null = null;
   #waiterCount = 0;
@@ -51,7 +52,7 @@ export class Queues extends QueueReader {
     return this.#waiterCount;
   }
 
-  /** Entries that can be granted or removed together with others: shared, of a semaphore, or of a request for several locks. */
+  /** The number of entries that can be granted or removed in groups: shared, semaphore and multi-lock entries. */
   get groupedCount(): number {
     return this.#groupedCount;
   }
@@ -61,7 +62,7 @@ export class Queues extends QueueReader {
     return this.#touched.length > 0;
   }
 
-  /** Queues for reading that stay at `revision`, the present one, until `thaw`. */
+  /** Returns a read-only view that stays at `revision`, the current one, until `thaw`. */
   freeze(revision: number): QueueReader {
     const { locks, elections } = this.nameIndexes;
     this.#frozen = new FrozenQueues(this, revision, { locks: locks.freeze(), elections: elections.freeze() });
@@ -82,20 +83,20 @@ export class Queues extends QueueReader {
     return this.#entries.get(key) ?? null;
   }
 
-  /** The same lease in the same queue, by the other spelling of its key. */
+  /** The lease's second entry in the same queue, whose key differs only in the leading zeros of the lease id. */
   otherSpellingOf({ id, record }: QueueEntry): QueueEntry | null {
     if (!id.leaseId.startsWith('0')) return null;
     const padded = queueKey(id);
     return this.#entries.get(record.key === padded ? unpaddedQueueKey(id) : padded) ?? null;
   }
 
-  /** The next revision creates the keys of this request, in this order, and nothing else. */
+  /** Announces that the next revision creates the keys of this request, in this order, and nothing else. */
   expect(request: LockRequest, ids: readonly QueueEntryId[]): void {
     this.#entering = { request, ids };
   }
 
   /**
-   * Takes part in a change of the key space. The grants follow from `settle`, after the last event of the revision.
+   * Updates the queues for one key event. Grants nothing: call `settle` after the revision's last event.
    * @returns the entry whose hold the event ended
    */
   follow(event: KeyEvent): QueueEntry | null {
@@ -118,9 +119,9 @@ export class Queues extends QueueReader {
   }
 
   /**
-   * The entries that became holders by the revision's events.
+   * Admits waiters in the queues that the revision changed, and returns the resulting grants.
    * @param written the revision, if the time of its grants is to be stored
-   * @param maxWork it stops after about so many queues and entries; see `isUnsettled`
+   * @param maxWork stops after about this many queues and entries; see `isUnsettled`
    */
   settle(written: RevisionEvents | null = null, maxWork: number = Infinity): readonly QueueGrant[] {
     if (this.#touched.length === 0) return NO_GRANTS;
@@ -163,7 +164,7 @@ export class Queues extends QueueReader {
     return this.#changedRows.take(revision);
   }
 
-  /** As `follow`, for a key of a restored state. They may come in any order, until `settleRestored`. */
+  /** Adds a restored key to its queue, if it has one. Keys may come in any order; `settleRestored` sorts them. */
   enterRestored(record: KeyRecord, leaseId: LeaseId): void {
     if (this.entry(record.key) !== null) return;
     const { request, granted } = this.restoredEntries.take(record, leaseId);
@@ -172,8 +173,8 @@ export class Queues extends QueueReader {
   }
 
   /**
-   * Puts those in order who have entered, and makes holders of those in front, step by step. Nobody ever enters in front
-   * of a holder, so whoever held before holds again.
+   * Sorts the restored queues and recomputes their holders, in steps. No entry is ever inserted ahead of a holder, so
+   * the holders are the same as before the checkpoint.
    * @throws CorruptStateRows
    */
   *settleRestored(): Generator<undefined, void> {

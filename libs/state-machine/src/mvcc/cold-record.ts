@@ -3,7 +3,7 @@ import type { ColdKeyRecord, PastRecord } from './key-record.js';
 import { StoredRecord, valueBytes } from './stored-record.js';
 import { lengthOfValue, NO_VALUE } from './stored-value.js';
 
-/** What stays of a record in memory when its value is in the checkpoint only. */
+/** The metadata of a record whose value was evicted from memory, and is only in the checkpoint. */
 export class ColdRecord implements ColdKeyRecord {
   readonly key: Key;
   readonly createRevision: Revision;
@@ -27,7 +27,7 @@ export class ColdRecord implements ColdKeyRecord {
     return null;
   }
 
-  /** Tells it from records with a value, and from deletions. */
+  /** Undefined distinguishes a cold record from a `StoredRecord`, and from a tombstone, whose content is null. */
   get content(): undefined {
     return undefined;
   }
@@ -38,8 +38,8 @@ export class ColdRecord implements ColdKeyRecord {
   }
 }
 
-/** Asks without looking at the value, which may be made anew for each look. */
+/** Whether the record's value was evicted. Avoids reading `value`, which may unpack a copy on each access. */
 export const isCold = (record: PastRecord): record is ColdKeyRecord => record instanceof ColdRecord;
 
-/** How many bytes the value has, wherever it is. */
+/** The length of the value, whether or not it is in memory. */
 export const pastValueBytes = (record: PastRecord): number => (isCold(record) ? record.valueBytes : valueBytes(record));

@@ -3,25 +3,25 @@ import { isRecord } from './key-history.js';
 import { versionsIn, type RevisionLog } from './revision-log.js';
 import type { StoredValue } from './stored-value.js';
 
-/** Of entries, for each byte of the values that keep them in memory. More are not worth it: the values get memory of their own. */
+/** The most bytes of log entries that one byte of value may keep alive. Above this ratio, the values are copied out. */
 export const MAX_ENTRY_BYTES_PER_VALUE_BYTE = 8;
 
 /**
- * Values of middle size are views of the memory in which their entry came, and keep all of it: also what was compared or
- * refused, and other entries that came with it. That is cheap as long as most of it is values, which costs one sum to know. Where it is
- * not, they are packed.
+ * Prevents values from keeping much larger buffers alive. A medium-sized value is a view of the buffer in which its log
+ * entry arrived, and retains all of it, including comparisons, refused commands and other entries. That is cheap while
+ * stored values make up enough of the buffer. This class tracks the ratio, and packs the values if they do not.
  */
 export class EntryMemory {
   readonly #log: RevisionLog;
-  /** Where the last entry lay. */
+  /** The buffer that contained the last entry. */
   #buffer: ArrayBufferLike | null = null;
-  /** Of the entries one after the other that lay there. */
+  /** Total size of the consecutive entries in `#buffer`. */
   #entryBytes = 0;
-  /** Of the values in there that were written from `#firstRevision` on. */
+  /** Total size of the values in `#buffer` that were written from `#firstRevision` on. */
   #valueBytes = 0;
   #firstRevision: number;
   #nextRevision: number;
-  /** Of the entry that is being applied. */
+  /** Total size of the medium-sized values that the current entry has written. */
   #writtenBytes = 0;
 
   constructor(log: RevisionLog) {
@@ -30,12 +30,12 @@ export class EntryMemory {
     this.#nextRevision = log.nextRevision;
   }
 
-  /** A value was written that came with the entry. */
+  /** Records that a value from the current entry was stored. */
   wrote(value: StoredValue): void {
     if (value.length > SMALL_VALUE_BYTES && value.length <= SHARED_VALUE_BYTES) this.#writtenBytes += value.length;
   }
 
-  /** An entry was applied that lay in these bytes. */
+  /** Called after each entry, with its encoded bytes. */
   applied({ buffer, byteLength }: Uint8Array): void {
     if (buffer !== this.#buffer) {
       this.#buffer = buffer;

@@ -7,31 +7,32 @@ import type { RevisionLog } from './revision-log.js';
 import type { StoredRecord } from './stored-record.js';
 import { lengthOfValue } from './stored-value.js';
 
-/** Values of versions that have a successor. */
+/** The default limit on the total size of superseded values in memory. */
 export const MAX_HOT_HISTORY_BYTES = 64 * 1024 * 1024;
-/** A value of so many bytes stays: what is kept of its version takes more. */
+/** Values up to this size are never evicted, because the metadata that would remain is larger. */
 export const MAX_ALWAYS_HOT_BYTES = 64;
 
-/** Where the versions are that are to become cold. */
+/** The two structures that refer to a version. Eviction replaces the version in both. */
 export type CoolingPlace = {
   readonly entries: KeyMap<Key, StoredRecord | KeyHistory>;
   readonly log: RevisionLog;
 };
 
 /**
- * Takes the values of old versions out of memory, the oldest first, once they are in a checkpoint and there are more than
- * enough of them. What can be seen at the revision that this has come to, or later, keeps its value: reads there, and events
- * after it, need nothing but memory. Each node does that for itself: no outcome, event or hash depends on it.
+ * Evicts superseded values from memory, oldest first, once a checkpoint has saved them and their total size exceeds
+ * `maxHotBytes`. A value in memory is called hot, and an evicted one cold.
+ *
+ * Every version that is visible at `#coldRevision` or later keeps its value, so reads from that revision on, and events
+ * after it, are served from memory. Eviction is local to a node: no outcome, event or hash depends on it.
  */
 export class HistoryCooling {
   readonly #entries: CoolingPlace['entries'];
   readonly #log: RevisionLog;
   readonly maxHotBytes: number;
-  /** Of values that count, and are in memory though their versions have a successor. */
   #hotBytes = 0;
-  /** What was superseded up to there is cold. */
+  /** Values that were superseded at or before this revision have been evicted. */
   #coldRevision: number;
-  /** How many versions of the revision after the cold one are done. */
+  /** How many versions of revision `#coldRevision + 1` have been processed. */
   #done = 0;
   #savedRevision: number;
 
@@ -44,7 +45,7 @@ export class HistoryCooling {
     this.maxHotBytes = maxHotBytes;
   }
 
-  /** Values of history that are in memory and need not be. */
+  /** Total size of the superseded values in memory, excluding those too short to evict. */
   get hotBytes(): number {
     return this.#hotBytes;
   }
@@ -63,24 +64,27 @@ export class HistoryCooling {
     this.#hotBytes += countedBytes(version);
   }
 
-  /** These were superseded, and are freed. */
+  /** Stops counting superseded versions that the sweep has freed. */
   dropped(versions: readonly KeyVersion[]): void {
     for (const version of versions) if (isRecord(version)) this.#hotBytes -= countedBytes(version);
   }
 
-  /** Looks at no more than `budget` versions; to be called with every entry. */
+  /** Evicts values while over the limit, visiting at most `budget` versions. Called once per entry. */
   cool(compactRevision: Revision, budget: number): void {
     if (this.#hotBytes > this.maxHotBytes) this.#coolTo(this.maxHotBytes, compactRevision, budget);
   }
 
-  /** As `cool`, but for every saved version, which also packs the current ones. Returns whether any are left. */
+  /**
+   * As `cool`, but ignores the limit and visits all saved versions, which also packs the current ones. Returns true if
+   * versions remain.
+   */
   coolAll(compactRevision: Revision, budget: number): boolean {
     return this.#coolTo(-Infinity, compactRevision, budget);
   }
 
   #coolTo(maxHotBytes: number, compactRevision: Revision, budget: number): boolean {
     if (compactRevision > this.#coldRevision) {
-      // The sweep frees what was superseded up to there.
+      // Skip compacted revisions: the sweep frees the versions that they superseded.
       this.#coldRevision = compactRevision;
       this.#done = 0;
     }
@@ -99,7 +103,7 @@ export class HistoryCooling {
   }
 
   #passed(version: KeyVersion): void {
-    // It stays for long, or else must not keep in memory what came with it.
+    // Pack the value: it may be long-lived, and must not keep alive a buffer that it shares with evicted values.
     if (isRecord(version)) version.settle();
     const { key, modRevision } = version;
     const entry = this.#entries.get(key);
@@ -107,7 +111,7 @@ export class HistoryCooling {
     if (previous === null || !isRecord(previous)) return;
     const byteCount = countedBytes(previous);
     if (byteCount === 0) return;
-    // A new object: the record itself may be in outcomes and on its way to watchers.
+    // Replace the record instead of changing it: cached outcomes and pending watch events may still refer to it.
     const cold = new ColdRecord(previous);
     if (entry instanceof KeyHistory) entry.replace(cold);
     this.#log.replace(previous, cold);

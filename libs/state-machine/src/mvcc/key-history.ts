@@ -9,7 +9,7 @@ type Tombstone = {
   readonly content: null;
   readonly modRevision: Revision;
   readonly updatedAtMs: number;
-  /** Freed before any checkpoint had it. */
+  /** Set if the sweep freed this version before it was handed to a checkpoint. */
   isFreed?: true;
 };
 
@@ -19,13 +19,13 @@ const NOTHING: readonly KeyVersion[] = [];
 
 export const isTombstone = (version: KeyVersion): version is Tombstone => version.content === null;
 
-/** Whether it is a record with its value at hand, as every record is that is current. */
+/** Whether the version is a record with its value in memory. True for every current record. */
 export const isRecord = (version: KeyVersion): version is StoredRecord =>
   version.content !== null && version.content !== undefined;
 
 /** The versions of one key, oldest first, for a key that has more than its current record. Never empty in use. */
 export class KeyHistory {
-  /** Those before `#dropped` are forgotten; at most as many are still held by the array as are live. */
+  /** The first `#dropped` elements are logically removed. The array is trimmed once they make up half of it. */
   #versions: KeyVersion[];
   #dropped = 0;
 
@@ -49,7 +49,7 @@ export class KeyHistory {
     this.#versions.push(version);
   }
 
-  /** The version that was current at `revision`; null when there was none yet, or it is forgotten. */
+  /** The version that was current at `revision`; null when there was none yet, or it was dropped. */
   versionAt(revision: number): KeyVersion | null {
     const index = this.#indexAt(revision);
     return index < this.#dropped ? null : at(this.#versions, index);
@@ -59,19 +59,19 @@ export class KeyHistory {
     return this.#versions[this.#dropped] === version || this.versionAt(version.modRevision) === version;
   }
 
-  /** Puts `version` in the place of the one of the same revision. */
+  /** Replaces the version that has the same `modRevision`. */
   replace(version: KeyVersion): void {
     this.#versions[this.#indexAt(version.modRevision)] = version;
   }
 
-  /** What can be seen at `compactRevision` or later: a deletion at or before it leaves no trace. */
+  /** The versions that are visible at `compactRevision` or later. Excludes a tombstone at or before that revision. */
   visibleFrom(compactRevision: Revision): KeyVersion[] {
     return this.#versions.slice(this.#firstVisible(compactRevision));
   }
 
   /**
-   * Forgets what cannot be seen at `compactRevision` or later, the oldest first, and answers what that was: `limit` versions, or one
-   * more where a deletion would be left without what it deleted.
+   * Removes and returns the versions that are not visible at `compactRevision` or later, oldest first. Removes at most
+   * `limit`, or one more if the history would otherwise start with a tombstone.
    */
   dropBefore(compactRevision: Revision, limit: number): readonly KeyVersion[] {
     const firstVisible = this.#firstVisible(compactRevision);
@@ -93,8 +93,9 @@ export class KeyHistory {
   }
 
   /**
-   * Where a version after `revision` stands, not far behind the first one; the end when there is none. Compaction looks for one of
-   * the oldest, and halving the whole history would touch versions that nobody has looked at for long, which are slow to come.
+   * Finds an upper bound for `#indexAt` by exponential search from the oldest version: the index of a version after
+   * `revision`, or the array's length. Compaction looks for one of the oldest versions, and a binary search of the
+   * whole history would touch many that are no longer in the CPU cache.
    */
   #endNear(revision: number): number {
     const { length } = this.#versions;
@@ -105,7 +106,7 @@ export class KeyHistory {
     }
   }
 
-  /** Index of the newest version at or before `revision` in front of `end`; one before the first when there is none. */
+  /** The index, below `end`, of the newest version at or before `revision`; `#dropped - 1` if there is none. */
   #indexAt(revision: number, end = this.#versions.length): number {
     let low = this.#dropped;
     let high = end;

@@ -15,7 +15,10 @@ type Position = { readonly chunk: number; readonly index: number };
  */
 export class KeyIndex<Text extends string = Key> {
   #chunks: Text[][] = [];
-  /** A bound per chunk: above the last key of the chunk before, and, but for the first chunk, not above its own keys. */
+  /**
+   * One bound per chunk: greater than all keys of the previous chunk and, except for the first chunk, at most the
+   * chunk's own first key.
+   */
   #lowerBounds: Text[] = [];
   #size = 0;
   /** While frozen, the chunks that were copied; the others are shared with the frozen index. */
@@ -25,7 +28,10 @@ export class KeyIndex<Text extends string = Key> {
     return this.#size;
   }
 
-  /** An index that keeps the present keys until `thaw`. It costs one pointer per chunk, and a copy of each chunk that changes. */
+  /**
+   * Returns a copy-on-write snapshot that is valid until `thaw`. It costs one pointer per chunk, and a copy of each
+   * chunk that changes.
+   */
   freeze(): KeyIndex<Text> {
     const frozen = new KeyIndex<Text>();
     frozen.#chunks = [...this.#chunks];
@@ -48,7 +54,7 @@ export class KeyIndex<Text extends string = Key> {
     const isLast = at(chunk, chunk.length - 1) < key;
     const index = isLast ? chunk.length : lowerBound(chunk, key);
     if (chunk[index] === key) throw new StateInvariantViolation(`key is in the index already: ${JSON.stringify(key)}`);
-    // Keys that arrive in order fill chunks to the brim instead of leaving them half full behind a split.
+    // Start a new chunk instead of splitting, so that keys added in order leave full chunks, not half-full ones.
     if (chunk.length === MAX_CHUNK_KEYS && index === chunk.length && chunkIndex === this.#chunks.length - 1) {
       return this.#insertChunk(chunkIndex + 1, [key]);
     }
@@ -93,7 +99,7 @@ export class KeyIndex<Text extends string = Key> {
     return found;
   }
 
-  /** Where the first key at or after `bound` stands, or would stand. */
+  /** The position of the first key at or after `bound`, or the position at which it would be inserted. */
   #seek(bound: string): Position {
     if (this.#chunks.length === 0) return { chunk: 0, index: 0 };
     const chunk = this.#chunkOf(bound);
@@ -154,7 +160,7 @@ function lowerBound(keys: readonly string[], bound: string): number {
   return low;
 }
 
-/** `splice` would make an array of what it took out: nothing. */
+/** Inserts without `splice`, which would allocate an empty array for its result. */
 function insert<Text>(keys: Text[], index: number, key: Text): void {
   let moved = key;
   for (let each = index; each < keys.length; each += 1) {

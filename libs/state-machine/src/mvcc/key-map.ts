@@ -1,14 +1,17 @@
-/** A power of two. A million keys are 62,500 to a part, moved in 2 ms or 3. More parts make every look-up slower. */
+/**
+ * Must be a power of two. With a million keys, a shard has 62,500 and rehashes in 2 to 3 ms. More shards slow down
+ * every lookup.
+ */
 const PARTS = 16;
 const HASH_FACTOR = 0x01000193;
-/** Of longer keys only about so many characters are looked at to choose the part. */
+/** About this many characters of a long key are hashed to choose its shard. */
 const SAMPLED_CHARACTERS = 8;
 
 /**
- * A map of many keys. A `Map` that is full moves all of its entries at once when one more comes, which takes 100 ms and
- * more for a million; the parts of this one are full at different times, and each has little to move.
+ * A sharded map for many keys. A `Map` rehashes all its entries at once when it grows, which takes 100 ms or more for a
+ * million. The shards are small and grow at different times.
  *
- * Whoever changes something has asked for it before, some more than once: the last answer is remembered.
+ * The last lookup is cached, because callers read a key, often several times, before they change it.
  */
 export class KeyMap<Text extends string, Value> {
   readonly #parts: readonly Map<Text, Value>[] = Array.from({ length: PARTS }, () => new Map<Text, Value>());
@@ -44,7 +47,7 @@ export class KeyMap<Text extends string, Value> {
   }
 }
 
-/** FNV-1a over characters from all of the text: keys are alike at their beginning, or at their end. */
+/** FNV-1a over characters sampled from the whole key, because keys often share a prefix or a suffix. */
 function partNumber(text: string): number {
   const step = 1 + Math.floor(text.length / SAMPLED_CHARACTERS);
   let hash = text.length;

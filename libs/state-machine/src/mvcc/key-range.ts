@@ -18,14 +18,14 @@ export function prefixRange(prefix: string): KeyRange {
   return { start: prefix, end: null };
 }
 
-/** What is left of a range for a reader that has come to `after`; all of it for null. */
+/** The part of the range above the key `after`, for paging. The whole range if `after` is null. */
 export const rangeAfter = (range: KeyRange, after: string | null): KeyRange =>
   after === null ? range : { start: `${after}\0`, end: range.end };
 
 export const contains = (range: KeyRange, key: string): boolean =>
   key >= range.start && (range.end === null || key < range.end);
 
-/** What lies in both; null when nothing can. */
+/** Null if the ranges do not overlap. */
 export function intersection(first: KeyRange, second: KeyRange): KeyRange | null {
   const start = first.start > second.start ? first.start : second.start;
   const end = first.end === null || (second.end !== null && second.end < first.end) ? second.end : first.end;

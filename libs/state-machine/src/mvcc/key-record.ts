@@ -20,5 +20,5 @@ export type ColdKeyRecord = Omit<KeyRecord, 'value'> & {
   readonly valueBytes: number;
 };
 
-/** What was once current. */
+/** A record read from the history. Its value may have been evicted. */
 export type PastRecord = KeyRecord | ColdKeyRecord;

@@ -19,35 +19,36 @@ import { VersionChanges, type CapturedVersions } from './version-changes.js';
 import { VersionStore } from './version-store.js';
 
 const EMPTY_STORE_REVISION = 1;
-/** Of the first write ever. */
 export const FIRST_WRITTEN_REVISION = EMPTY_STORE_REVISION + 1;
 /**
- * Compacted versions looked at with every entry, and besides for every one that was added: now, or when there is room. Some
- * 3 µs each among a million keys: where old revisions wrote a hundred keys each, more would cost more than the writes themselves.
+ * The sweep's budget: a number of compacted versions per entry, plus a number per version written. Any excess over the
+ * maximum carries over to later entries. A version takes about 3 µs among a million keys, so where old revisions wrote
+ * a hundred keys each, a larger budget would cost more than the writes themselves.
  */
 const SWEPT_VERSIONS_PER_ENTRY = 64;
 const SWEPT_VERSIONS_PER_WRITE = 2;
-/** Whose values may leave memory with every entry, however few there are: takes less than a millisecond. */
+/** The minimum eviction budget of an entry, however little it wrote. Takes less than 1 ms. */
 const COOLED_VERSIONS_PER_ENTRY = 1_024;
-/** What one entry frees takes less than 10 ms. */
+/** Keeps the sweep after one entry under 10 ms. */
 const MAX_SWEPT_VERSIONS_PER_ENTRY = 4_096;
 /**
- * Of one key, however much an entry has freed already. So many may be due when the sweep passes a version: that one, and what the key
- * was at the revision compacted before. With fewer it would leave the log while its key still holds it.
+ * The sweep may free this many versions of a key even when its budget is spent. Two can be due when it visits a
+ * version: that one, and the one that was current at the previous compaction. With a lower limit, a version could leave
+ * the revision log but stay in its key's history.
  */
 const MIN_SWEPT_VERSIONS_PER_KEY = 2;
 
 /**
- * Of a revision that has written nothing yet; never pushed to. Most revisions write one version, and an empty array that is
- * pushed to gets room for seventeen.
+ * Shared placeholders for a revision without writes; never modified. Most revisions write one version, and pushing to
+ * an empty array would allocate room for 17.
  */
 const NO_VERSIONS: KeyVersion[] = [];
 const NO_EVENTS: KeyEvent[] = [];
 
-/** What a key space begins with; all of it counts as given out. */
+/** The initial contents of a key space. They count as saved, so `takeChanges` does not return them. */
 export type KeySpaceContent = {
   readonly versions: VersionStore;
-  /** From the revision after the compacted one on, or from an older one. */
+  /** Must contain at least all revisions after `readableFrom`. */
   readonly log: RevisionLog;
   readonly cooling: HistoryCooling;
   /** Keys to sweep whose revisions are not in the log. */
@@ -75,8 +76,8 @@ function emptyContent(maxHotHistoryBytes: number): KeySpaceContent {
 }
 
 /**
- * The multi-version key space, as in etcd v3. Writes take effect at once, under the next revision; `commit` ends that
- * revision and tells what it did. Compaction is logical at once, and frees memory little by little (`sweep`).
+ * The multi-version key space, as in etcd v3. Writes take effect immediately, under the next revision; `commit` ends
+ * that revision and returns its events. Compaction makes history unreadable immediately; `sweep` frees it gradually.
  */
 export class KeySpace {
   readonly #versions: VersionStore;
@@ -96,7 +97,7 @@ export class KeySpace {
   #sweptInEntry = 0;
   #freedVersionCount = 0;
 
-  /** @param content becomes the key space's own */
+  /** Takes ownership of the contents. */
   constructor({
     versions,
     log,
@@ -124,7 +125,7 @@ export class KeySpace {
     return new KeySpace(emptyContent(maxHotHistoryBytes));
   }
 
-  /** A key space for reading that stays as this one is now, until `thaw`. No sweep may run meanwhile. */
+  /** Returns a read-only view that stays at the current revision until `thaw`. No sweep may run meanwhile. */
   freeze(): KeySpace {
     const { revision, compactRevision, readableFrom, liveBytes } = this;
     const shared = { versions: this.#versions.freeze(revision), log: this.#log, cooling: this.#cooling, unswept: [] };
@@ -135,7 +136,7 @@ export class KeySpace {
     this.#versions.thaw();
   }
 
-  /** What of the history is in memory with its values. */
+  /** The size of the superseded values in memory, and its limit. */
   get hotHistory(): Pick<HistoryCooling, 'maxHotBytes' | 'hotBytes'> {
     return this.#cooling;
   }
@@ -164,14 +165,14 @@ export class KeySpace {
     return this.#events.length > 0 ? this.#nextRevision : this.#revision;
   }
 
-  /** To where the applied entries have compacted; outcomes depend on it. */
+  /** The revision of the last applied compaction. Outcomes depend on it, so it is equal on all nodes. */
   get compactRevision(): Revision {
     return this.#compactRevision;
   }
 
   /**
-   * The oldest revision that can be asked for. Later than the compacted one only where the state comes from a checkpoint without
-   * what later entries have compacted, until these are applied again.
+   * The oldest readable revision. It exceeds `compactRevision` only after restoring a checkpoint that omits versions
+   * compacted by later entries, and only until those entries are replayed.
    */
   get readableFrom(): Revision {
     return this.#readableFrom;
@@ -200,14 +201,14 @@ export class KeySpace {
     });
     this.#versions.append(record, previous);
     this.#liveBytes += chargedBytes(record) - chargedBytes(previous);
-    // Else it is the old value that was kept.
+    // A put that keeps the old value does not refer to this entry's buffer.
     if (previous === null || content !== previous.content) this.#entryMemory.wrote(content);
     if (previous !== null) this.#cooling.superseded(previous);
     this.#note(record, { type: 'put', record, previous });
     return previous;
   }
 
-  /** Returns the version that was there; null, and nothing is written, when there was none. */
+  /** Returns the deleted record. If the key does not exist, writes nothing and returns null. */
   delete(key: Key, atMs: number): StoredRecord | null {
     const previous = this.#versions.current(key);
     if (previous === null) return null;
@@ -220,7 +221,7 @@ export class KeySpace {
     return previous;
   }
 
-  /** Ends the revision; null, and the revision stays, when nothing was written. */
+  /** Ends the revision and returns its events. If nothing was written, returns null and uses no revision. */
   commit(proposedAtMs: number): RevisionEvents | null {
     if (this.#events.length === 0) return null;
     const events = this.#events;
@@ -233,7 +234,7 @@ export class KeySpace {
     return { revision: this.#revision, proposedAtMs, events };
   }
 
-  /** An entry was applied that lay in these bytes; values may be views of them. */
+  /** Called after each entry with its encoded bytes, of which stored values may be views. */
   entryApplied(bytes: Uint8Array): void {
     this.#entryMemory.applied(bytes);
   }
@@ -246,7 +247,7 @@ export class KeySpace {
     return this.#versions.liveKeys(range, limit);
   }
 
-  /** Current records, also those written by the transaction that is under way. */
+  /** Reads the current records, including the uncommitted writes of the running transaction. */
   rangeNow(query: Omit<RangeQuery, 'revision'>): RangeResult {
     const records: StoredRecord[] = [];
     for (const key of this.#versions.liveKeys(query.range, query.limit)) {
@@ -267,7 +268,7 @@ export class KeySpace {
     return { versions: this.#versions, log: this.#log, revision: this.#revision, readableFrom: this.#readableFrom };
   }
 
-  /** As `getAt`, for a revision that need not be readable: null also when it is not known any more. */
+  /** As `getAt`, but does not check that the revision is readable. Also returns null if the version was freed. */
   recordAt(key: Key, revision: Revision): StoredRecord | ColdRecord | null {
     return this.#versions.recordAt(key, revision);
   }
@@ -285,7 +286,7 @@ export class KeySpace {
     return atOnce(eventSteps(() => this.historyView(), fromRevision, { maxRevisions, maxEvents: Infinity }));
   }
 
-  /** Source: etcd Compact: not at or below the compacted revision, not above the current one. */
+  /** Refuses a revision that is already compacted or in the future. Source: etcd Compact. */
   compact(revision: Revision): Refusal | null {
     if (revision <= this.#compactRevision) return refusal('COMPACTED', this.#compactRevision);
     if (revision > this.#revision) return refusal('FUTURE_REVISION', this.#revision);
@@ -295,8 +296,8 @@ export class KeySpace {
   }
 
   /**
-   * Frees some of what compaction made unreadable; called once per entry. Faster than entries can add to it, and never
-   * so much that the node would stop for it.
+   * Frees some of the versions that compaction made unreadable; called once per entry. The budget is large enough to
+   * outpace writes, and capped so that the node does not stall.
    */
   sweep(): void {
     const wanted = SWEPT_VERSIONS_PER_ENTRY + this.#sweepDebt;
@@ -317,13 +318,13 @@ export class KeySpace {
           freed += this.#sweepKey(version.key);
           if (!this.#versions.holds(version)) continue;
         }
-        // One with a successor goes as soon as compaction has passed that: not worth the packing.
+        // Pack only current records. A superseded one is freed as soon as compaction passes its successor.
         if (isRecord(version) && (isOnly || this.#versions.current(version.key) === version)) version.settle();
         this.#changes.survived(version);
       }
       budget -= Math.max(versions.length, freed);
     }
-    // Nothing is left that the debt would be for.
+    // Unused budget means that the sweep has caught up.
     if (budget > 0) this.#sweepDebt = 0;
     this.#changes.swept();
   }
@@ -342,17 +343,17 @@ export class KeySpace {
     return this.#cooling.coolAll(this.#readableFrom, COOLED_VERSIONS_PER_ENTRY);
   }
 
-  /** What has changed since the last call, or the beginning, at the cost of that. */
+  /** Captures the versions added or freed since the last call, in time proportional to their number. */
   takeChanges(): CapturedVersions {
     return this.#changes.capture();
   }
 
-  /** What was taken last is in a checkpoint now: values that are old need not be in memory any more. */
+  /** Reports that the last captured changes are durable, so their superseded values may be evicted. */
   changesSaved(): void {
     this.#cooling.saved(this.#changes.givenThrough);
   }
 
-  /** How many versions of the key were freed. Those that are left go when the sweep comes to the next of its versions. */
+  /** Frees compacted versions of a key, and returns how many. The rest go when the sweep reaches its next version. */
   #sweepKey(key: Key): number {
     const limit = Math.max(MIN_SWEPT_VERSIONS_PER_KEY, MAX_SWEPT_VERSIONS_PER_ENTRY - this.#sweptInEntry);
     const dropped = this.#versions.dropBefore(key, this.#readableFrom, limit);

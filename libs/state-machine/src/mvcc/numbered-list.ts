@@ -3,13 +3,13 @@ import { invariant } from '../invariant.js';
 
 export type Numbered<Element> = { readonly number: number; readonly element: Element };
 
-/** A list that grows at its end and forgets from its front. Each element keeps the number it got, one more than the last. */
+/** A FIFO list whose elements get consecutive numbers. An element keeps its number when older ones are dropped. */
 export class NumberedList<Element> {
-  /** Those before `#dropped` are forgotten. */
+  /** The first `#dropped` elements are logically removed. */
   #elements: Element[] = [];
   #dropped = 0;
   #next = 0;
-  /** Elements below this number have been taken. */
+  /** `take` has returned the elements below this number. */
   #takenBelow = 0;
 
   get size(): number {
@@ -32,7 +32,7 @@ export class NumberedList<Element> {
     this.#next += 1;
   }
 
-  /** Forgets the oldest element. */
+  /** Removes the oldest element. `wasTaken` is true if `take` has returned it. */
   dropOldest(): Numbered<Element> & { readonly wasTaken: boolean } {
     const number = this.#next - this.size;
     const element = at(this.#elements, this.#dropped);
@@ -44,7 +44,7 @@ export class NumberedList<Element> {
     return { number, element, wasTaken: number < this.#takenBelow };
   }
 
-  /** The elements that were not taken before. */
+  /** Returns the elements that were added since the last call and are still in the list. */
   take(): readonly Numbered<Element>[] {
     const first = this.#next - this.size;
     const taken: Numbered<Element>[] = [];

@@ -10,12 +10,15 @@ import type { EventLimits, PastRangeResult, RangeQuery, ReadSteps } from '../sta
 import type { StoredRecord } from './stored-record.js';
 import type { VersionStore } from './version-store.js';
 
-/** A millisecond or two among a million keys. */
+/** Sized so that a step takes 1 to 2 ms in a store of a million keys. */
 const VERSIONS_PER_STEP = 2_048;
 
 type Version = StoredRecord | ColdRecord;
 type PastQuery = RangeQuery & { readonly revision: number };
-/** What readers may see of the key space. It is asked for again after each step, because the state may have moved on or been replaced. */
+/**
+ * Returns the key space as readers see it. Called again after each step, because the state may have advanced or been
+ * replaced.
+ */
 export type HistoryView = () => {
   readonly versions: VersionStore;
   readonly log: RevisionLog;
@@ -40,7 +43,7 @@ export const eventSteps = (
     return readableFrom > 0 && fromRevision <= readableFrom ? refusal('COMPACTED', readableFrom) : null;
   });
 
-/** Runs `steps` for as long as `refusalNow` finds nothing: a compaction between two steps may free what they read. */
+/** Runs `steps`, checking `refusalNow` before each one, because a compaction in between may free what they read. */
 function* unlessRefused<Result>(
   steps: ReadSteps<Result>,
   refusalNow: () => Refusal | null,
@@ -55,8 +58,9 @@ function* unlessRefused<Result>(
 }
 
 /**
- * What a range held at a revision: the current keys that existed then, and those that were deleted since. The cost grows with the
- * answer and with the later writes, not with the range: a client that pages through a large one asks for the same revision each time.
+ * Reads a range at a past revision, by merging the current keys that existed then with those deleted since. The cost
+ * grows with the result and the number of later writes, not with the size of the range. That matters because a client
+ * that pages through a large range asks for the same revision each time.
  */
 function* pastRange(view: HistoryView, query: PastQuery): ReadSteps<PastRangeResult> {
   const { range, revision, limit } = query;
@@ -65,7 +69,7 @@ function* pastRange(view: HistoryView, query: PastQuery): ReadSteps<PastRangeRes
   let addedCount = 0;
   let seenCount = 0;
   let now = view();
-  // Up to the newest revision, which grows between steps, so that the count below is of the same state.
+  // Scan to the newest revision, which can grow between steps, so that `addedCount` matches `liveCount` below.
   for (let next = Math.max(revision + 1, now.log.oldestRevision); next <= now.revision; next += 1) {
     for (const version of now.log.versionsOf(next)) {
       if (++seenCount % VERSIONS_PER_STEP === 0) {
@@ -103,7 +107,7 @@ function* keptRecords(view: HistoryView, { range, revision, limit }: PastQuery):
   }
 }
 
-/** The records with the `limit` smallest keys of those that are added; all of them for 0. */
+/** Keeps the `limit` added records with the smallest keys, or all records if `limit` is 0. */
 class FirstRecords {
   #records: Version[] = [];
   #lastKey: Key | null = null;
@@ -127,7 +131,7 @@ class FirstRecords {
   }
 }
 
-/** Of two lists in key order. A key that is in both is taken once. */
+/** Merges two lists that are sorted by key. A key that is in both appears once. */
 function merged(first: Version[], second: readonly Version[], limit: number): Version[] {
   if (second.length === 0) return first;
   const wantedCount = limit === 0 ? Infinity : limit;

@@ -5,7 +5,7 @@ import type { KeyVersion } from './key-history.js';
 
 const CHUNK_REVISIONS = 1_024;
 
-/** What one revision wrote, in order. A single write, the usual case, goes without an array around it. */
+/** The versions that one revision wrote, in order. A single version, the usual case, is stored without an array. */
 export type Slot = KeyVersion | readonly KeyVersion[];
 
 /** The versions in a slot, in the order in which they were written. */
@@ -18,10 +18,10 @@ export class RevisionLog {
   readonly #chunks: (KeyVersion | KeyVersion[])[][] = [];
   /** Revision of the first slot of the first chunk. */
   #firstRevision: number;
-  /** The oldest revision that is not forgotten. */
+  /** The oldest revision that has not been fully dropped. */
   #oldestRevision: number;
   #nextRevision: number;
-  /** How many versions of the oldest revision are forgotten. */
+  /** How many versions of the oldest revision have been dropped. */
   #dropped = 0;
 
   constructor(firstRevision: Revision) {
@@ -30,7 +30,7 @@ export class RevisionLog {
     this.#nextRevision = firstRevision;
   }
 
-  /** The revision that the next slot is of. */
+  /** The revision that the next `append` adds. */
   get nextRevision(): number {
     return this.#nextRevision;
   }
@@ -39,7 +39,7 @@ export class RevisionLog {
     return this.#oldestRevision;
   }
 
-  /** @param versions become the log's own */
+  /** Adds the next revision. Takes ownership of the array. */
   append(versions: KeyVersion[]): void {
     const slot = versions.length === 1 ? at(versions, 0) : versions;
     const last = this.#chunks.at(-1);
@@ -48,7 +48,7 @@ export class RevisionLog {
     this.#nextRevision += 1;
   }
 
-  /** Those that are not forgotten. @throws StateInvariantViolation when the revision is not held. */
+  /** The revision's versions, without dropped ones. @throws StateInvariantViolation if it is not in the log */
   versionsOf(revision: number): readonly KeyVersion[] {
     const isHeld = revision >= this.#oldestRevision && revision < this.#nextRevision;
     if (!isHeld) invariant(false, `revision ${revision} is not held`);
@@ -57,7 +57,10 @@ export class RevisionLog {
     return revision === this.#oldestRevision && this.#dropped > 0 ? versions.slice(this.#dropped) : versions;
   }
 
-  /** Puts `version` in the place of `held`, if its revision is held. In place: one revision may have thousands to replace. */
+  /**
+   * Replaces `held` with `version`, if its revision is in the log. Changes the slot in place, because one revision may
+   * need thousands of replacements.
+   */
   replace(held: KeyVersion, version: KeyVersion): void {
     const offset = version.modRevision - this.#firstRevision;
     if (version.modRevision < this.#oldestRevision || version.modRevision >= this.#nextRevision) return;
@@ -71,7 +74,7 @@ export class RevisionLog {
     }
   }
 
-  /** What the revisions that are held from `first` to `last` wrote, one slot for each. */
+  /** The slots of the revisions from `first` to `last` (inclusive) that are in the log. */
   slots(first: number, last: number): readonly Slot[] {
     const slots: Slot[] = [];
     const start = Math.max(first, this.#oldestRevision) - this.#firstRevision;
@@ -83,7 +86,7 @@ export class RevisionLog {
     return slots;
   }
 
-  /** Forgets the oldest revision, or the first `limit` versions that are left of it, and answers what they are. */
+  /** Removes and returns up to `limit` versions of the oldest revision. */
   dropOldest(limit: number): readonly KeyVersion[] {
     const offset = this.#oldestRevision - this.#firstRevision;
     const versions = versionsIn(at(at(this.#chunks, 0), offset));

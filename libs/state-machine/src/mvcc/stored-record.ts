@@ -13,7 +13,7 @@ import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 
 export type StoredRecordParts = Omit<KeyRecord, 'value'> & { readonly content: StoredValue };
 
-/** A record as the store keeps it. `value` may be made anew each time it is looked at, so look once. */
+/** The in-memory form of a record. Each access to `value` may unpack a new copy, so read it once. */
 export class StoredRecord implements KeyRecord {
   readonly key: Key;
   readonly createRevision: Revision;
@@ -42,7 +42,10 @@ export class StoredRecord implements KeyRecord {
     return this.kept;
   }
 
-  /** Freed before any checkpoint had it. Not a plain field, because it is no part of the record and differs between nodes. */
+  /**
+   * Whether the sweep freed this version before it was handed to a checkpoint. An accessor, because the flag differs
+   * between nodes and is not part of the record's data.
+   */
   get isFreed(): boolean {
     return this.#isFreed;
   }
@@ -51,7 +54,7 @@ export class StoredRecord implements KeyRecord {
     this.#isFreed = isFreed;
   }
 
-  /** The record stays for long: from now on its value takes little memory. */
+  /** Packs the value to save memory (see `StoredValue`). Call it for a record that is likely to be long-lived. */
   settle(): void {
     if (typeof this.kept !== 'string' && this.kept.length <= MAX_PACKED_BYTES) this.kept = packValue(this.kept);
   }
@@ -60,7 +63,7 @@ export class StoredRecord implements KeyRecord {
     return this.with(this.key, NO_VALUE);
   }
 
-  /** The same with an equal key, to have that string in memory once. */
+  /** Returns a copy that uses the given, equal key string, so that versions can share one string. */
   withKey(key: Key): StoredRecord {
     return this.with(key, this.kept);
   }
@@ -71,7 +74,7 @@ export class StoredRecord implements KeyRecord {
   }
 }
 
-/** Whether nothing can tell one from the other. Both have settled. */
+/** Whether two records are equal. `settle` must have been called on both, unless they were created packed. */
 export const isSameRecord = (left: StoredRecord, right: StoredRecord): boolean =>
   left.key === right.key &&
   left.modRevision === right.modRevision &&
@@ -81,11 +84,11 @@ export const isSameRecord = (left: StoredRecord, right: StoredRecord): boolean =
   left.updatedAtMs === right.updatedAtMs &&
   isSameValue(left.content, right.content);
 
-/** The value of any record, without making it anew. */
+/** The record's value in its stored form, without unpacking it. */
 export const contentOf = (record: KeyRecord): StoredValue =>
   record instanceof StoredRecord ? record.content : record.value;
 
-/** How many bytes the value of any record has. */
+/** The length of the record's value, without unpacking it. */
 export const valueBytes = (record: KeyRecord): number => lengthOfValue(contentOf(record));
 
 /** What a current record counts against the quota; 0 for none. */

@@ -1,19 +1,21 @@
 /**
- * The bytes of a value as the store keeps them, for years perhaps and a million times over. New ones are kept as they
- * came: an array that shares its buffer with neighbours, and keeps all of them in memory for as long as one of them is
- * needed. Those that stay are packed into a string, two bytes in a character: 282 bytes of memory for 256, where an array
- * with a buffer of its own costs 660. Packing costs more than all else about a small put, and most versions do not stay.
+ * The in-memory form of a value. A store may hold millions of them for years, so their size matters.
+ * - A new value stays the array that was decoded. It may share a buffer with its neighbours, and keeps all of it alive.
+ * - A long-lived value is packed into a string, two bytes per character. 256 bytes then take 282 bytes of memory,
+ *   compared with 660 for an array with its own buffer.
+ *
+ * Packing is deferred because it costs more than the rest of a small put, and most versions are short-lived.
  */
 export type StoredValue = string | Uint8Array;
 
-/** Longer values get an array of their own, whose costs do not matter any more beside the bytes. */
+/** A longer value gets its own array instead of being packed, because the overhead is negligible at that size. */
 export const MAX_PACKED_BYTES = 4_096;
-/** Before the pairs of bytes (low one first): 1 when the last pair is one byte only. */
+/** A packed string starts with one character: 1 if the length is odd, else 0. Byte pairs follow, low byte first. */
 export const PREFIX_CHARACTERS = 1;
 const NO_BYTES = new Uint8Array(0);
 export const NO_VALUE: StoredValue = '';
 
-/** The bytes from `start` on, to be kept for long: a copy. */
+/** Copies the bytes from `start` on into the compact form for long-lived values. */
 export function packValue(bytes: Uint8Array, start = 0): StoredValue {
   const length = bytes.length - start;
   if (length === 0) return NO_VALUE;
@@ -32,7 +34,7 @@ export function lengthOfValue(value: StoredValue): number {
   return value.length === 0 ? 0 : (value.length - PREFIX_CHARACTERS) * 2 - value.charCodeAt(0);
 }
 
-/** The bytes; the very array that is kept when it is one. */
+/** Returns the value's bytes. A value that is not packed is returned without a copy. */
 export function readValue(value: StoredValue): Uint8Array {
   if (typeof value !== 'string') return value;
   if (value.length === 0) return NO_BYTES;
@@ -47,7 +49,7 @@ export function copyValue(value: StoredValue, target: Uint8Array, start: number)
   else target.set(value, start);
 }
 
-/** Equal bytes are always packed in the same way. */
+/** Compares two results of `packValue`. Equal bytes always pack to the same form, so nothing is unpacked. */
 export function isSameValue(left: StoredValue, right: StoredValue): boolean {
   if (typeof left === 'string' || typeof right === 'string') return left === right;
   return left.length === right.length && left.every((byte, index) => byte === right[index]);
@@ -63,8 +65,8 @@ function unpack(packed: string, target: Uint8Array, start: number): void {
 }
 
 /**
- * One scratch array per length: a string made from an array of known length costs half of one that is put together. 17 MB in
- * all, if there are values of all lengths.
+ * One scratch array per length. Building a string from an array of known length costs half as much as appending. The
+ * arrays take 17 MB in total if every length occurs.
  */
 const scratch: number[][] = [];
 

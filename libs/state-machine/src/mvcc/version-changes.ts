@@ -4,60 +4,61 @@ import { isRecord, isTombstone, type KeyVersion } from './key-history.js';
 import { versionsIn, type RevisionLog, type Slot } from './revision-log.js';
 import type { VersionId } from '../rows/version-rows.js';
 
-/** Freed versions that are in memory only because a capture needs them: with more it is settled, whether somebody reads it or not. */
+/** The most freed versions that an open capture may keep in memory. Beyond this, it is closed even if unread. */
 const MAX_KEPT_VERSIONS = 4_096;
 
 /** Rows to write and to delete. */
 export type TakenVersions = {
   readonly gone: readonly VersionId[];
-  /** Whole revisions: the position of a version is its place in the slot. */
+  /** Complete revisions. A version's position is its index in the slot. */
   readonly slots: readonly Slot[];
-  /** Versions at or below `readableFrom`, whose position means nothing any more; in the order of their revisions. */
+  /** Versions at or below `readableFrom`, in revision order. Their position within a revision no longer matters. */
   readonly compacted: Iterable<KeyVersion>;
-  /** Of what could only be seen before this revision some is missing. */
+  /** The oldest revision that can be read from these rows. Versions visible only before it may be missing. */
   readonly readableFrom: Revision;
 };
 
-/** The versions of one checkpoint: what there was when it was taken, without what was compacted before it is read. */
+/** The version changes of one checkpoint, as of its capture, minus those that compaction frees before `read`. */
 export type CapturedVersions = {
-  /** How many versions compaction may still take out before the first `read`. */
+  /** Estimates how many versions compaction may still remove before the first `read`, counting one per revision. */
   readonly passingCount: () => number;
-  /** The same each time. */
+  /** The first call fixes the result, and later calls return the same one. */
   readonly read: () => TakenVersions;
 };
 
-/** Where the versions are. */
+/** The parts of the key space that `VersionChanges` reads. */
 export type VersionPlace = {
   readonly log: RevisionLog;
-  /** What can be seen at this revision or later is held. */
+  /** No version that is visible at this revision or later has been freed. */
   readonly readableFrom: () => Revision;
 };
 
-/** A capture that nobody has read yet: compaction goes on in it. */
+/** A capture that has not been read yet. Compaction can still remove versions from it. */
 type OpenCapture = {
   /** The last revision of the state that was captured. */
   readonly through: Revision;
   readonly gone: VersionId[];
-  /** Current when the state was captured, in no row yet, and freed since. */
+  /** Unsaved versions that were current at the capture and have been freed since. The checkpoint still needs them. */
   readonly kept: KeyVersion[];
   taken: TakenVersions | null;
 };
 
 /**
- * Which versions differ from the rows given out last. Writing costs nothing: new versions are found in the revision log.
- * Only what the sweep takes out of that log before it was given out is noted down. Holds no more than the rows that were
- * given out and one version per key.
+ * Tracks which version rows the next checkpoint must write or delete. Writes need no tracking, because new versions are
+ * found in the revision log. Only what the sweep removes is recorded, so memory is bounded by the rows already handed
+ * to checkpoints plus one version per key.
  *
- * A checkpoint is what a state begins with that applies the later entries again. What these compact need not be in it: so of a
- * capture that is read late only the versions are left that were current then, and what can still be asked for.
+ * A node that restores a checkpoint replays the later entries, so the checkpoint may omit whatever they compact. A
+ * capture that is read late therefore needs only the versions that were current when it was made, and those that are
+ * still readable.
  */
 export class VersionChanges {
   readonly #place: VersionPlace;
   #givenThrough: Revision;
   #gone: VersionId[] = [];
   /**
-   * Swept out of the log, in no row yet, and still held as what its key was at the compacted revision. In the order of their
-   * revisions: the sweep drops an older one of the key before it passes a newer.
+   * Unsaved versions that the sweep removed from the revision log, but that are still visible at the compacted
+   * revision. The map is in revision order, because the sweep frees a key's older version before it visits a newer one.
    */
   #survivors = new Map<Key, KeyVersion>();
   #open: OpenCapture | null = null;
@@ -67,7 +68,7 @@ export class VersionChanges {
     this.#givenThrough = givenThrough;
   }
 
-  /** All revisions up to this one were given out. */
+  /** All revisions up to this one have been handed to a checkpoint. */
   get givenThrough(): Revision {
     return this.#givenThrough;
   }
@@ -78,8 +79,9 @@ export class VersionChanges {
   }
 
   /**
-   * The sweep has freed these, of one key: there must be no row of them any more, unless the state that is captured needs it.
-   * @param successor the oldest version of the key that is still held
+   * Records that the sweep freed these versions of one key, so that their rows are deleted or never written. If the
+   * open capture needs a version, the deletion is deferred to the next capture.
+   * @param successor the key's oldest remaining version
    */
   dropped(versions: readonly KeyVersion[], successor: KeyVersion | null): void {
     for (const [index, version] of versions.entries()) {
@@ -89,7 +91,7 @@ export class VersionChanges {
       if (!isGivenOut && (isTombstone(version) || isRecord(version))) version.isFreed = true;
       if (wasCurrentAt(this.#open, version, versions[index + 1] ?? successor)) {
         if (!isGivenOut) this.#open?.kept.push(version);
-        // A new object, here and below: the value is not to stay in memory for it.
+        // Store only the id, here and below, so that the value can be garbage-collected.
         this.#gone.push({ modRevision, key });
       } else if (isGivenOut) {
         const gone = this.#open === null ? this.#gone : this.#open.gone;
@@ -98,17 +100,17 @@ export class VersionChanges {
     }
   }
 
-  /** To be called after each sweep, when every version that has left the log is told of. */
+  /** Called after each sweep, once every version that left the log has been passed to `dropped` or `survived`. */
   swept(): void {
     if (this.#open !== null && this.#open.kept.length > MAX_KEPT_VERSIONS) this.#settle(this.#open);
   }
 
-  /** The sweep has passed this version, which is still held. */
+  /** Records that the sweep removed this version from the revision log, but did not free it. */
   survived(version: KeyVersion): void {
     if (version.modRevision > this.#givenThrough) this.#survivors.set(version.key, version);
   }
 
-  /** All that has changed since the last call. */
+  /** Captures the changes since the last call. */
   capture(): CapturedVersions {
     if (this.#open !== null) this.#settle(this.#open);
     const captured: OpenCapture = {
@@ -130,7 +132,7 @@ export class VersionChanges {
     return Math.max(0, through + 1 - firstNew);
   }
 
-  /** Nothing that happens later changes it. */
+  /** Fixes the contents of the capture. Later writes and compactions do not affect the result. */
   #settle(captured: OpenCapture): TakenVersions {
     const { through, gone, kept } = captured;
     const readableFrom = toRevision(Math.min(this.#place.readableFrom(), through));
@@ -153,7 +155,7 @@ export class VersionChanges {
     return later.length === 0 ? all : all.filter(({ modRevision }) => modRevision <= through);
   }
 
-  /** Revisions after `givenThrough` that are compacted, as far as the sweep has not come to them. */
+  /** The compacted revisions after `givenThrough` that the sweep has not reached yet. */
   #unsweptSlots(readableFrom: Revision): readonly Slot[] {
     const { log } = this.#place;
     const first = Math.max(this.#givenThrough + 1, log.oldestRevision);
@@ -162,8 +164,9 @@ export class VersionChanges {
 }
 
 /**
- * The slots may have millions of versions, so they are filtered as the rows are written. That gives the same result at any time,
- * because a version is marked as freed only before it is given out.
+ * Yields the versions that were not freed. The slots may hold millions, so they are filtered lazily as rows are
+ * written. The result does not depend on timing, because `isFreed` is never set after a version was handed to a
+ * checkpoint.
  */
 function* heldVersions(survivors: readonly KeyVersion[], unswept: readonly Slot[]): Generator<KeyVersion> {
   yield* survivors;
@@ -172,7 +175,7 @@ function* heldVersions(survivors: readonly KeyVersion[], unswept: readonly Slot[
   }
 }
 
-/** Both are in the order of their revisions, and so is the result. */
+/** Merges two sequences that are in revision order. */
 function* merged(few: readonly KeyVersion[], many: Iterable<KeyVersion>): Generator<KeyVersion> {
   let next = 0;
   for (const version of many) {
@@ -182,7 +185,7 @@ function* merged(few: readonly KeyVersion[], many: Iterable<KeyVersion>): Genera
   yield* few.slice(next);
 }
 
-/** Whether the key had this version at the end of what was captured. A deletion is nothing that a state must begin with. */
+/** Whether the version was current at the captured revision. False for a tombstone, which a restore does not need. */
 function wasCurrentAt(open: OpenCapture | null, version: KeyVersion, successor: KeyVersion | null): boolean {
   if (open === null || version.modRevision > open.through || isTombstone(version)) return false;
   return successor === null || successor.modRevision > open.through;

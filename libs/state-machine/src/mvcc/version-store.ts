@@ -15,20 +15,23 @@ type VersionStoreContent = {
 const NOTHING: readonly KeyVersion[] = [];
 
 /**
- * All versions of all keys. A key that has only its current record costs that record and nothing else; a history
- * stands in its place as soon as there is a second version, until compaction leaves one again.
+ * All versions of all keys. To save memory, a key with a single version maps directly to its record. A `KeyHistory`
+ * replaces the record when a second version is added, until compaction leaves only one again.
  */
 export class VersionStore {
   readonly #entries: KeyMap<Key, StoredRecord | KeyHistory>;
   readonly #live: KeyIndex;
 
-  /** @param content to begin with; becomes the store's own */
+  /** Takes ownership of `content`. */
   constructor(content: VersionStoreContent) {
     this.#entries = content.entries;
     this.#live = content.live;
   }
 
-  /** A store for reading that stays at `revision`, the present one, until `thaw`. Nothing may be dropped or evicted meanwhile. */
+  /**
+   * Returns a read-only view that stays at `revision`, the current one, until `thaw`. Nothing may be dropped or evicted
+   * meanwhile.
+   */
   freeze(revision: Revision): VersionStore {
     return new FrozenVersionStore({ entries: this.#entries, live: this.#live.freeze() }, revision);
   }
@@ -45,7 +48,7 @@ export class VersionStore {
     return isRecord(newest) ? newest : null;
   }
 
-  /** Makes `version` the newest of its key. `previous` is what `current` gives. */
+  /** Makes `version` the newest of its key. `previous` must be the result of `current` for that key. */
   append(version: KeyVersion, previous: StoredRecord | null): void {
     const { key } = version;
     if (previous === null) this.#live.add(key);
@@ -80,24 +83,23 @@ export class VersionStore {
     return this.#live.keys(range, limit);
   }
 
-  /** Whether the version is among those held, which it is not any more once it was dropped. */
+  /** Whether the version is still in the store, that is, has not been dropped. */
   holds(version: KeyVersion): boolean {
     const entry = this.#entries.get(version.key);
     return entry instanceof KeyHistory ? entry.holds(version) : entry === version;
   }
 
-  /** Whether the version is all that is held of its key. */
+  /** Whether this is the only stored version of its key. */
   isOnly(version: KeyVersion): boolean {
     return this.#entries.get(version.key) === version;
   }
 
-  /** The oldest version of the key that is held. */
   oldest(key: Key): KeyVersion | null {
     const entry = this.#entries.get(key);
     return entry instanceof KeyHistory ? entry.oldest : (entry ?? null);
   }
 
-  /** Frees what of one key cannot be seen at `compactRevision` or later, and answers what that was. See `KeyHistory.dropBefore`. */
+  /** Removes and returns versions of the key that compaction made unreadable. See `KeyHistory.dropBefore`. */
   dropBefore(key: Key, compactRevision: Revision, limit: number): readonly KeyVersion[] {
     const entry = this.#entries.get(key);
     if (!(entry instanceof KeyHistory)) return NOTHING;

@@ -8,14 +8,17 @@ import type { LeaseId } from '../ids.js';
 import { audienceBytes, type Audience } from './audience.js';
 
 const MAX_AUDIENCE_BYTES = 2_048;
-/** The keys of `@CronOnce` hold nothing of the application's. */
+/** The keys of `@CronOnce` contain no application data, so grants on them are left out of an audience. */
 const CRON_PREFIX = 'cron/';
 const EVERYTHING: readonly StoredGrant[] = [
   { permission: 'read', resource: 'key', name: '' },
   { permission: 'reveal', resource: 'config', name: '*' },
 ];
 
-/** Of text that the entry's sender reports. Its readers count too, because it may hold values whose grant it has lost. */
+/**
+ * Computes the audience of text that the entry's sender reports, from the sender's grants. The namespaces of its
+ * readers are included, because it may still hold values for which it has lost the grant.
+ */
 export function audienceOf(context: ApplyContext, leaseId: LeaseId, prefixes: readonly string[]): Audience {
   const { actor, state } = context;
   if (actor === null || actor.permissions.isAdmin || context.behaviour < BEHAVIOURS.plans) return null;

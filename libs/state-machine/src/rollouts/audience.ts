@@ -1,5 +1,5 @@
-// Text from an instance may quote anything that the instance can read. It is stored with a copy of those grants, because the
-// instance and its role may be gone by the time somebody asks.
+// Text from an instance may quote anything that the instance can read. It is stored with a copy of those grants,
+// because the instance and its role may be gone by the time the text is read.
 import { GRANTS } from '../auth/auth-codec.js';
 import type { StoredGrant } from '../auth/command-types.js';
 import type { ByteSink } from '../codec/byte-sink.js';

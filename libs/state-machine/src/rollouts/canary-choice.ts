@@ -1,5 +1,6 @@
-// A canary proves something only if the candidate changes its values, and only for its own service. Ties go by lease id, which is
-// random and the same on every node.
+// Chooses the canaries: the instances that run a roll-out's candidate values first. A canary is useful only if the
+// candidate changes its values, and it tests only its own service. Ties are broken by lease id, which is random but
+// equal on every node.
 import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { LeaseId } from '../ids.js';
@@ -21,17 +22,20 @@ const nameOf = ({ instances }: ReplicatedState, leaseId: LeaseId): string => ins
 /** Empty without authentication. */
 export const identityOf = ({ auth }: ReplicatedState, leaseId: LeaseId): string => auth.leaseOwner(leaseId) ?? '';
 
-/** An instance that is still starting reports no accepted revision. Its hooks cannot run yet, so it would fail as a canary. */
+/**
+ * Whether the instance has finished starting. One that is still starting reports no accepted revision. Its hooks cannot
+ * run yet, so it would fail as a canary.
+ */
 export const isReady = ({ state, behaviour }: ApplyContext, [leaseId, participant]: Entry): boolean =>
   behaviour < BEHAVIOURS.plans ||
   (participant.state !== 'asked' &&
     participant.readerIds.every((id) => state.readers.get(leaseId, id)?.revision !== 0));
 
-/** A deploy stops the newest instances last. */
+/** Prefers the instances that joined last, because a deploy stops them last. */
 const newestFirst = ([leaseId, one]: Entry, [otherId, other]: Entry): number =>
   other.joinNumber - one.joinNumber || (leaseId < otherId ? -1 : 1);
 
-/** The participants that the present stage adds: affected ones first, and in turns from the instances of each name. */
+/** Chooses the canaries that the current stage adds: affected participants first, round-robin over instance names. */
 export function canariesOfStage(context: ApplyContext, running: RunningRollout, stage: RolloutStage): readonly Entry[] {
   const { state } = context;
   const labelled = [...running.participants].filter(([leaseId]) => isEligible(state, running, leaseId));
@@ -57,8 +61,9 @@ export function canariesOfStage(context: ApplyContext, running: RunningRollout, 
 }
 
 /**
- * At most one: an affected one, and of the same name, if possible. Without a sort, because thousands of canaries may close at once.
- * @param isWanted narrows the choice
+ * Chooses a replacement for a canary that shut down, preferring an affected instance with the same name. Scans instead
+ * of sorting, because thousands of canaries may shut down at once.
+ * @param isWanted an additional filter
  */
 export function replacementOf(
   state: ReplicatedState,
@@ -83,7 +88,10 @@ export function replacementOf(
   return best;
 }
 
-/** One affected instance of each identity that has no affected canary. No identity can answer for another. */
+/**
+ * Chooses one affected instance of each identity that has no affected canary yet, because one identity's verdict is not
+ * trusted for another.
+ */
 export function untriedIdentities(context: ApplyContext, { participants }: RunningRollout): readonly Entry[] {
   const rankOf = (entry: Entry): number => (isCanary(entry[1]) ? 0 : isReady(context, entry) ? 1 : 2);
   const best = new Map<string, Entry>();

@@ -3,16 +3,16 @@ import type { LeaseId } from '../ids.js';
 import type { ReaderReport } from './reader-view.js';
 import type { Findings, RolloutPlan } from './rollout.js';
 
-/** The positions stand in logs: never reordered. */
+/** Logs store indexes into this list, so never reorder it. */
 export const ROLLOUT_VERDICTS = ['accepted', 'applied', 'rejected', 'applyFailed', 'unhealthy', 'unaffected'] as const;
 
-/** A change that becomes a candidate. It is validated, and refused, as the change itself would be. */
+/** Starts a roll-out with this change as its candidate. It is validated, and refused, like a direct change. */
 export type RolloutStartCommand = SettingsChange & {
   readonly type: 'rolloutStart';
   readonly plan: RolloutPlan;
 };
 
-/** A start with options. A plan asks the instances as a check does, and stores nothing. */
+/** `rolloutStart` with options. A plan (`isPlan`) is a dry run: instances check the change, but it is not stored. */
 export type CheckStartCommand = Omit<RolloutStartCommand, 'type'> & {
   readonly type: 'checkStart';
   readonly isPlan: boolean;
@@ -40,11 +40,12 @@ export type RolloutCommand =
       readonly report: ReaderReport | null;
     }
   | (Verdict & { readonly type: 'rolloutReport' })
-  /** The report of an SDK from 0.4 on. It names the readers that it speaks for, because more may have opened meanwhile. */
+  /** The verdict of an SDK from 0.4 on. It lists the readers that it covers, because more may have opened meanwhile. */
   | (Verdict & { readonly type: 'rolloutAnswer'; readonly readerIds: readonly number[]; readonly findings: Findings })
   /**
-   * The leader of `leaderTerm` ends the phase numbered `step`: by the next one, or by an abort if it names a silent participant. Vacancies that are still open are given up.
-   * Without effect in another step or term, because a newer leader has started the phase's time again.
+   * The leader of `leaderTerm` ends the phase numbered `step`. The roll-out enters its next phase, or aborts if
+   * `silentLeaseId` names a participant that did not respond. It stops waiting for replacements of canaries.
+   * Has no effect in another step or term, because a new leader restarts the phase's timer.
    */
   | {
       readonly type: 'rolloutAdvance';
@@ -52,7 +53,7 @@ export type RolloutCommand =
       readonly step: number;
       readonly leaderTerm: number;
       readonly silentLeaseId: LeaseId | null;
-      /** The next phase is the same bake again, so that its status shows from when a new leader counts. */
+      /** Restarts the current bake instead, so that the status shows when the new leader's timer started. */
       readonly restartsBake: boolean;
     }
   /** An operator's decision. */

@@ -32,7 +32,7 @@ const decodeVerdict = (source: ByteSource): Verdict => ({
   reason: source.text(TEXT_LENGTH),
 });
 
-/** They write their own audit notes, which name the roll-out's id. */
+/** `audit` is null for these commands: they write their own audit notes, which include the roll-out's id. */
 export const ROLLOUT_COMMANDS: CommandTable<RolloutCommand['type']> = {
   readerReport: {
     tag: 55,
@@ -59,7 +59,7 @@ export const ROLLOUT_COMMANDS: CommandTable<RolloutCommand['type']> = {
   rolloutStart: {
     tag: 56,
     since: BEHAVIOURS.fleet,
-    // Its outcome shows how the stored settings are judged.
+    // Needs read access too, because the instances' verdicts reveal information about the stored settings.
     needs: (command) => [...needsOfChange(command), readNeed(prefixRange(command.prefix))],
     audit: null,
     encode: (sink, command) => {

@@ -93,7 +93,7 @@ export function* executeAdvance(context: ApplyContext, command: CommandOf<'rollo
   const { id, step, leaderTerm, silentLeaseId: leaseId } = command;
   const running = context.state.rollouts.runningWithId(id);
   if (running?.rollout.step !== step || leaderTerm !== context.term) return done(context.state, id);
-  // A token expires without a log entry.
+  // Checked here because a token expires without a log entry.
   if (hasLostAuthor(context, running.rollout)) abort(asCluster(context), running, { cause: 'authorRevoked' });
   else if (command.restartsBake) {
     if (running.rollout.phase === 'bake') enter(context, running, { phase: 'bake' });

@@ -12,7 +12,7 @@ const MAX_WEIGHED_PATHS = 1_000;
 /** `later`: the prefixes of the layers that override the roll-out's namespace. */
 type View = ReaderView & { readonly later: readonly string[] };
 
-/** Instances that read the same and found the same. */
+/** Instances with identical views and findings. */
 type Group = { readonly views: readonly View[]; readonly findings: Findings | null };
 
 const withKeysAbove = (path: string): readonly string[] => [...foldersOf(path).map((each) => each.slice(0, -1)), path];
@@ -20,7 +20,7 @@ const withKeysAbove = (path: string): readonly string[] => [...foldersOf(path).m
 export const hasFindings = ({ unused, defaulted, masked, hasNoEffect }: FleetFindings): boolean =>
   unused.length > 0 || defaulted.length > 0 || masked.length > 0 || hasNoEffect;
 
-/** What the participants' answers amount to. A namespace without instances has no findings. */
+/** Combines the findings of all participants. A namespace without instances has no findings. */
 export function* fleetFindings(context: ApplyContext, running: RunningRollout): Steps<FleetFindings> {
   const { state, pace } = context;
   const { candidate, participants, rollout } = running;
@@ -38,12 +38,12 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
       findings: participant.findings,
     };
     groups.set(JSON.stringify(group), group);
-    // An older SDK says "unaffected" for an equal secret, which would confirm a guess.
+    // An older SDK reports "unaffected" if a secret is unchanged. Ignore that, or it would confirm a guessed secret.
     isAffected ||= participant.isAffected || participant.findings === null;
   }
   const unread = new Set(Array.from(candidate).flatMap(([name, value]) => (value === null ? [] : [name])));
   const [suspects, defaulted, masked] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  // An instance may name only what the change is about.
+  // Ignore reported paths that the change does not touch.
   const isOfChange = (path: string): boolean =>
     withKeysAbove(path).some((name) => candidate.has(name)) || namesOf(candidate).touches({ path, isLayered: false });
   for (const { views, findings } of groups.values()) {
@@ -70,9 +70,12 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
   };
 }
 
-/** An older SDK cannot tell, and is taken to keep all that it reads. One whose list was cut vouches for nothing. */
+/**
+ * Whether the group's instances use the setting at `path`. An older SDK reports no findings, and is assumed to use
+ * everything that it reads. A group whose `unused` list was truncated never counts as using it.
+ */
 function keeps({ keySpace }: ReplicatedState, { views, findings }: Group, path: string): boolean {
-  // What it keeps there is the value of a later layer.
+  // If a later layer overrides the path, the instance uses that layer's value instead.
   const isOverridden = ({ later }: View): boolean =>
     later.some((layer) => withKeysAbove(path).some((name) => keySpace.get(key(layer + name)) !== null));
   const reads = views.some(

@@ -1,4 +1,4 @@
-// What other commands do to roll-outs. They are never blocked by one.
+// The effects of other commands on running roll-outs. A roll-out never blocks another command.
 import type { ApplyContext } from '../apply/apply-context.js';
 import { stepsOf, type Steps, type Work } from '../apply/steps.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
@@ -12,7 +12,10 @@ import { foldersOf } from './reader-view.js';
 import { abort, asCluster } from './transitions.js';
 import { hasLostAuthor, isExcused, isShutOut } from './trust.js';
 
-/** Before the session's instance is removed, because an abort names it. */
+/**
+ * Removes an ended session from all roll-outs, and deletes its readers. Must run before the session's instance is
+ * removed, because an abort records that instance.
+ */
 export function endReaders(context: ApplyContext, leaseId: LeaseId, reason: 'revoked' | 'expired'): void {
   const { readers, rollouts } = context.state;
   for (const running of rollouts.running.values()) {
@@ -22,7 +25,10 @@ export function endReaders(context: ApplyContext, leaseId: LeaseId, reason: 'rev
   readers.deleteSession(leaseId);
 }
 
-/** Executes a command, and aborts the roll-outs whose keys it named, whose schemas it changed or whose author it disowned. */
+/**
+ * Executes a command, then aborts each roll-out whose keys it wrote, whose schemas it changed, or whose author lost
+ * write access through it.
+ */
 export function* abortingOutdated(
   context: ApplyContext,
   command: Command,
@@ -40,7 +46,7 @@ export function* abortingOutdated(
   if (isChange && command.type === 'configSchema' && (command.step === 'activate' || command.step === 'remove'))
     abortCovered(context, command.prefix);
   if (context.behaviour < BEHAVIOURS.plans || outcome.type === 'refused') return outcome;
-  // The deletion of a key that only a candidate has makes no event.
+  // Deleting a key that exists only in a candidate emits no event, so check the command itself.
   const written = command.type === 'schemaChecked' ? command.command : command;
   if (written.type === 'delete') abortDeleted(context, written.range);
   if (written.type === 'configChange')

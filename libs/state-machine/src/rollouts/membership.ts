@@ -1,5 +1,5 @@
-// Instances come and go while a roll-out runs. A deploy closes canaries, and so does a value that makes instances exit. The
-// difference is that a deploy brings newcomers that stay.
+// Handles instances that join or leave during a roll-out. Canaries shut down during a deploy, but also when a bad value
+// makes them exit. The difference is that a deploy brings new instances that keep running.
 import type { ApplyContext } from '../apply/apply-context.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { LeaseId } from '../ids.js';
@@ -11,21 +11,22 @@ import { MAX_ROLLOUT_PARTS, type RunningRollout } from './rollouts.js';
 import { abort, addCanaries, asCluster, enter } from './transitions.js';
 
 /**
- * Such a value must neither take the fleet one by one, nor be promoted by the survivors. So no older instance steps in once as many
- * canaries have closed as are left, but not for fewer than these.
+ * A bad value must neither stop the fleet one instance at a time, nor be promoted by the survivors. So the candidate
+ * becomes suspect once the canaries that shut down without a new instance replacing them are at least this many, and at
+ * least as many as remain. From then on, instances that predate the roll-out are not used as replacements.
  */
 const MIN_SUSPECT_CLOSES = 2;
 
 const isSuspect = ({ closedCount, renewedCount, canaryCount }: Rollout): boolean =>
   closedCount - renewedCount >= Math.max(MIN_SUSPECT_CLOSES, canaryCount);
 
-/** A reader has reported. One that opened after the start is asked too. */
+/** Handles a reader's report. A reader that opened after the roll-out started is asked to check the candidate too. */
 export function join(context: ApplyContext, running: RunningRollout, reader: Reader): void {
   const { rollouts } = context.state;
   const { leaseId, readerId } = reader;
   const known = running.participants.get(leaseId);
   if (known?.readerIds.includes(readerId) === true) return fillVacancy(context, running, leaseId);
-  // An older SDK answers once, and would stay silent.
+  // An older SDK responds only once per roll-out, so asking it again would time out.
   if (known !== undefined && known.state !== 'asked' && known.findings === null) return;
   if (!namesOf(running.candidate).touches(reader)) return;
   if (known === undefined && running.candidate.size + running.participants.size >= MAX_ROLLOUT_PARTS)
@@ -39,13 +40,13 @@ export function join(context: ApplyContext, running: RunningRollout, reader: Rea
   if (state === 'applying') enter(context, running, { phase: 'stage' });
 }
 
-/** An instance has closed its session or its last reader, or has lost its session. */
+/** Handles an instance that closed its session or last reader (`isClean`), or whose session expired. */
 export function leave(context: ApplyContext, running: RunningRollout, leaseId: LeaseId, isClean: boolean): void {
   const participant = running.participants.get(leaseId);
   const { isPlan } = running.rollout;
   // A plan keeps the answers that it has, and lists an instance that crashed as silent.
   if (participant === undefined || (isPlan && (!isClean || participant.state !== 'asked'))) return;
-  // The candidate may be what killed it.
+  // The candidate may have crashed the instance.
   if (!isClean && participant.state !== 'accepted')
     return abort(asCluster(context), running, { cause: 'sessionExpired', leaseId });
   context.state.rollouts.setParticipants(running, [[leaseId, null]]);
@@ -54,7 +55,7 @@ export function leave(context: ApplyContext, running: RunningRollout, leaseId: L
     abort(asCluster(context), running, { cause: 'instancesLeft' });
 }
 
-/** Removes participants that may no longer read the settings. Others take the places of canaries. */
+/** Removes participants that may no longer read the settings. Any canaries among them are replaced. */
 export function dismiss(context: ApplyContext, running: RunningRollout, leaseIds: readonly LeaseId[]): void {
   if (leaseIds.length === 0) return;
   const { canaryCount, plan, stage, isPlan } = running.rollout;
@@ -103,7 +104,7 @@ function replaceCanary(context: ApplyContext, running: RunningRollout, [leaseId,
   if (next !== null) appoint(context, running, next);
 }
 
-/** A newcomer that has accepted the candidate and has started takes the place of a closed canary. */
+/** Makes the participant replace a canary that shut down, if it has accepted the candidate and finished starting. */
 export function fillVacancy(context: ApplyContext, running: RunningRollout, leaseId: LeaseId): void {
   const { state } = context;
   const { vacancies } = running.rollout;
@@ -116,7 +117,10 @@ export function fillVacancy(context: ApplyContext, running: RunningRollout, leas
   appoint(context, running, [leaseId, participant]);
 }
 
-/** No affected newcomer came in time. The stage goes on with fewer canaries, as after a scale-down, if they can speak for those that closed. */
+/**
+ * Stops waiting for replacement canaries. The stage continues with fewer, as after a scale-down. The roll-out aborts
+ * instead if the candidate is suspect, or if an identity with a vacancy has no canary left.
+ */
 export function giveUpVacancies(context: ApplyContext, running: RunningRollout): void {
   for (const vacancy of running.rollout.vacancies) appointSuccessors(context, running, vacancy);
   const { vacancies, closedCount, renewedCount } = running.rollout;
@@ -128,7 +132,10 @@ export function giveUpVacancies(context: ApplyContext, running: RunningRollout):
   abort(asCluster(context), running, { cause: 'instancesLeft', detail, leaseId: fatal.leaseId });
 }
 
-/** New code of the same service may no longer read the keys. Its instances still show that a deploy has closed the canaries. */
+/**
+ * Fills a vacancy with new instances of the same name, even unaffected ones. New code may no longer read the keys, but
+ * its instances still show that a deploy shut the canaries down.
+ */
 function appointSuccessors(context: ApplyContext, running: RunningRollout, vacancy: Vacancy): void {
   const { state } = context;
   const name = state.instances.reader.lastKnown(vacancy.leaseId)?.name;
@@ -149,7 +156,7 @@ function appointSuccessors(context: ApplyContext, running: RunningRollout, vacan
 function appoint(context: ApplyContext, running: RunningRollout, [leaseId, participant]: Entry): void {
   const canary: Participant = { ...participant, isRenewal: participant.joinNumber > 0 };
   addCanaries(context, running, [[leaseId, canary]]);
-  // The new canary gets a whole bake.
+  // Restart the stage, so that the new canary gets the full bake time.
   enter(context, running, { phase: 'stage', renewedCount: running.rollout.renewedCount + Number(canary.isRenewal) });
 }
 

@@ -8,7 +8,10 @@ import { takesPart } from './trust.js';
 
 const MAX_KEYS_BELOW = 1_000;
 
-/** A key of the candidate that later layers override for every reader, by at least one write since the roll-out started. */
+/**
+ * Finds a key of the candidate that later layers override for every reader, where at least one of the overrides was
+ * written after the roll-out started.
+ */
 export function* overriddenKey(
   context: ApplyContext,
   { rollout, candidate }: RunningRollout,

@@ -1,7 +1,10 @@
 import { key } from '../ids.js';
 import { prefixRange, singleKey, type KeyRange } from '../mvcc/key-range.js';
 
-/** Which settings of a namespace a reader uses: `path` itself and those below it, and if it merges layers, those above it. */
+/**
+ * Which settings of a namespace a reader uses: `path` itself and those below it, and if it merges layers, those above
+ * it.
+ */
 export type ReaderView = { readonly path: string; readonly isLayered: boolean };
 
 export const folderOf = (path: string): string => (path === '' || path.endsWith('/') ? path : `${path}/`);
@@ -69,7 +72,7 @@ export class ChangedNames {
 
 const indexes = new WeakMap<object, ChangedNames>();
 
-/** The index of a candidate, which a whole fleet asks about. */
+/** The index of a candidate's keys. It is cached, because it is queried for every instance. */
 export function namesOf(candidate: ReadonlyMap<string, unknown>): ChangedNames {
   const index = indexes.get(candidate) ?? new ChangedNames(candidate.keys());
   indexes.set(candidate, index);
@@ -79,7 +82,7 @@ export function namesOf(candidate: ReadonlyMap<string, unknown>): ChangedNames {
 export type ReaderReport = ReaderView & {
   /** `config/<namespace>/` for each layer. */
   readonly prefixes: readonly string[];
-  /** At which it last accepted the stored settings. */
+  /** The revision at which the reader last accepted the stored settings; 0 if it never has. */
   readonly revision: number;
   /** A later revision that it rejected, or 0. */
   readonly rejectedRevision: number;

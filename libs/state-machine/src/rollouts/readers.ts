@@ -18,7 +18,7 @@ export type Reporter = { readonly identity: string; readonly credential: string;
 
 export const NO_REPORTER: Reporter = { identity: '', credential: '', audience: null };
 
-/** One `live` of a session. */
+/** A session's subscription to settings (one `live` call in the SDK), with its latest report. */
 export type Reader = ReaderReport & Reporter & { readonly leaseId: LeaseId; readonly readerId: number };
 
 export type ReadersReader = Pick<Readers, 'get' | 'inNamespace' | 'byView' | 'unitsOf'>;
@@ -54,13 +54,16 @@ const bytesOf = ({ prefixes, path, reason, audience = null }: Sized): number =>
 /** What a report counts against the limit of its identity. */
 export const unitsOfReport = (report: Sized): number => Math.ceil(bytesOf(report) / BYTES_PER_UNIT);
 
-/** So that no identity can take more than an eighth of the quota. */
+/** The limit on one identity's reports: an eighth of the quota. */
 export const maxReportUnits = (quotaBytes: number): number =>
   quotaBytes === 0 ? Infinity : Math.ceil(quotaBytes / 8 / BYTES_PER_UNIT);
 
 const viewOf = ({ prefixes, isLayered, path }: Reader): string => JSON.stringify([prefixes, isLayered, path]);
 
-/** What each session's readers last reported. Readers of the state see the reports of an unfinished entry early, which is harmless. */
+/**
+ * The latest report of each reader. This section is never frozen, so queries see the reports of an unfinished entry
+ * early, which is harmless.
+ */
 export class Readers {
   readonly #table = new RowTable<Reader>(SECTIONS.readers, {
     encode: (sink, reader) => {
@@ -130,7 +133,7 @@ export class Readers {
   set(reader: Reader): void {
     const previous = this.get(reader.leaseId, reader.readerId);
     this.#table.set(nameOf(reader.leaseId, reader.readerId), reader);
-    // An entry that stays keeps its place, so that a listing in progress meets it once.
+    // If the view is unchanged, the reader keeps its map position, so that a listing in progress visits it once.
     if (previous !== undefined && viewOf(previous) !== viewOf(reader)) this.#removeView(previous);
     if (previous !== undefined) this.#count(previous, -1);
     this.#index(reader);

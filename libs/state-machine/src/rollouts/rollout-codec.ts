@@ -120,7 +120,7 @@ function encodeExtras(sink: ByteSink, extras: RolloutExtras): void {
   encodeAudience(sink, audience);
 }
 
-/** A copy: the row may be a view of a whole page. */
+/** Copies the value, because the row may be a view that keeps a whole page in memory. */
 export const decodeValue = (source: ByteSource): Uint8Array | null =>
   decodeFlag(source) ? new Uint8Array(source.bytes()) : null;
 

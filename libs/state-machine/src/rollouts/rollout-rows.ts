@@ -15,7 +15,7 @@ export type RolloutTables = {
   readonly participants: RowTable<ParticipantRow>;
 };
 
-/** Rows are restored in key order, which must be the order of the numbers. */
+/** Pads the number, so that key order, in which rows are restored, equals numeric order. */
 export const rowName = (number: number): string => number.toString(16).padStart(12, '0');
 
 export const rolloutTables = (): RolloutTables => ({

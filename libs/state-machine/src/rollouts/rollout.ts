@@ -2,7 +2,7 @@ import type { ChangeNote, ConfigChangeCommand } from '../config/command-types.js
 import type { LeaseId } from '../ids.js';
 import type { Audience } from './audience.js';
 
-// The positions in these lists stand in logs and checkpoints: never reordered. All texts are UTF-8 bytes.
+// Logs and checkpoints store indexes into these lists, so never reorder them. All strings hold UTF-8 bytes.
 export const ROLLOUT_PHASES = ['check', 'stage', 'bake', 'promoted', 'aborted'] as const;
 export const PARTICIPANT_STATES = ['asked', 'accepted', 'applying', 'canary'] as const;
 export const ABORT_CAUSES = [
@@ -35,7 +35,7 @@ export type RolloutAbort = {
   readonly cause: (typeof ABORT_CAUSES)[number];
   /** The instance's reason, the operator's comment, or the key, schema prefix or lock concerned. */
   readonly detail: string;
-  /** A copy, because the instance may be gone by the time somebody asks. */
+  /** A copy, because the instance may be gone by the time the abort is read. */
   readonly instance: {
     readonly leaseId: LeaseId;
     readonly name: string;
@@ -44,7 +44,7 @@ export type RolloutAbort = {
   } | null;
 };
 
-/** Paths within the namespace. They may lead into a value. */
+/** An instance's warnings about a candidate, as paths within the namespace. A path may point inside a value. */
 export type Findings = {
   /** Written, but neither declared nor kept by the validator. */
   readonly unused: readonly string[];
@@ -52,40 +52,45 @@ export type Findings = {
   readonly defaulted: readonly string[];
   /** New secrets that the instance does not reveal. */
   readonly masked: readonly string[];
-  /** `unused` has only the first paths. */
+  /** True if `unused` was truncated. */
   readonly isCut: boolean;
 };
 
 export type FleetFindings = Findings & { readonly hasNoEffect: boolean };
 
-/** Canaries of one identity that have shut down and wait for a replacement. `leaseId` is that of the last. */
+/** Canaries of one identity that shut down and have not been replaced. `leaseId` identifies the latest. */
 export type Vacancy = { readonly identity: string; readonly count: number; readonly leaseId: LeaseId };
 
-/** A secret is kept as its marker alone. */
+/** A setting's stored and candidate values. For a secret, only `SECRET_MARKER` is kept. */
 export type TriedValue = {
   readonly name: string;
   readonly before: Uint8Array | null;
   readonly after: Uint8Array | null;
 };
 
-/** What cluster version 7 adds to a roll-out. A row omits it while it equals `NO_EXTRAS`, so that 0.3 can read the row. */
+/**
+ * What cluster version 7 adds to a roll-out. A row omits it while it equals `NO_EXTRAS`, so that 0.3 can read the row.
+ */
 export type RolloutExtras = {
   readonly isPlan: boolean;
-  /** A finding aborts it. */
+  /** Any finding aborts the roll-out. */
   readonly isStrict: boolean;
   /** `author` is an identity, which must keep its right to write. */
   readonly isAuthenticated: boolean;
-  /** How often an instance has been asked after the start. */
+  /** How many readers have joined since the start. */
   readonly joinCount: number;
-  /** Closed canaries of this stage that a newcomer has replaced, and such newcomers that have closed too. */
+  /**
+   * `renewedCount`: canaries of this stage that shut down and were replaced by an instance that joined after the start.
+   * `relapseCount`: how many of those replacements shut down too.
+   */
   readonly renewedCount: number;
   readonly relapseCount: number;
   readonly vacancies: readonly Vacancy[];
   /** Null before the end of the check. */
   readonly findings: FleetFindings | null;
-  /** Those of `keys` whose values are small enough to keep. */
+  /** The old and new values of `keys`, as far as they fit the size limit. */
   readonly tried: readonly TriedValue[];
-  /** Of an instance's reason for the abort. */
+  /** Who may read the reason that an instance gave for the abort. */
   readonly audience: Audience;
 };
 
@@ -119,20 +124,20 @@ export type Rollout = ChangeNote &
     readonly prefix: string;
     readonly plan: RolloutPlan;
     readonly lock: ConfigChangeCommand['lock'];
-    /** The first of the candidate's keys, after `prefix`. */
+    /** The first few keys of the candidate, relative to `prefix`. */
     readonly keys: readonly string[];
     readonly keyCount: number;
     readonly startRevision: number;
     readonly startedAtMs: number;
     readonly phase: (typeof ROLLOUT_PHASES)[number];
     readonly phaseSinceMs: number;
-    /** Grows whenever a phase begins. The leader names it, so that a late decision has no effect. */
+    /** Incremented whenever a phase begins. `rolloutAdvance` carries it, so that a stale command has no effect. */
     readonly step: number;
     /** From 1; 0 during the check. */
     readonly stage: number;
     /** Canaries of this stage that have shut down cleanly. */
     readonly closedCount: number;
-    /** Of the promotion. */
+    /** The revision at which the candidate was stored; null unless promoted. */
     readonly revision: number | null;
     readonly abort: RolloutAbort | null;
     /** The identity that promoted or aborted it by hand; empty without authentication. */
@@ -145,15 +150,17 @@ export type ParticipantState = (typeof PARTICIPANT_STATES)[number];
 export type Participant = {
   readonly state: ParticipantState;
   readonly readerIds: readonly number[];
-  /** False if the check has shown that the candidate leaves its values as they are, as when a later layer overrides it. */
+  /**
+   * False if the check has shown that the candidate leaves its values as they are, as when a later layer overrides it.
+   */
   readonly isAffected: boolean;
-  /** 0 if it ran at the start. A newcomer has the roll-out's `joinCount`. */
+  /** The roll-out's `joinCount` when the instance joined; 0 if it took part from the start. */
   readonly joinNumber: number;
-  /** A newcomer that has taken the place of a closed canary. */
+  /** Whether it joined after the start and replaced a canary that shut down. */
   readonly isRenewal: boolean;
   /** Null until it answers, and for an SDK that only validates. */
   readonly findings: Findings | null;
-  /** Only in a plan, which collects every answer. It counts as `accepted`. */
+  /** Set only in a plan, which collects rejections instead of aborting. The participant's state is then `accepted`. */
   readonly rejection: { readonly reason: string; readonly audience: Audience } | null;
 };
 
@@ -175,6 +182,6 @@ export const AWAITED_STATES: Readonly<Partial<Record<Rollout['phase'], Participa
   bake: 'canary',
 };
 
-/** Whether a check or stage has every answer that it needs. Only the leader can tell that of a bake. */
+/** Whether a check or stage has all the verdicts that it needs. Only the leader knows when a bake is complete. */
 export const hasAllAnswers = (rollout: Rollout): boolean =>
   rollout.acceptedCount === rollout.instanceCount && rollout.appliedCount === rollout.canaryCount;

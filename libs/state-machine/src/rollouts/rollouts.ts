@@ -8,15 +8,20 @@ import { rolloutTables, rowName } from './rollout-rows.js';
 import { PARTICIPANT_STATES, type Participant, type ParticipantCounts, type Rollout } from './rollout.js';
 
 export const MAX_RUNNING_ROLLOUTS = 100;
-/** Keys and instances of all running roll-outs together. One write can abort them all, and must do so without a pause. */
+/**
+ * Keys and instances of all running roll-outs together. One write can abort them all, and must do so without a pause.
+ */
 export const MAX_ROLLOUT_PARTS = 20_000;
-/** Plans have limits of their own, so that they never keep a roll-out from starting. They have as many parts again. */
+/**
+ * Plans have limits of their own, so that they never keep a roll-out from starting. `MAX_ROLLOUT_PARTS` applies to them
+ * separately.
+ */
 export const MAX_RUNNING_PLANS = 64;
 export const MAX_PLANS_PER_NAMESPACE = 8;
 const KEPT_ROLLOUTS = 1_000;
 const KEPT_ROLLOUTS_PER_NAMESPACE = 20;
 
-/** By the key after the roll-out's prefix, in the order of the change. Null deletes. */
+/** The proposed values, by key relative to the roll-out's prefix, in the order of the change. Null deletes the key. */
 export type Candidate = ReadonlyMap<string, Uint8Array | null>;
 
 export type RunningRollout = {
@@ -31,11 +36,11 @@ export type RolloutsReader = {
   readonly all: ReadonlyMap<number, Rollout>;
   /** By `slotOf`, oldest first. */
   readonly running: ReadonlyMap<string, RunningRollout>;
-  /** The newest one is never forgotten, so ids are not used again. */
+  /** The newest roll-out is never dropped, so ids are not reused. */
   readonly nextId: number;
 };
 
-/** A roll-out runs under the prefix of its namespace, and a plan under a name that no prefix has. */
+/** The key in `running`: the namespace prefix for a roll-out, and the id for a plan. The two cannot collide. */
 const slotOf = ({ isPlan, prefix, id }: Rollout): string => (isPlan ? `${id}` : prefix);
 
 export function runningWithId({ all, running }: RolloutsReader, id: number): RunningRollout | undefined {
@@ -52,7 +57,7 @@ type Running = {
 
 const COUNTS = ['instanceCount', 'acceptedCount', 'canaryCount', 'appliedCount'] as const;
 
-/** The roll-outs of all namespaces. This keeps the books; `transitions.ts` has the rules. */
+/** Stores the roll-outs of all namespaces. The rules for changing them are in `transitions.ts`. */
 export class Rollouts implements RolloutsReader {
   readonly #tables = rolloutTables();
   readonly #all = new Map<number, Rollout>();
@@ -65,7 +70,7 @@ export class Rollouts implements RolloutsReader {
     return this.#all;
   }
 
-  /** An entry follows later changes of its roll-out, until that ends. */
+  /** The values are live objects, which are updated in place until their roll-out ends. */
   get running(): ReadonlyMap<string, RunningRollout> {
     return this.#running;
   }
@@ -119,7 +124,7 @@ export class Rollouts implements RolloutsReader {
     this.#store(running.rollout);
   }
 
-  /** Adds, changes or (null) removes participants, and keeps the roll-out's counts. */
+  /** Adds, changes or (null) removes participants, and updates the roll-out's counts. */
   setParticipants(of: RunningRollout, changes: Iterable<readonly [LeaseId, Participant | null]>): void {
     const running = this.#mutable(of);
     const { id, instanceCount, acceptedCount, canaryCount, appliedCount } = running.rollout;
@@ -218,7 +223,10 @@ export class Rollouts implements RolloutsReader {
     this.#lastId = Math.max(this.#lastId, rollout.id);
   }
 
-  /** One was added, so at most one roll-out is too many. An ended plan was kept only for its id. */
+  /**
+   * Enforces the history limits after a roll-out was added, so at most one must be dropped. Also drops ended plans,
+   * which were kept only to preserve `nextId`.
+   */
   #forgetOld(prefix: string): void {
     const isOver = ({ id }: Rollout): boolean => this.runningWithId(id) === undefined;
     const all = [...this.#all.values()].filter(({ isPlan }) => !isPlan);

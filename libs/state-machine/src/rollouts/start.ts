@@ -38,7 +38,7 @@ export const done = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
 export function* executeStart(context: ApplyContext, command: StartCommand): Steps<Outcome> {
   const { state } = context;
   const { rollouts, hash } = state;
-  // A planned change names its keys relative to a folder.
+  // The command's prefix may be a folder inside the namespace.
   const prefix = command.prefix.slice(0, command.prefix.indexOf('/', 'config/'.length) + 1);
   const start: Start = { ...NO_OPTIONS, ...command, prefix };
   if (!NAMESPACE_PREFIX.test(prefix)) return refusal('MALFORMED');
@@ -98,7 +98,7 @@ function* participantsOf(context: ApplyContext, prefix: string, changed: Changed
     readerIds.push(reader.readerId);
     touched.set(reader.leaseId, readerIds);
   }
-  // Sorted, because a node that has restored a checkpoint meets the readers in another order.
+  // Sorted, because a node that has restored a checkpoint iterates over the readers in another order.
   return Array.from(touched, ([leaseId, ids]) => [leaseId, { ...ASKED, readerIds: ids.sort((a, b) => a - b) }]);
 }
 

@@ -49,7 +49,7 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
   if (phase === 'stage') return enter(context, running, { phase: 'bake' });
   const next = plan.stages[stage];
   const hasPlans = context.behaviour >= BEHAVIOURS.plans;
-  // Again before the promotion, because a deploy may have brought other validators.
+  // Findings are computed again before the promotion, because a deploy may have changed the validators.
   if (hasPlans && (phase === 'check' || next === undefined)) {
     const findings = yield* fleetFindings(context, running);
     context.state.rollouts.update(running, { findings });
@@ -60,7 +60,7 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
   }
   const untried = hasPlans && next === undefined && stage > 0 ? untriedIdentities(context, running) : [];
   if (next === undefined && untried.length === 0) return yield* promote(asCluster(context), running);
-  // The untried identities get the last stage again.
+  // If there is no next stage, repeat the last one for the identities that have had no canary.
   const fresh = next && { stage: stage + 1, closedCount: 0, renewedCount: 0, relapseCount: 0 };
   enter(context, running, { phase: 'stage', ...fresh });
   const canaries = next === undefined ? untried : canariesOfStage(context, running, next);
@@ -73,7 +73,10 @@ function endPlan(context: ApplyContext, running: RunningRollout): undefined {
   context.state.rollouts.end(running, phaseChange(context, running, 'aborted'));
 }
 
-/** Writes the candidate and ends the roll-out, under one revision. A change of its keys or schemas would have aborted it already. */
+/**
+ * Writes the candidate and ends the roll-out, under one revision. A change of its keys or schemas would have aborted it
+ * already.
+ */
 export function* promote(context: ApplyContext, running: RunningRollout): Steps<undefined> {
   const { state } = context;
   const { id, prefix, author, comment, lock } = running.rollout;
@@ -89,7 +92,7 @@ export function* promote(context: ApplyContext, running: RunningRollout): Steps<
   yield* writeSettings({ ...context, actor: null }, { prefix, writes, author, comment });
   state.rollouts.end(running, { ...phaseChange(context, running, 'promoted'), revision: state.keySpace.revision });
   auditRollout(context, running.rollout, 'rollout.promote', `${id}`);
-  // An operator's command is audited by what it wrote in any case.
+  // With an actor, `executeAudited` already records the written keys.
   if (context.actor === null) auditRollout(context, running.rollout, 'config.change', listedWrites(running));
   return undefined;
 }
@@ -104,7 +107,7 @@ export function abort(
   }: Pick<RolloutAbort, 'cause'> & { readonly detail?: string; readonly leaseId?: LeaseId },
 ): undefined {
   const { instances, rollouts, hash } = context.state;
-  // A vacancy is given up after its canary's session has ended.
+  // When a vacancy causes the abort, the canary's session has already ended.
   const lastKnown = (id: LeaseId) => (context.behaviour >= BEHAVIOURS.plans ? instances.reader.lastKnown(id) : null);
   const { name = '', host = '', pid = 0 } = (leaseId && (instances.get(leaseId) ?? lastKnown(leaseId))) ?? {};
   const instance = leaseId === undefined ? null : { leaseId, name, host, pid };

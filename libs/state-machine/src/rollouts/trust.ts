@@ -1,4 +1,5 @@
-// Whose word still counts after a change of tokens or roles. A rotated token leaves its identity's rights as they are.
+// Decides whether a roll-out's participants and author are still authorized after tokens or roles change. Rotating a
+// token does not change its identity's rights.
 import type { ApplyContext } from '../apply/apply-context.js';
 import type { Actor, AuthReader } from '../auth/auth-state.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
@@ -14,7 +15,10 @@ function some<Item>(items: Iterable<Item>, test: (item: Item) => boolean): boole
   return false;
 }
 
-/** By the token of its last report or, if that is gone, by any other of its identity. */
+/**
+ * Whether the reader may still read its settings. Checks the credential of its last report or, if that is no longer
+ * valid, any other credential of its identity.
+ */
 export function mayStillRead(auth: AuthReader, { leaseId, credential, prefixes, path }: Reader, atMs: number): boolean {
   const owner = auth.leaseOwner(leaseId);
   if (!auth.isEnabled || owner === undefined) return true;

@@ -1,9 +1,9 @@
 /**
- * Which things differ from their rows that were given out last. What came and went in between leaves no trace, so this
- * never holds more than what lives and what was given out.
+ * Tracks the ids whose rows the next checkpoint must write or delete. An id that is created and deleted between two
+ * checkpoints is dropped, so the size is bounded by the live ids plus the saved rows.
  */
 export class ChangedRows<Id> {
-  /** Whether there is a row that was given out. */
+  /** The value is true if an earlier checkpoint has a row for the id. */
   readonly #changed = new Map<Id, boolean>();
 
   created(id: Id): void {
@@ -19,7 +19,7 @@ export class ChangedRows<Id> {
     else this.#changed.set(id, true);
   }
 
-  /** What has changed; from now on its rows count as given out. */
+  /** Returns the changed ids, and resets the tracking. */
   take(): readonly Id[] {
     const taken = [...this.#changed.keys()];
     this.#changed.clear();

@@ -1,6 +1,6 @@
 /**
- * Rows that are not those of a state: something was lost, repeated, reordered or changed, or a newer program wrote them.
- * The state that was there before stays; whoever restores must get the rows from elsewhere.
+ * The rows do not form a valid state: some are missing, duplicated, reordered or altered, or a newer build wrote them.
+ * The previous state is untouched, and the caller must get the rows from another source.
  */
 export class CorruptStateRows extends Error {
   override readonly name = 'CorruptStateRows';

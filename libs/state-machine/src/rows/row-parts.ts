@@ -3,17 +3,17 @@ import { ByteSource } from '../codec/byte-source.js';
 import { checkRows } from './corrupt-state-rows.js';
 import type { StateRow } from './state-rows.js';
 
-/** The longest value of a row that is a part of something longer. */
+/** An encoding longer than this is split into several rows, called parts. */
 export const MAX_PART_BYTES = 256 * 1024;
 const PART_NUMBER_BYTES = 2;
 
-/** Writes bytes that may be too many for one row. */
+/** An encoder whose output may need several rows. */
 export type Encode = (sink: ByteSink) => void;
 
 /** How many rows the bytes take. */
 export const partCount = (encode: Encode): number => Math.ceil(framedSize(encode).total / MAX_PART_BYTES);
 
-/** @param prefix of the rows' keys; the number of the part follows it */
+/** Splits a length-prefixed encoding into rows. Each row's key is `prefix` followed by the part number. */
 export function* partRows(prefix: Uint8Array, encode: Encode): IterableIterator<StateRow> {
   const { body, total } = framedSize(encode);
   const writer = new ByteWriter(total);
@@ -45,11 +45,11 @@ function framedSize(encode: Encode): { readonly body: number; readonly total: nu
 type Whole = { readonly prefix: ByteSource; readonly body: ByteSource };
 type Begun = { readonly prefix: Uint8Array; readonly parts: Uint8Array[]; missing: number };
 
-/** Puts the parts together again, in the order of their keys. */
+/** Reassembles the rows of `partRows`, which must be added in key order. */
 export class PartJoiner {
   #begun: Begun | null = null;
 
-  /** The whole, once its last part is there. @throws CorruptStateRows when it is not the part that had to follow */
+  /** Returns the complete encoding after its last part, else null. @throws CorruptStateRows for an unexpected part */
   add({ key, value }: StateRow): Whole | null {
     checkRows(key.length > PART_NUMBER_BYTES, 'the key of a part is too short');
     const prefix = key.subarray(0, key.length - PART_NUMBER_BYTES);

@@ -9,22 +9,22 @@ const NUMBER_BYTES = 8;
 const META_BYTES = 41;
 const META_BYTES_WITH_READABLE_FROM = META_BYTES + NUMBER_BYTES;
 
-/** Where an entry stands in the log. */
+/** The position of an entry in the Raft log. */
 export type AppliedPosition = { readonly index: number; readonly term: number };
 
-/** What of the state is in no other section. */
+/** The contents of the meta row. */
 export type StateMeta = {
   /** The last entry applied. */
   readonly position: AppliedPosition;
   readonly revision: Revision;
-  /** To where the applied entries have compacted. */
+  /** The revision of the last applied compaction. */
   readonly compactRevision: Revision;
-  /** From where on the versions are complete: later than `compactRevision` when entries after these have compacted more. */
+  /** The oldest revision whose versions are complete. Exceeds `compactRevision` if later entries compacted further. */
   readonly readableFrom: Revision;
   readonly hash: HashLanes;
 };
 
-/** What a lease's row says. */
+/** The contents of a lease's row. */
 export type LeaseTerms = { readonly ttlMs: number; readonly remainingTtlMs: number | null };
 
 export function metaRow(meta: StateMeta): StateRow {

@@ -12,12 +12,12 @@ import { SECTIONS, type StateRow } from './state-rows.js';
 import { StoredRecord } from '../mvcc/stored-record.js';
 import { lengthOfValue, packValue } from '../mvcc/stored-value.js';
 
-/** What tells a version from all others. */
+/** Uniquely identifies a version. */
 export type VersionId = { readonly modRevision: Revision; readonly key: Key };
 export type PlacedVersion = { readonly version: VersionWithValue; readonly position: number };
 export type VersionWithValue = Exclude<KeyVersion, ColdRecord>;
 
-/** Where the parts of key and value begin. */
+/** Byte offsets of the fields in a row's key and, below, in its value. */
 const KEY_OFFSETS = { modRevision: 1, key: 9 } as const;
 const OFFSETS = {
   flags: 0,
@@ -28,7 +28,7 @@ const OFFSETS = {
   leaseId: 29,
   value: 37,
 } as const;
-/** A deletion ends where a record's own parts begin. */
+/** A deletion's row has only the fields before `createRevision`. */
 const DELETION_BYTES = OFFSETS.createRevision;
 const FLAGS = { record: 0, deletion: 1 } as const;
 const NO_LEASE = new Uint8Array(LEASE_ID_BYTES);
@@ -89,8 +89,8 @@ export function decodeVersionRow(row: StateRow): PlacedVersion {
 }
 
 /**
- * The record again, by what is in its row.
- * @throws CorruptStateRows when that is the row of another version
+ * Rebuilds a cold record, including its value, from its checkpoint row.
+ * @throws CorruptStateRows if the row belongs to another version
  */
 export function recordOfRow(cold: ColdKeyRecord, value: Uint8Array): KeyRecord {
   const { version } = decodeVersionRow({ key: versionKey(cold), value });
@@ -106,7 +106,7 @@ export function recordOfRow(cold: ColdKeyRecord, value: Uint8Array): KeyRecord {
   return version;
 }
 
-/** Of a version's row without the rest: its key, and whether it is attached to a lease. @throws CorruptStateRows */
+/** Decodes only a version's key, and whether it is attached to a lease. @throws CorruptStateRows */
 export function attachmentOf({ key, value }: StateRow): { readonly key: string; readonly isAttached: boolean } {
   const keyLength = key.length - KEY_OFFSETS.key;
   checkRows(keyLength > 0 && keyLength <= MAX_KEY_BYTES, `a version of a key of ${keyLength} bytes`);

@@ -10,7 +10,7 @@ import { partCount } from '../rows/row-parts.js';
 
 export type RememberedCommand = { readonly commandHash: string; readonly outcome: Outcome };
 
-/** What the rows of one idempotency key say. */
+/** The contents of one idempotency key's rows. */
 export type KeyedCommand = RememberedCommand & { readonly idempotencyKey: string };
 
 type KeptCommand = Omit<KeyedCommand, 'outcome'> & { readonly outcome: KeptOutcome };
@@ -22,8 +22,8 @@ export type IdempotencyKeyChanges = {
 };
 
 /**
- * What commands with an idempotency key were answered. The oldest are forgotten first, when there are too many of them
- * or their outcomes keep too many bytes of values alive; a repeat after that takes effect again.
+ * Caches the outcomes of commands that have an idempotency key. The oldest are evicted when the number of keys or the
+ * size of their outcomes exceeds its limit. A retry after the eviction takes effect again.
  */
 export class IdempotencyKeys {
   readonly #remembered = new Map<string, KeptCommand>();
@@ -48,7 +48,7 @@ export class IdempotencyKeys {
     return this.#remembered.size;
   }
 
-  /** The number that the next key gets. Set while none is remembered. */
+  /** The row number of the next key. May be set only while the cache is empty. */
   get nextNumber(): number {
     return this.#order.next;
   }
@@ -57,7 +57,7 @@ export class IdempotencyKeys {
     this.#order.startAt(number);
   }
 
-  /** What has changed since the last call, at the cost of that. */
+  /** Returns the changes since the last call, in time proportional to their number. */
   takeChanges(): IdempotencyKeyChanges {
     const remembered = this.#order.take().map(({ number, element: idempotencyKey }) => {
       return { number, ...this.#command(idempotencyKey) };
@@ -67,7 +67,7 @@ export class IdempotencyKeys {
     return { gone, remembered };
   }
 
-  /** The newest is kept whatever its size: its command could not take effect once otherwise. */
+  /** The newest outcome is kept regardless of its size. Otherwise even an immediate retry would take effect again. */
   #isTooMuch(): boolean {
     const { size } = this.#remembered;
     return size > MAX_IDEMPOTENCY_KEYS || (size > 1 && this.#heldBytes > MAX_IDEMPOTENCY_OUTCOME_BYTES);

@@ -5,15 +5,16 @@ import { decodeOutcome } from '../codec/outcome-decoder.js';
 import { encodeOutcome } from '../codec/outcome-encoder.js';
 import type { OperationOutcome, Outcome } from '../outcomes.js';
 
-/** An outcome as it is remembered: itself, or its encoding. */
+/** A cached outcome, either as an object or encoded. */
 export type KeptOutcome = Outcome | Uint8Array;
 
-/** With fewer it takes little memory, whatever they are. */
+/** An outcome with fewer responses is never encoded, because their overhead is small. */
 const MIN_ENCODED_RESPONSES = 32;
 
 /**
- * The limits of what is remembered count records. Beside them each response of a transaction takes about as much memory as a record
- * without its value, but a few bytes only in the encoding: which is what is kept where the responses would be the larger part.
+ * Chooses the form in which to cache an outcome. The cache limits count only records. But each response of a
+ * transaction takes about as much memory as a record without its value, and only a few bytes when encoded. So an
+ * outcome is encoded if its responses would take more memory than its records.
  */
 export function keepOutcome(outcome: Outcome): KeptOutcome {
   const responses = responseCount(outcome);
@@ -25,7 +26,7 @@ export function keepOutcome(outcome: Outcome): KeptOutcome {
   return writer.finish();
 }
 
-/** What was kept; may be made anew for each look. */
+/** Returns the cached outcome. An encoded one is decoded on every call. */
 export const outcomeOf = (kept: KeptOutcome): Outcome =>
   kept instanceof Uint8Array ? decodeOutcome(new ByteSource(kept)) : kept;
 

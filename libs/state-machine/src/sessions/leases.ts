@@ -12,9 +12,9 @@ type Lease = { readonly ttlMs: number; remainingTtlMs: number | null; readonly k
 /** The leases before an unfinished entry. */
 type Frozen = {
   readonly size: number;
-  /** Those that it has changed, as they were; null for a new one. */
+  /** The previous state of each lease that the entry has changed; null for a lease that it granted. */
   readonly leases: Map<LeaseId, Lease | null>;
-  /** What it has done to their sets of keys. */
+  /** The keys that the entry has attached and detached, by the lease's set of keys. */
   readonly keys: Map<ReadonlySet<Key>, { readonly attached: Set<Key>; readonly detached: Key[] }>;
 };
 
@@ -23,14 +23,14 @@ export type LeaseChanges = {
   /** `terms` null: the lease is gone. */
   readonly leases: readonly { readonly leaseId: LeaseId; readonly terms: LeaseTerms | null }[];
   readonly ended: readonly Numbered<LeaseId>[];
-  /** Numbers of ended leases that are forgotten. */
+  /** Row numbers of the ended leases that are no longer remembered. */
   readonly forgotten: readonly number[];
 };
 
-/** The living leases and the keys attached to them. Knows no time: a lease ends when the log says so. */
+/** The live leases and their attached keys. This class has no clock: only a log entry ends a lease. */
 export class Leases {
   readonly #leases = new Map<LeaseId, Lease>();
-  /** Ids that have ended, so that a late copy of a grant brings none of them back. */
+  /** The ids of recently ended leases, so that a delayed duplicate of a grant cannot revive one. */
   readonly #ended = new Set<LeaseId>();
   /** The same, oldest first. */
   readonly #endedInOrder = new NumberedList<LeaseId>();
@@ -57,9 +57,9 @@ export class Leases {
     return lease === null ? null : describe(leaseId, lease, this.#visibleKeys);
   }
 
-  /** In no order that means anything: a node that was restored has another one. */
+  /** The leases that readers see. The order is undefined, and differs on a restored node. */
   *allVisible(): IterableIterator<LeaseInfo> {
-    // Copies, so that a reader that takes several turns sees one state.
+    // Copied, so that an iteration that spans several event-loop turns sees one state.
     const [ids, leases] = [[...this.#leases.keys()], [...this.#leases.values()]];
     const changed = new Map(this.#frozen?.leases);
     for (const [index, leaseId] of ids.entries()) {
@@ -83,7 +83,7 @@ export class Leases {
     return this.#leases.has(leaseId);
   }
 
-  /** Whether the id belongs to a lease that lives, or to one of the last that ended. */
+  /** Whether the id belongs to a live or recently ended lease. */
   isTaken(leaseId: LeaseId): boolean {
     return this.#leases.has(leaseId) || this.#ended.has(leaseId);
   }
@@ -95,7 +95,7 @@ export class Leases {
     this.#changedRows.created(leaseId);
   }
 
-  /** Ends the lease and names the keys that must vanish with it, in no fixed order; null when it is not alive. */
+  /** Ends the lease and returns its keys, in no fixed order, for the caller to delete. Null if it is not live. */
   end(leaseId: LeaseId, onForgotten?: (oldest: LeaseId) => void): ReadonlySet<Key> | null {
     const lease = this.#leases.get(leaseId);
     if (lease === undefined) return null;
@@ -110,12 +110,12 @@ export class Leases {
     return this.#leases.get(leaseId)?.keys.size ?? 0;
   }
 
-  /** As granted; null when the lease is not alive. */
+  /** The TTL that the lease was granted with; null if it is not live. */
   ttlMs(leaseId: LeaseId): number | null {
     return this.#leases.get(leaseId)?.ttlMs ?? null;
   }
 
-  /** Sets (or with null clears) what is left of the TTL. False when that is what stood there, or the lease is gone. */
+  /** Sets the remaining TTL, or clears it with null. Returns false if it is unchanged or the lease is not live. */
   setRemaining(leaseId: LeaseId, remainingTtlMs: number | null): boolean {
     const lease = this.#leases.get(leaseId);
     if (lease === undefined || lease.remainingTtlMs === remainingTtlMs) return false;
@@ -132,7 +132,7 @@ export class Leases {
     this.#changesOf(lease)?.attached.add(key);
   }
 
-  /** A lease that has just ended holds no keys any more. */
+  /** Does nothing if the lease has ended. */
   detach(leaseId: LeaseId, key: Key): void {
     const lease = this.#leases.get(leaseId);
     if (lease?.keys.delete(key) !== true) return;
@@ -145,7 +145,7 @@ export class Leases {
     return lease === undefined ? null : describe(leaseId, lease, (keys) => [...keys]);
   }
 
-  /** Puts an id that is not alive behind the others that have ended. */
+  /** Adds the id to the ended leases, and drops the oldest if there are more than `MAX_ENDED_LEASES`. */
   rememberEnded(leaseId: LeaseId, onForgotten?: (oldest: LeaseId) => void): void {
     this.#ended.add(leaseId);
     this.#endedInOrder.push(leaseId);
@@ -160,7 +160,7 @@ export class Leases {
     return this.#ended.size;
   }
 
-  /** The number that the next ended lease gets. Set while none has ended. */
+  /** The row number of the next ended lease. May be set only while there are no ended leases. */
   get nextEndedNumber(): number {
     return this.#endedInOrder.next;
   }
@@ -206,8 +206,8 @@ const describe = (leaseId: LeaseId, lease: Lease, list: (keys: ReadonlySet<Key>)
   leaseId,
   ttlMs: lease.ttlMs,
   remainingTtlMs: lease.remainingTtlMs,
-  // Sorted on demand: there may be a million, and a new leader looks at all leases at once. Never the order in which keys
-  // were attached: a node that starts from a snapshot would know another one.
+  // Sorted, because insertion order differs on a node restored from a snapshot. Sorted lazily, because a lease may have
+  // a million keys and a new leader reads all leases at once.
   get keys() {
     return list(lease.keys).sort((left, right) => (left < right ? -1 : 1));
   },

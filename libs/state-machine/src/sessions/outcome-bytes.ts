@@ -2,16 +2,16 @@ import type { KeyRecord } from '../mvcc/key-record.js';
 import type { OperationOutcome, Outcome } from '../outcomes.js';
 import { valueBytes } from '../mvcc/stored-record.js';
 
-/** What a record costs beside its value, roughly. */
+/** The approximate memory of a record, excluding its value. */
 export const RECORD_BYTES = 100;
 
 const recordBytes = (record: KeyRecord): number => RECORD_BYTES + valueBytes(record);
 const keyBytes = ({ key }: KeyRecord): number => key.length;
 
-/** Bytes that an outcome keeps alive beside itself: the records it answers with. */
+/** The size of the records that an outcome contains, and so keeps in memory. Excludes their keys. */
 export const outcomeBytes = (outcome: Outcome | OperationOutcome): number => sumOfRecords(outcome, recordBytes);
 
-/** Of the keys of these records, which a checkpoint has once more with each outcome, and so has a node that began with it. */
+/** The size of those records' keys. A checkpoint stores a copy per outcome, and so does a node restored from it. */
 export const outcomeKeyBytes = (outcome: Outcome | OperationOutcome): number => sumOfRecords(outcome, keyBytes);
 
 function sumOfRecords(outcome: Outcome | OperationOutcome, bytesOf: (record: KeyRecord) => number): number {

@@ -16,18 +16,18 @@ import { partCount } from '../rows/row-parts.js';
 type Session = {
   readonly leaseId: LeaseId;
   acknowledgedThrough: number;
-  /** Outcomes by sequence that are in no rows given out yet, and those that are. No sequence is in both. */
+  /** Outcomes by sequence number. `takeChanges` moves them from `fresh` to `given`, so none is in both. */
   fresh: Map<number, KeptOutcome>;
   given: Map<number, KeptOutcome>;
-  /** Rows that were given out and must go. */
+  /** Outcome rows that the next checkpoint must delete. */
   gone: GoneOutcome[];
-  /** Of records in the outcomes, by `outcomeBytes`: what one session is limited by. */
+  /** The sum of `outcomeBytes` over the outcomes. The per-session limit applies to this. */
   heldBytes: number;
-  /** The same with their keys: what all sessions together are limited by. */
+  /** `heldBytes` plus the records' keys. The limit on all sessions together applies to this. */
   savedBytes: number;
 };
 
-/** Rows of one outcome that are gone: its parts from `fromPart` to before `toPart`. */
+/** The rows of one outcome to delete: parts `fromPart` (inclusive) to `toPart` (exclusive). */
 export type GoneOutcome = {
   readonly leaseId: LeaseId;
   readonly sequence: number;
@@ -47,24 +47,25 @@ export type SessionChanges = {
   }[];
 };
 
-/** Stands for no outcomes; nothing is ever put into it. */
+/** A shared empty map; never modified. */
 const NO_OUTCOMES = new Map<number, KeptOutcome>();
 
 const NO_SESSIONS: readonly LeaseId[] = [];
 const FORGOTTEN = refusal('ANSWER_FORGOTTEN');
 
 /**
- * What each session's commands were answered, until the client has said that it knows. A session is a lease and ends
- * with it. An outcome keeps the records it answers with (previous versions, ranges) alive beyond compaction. So both number
- * and bytes are limited for each session, and the bytes of all together. Source: Raft dissertation §6.3, FAILURE-MODES 38.
+ * Caches the outcomes of each session's commands until the client acknowledges them, so that a retry does not execute
+ * again. A session is identified by a lease and ends with it. An outcome keeps its records (previous versions, ranges)
+ * in memory even after compaction, so the cache limits count and size per session, and the total size.
+ * Source: Raft dissertation §6.3, FAILURE-MODES 38.
  */
 export class Sessions {
   readonly #sessions = new Map<LeaseId, Session>();
-  /** Those with fresh outcomes or rows that must go. */
+  /** The sessions that have outcome rows to write or delete. */
   readonly #touched = new Set<Session>();
   readonly #changedRows = new ChangedRows<LeaseId>();
   #goneWithSessions: GoneOutcome[] = [];
-  /** Of all sessions. */
+  /** The sum over all sessions. */
   #savedBytes = 0;
 
   /** The outcome of an earlier attempt; null when there was none; 'acknowledged' when it is not kept any more. */
@@ -94,13 +95,14 @@ export class Sessions {
   }
 
   /**
-   * When all sessions together hold too much, those that hold most lose the answers with records, until there is some room again. What
-   * their commands did stays done once: a repeat is answered with ANSWER_FORGOTTEN. The sessions that lost some.
+   * Enforces the limit on all sessions together. The largest sessions lose their outcomes that contain records, until
+   * the total is `FORGOTTEN_OUTCOME_BYTES` below the limit. Those commands are still deduplicated: a retry gets
+   * ANSWER_FORGOTTEN. Returns the sessions that lost outcomes.
    */
   forgetLargest(): readonly LeaseId[] {
     if (this.#savedBytes <= MAX_ALL_SESSIONS_OUTCOME_BYTES) return NO_SESSIONS;
     const forgetful: LeaseId[] = [];
-    // Of a hundred thousand sessions a few may hold all of it: to put the others in order would take longer than all else.
+    // Filter first: a few of 100,000 sessions may hold all the bytes, and sorting the rest would dominate the cost.
     const holding = [...this.#sessions.values()].filter(({ savedBytes }) => savedBytes > 0);
     for (const session of holding.sort(bySavedBytes)) {
       if (this.#savedBytes <= MAX_ALL_SESSIONS_OUTCOME_BYTES - FORGOTTEN_OUTCOME_BYTES) break;
@@ -110,7 +112,7 @@ export class Sessions {
     return forgetful;
   }
 
-  /** Forgets the outcomes up to and including `sequence`. False when that had been done before. */
+  /** Drops the outcomes up to and including `sequence`. Returns false if it was already acknowledged. */
   acknowledge(leaseId: LeaseId, sequence: number): boolean {
     const session = this.#open(leaseId);
     if (sequence <= session.acknowledgedThrough) return false;
@@ -120,7 +122,7 @@ export class Sessions {
     if (step <= heldOutcomes(session)) {
       for (let each = session.acknowledgedThrough + 1; each <= sequence; each += 1) this.#forget(session, each);
     } else {
-      // The client names any number it likes: never count up to it.
+      // The client can send an arbitrarily large number, so iterate over the outcomes instead of counting up to it.
       for (const each of [...session.fresh.keys(), ...session.given.keys()])
         if (each <= sequence) this.#forget(session, each);
     }
@@ -140,7 +142,7 @@ export class Sessions {
     this.#savedBytes -= session.savedBytes;
   }
 
-  /** What has changed since the last call, at the cost of that. */
+  /** Returns the changes since the last call, in time proportional to their number. */
   takeChanges(): SessionChanges {
     const sessions = this.#changedRows.take().map((leaseId) => {
       const acknowledgedThrough = this.#sessions.get(leaseId)?.acknowledgedThrough ?? 0;
@@ -163,8 +165,8 @@ export class Sessions {
   }
 
   /**
-   * An outcome may have come in the place of one that was given out: that of a session which came back under the id of one that
-   * ended, or that of a forgotten answer. Its rows are not gone.
+   * Excludes from a deletion the rows that a new outcome with the same sequence number overwrites. That happens when
+   * ANSWER_FORGOTTEN replaces an outcome, or when a new session reuses the id of an ended one.
    */
   #unlessThereAgain(gone: GoneOutcome): GoneOutcome {
     const again = this.#sessions.get(gone.leaseId)?.fresh.get(gone.sequence);
@@ -191,7 +193,7 @@ export class Sessions {
     session.gone.push({ leaseId, sequence, fromPart: 0, toPart: partsOf(outcome) });
   }
 
-  /** One outcome more, or one fewer. */
+  /** Adds the outcome's size to the byte counts, or subtracts it. */
   #hold(session: Session, outcome: Outcome, sign: 1 | -1): void {
     const heldBytes = outcomeBytes(outcome);
     if (heldBytes === 0) return;
@@ -222,6 +224,6 @@ const heldOutcomes = (session: Session): number => session.fresh.size + session.
 
 const partsOf = (outcome: Outcome): number => partCount((sink) => encodeOutcome(sink, outcome));
 
-/** Most first. The same on every node: two sessions with as much are told apart by their ids. */
+/** Largest first. Ties are broken by lease id, so that the order is the same on every node. */
 const bySavedBytes = (left: Session, right: Session): number =>
   right.savedBytes - left.savedBytes || (left.leaseId < right.leaseId ? -1 : 1);
