@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { COMMANDS } from './command-table.js';
 
 /**
- * The tag of every command, by the cluster version that added it. Never edit a released version: its builds skip a command that they
- * cannot read, and diverge.
+ * The tag of every command, by the cluster version that added it. Never edit a released version: its builds skip a
+ * command that they cannot read, and diverge.
  */
 const TAGS = {
   4: {

@@ -13,7 +13,7 @@ const STEPS = 90;
 
 type Position = { readonly index: number; readonly term: number };
 
-/** A node whose checkpoints are read only when the next one is taken, and what it has lived through. */
+/** A node that saves each checkpoint only when it captures the next one. It records the steps that it has applied. */
 class LateSaver {
   private readonly machine = new TestMachine();
   private readonly store = new RowStore();
@@ -32,7 +32,7 @@ class LateSaver {
     this.pending?.since.push(step);
   }
 
-  /** A process that begins now with the checkpoint, and applies the entries after it, does and holds what the others do. */
+  /** Saves the pending checkpoint, and checks that restoring it and replaying gives the same results and state. */
   save(): void {
     if (this.pending === null) return;
     const { changes, at, since } = this.pending;
@@ -43,7 +43,7 @@ class LateSaver {
     expectSame(everythingReadable(restarted.state), everythingReadable(this.machine.state));
   }
 
-  /** Another machine that has lived through all up to there. */
+  /** Builds a second machine by replaying the steps up to this position. */
   private twinAt({ index }: Position): TestMachine {
     const twin = new TestMachine();
     for (const step of this.lived) if (twin.state.lastApplied < index) live(twin, step);

@@ -15,10 +15,10 @@ const PROPERTY_RUNS = 120;
 const ENTRIES = 80;
 const MAX_EVENTS = 60;
 const MAX_ENTRIES_AT_ONCE = 12;
-/** Entries after which nothing is left of what compaction has made unreadable, in these lives. */
+/** Enough entries for the sweep to free all compacted versions in these tests. */
 const ENTRIES_TO_SWEEP = 700;
 
-/** So small that a short life comes to them: old answers and ended leases are forgotten, and ids come back. */
+/** Limits that a short workload reaches, so that outcomes and ended leases are evicted and lease ids are reused. */
 vi.mock('./limits.js', async (original) => ({
   ...(await original<typeof Limits>()),
   MAX_ENDED_LEASES: 2,
@@ -33,7 +33,7 @@ vi.mock('./limits.js', async (original) => ({
 
 type NodeEvent =
   | { readonly type: 'apply'; readonly entries: number }
-  /** The changes are gone through and saved only with `save`, which may never come. */
+  /** `take` only captures changes. `save` encodes and stores them, unless a crash comes first. */
   | { readonly type: 'take' | 'save' | 'crash' };
 
 const nodeEvents = fc.array(
@@ -55,7 +55,7 @@ class Log {
   }
 }
 
-/** A node that begins again and again with its last checkpoint, and applies the entries after it once more. */
+/** A node that repeatedly restarts from its last checkpoint and replays the later entries. */
 class CrashingNode {
   private machine: TestMachine;
   private readonly store = new RowStore();
@@ -85,7 +85,7 @@ class CrashingNode {
     }
   }
 
-  /** No row is missing, and none is left over, on which a later start would fail. */
+  /** Checks the final state and rows against the reference. A missing or leftover row could break a later restart. */
   expectSameInTheEnd(): void {
     this.apply(Infinity);
     const { machine } = this.log;

@@ -14,7 +14,7 @@ import { withValue } from './test-support/warmed.js';
 const PROPERTY_RUNS = 400;
 const ENTRIES_TO_FREE_ALL_MEMORY = 3;
 
-/** Compactions go on from the one before, some of them by nothing or too far. */
+/** Each compaction advances by less than this from the last. Some advance by 0 or into the future, and are refused. */
 const COMPACTION_STEPS = 8;
 
 const plain = (record: PastRecord | null): NaiveRecord | null =>
@@ -29,7 +29,7 @@ const plain = (record: PastRecord | null): NaiveRecord | null =>
         lease: record.leaseId,
       };
 
-/** Does to the naive store what the machine did; refusals of the machine are checked elsewhere and change nothing. */
+/** Runs the command on the machine and, unless it is refused, on the model. Other tests check the refusals. */
 function follow(naive: NaiveStore, machine: TestMachine, told: Command): void {
   const command = told.type === 'compact' ? compact(naive.compacted + (told.revision % COMPACTION_STEPS)) : told;
   const outcome = machine.do(command);
@@ -168,7 +168,7 @@ function allRecords(machine: TestMachine): readonly KeyRecord[] {
   return machine.state.range({ range: prefixRange(''), limit: 0, revision: null, keysOnly: false }).records;
 }
 
-/** The queue as anybody can work it out who lists the keys. */
+/** Derives the expected queue from a plain listing of the keys. */
 function queueByKeys(machine: TestMachine, name: string): KeyRecord[] {
   return allRecords(machine)
     .filter(({ key: queued, leaseId }) => {

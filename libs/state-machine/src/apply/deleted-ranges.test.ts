@@ -5,7 +5,7 @@ import { contains, type KeyRange } from '../mvcc/key-range.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i', 'j'];
 const position = fc.integer({ min: 0, max: KEYS.length });
-/** Also empty and inverted ones. */
+/** Includes empty and inverted ranges. */
 const anyRange: fc.Arbitrary<KeyRange> = fc.record({
   start: position.map((index) => KEYS[index] ?? 'k'),
   end: fc.option(position.map((index) => KEYS[index] ?? 'k')),

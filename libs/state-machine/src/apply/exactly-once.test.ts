@@ -174,7 +174,7 @@ describe('answers of many sessions that keep too many bytes alive together', () 
     return machine;
   }
 
-  /** What a checkpoint saves of them, and a node that starts has to hold. */
+  /** The size of the cached outcomes in a checkpoint, which a starting node must hold in memory. */
   function answerBytes(machine: TestMachine): number {
     let byteCount = 0;
     for (const page of machine.state.takeChanges()) {

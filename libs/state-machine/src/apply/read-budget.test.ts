@@ -7,13 +7,13 @@ import { bytes, del, delPrefix, put, readPrefix, txn } from '../test-support/com
 import { TestMachine } from '../test-support/test-machine.js';
 
 const KEYS = 100;
-/** As many as `limits.ts` lets a transaction have. */
+/** Together, these two make a transaction as large as `limits.ts` allows. */
 const NESTED = 8;
 const READS_OF_EACH = 119;
 const putLarge = (name: string): PutOperation => ({ ...put(name, ''), value: new Uint8Array(MAX_VALUE_BYTES) });
-/** One of them takes more than its value. */
+/** This many exceed the limit, because each record is charged an overhead besides its value. */
 const TOO_MANY_LARGE = MAX_READ_BYTES / MAX_VALUE_BYTES;
-/** Of the program that knew no limit yet, after the two entries of the test. */
+/** The state hash after the test's two entries, from a build without the read limit. */
 const OLD_STATE_HASH = 'b6f4e522ed3c82d4';
 
 const times = <Element>(count: number, element: Element): Element[] => Array.from({ length: count }, () => element);

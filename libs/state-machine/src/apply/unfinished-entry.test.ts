@@ -228,7 +228,7 @@ describe('the work of one step', () => {
   const waiting = [enter('x', 1), ...shared];
   const twoVersions = [change(names, '1'), change(names, '2')];
   const comparison = { range: prefixRange('k/'), result: 'equal', target: 'version', operand: 1 } as const;
-  /** The state, the entry, and how often that goes through the records: every pass must pause. */
+  /** Each case has setup commands, the entry, and its number of passes over the records. Every pass must pause. */
   const cases: Record<string, readonly [readonly Command[], readonly Command[], number]> = {
     'deleting a range': [keys, [delPrefix('k/', false)], 2],
     'deleting a range with its values': [keys, [delPrefix('k/', true)], 2],

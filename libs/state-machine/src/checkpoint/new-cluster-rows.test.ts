@@ -25,7 +25,7 @@ const ORDERS = { name: 'orders', host: 'pod-1', pid: 7, version: '0.3.0', labels
 
 const register = (number: number): Command => ({ type: 'instanceRegister', leaseId: lease(number), instance: ORDERS });
 
-/** What a restore writes, in pages as they come. */
+/** Converts a backup's rows page by page, as a restore does. */
 function newRowsOf(rows: readonly StateRow[], pageRows = 3): StateRow[] {
   const [first] = rows;
   const raised = first === undefined ? null : raiseRevisions(decodeMeta(first));
@@ -39,7 +39,7 @@ function newRowsOf(rows: readonly StateRow[], pageRows = 3): StateRow[] {
   return [...pages, ...next.finish()];
 }
 
-/** A machine that was restored from them, and that goes on. */
+/** Restores a machine from the rows, ready to apply more entries. */
 function newMachine(rows: readonly StateRow[]): TestMachine {
   const [first] = rows;
   if (first === undefined) throw new Error('no rows');

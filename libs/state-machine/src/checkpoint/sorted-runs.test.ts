@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { SortedRuns } from './sorted-runs.js';
 
 const MANY = 50_000;
-/** Without a factor in common with the counts, so that the order is a permutation. */
+/** Coprime with the counts, so that stepping by it gives a permutation. */
 const STEP = 12_347;
-/** As long as a run, a text more or less than that, and many of them with and without a rest. */
+/** Sizes around one run, and several runs with and without a partial last one. */
 const COUNTS = [0, 1, 2_047, 2_048, 2_049, 8 * 2_048, MANY];
 const numbered = (number: number): string => `key/${String(number).padStart(6, '0')}`;
 

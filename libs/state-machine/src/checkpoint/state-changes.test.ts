@@ -15,18 +15,18 @@ import { TestMachine } from '../test-support/test-machine.js';
 const MANY_KEYS = 2_000;
 const VERSIONS = 1_500;
 const SOME_KEYS = 750;
-/** More than one entry frees. */
+/** The sweep needs several entries to free everything. */
 const ENTRIES_TO_SWEEP = 32;
-/** Each makes an older version unreadable. More than one entry frees. */
+/** Each write supersedes a version. The total is more than the sweep frees after one entry. */
 const MANY_WRITES = 5_000;
 const MOST_FREED_PER_ENTRY = 4_096;
-/** Looked at together: each may take a few more with it. */
+/** Allowed overshoot: the sweep visits versions in groups of 64, and each may free a few more. */
 const SWEPT_AT_ONCE = 64 * 3;
 const WRITES_OF_ONE_KEY = 15_000;
 const HOT_WRITES_PER_ENTRY = 1_500;
-/** Of one transaction. */
+/** Puts per transaction. */
 const MOST_PUTS = 100;
-/** More than one entry sweeps. */
+/** Together they write more versions than the sweep visits after one entry. */
 const TRANSACTIONS = 60;
 const BIG_RECORDS = 5;
 
@@ -83,7 +83,7 @@ describe('changes of the state', () => {
     machine.run(compact(machine.state.revision));
     for (let entry = 0; entry < ENTRIES_TO_SWEEP; entry += 1) machine.run();
     const rows = rowsIn(machine.state.takeChanges());
-    // The last version of the key and the id of the lease that ended; the row of the key's first version goes.
+    // Written: the key's last version and the ended lease's id. Deleted: the key's first version.
     expect(tally(rows)).toEqual({ written: META_ROWS + 1 + 1, gone: 1 });
     expect(rows.filter(({ value }) => value === null).map(({ key }) => key.slice(0, 9))).toEqual([
       Uint8Array.of(SECTIONS.versions, 0, 0, 0, 0, 0, 0, 0, 2),
@@ -98,7 +98,7 @@ describe('changes of the state', () => {
     machine.run(compact(machine.state.revision - 1));
     const inTheMiddle = machine.state.takeChanges();
     const { gone } = tally(rowsIn(inTheMiddle));
-    // All of the versions before the last of each key can go, but the one that was written last.
+    // Every superseded version is freed, except the one that the last write replaced after the compacted revision.
     const atTheEnd = allRows - VERSIONS + 1;
     expect(gone).toBeGreaterThan(0);
     expect(store.save(inTheMiddle).rows.length).toBeGreaterThan(atTheEnd);
@@ -123,12 +123,12 @@ describe('changes of the state', () => {
     rewriteOn(machine);
     const compacted = machine.run(compact(machine.state.revision));
     while (changes.passingCount() > 0) machine.run();
-    // The older ones of each key have no rows, or lose them.
+    // Each key's older versions are either never written or deleted.
     expect(tally(rowsIn(changes))).toEqual({ written: META_ROWS + SOME_KEYS, gone: SOME_KEYS });
     const second = new TestMachine();
     store.save(changes).restoreInto(second.state, { index: takenAt, term: 1 });
     expect(second.state.getAt(key('key/0'), revision(2))).toMatchObject({ code: 'COMPACTED' });
-    // What it has not applied again yet is answered as it was the first time.
+    // Replaying the later entries gives the same results as the first time.
     rewriteOn(second);
     expectSame(second.run(compact(second.state.revision)), compacted);
   });
@@ -174,7 +174,7 @@ describe('changes of the state', () => {
     const rows = rowsIn(changes);
     expect(lookUps.mock.calls).toHaveLength(0);
     lookUps.mockRestore();
-    // The one sweep so far has freed some first versions, and later ones of the same keys that it has not come to.
+    // The only sweep so far has freed some first versions, and later versions of those keys that it has not visited.
     expect(rows.length).toBeGreaterThan(2 * MANY_WRITES);
     expect(rows.length).toBeLessThan(2 * MANY_WRITES + VERSIONS);
     const second = new TestMachine();
@@ -195,7 +195,7 @@ describe('changes of the state', () => {
       );
     for (let number = 0; number < TRANSACTIONS; number += 1) machine.run(backwards(number * MOST_PUTS, MOST_PUTS));
     const compacted = compact(machine.state.revision - 2);
-    // Some were swept when the changes are taken, up to the middle of a revision; some only compacted; some neither.
+    // At the capture, some versions are swept (up to the middle of a revision), some only compacted, some neither.
     machine.run(compacted);
     const keys = ofSection(machine.state.takeChanges(), SECTIONS.versions).map(({ key }) => Buffer.from(key));
     expect(keys).toHaveLength(TRANSACTIONS * MOST_PUTS);

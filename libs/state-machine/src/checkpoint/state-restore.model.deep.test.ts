@@ -9,7 +9,7 @@ import { TestMachine } from '../test-support/test-machine.js';
 
 const SEED = 7_301;
 const PROPERTY_RUNS = 80;
-/** Each lives three lives. */
+/** Fewer runs, because each one applies three workloads. */
 const BESIDE_RUNS = 40;
 const STEPS_BEFORE = 50;
 const STEPS_AFTER = 25;
@@ -17,10 +17,10 @@ const META_ROWS = 1;
 
 const positionOf = (machine: TestMachine) => ({ index: machine.state.lastApplied, term: machine.term });
 
-/** Entries after which nothing is left of what compaction has made unreadable, in these tests. */
+/** Enough entries for the sweep to free all compacted versions in these tests. */
 const ENTRIES_TO_SWEEP = 50;
 
-/** What the store holds when everything that is unreadable was freed. */
+/** The store's rows after the sweep has freed all compacted versions. */
 function sweptRows(machine: TestMachine, store: RowStore): StateRow[] {
   for (let entry = 0; entry < ENTRIES_TO_SWEEP; entry += 1) machine.run();
   return store.save(machine.state.takeChanges()).rows;

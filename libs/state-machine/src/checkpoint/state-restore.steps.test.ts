@@ -11,9 +11,9 @@ import { TestMachine } from '../test-support/test-machine.js';
 const MANY_KEYS = 7_000;
 const MANY_LOCKS = 5_000;
 const COMMANDS_PER_ENTRY = 500;
-/** Without a factor in common with the count: the keys come in no order. */
+/** Coprime with the count, so that the keys are written in a scattered order. */
 const STRIDE = 3_001;
-/** What one step does at most, in keys or places in queues. */
+/** The most keys or queue entries that one step processes. */
 const MOST_PER_STEP = 2_048;
 const EVERY_KEY = { range: prefixRange(''), limit: 0, revision: null, keysOnly: false };
 
@@ -62,7 +62,7 @@ describe('a restore of much', () => {
       steps += 1;
       expect(prepared.lastApplied).toBe(0);
     }
-    // A lock is a key, is attached to its lease, and stands in a queue.
+    // A lock adds work as a key, as an attachment to its lease, and as a queue entry.
     expect(steps).toBeGreaterThan((MANY_KEYS + 2 * MANY_LOCKS) / MOST_PER_STEP);
     expect(restore.prepare()).toBe(false);
     restore.finish(POSITION);

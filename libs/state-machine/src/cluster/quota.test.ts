@@ -10,7 +10,7 @@ import { TestMachine } from '../test-support/test-machine.js';
 const VALUE = 'v'.repeat(500);
 const setQuota = (quotaBytes: number): Command => ({ type: 'clusterUpdate', version: CURRENT_BEHAVIOUR, quotaBytes });
 
-/** Its data was above the quota before the quota was set. */
+/** A machine whose quota was set below the size of its existing data. */
 function fullMachine(): TestMachine {
   const machine = new TestMachine();
   machine.run(grant(1), enter('held', 1), put('a', VALUE), put('b', VALUE), setQuota(1_600));

@@ -11,10 +11,10 @@ const SEED = 4_071;
 const PROPERTY_RUNS = 100;
 const NAMES = ['a', 'b', 'c'];
 const MAX_MEMBERS = 40;
-/** More than one step settles. */
+/** More queues than `settleRestored` processes in one step. */
 const MANY_QUEUES = 5_000;
 
-/** Everybody enters one of a few locks, and is created in a revision of its own. */
+/** One queue key per name, each with its own lease and `createRevision`. */
 function recordsOf(names: readonly string[]): KeyRecord[] {
   return names.map((name, index) => {
     const leaseId = lease(index + 1);

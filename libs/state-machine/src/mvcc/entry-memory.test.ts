@@ -17,7 +17,7 @@ const setFlag = (name: string): Command => {
   return txn([unchanged], [put(name, FLAG)], [put(name, FLAG)]);
 };
 
-/** Applies one entry for each command; all of them lie in one piece of memory, as when they came in one message. */
+/** Applies one entry per command. All entries share one buffer, as if they had arrived in one message. */
 function applyTogether(machine: StateMachine, ...commands: Command[]): void {
   const entries = commands.map((command) => encodeCommandBatch({ origin: { type: 'none' }, commands: [command] }));
   const memory = new Uint8Array(entries.reduce((sum, entry) => sum + entry.length, 0));
@@ -30,7 +30,7 @@ function applyTogether(machine: StateMachine, ...commands: Command[]): void {
   }
 }
 
-/** Of memory that the values of these keys keep, for each of their bytes. */
+/** The bytes of buffers that these keys' values keep alive, per byte of value. */
 function memoryPerByte(machine: StateMachine, names: readonly string[]): number {
   const values = names.map((name) => machine.get(key(name))?.value ?? new Uint8Array(0));
   const buffers = new Set(values.map(({ buffer }) => buffer));

@@ -14,10 +14,10 @@ const SEED = 9_104;
 const PROPERTY_RUNS = 60;
 const STEPS_BEFORE = 40;
 const STEPS_AFTER = 20;
-/** Entries after which nothing is left of what compaction has made unreadable, in these tests. */
+/** Enough entries for the sweep to free all compacted versions in these tests. */
 const ENTRIES_TO_SWEEP = 50;
 const MAX_BULK_KEYS = 9;
-/** From every value that is not needed to about all of a long life. */
+/** The limits range from evicting every possible value to keeping nearly all values of a long workload. */
 const hotHistoryLimits = fc.constantFrom(0, 500, 5_000, 50_000);
 
 /** A node with its checkpoints: each `take` is saved at once. */
@@ -34,14 +34,14 @@ class Node {
     this.machine.state.changesSaved(this.machine.state.lastApplied);
   }
 
-  /** What all its readers answer, those of cold records after a look into the rows. */
+  /** The results of all reads, with cold records loaded from the checkpoint. */
   everythingReadable() {
     const { readable, coldCount } = warmed(answersOf(this.machine.state), this.store);
     return { readable: withPlainRecords(readable), coldCount };
   }
 }
 
-/** Counted one by one, when nothing is left that compaction has made unreadable. */
+/** Recomputes `hotHistoryBytes` from the key histories, after the sweep has freed all compacted versions. */
 function hotBytesIn({ machine }: Node): number {
   for (let entry = 0; entry < ENTRIES_TO_SWEEP; entry += 1) machine.run();
   const names = [...KEYS, ...Array.from({ length: MAX_BULK_KEYS }, (_, at) => `bulk/${at}`)];
@@ -55,7 +55,7 @@ function hotBytesIn({ machine }: Node): number {
   return byteCount;
 }
 
-/** The same life on both; the results of every entry must be the same. */
+/** Applies the steps to both machines, and checks that every entry has the same result. */
 function liveBoth(node: Node, hot: TestMachine, steps: readonly LifeStep[]): void {
   for (const step of steps) {
     if (step.type === 'take') node.take();

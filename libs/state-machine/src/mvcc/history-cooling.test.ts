@@ -9,11 +9,11 @@ const A = key('a');
 const LONG = 'x'.repeat(MAX_ALWAYS_HOT_BYTES + 1);
 const SHORT = 'x'.repeat(MAX_ALWAYS_HOT_BYTES);
 const MANY_KEYS = 20_000;
-/** What one entry frees of the memory of versions, of whatever kind. */
+/** The most versions that are swept or evicted after one entry. */
 const MAX_STEP_VERSIONS = 4_096;
 const ENTRIES_TO_COOL = 10;
 
-/** Saves what has changed; then entries follow, with which values leave memory. */
+/** Saves a checkpoint, then applies empty entries so that eviction runs. */
 function checkpoint(machine: TestMachine, store = new RowStore()): RowStore {
   store.save(machine.state.takeChanges());
   machine.state.changesSaved(machine.state.lastApplied);
@@ -26,7 +26,7 @@ function hotVersions(machine: TestMachine, name = A): readonly (readonly [number
   return machine.state.history(name).map(({ revision: at, record }) => [at, record?.value !== null] as const);
 }
 
-/** Of the events from a revision on, whether they have their values. */
+/** For each event from revision `from` on, whether its value is in memory. */
 function hotEvents(machine: TestMachine, from: number): readonly boolean[] {
   const found = machine.state.eventsFrom(revision(from), MANY_KEYS);
   if ('code' in found) throw new Error(found.code);
@@ -98,7 +98,7 @@ describe('values of old versions', () => {
     machine.state.takeChanges();
     machine.run(put('a', LONG));
     machine.run(put('a', LONG));
-    // Gone through: on their way to the store, but not there yet.
+    // The changes have been encoded, but are not durable yet.
     expect([...machine.state.takeChanges()]).not.toEqual([]);
     machine.state.changesSaved(savedAt);
     for (let entry = 0; entry < ENTRIES_TO_COOL; entry += 1) machine.run();
@@ -114,7 +114,7 @@ describe('values of old versions', () => {
     machine.run(put('a', LONG));
     machine.run(put('b', LONG));
     checkpoint(machine);
-    // What was current then is not old before the next checkpoint.
+    // A value that was current at the last checkpoint is not evicted before the next one.
     machine.run(put('a', LONG));
     for (let entry = 0; entry < ENTRIES_TO_COOL; entry += 1) machine.run();
     expect(hotVersions(machine)).toEqual([

@@ -7,7 +7,7 @@ import { StoredRecord } from './stored-record.js';
 const SEED = 20_261_123;
 const HISTORIES = 300;
 const MAX_VERSIONS = 40;
-/** Of compaction at once, so that it also passes many versions. */
+/** The most revisions by which one compaction advances. Large enough to pass many versions at once. */
 const MAX_ADVANCE = 60;
 const KEY = key('a');
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { KeyMap } from './key-map.js';
 
 const MANY_KEYS = 3_000;
-/** So that keys are asked for in another order than that in which they came. */
+/** Coprime with the count, so that the keys are added in a scattered order. */
 const STEP = 1_237;
 
 describe('key map', () => {

@@ -24,7 +24,7 @@ const schema = (step: 'announce' | 'activate', prefix: string, candidateRevision
   candidateRevision,
 });
 
-/** In the first bake. */
+/** A fleet whose roll-out is in its first bake phase. */
 function baking(
   count: number,
   stages: (number | string)[] = [1, '100%'],

@@ -6,7 +6,7 @@ import type { StateRow } from './state-rows.js';
 
 const PREFIX = Uint8Array.of(6, 1, 2);
 const OTHER_PREFIX = Uint8Array.of(6, 1, 3);
-/** Bytes of the two lengths in front of a long body: of the frame and of the byte string in it. */
+/** The size of the two length prefixes of a long body: the frame's, and that of the byte string inside it. */
 const LENGTH_BYTES = 6;
 
 const encode =

@@ -14,7 +14,7 @@ const SEED = 4_310;
 const PROPERTY_RUNS = 300;
 const MAX_RESPONSES = 80;
 const NESTED = 8;
-/** As many as `limits.ts` lets a transaction have. */
+/** With `NESTED`, this makes a transaction as large as `limits.ts` allows. */
 const OPERATIONS_OF_EACH = 119;
 const REQUESTS = 300;
 const MAX_BYTES_PER_REQUEST = 16 * 1024;

@@ -32,7 +32,7 @@ const big = (parts: number): Outcome => ({
   previous: recordOf((parts - 1) * MAX_PART_BYTES + 1),
 });
 
-/** With it all sessions hold more than they may. */
+/** This many large records exceed the limit on all sessions together. */
 const RECORDS_TOO_MANY = MAX_ALL_SESSIONS_OUTCOME_BYTES / MAX_VALUE_BYTES;
 const LARGE_RECORD = recordOf(MAX_VALUE_BYTES);
 

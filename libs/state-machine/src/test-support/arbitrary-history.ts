@@ -4,12 +4,12 @@ import { revision } from '../ids.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import { bytes, del, delPrefix, enter, evict, grant, lease, leave, put, readPrefix, revoke, txn } from './commands.js';
 
-/** Few names and leases, so that commands meet each other. */
+/** Few keys and leases, so that generated commands often conflict. */
 export const KEYS = ['a', 'a/1', 'a/2', 'b', 'locks/x/1', 'locks/x/2', 'locks/y/1', `locks/x/${lease(1)}`];
 export const LEASES = [1, 2, 3];
 export const LOCKS = ['x', 'y'];
 
-/** Long enough to leave memory when it is old. */
+/** Long enough to be evicted from memory once it is superseded. */
 const LONG_CONTENT = 'long'.repeat(20);
 
 const keys = fc.constantFrom(...KEYS);
@@ -72,7 +72,10 @@ const laterLeaseCommands = fc.oneof(
   leases.map((number): Command => ({ type: 'leaseExpire', leaseId: lease(number), lessorTerm: 1 })),
 );
 
-/** What the naive store does not know: guards, what is kept of a key, every kind of comparison, and reads in part. */
+/**
+ * These and the next generators go beyond `NaiveStore`: guards, `keepValue`, `keepLease`, all comparisons and partial
+ * reads.
+ */
 const guardedPuts = fc
   .record({
     key: keys,
@@ -116,7 +119,7 @@ const compactions = fc.nat(40).map((at): Command => ({ type: 'compact', revision
 const withLeases = (commands: fc.Arbitrary<Command>, maxLength: number): fc.Arbitrary<Command[]> =>
   fc.array(commands, { maxLength, size: 'max' }).map((rest) => [...LEASES.map((number) => grant(number)), ...rest]);
 
-/** Puts, deletions, transactions, leases and compactions; what is refused is part of the story. */
+/** Sequences of puts, deletions, transactions, lease commands and compactions. Some will be refused, on purpose. */
 export const keyHistories = withLeases(
   fc.oneof({ weight: 5, arbitrary: puts }, { weight: 2, arbitrary: deletes }, transactions, leaseCommands, {
     weight: 2,
@@ -125,7 +128,7 @@ export const keyHistories = withLeases(
   40,
 );
 
-/** Locks taken by their commands and by the keys of other etcd clients. */
+/** Sequences that take locks both with queue commands and by writing queue keys directly, as etcd clients do. */
 export const lockHistories = withLeases(
   fc.oneof(
     { weight: 4, arbitrary: queueCommands },
@@ -139,7 +142,7 @@ export const lockHistories = withLeases(
   60,
 );
 
-/** Any command there is, each kind often. */
+/** Any command of the base cluster version, weighted so that each type occurs often. */
 export const anyCommand: fc.Arbitrary<Command> = fc.oneof(
   { weight: 4, arbitrary: puts },
   { weight: 3, arbitrary: queueCommands },

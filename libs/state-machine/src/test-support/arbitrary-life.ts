@@ -7,10 +7,10 @@ import { anyCommand, LEASES } from './arbitrary-history.js';
 import { compact, grant, lease, put, txn } from './commands.js';
 import type { TestMachine } from './test-machine.js';
 
-/** What happens to a node: entries of every origin, entries without a command, and checkpoints. */
+/** One step of a generated workload: an entry of any origin, an entry without a command, or a checkpoint (`take`). */
 export type LifeStep =
   | { readonly type: 'plain'; readonly commands: readonly Command[] }
-  /** As an older program proposed them. */
+  /** Commands proposed under `BEHAVIOURS.first`. */
   | { readonly type: 'old'; readonly commands: readonly Command[] }
   | {
       readonly type: 'session';
@@ -22,13 +22,13 @@ export type LifeStep =
   | { readonly type: 'noCommand' }
   /** Many versions of few keys: compaction takes several entries to free them. */
   | { readonly type: 'bulk'; readonly keys: number }
-  /** Many versions in one revision, the keys attached to a lease: it ends in one revision, too. */
+  /** Writes many keys in one revision. If they have a lease, its end deletes them in one revision too. */
   | { readonly type: 'wide'; readonly keys: number; readonly leaseNumber: number | null }
   | { readonly type: 'compact'; readonly revisionsBack: number }
   | { readonly type: 'take' };
 
 const BULK_WRITES = 700;
-/** Some values are long enough to leave memory when they are old. */
+/** Some values are long enough to be evicted from memory once they are superseded. */
 const LONG_VALUE_EVERY = 4;
 const LONG_VALUE_BYTES = 72;
 const MAX_SEQUENCE = 8;
@@ -90,13 +90,13 @@ const step: fc.Arbitrary<LifeStep> = fc.oneof(
   { weight: 4, arbitrary: fc.constant({ type: 'take' as const }) },
 );
 
-/** Begins with living leases, so that most of it is not refused. */
+/** Generates workloads. Each grants the leases first, so that most of its commands are not refused. */
 export const lives = (maxLength: number): fc.Arbitrary<readonly LifeStep[]> =>
   fc
     .array(step, { maxLength, size: 'max' })
     .map((steps) => [{ type: 'plain', commands: LEASES.map((number) => grant(number)) }, ...steps]);
 
-/** Does to the machine what the step says; null when that is no entry with a command. */
+/** Applies the step to the machine. Returns null for `noCommand`, and for `take`, which the caller must handle. */
 export function live(machine: TestMachine, step: LifeStep): ApplyResult | null {
   switch (step.type) {
     case 'plain':

@@ -41,7 +41,7 @@ const operations = fc.letrec<{ operation: OperationOutcome; transaction: Operati
   }),
 }));
 
-// `Object.keys` knows no key types; the table has every code.
+// The cast is safe: `Object.keys` loses the key type, and the table has exactly these codes.
 const codes = Object.keys(REFUSAL_CODES) as RefusalCode[];
 
 /** Any outcome of a command. */

@@ -9,7 +9,7 @@ import type {
 import { key, leaseId, revision, type LeaseId } from '../ids.js';
 import { prefixRange, singleKey } from '../mvcc/key-range.js';
 
-/** Commands in the fewest words, for tests. */
+/** Shorthand constructors of commands, for tests. */
 export const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0));
 export const text = (value: Uint8Array): string => String.fromCharCode(...value);
 export const lease = (number: number): LeaseId => leaseId(number.toString(16).padStart(16, '0'));

@@ -8,12 +8,15 @@ import { withPlainRecords } from './expect-same.js';
 const SAMPLED_REVISIONS = 12;
 const ALL = { range: prefixRange(''), limit: 0, keysOnly: false };
 
-/** What all readers of a machine answer; of old revisions a sample, with the ones at the edge of what is compacted. */
+/**
+ * Reads the machine's keys, events, leases and queues, for comparison with another machine. Past revisions are sampled,
+ * always including those around the compacted one.
+ */
 export function everythingReadable(machine: StateMachine) {
   return withPlainRecords(answersOf(machine));
 }
 
-/** As `everythingReadable`, with records as they are: some may be cold. */
+/** As `everythingReadable`, but leaves the records in their stored form. Some may be cold. */
 export function answersOf(machine: StateMachine) {
   const { revision: now, compactRevision, stateHash, lastApplied } = machine;
   const step = Math.max(1, Math.floor((now - compactRevision) / SAMPLED_REVISIONS));

@@ -2,16 +2,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { StoredRecord } from '../mvcc/stored-record.js';
 
-/** Quick for what is equal, and with a difference to read for what is not. Records are compared as they can be read. */
+/** Asserts deep equality: fast if equal, and with a diff if not. Ignores whether a record's value is packed. */
 export function expectSame(actual: unknown, expected: unknown): void {
   if (isDeepStrictEqual(actual, expected)) return;
   const [left, right] = [withPlainRecords(actual), withPlainRecords(expected)];
   if (!isDeepStrictEqual(left, right)) expect(left).toEqual(right);
 }
 
-/** How the store keeps a value depends on what the node has been through. */
+/** Replaces each `StoredRecord` with a plain object, because nodes differ in which values they have packed. */
 export function withPlainRecords<Readable>(of: Readable): Readable {
-  return plain(of) as Readable; // as seen from outside
+  return plain(of) as Readable; // the public fields are the same
 }
 
 function plain(of: unknown): unknown {

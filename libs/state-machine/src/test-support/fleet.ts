@@ -59,7 +59,7 @@ export const starting = (
   ...more,
 });
 
-/** Instances 1 to `count` that read `limits`, and the commands that concern the newest roll-out. */
+/** A machine with instances that read `limits`, and builders of commands for the newest roll-out. */
 export class Fleet extends TestMachine {
   join(count: number): this {
     for (let number = 1; number <= count; number += 1) this.run(...joining(number));

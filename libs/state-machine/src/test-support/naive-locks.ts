@@ -7,7 +7,9 @@ export type NaiveRequest = Pick<LockEnterCommand, 'names' | 'leaseId' | 'terms' 
   isDelayed: boolean;
 };
 
-/** The specification: a request holds if, for each of its locks, it is compatible with all earlier requests together. */
+/**
+ * The specification: a request holds if, for each of its locks, it is compatible with all earlier requests together.
+ */
 export function holds(request: NaiveRequest, all: readonly NaiveRequest[]): boolean {
   return request.names.every((name) => {
     const upTo = all

@@ -14,11 +14,11 @@ export type NaiveRecord = {
 type Keys = ReadonlyMap<string, NaiveRecord>;
 
 /**
- * etcd's key space in the most obvious way, to check the real one against: a whole copy of all keys for every revision.
- * Knows neither guards nor limits; sequences for it are made without them.
+ * A naive model of etcd's key space, to check the real one against. It copies all keys for every revision. It
+ * implements neither guards nor limits, so the commands generated for it must not depend on them.
  */
 export class NaiveStore {
-  /** By revision; the first is revision 1. */
+  /** Indexed by revision. Index 0 is a placeholder, because the empty store has revision 1. */
   readonly states: Keys[] = [new Map(), new Map()];
   readonly leases = new Set<LeaseId>();
   compacted = 0;
@@ -76,7 +76,7 @@ export class NaiveStore {
     }
   }
 
-  /** Only versions are compared in the sequences made for it. */
+  /** Supports only version comparisons, the only kind that is generated for this model. */
   #holds(comparison: Comparison): boolean {
     const records = inRange(this.now, comparison.range);
     const versions = records.length === 0 ? [0] : records.map((record) => record.version);

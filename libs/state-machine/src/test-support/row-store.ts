@@ -44,7 +44,7 @@ export class RowStore {
   }
 }
 
-/** All rows of the machine at once, for one of which none were taken yet. */
+/** All rows of a machine on which `takeChanges` has never been called. */
 export const rowsOf = (machine: StateMachine): StateRow[] => new RowStore().save(machine.takeChanges()).rows;
 
 export const restored = (rows: readonly StateRow[], position: { readonly index: number; readonly term: number }) => {
@@ -55,7 +55,7 @@ export const restored = (rows: readonly StateRow[], position: { readonly index: 
   return machine;
 };
 
-/** The position of a version means nothing at or below the compacted revision, so it may differ. */
+/** Zeroes the position of versions at or below the compacted revision, where it is arbitrary. */
 export function withoutPositions(rows: readonly StateRow[], compactRevision: number): StateRow[] {
   return rows.map(({ key, value }) => {
     if (key[0] !== SECTIONS.versions) return { key, value };

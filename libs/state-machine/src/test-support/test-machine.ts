@@ -12,7 +12,7 @@ const FIRST_WALL_CLOCK_MS = 1_700_000_000_000;
 export class TestMachine {
   readonly state: StateMachine;
   term = 1;
-  /** What its entries were proposed under. */
+  /** The behaviour under which entries are encoded. */
   behaviour: Behaviour = CURRENT_BEHAVIOUR;
   /** If set, large entries are applied in steps, and this is called at every pause. */
   onPause: (() => void) | null = null;
@@ -32,17 +32,17 @@ export class TestMachine {
     return result;
   }
 
-  /** One entry with these commands. */
+  /** Applies one entry with these commands. */
   run(...commands: Command[]): ApplyResult {
     return this.apply({ type: 'none' }, commands);
   }
 
-  /** The outcome of one command. */
+  /** Applies one command and returns its outcome. */
   do(command: Command): Outcome {
     return only(this.run(command).outcomes);
   }
 
-  /** One entry of a session: its commands by sequence. */
+  /** Applies one entry of a session. `commands` is keyed by sequence number. */
   session(number: number, acknowledgedThrough: number, commands: ReadonlyMap<number, Command>): readonly Outcome[] {
     const sequences = [...commands.keys()];
     const origin: CommandOrigin = { type: 'session', leaseId: lease(number), acknowledgedThrough, sequences };

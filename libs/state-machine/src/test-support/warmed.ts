@@ -3,7 +3,7 @@ import type { KeyRecord, PastRecord } from '../mvcc/key-record.js';
 import { recordOfRow, versionKey } from '../rows/version-rows.js';
 import type { RowStore } from './row-store.js';
 
-/** A record of which the test knows that it has its value. */
+/** Asserts that the record's value is in memory. */
 export function withValue(record: PastRecord): KeyRecord {
   if (record.value === null) throw new Error(`the record of revision ${record.modRevision} is cold`);
   return record;
@@ -11,7 +11,7 @@ export function withValue(record: PastRecord): KeyRecord {
 
 export type Warmed<Readable> = { readonly readable: Readable; readonly coldCount: number };
 
-/** The same, with the values of cold records as a node reads them: from the rows of its last checkpoint. */
+/** Returns a copy in which each cold record is loaded from the checkpoint's rows, as a node would load it. */
 export function warmed<Readable>(of: Readable, store: RowStore): Warmed<Readable> {
   let coldCount = 0;
   const warm = (part: unknown): unknown => {
