@@ -17,7 +17,7 @@ type Position = { readonly index: number; readonly term: number };
 class LateSaver {
   private readonly machine = new TestMachine();
   private readonly store = new RowStore();
-  private readonly lived: LifeStep[] = [];
+  private readonly appliedSteps: LifeStep[] = [];
   private pending: { readonly changes: StateChanges; readonly at: Position; readonly since: LifeStep[] } | null = null;
 
   step(step: LifeStep): void {
@@ -28,7 +28,7 @@ class LateSaver {
       return;
     }
     live(this.machine, step);
-    this.lived.push(step);
+    this.appliedSteps.push(step);
     this.pending?.since.push(step);
   }
 
@@ -46,7 +46,7 @@ class LateSaver {
   /** Builds a second machine by replaying the steps up to this position. */
   private twinAt({ index }: Position): TestMachine {
     const twin = new TestMachine();
-    for (const step of this.lived) if (twin.state.lastApplied < index) live(twin, step);
+    for (const step of this.appliedSteps) if (twin.state.lastApplied < index) live(twin, step);
     return twin;
   }
 }

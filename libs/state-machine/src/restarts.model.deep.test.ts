@@ -4,7 +4,7 @@ import type * as Limits from './limits.js';
 import type { ApplyResult } from './state-machine-api.js';
 import type { StateChanges } from './rows/state-rows.js';
 import { live, lives, type LifeStep } from './test-support/arbitrary-life.js';
-import { answersOf, everythingReadable } from './test-support/everything-readable.js';
+import { rawReadResults, everythingReadable } from './test-support/everything-readable.js';
 import { expectSame, withPlainRecords } from './test-support/expect-same.js';
 import { RowStore, rowsOf, withoutPositions } from './test-support/row-store.js';
 import { TestMachine } from './test-support/test-machine.js';
@@ -89,7 +89,7 @@ class CrashingNode {
   expectSameInTheEnd(): void {
     this.apply(Infinity);
     const { machine } = this.log;
-    const { readable } = warmed(answersOf(this.machine.state), this.store);
+    const { readable } = warmed(rawReadResults(this.machine.state), this.store);
     expectSame(withPlainRecords(readable), everythingReadable(machine.state));
     this.save();
     for (let entry = 0; entry < ENTRIES_TO_SWEEP; entry += 1) expectSame(this.machine.run(), machine.run());

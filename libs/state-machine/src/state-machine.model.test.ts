@@ -126,12 +126,14 @@ describe('queues against what the keys say', () => {
         for (const command of commands) {
           const { grants } = machine.run(command);
           const now = holdersByKeys(machine);
-          const news = [...now].filter(([name, record]) => holders.get(name)?.createRevision !== record.createRevision);
+          const newHolders = [...now].filter(
+            ([name, record]) => holders.get(name)?.createRevision !== record.createRevision,
+          );
           const told = grants.map((each) => `${each.name} ${each.leaseId} ${each.fencingToken}`);
           expect(new Set(told)).toEqual(
-            new Set(news.map(([name, record]) => `${name} ${record.leaseId} ${record.createRevision}`)),
+            new Set(newHolders.map(([name, record]) => `${name} ${record.leaseId} ${record.createRevision}`)),
           );
-          expect(told).toHaveLength(news.length);
+          expect(told).toHaveLength(newHolders.length);
           for (const { name, fencingToken } of grants) {
             expect(fencingToken).toBeGreaterThan(tokens.get(name) ?? 0);
             tokens.set(name, fencingToken);
@@ -172,8 +174,8 @@ function allRecords(machine: TestMachine): readonly KeyRecord[] {
 function queueByKeys(machine: TestMachine, name: string): KeyRecord[] {
   return allRecords(machine)
     .filter(({ key: queued, leaseId }) => {
-      const place = leaseId === null ? null : entryIdOfKey(queued, leaseId);
-      return place?.space === 'locks' && place.name === name;
+      const entryId = leaseId === null ? null : entryIdOfKey(queued, leaseId);
+      return entryId?.space === 'locks' && entryId.name === name;
     })
     .sort((left, right) => left.createRevision - right.createRevision);
 }

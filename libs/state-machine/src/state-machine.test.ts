@@ -45,7 +45,7 @@ describe('state hash of a machine', () => {
   });
 
   it('tells apart what is remembered for exactly-once', () => {
-    const stories: ((machine: TestMachine) => unknown)[] = [
+    const scenarios: ((machine: TestMachine) => unknown)[] = [
       (machine) => machine.run(put('a', '')),
       (machine) => machine.session(1, 0, new Map([[1, put('a', '')]])),
       (machine) => machine.session(1, 0, new Map([[2, put('a', '')]])),
@@ -55,13 +55,13 @@ describe('state hash of a machine', () => {
       (machine) => machine.withKey('r1', put('a', '')),
       (machine) => machine.withKey('r2', put('a', '')),
     ];
-    const hashes = stories.map((tell) => {
+    const hashes = scenarios.map((runScenario) => {
       const machine = new TestMachine();
       machine.run(grant(1));
-      tell(machine);
+      runScenario(machine);
       return machine.state.stateHash;
     });
-    expect(new Set(hashes).size).toBe(stories.length);
+    expect(new Set(hashes).size).toBe(scenarios.length);
   });
 
   it('counts entries without a command too', () => {

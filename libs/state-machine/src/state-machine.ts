@@ -71,7 +71,7 @@ export class StateMachine implements StateReader {
   /** `lastApplied` at the latest `takeChanges`; null once `changesSaved` has confirmed it. */
   #takenAt: number | null = null;
   /** An entry was applied since the last `tidy`. */
-  #isUntidy = false;
+  #needsSweep = false;
   #unfinished: UnfinishedEntry | null = null;
   readonly #workPerStep: number;
 
@@ -115,7 +115,7 @@ export class StateMachine implements StateReader {
       this.#state = state;
       this.#unfinished = null;
       this.#takenAt = null;
-      this.#isUntidy = false;
+      this.#needsSweep = false;
       this.#lastApplied = position.index;
       this.#lastTerm = position.term;
     });
@@ -178,7 +178,7 @@ export class StateMachine implements StateReader {
   }
 
   #resultOf({ revisions, grants, leaseChanges, evictions }: ApplyContext, outcomes: readonly Outcome[]): ApplyResult {
-    this.#isUntidy = true;
+    this.#needsSweep = true;
     if (evictions.length > 0) return { outcomes, revisions, grants, leaseChanges, evictions };
     return { outcomes, revisions, grants, leaseChanges };
   }
@@ -193,8 +193,8 @@ export class StateMachine implements StateReader {
    * call it after responding to the entry's clients. If the caller does not, it runs before the next entry.
    */
   tidy(): void {
-    if (!this.#isUntidy) return;
-    this.#isUntidy = false;
+    if (!this.#needsSweep) return;
+    this.#needsSweep = false;
     this.#state.keySpace.sweep();
   }
 

@@ -91,8 +91,8 @@ export function commitRevision(
   const written = context.state.keySpace.commit(context.proposedAtMs);
   if (written === null) return undefined;
   context.revisions.push(written);
-  const signed = context.actor === null ? note : { author: context.actor.identity, comment: note.comment };
-  const commit: Commit = { written, note: signed, reason };
+  const attributedNote = context.actor === null ? note : { author: context.actor.identity, comment: note.comment };
+  const commit: Commit = { written, note: attributedNote, reason };
   if (context.pace !== UNPACED) return new Unfinished(commitInSteps(context, commit));
   for (const event of written.events) follow(context, event, commit);
   grantLocks(context, written, Infinity);

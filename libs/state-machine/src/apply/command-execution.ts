@@ -4,14 +4,14 @@ import type { Command } from '../commands.js';
 import { enforceSchemas } from '../config/schema-guard.js';
 import { protectSecrets } from '../config/secret-values.js';
 import type { Outcome } from '../outcomes.js';
-import { abortingOutdated } from '../rollouts/interruptions.js';
+import { executeAndAbortConflicts } from '../rollouts/interruptions.js';
 import type { ApplyContext } from './apply-context.js';
 import { Unfinished, type Work } from './steps.js';
 
 /** Executes one command: it takes effect as a whole, under at most one revision, or is refused. */
 export function executeCommand(context: ApplyContext, command: Command): Work<Outcome> {
   if (context.state.rollouts.running.size === 0) return executeGuarded(context, command);
-  return new Unfinished(abortingOutdated(context, command, () => executeGuarded(context, command)));
+  return new Unfinished(executeAndAbortConflicts(context, command, () => executeGuarded(context, command)));
 }
 
 function executeGuarded(context: ApplyContext, command: Command): Work<Outcome> {

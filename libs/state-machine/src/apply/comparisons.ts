@@ -13,8 +13,8 @@ const NO_LEASE = '0000000000000000';
  */
 export function holds(keySpace: KeySpace, comparison: Comparison): boolean {
   const records = recordsIn(keySpace, comparison);
-  if (records.length === 0) return comparison.target !== 'value' && fits(comparison, null);
-  return records.every((record) => fits(comparison, record));
+  if (records.length === 0) return comparison.target !== 'value' && matches(comparison, null);
+  return records.every((record) => matches(comparison, record));
 }
 
 function recordsIn(keySpace: KeySpace, { range }: Comparison): readonly KeyRecord[] {
@@ -24,7 +24,7 @@ function recordsIn(keySpace: KeySpace, { range }: Comparison): readonly KeyRecor
   return record === null ? [] : [record];
 }
 
-function fits(comparison: Comparison, record: KeyRecord | null): boolean {
+function matches(comparison: Comparison, record: KeyRecord | null): boolean {
   const order = compare(comparison, record);
   switch (comparison.result) {
     case 'equal':

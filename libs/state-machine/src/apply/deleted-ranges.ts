@@ -14,7 +14,7 @@ export class DeletedRanges {
     let range = added;
     const others = this.#deleted.filter((other) => {
       if (intersection(other.range, added) === null) return true;
-      range = hull(range, other.range);
+      range = union(range, other.range);
       return false;
     });
     this.#deleted = [...others, { range, count: this.liveCount(range) }];
@@ -33,7 +33,7 @@ export class DeletedRanges {
 }
 
 /** The union of two overlapping ranges. */
-const hull = (first: KeyRange, second: KeyRange): KeyRange => ({
+const union = (first: KeyRange, second: KeyRange): KeyRange => ({
   start: first.start < second.start ? first.start : second.start,
   end: first.end === null || second.end === null ? null : first.end > second.end ? first.end : second.end,
 });

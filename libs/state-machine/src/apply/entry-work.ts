@@ -7,11 +7,14 @@ import type { ReplicatedState } from './apply-context.js';
  * this estimate: it only decides whether the node pauses while it applies them.
  */
 export function needsSteps(state: ReplicatedState, commands: readonly Command[], maxWork: number): boolean {
-  const isCrowded = state.queues.groupedCount > maxWork;
+  const hasManyGroupedEntries = state.queues.groupedCount > maxWork;
   let work = 0;
   for (const command of commands) {
-    work += isCrowded && mayRemoveHolder(command) ? Infinity : definitionOf(command.type).work(command, state, maxWork);
-    if (work > maxWork) return !commands.some(changesSettingsOfCluster);
+    work +=
+      hasManyGroupedEntries && mayRemoveHolder(command)
+        ? Infinity
+        : definitionOf(command.type).work(command, state, maxWork);
+    if (work > maxWork) return !commands.some(changesClusterOrAuth);
   }
   return false;
 }
@@ -20,9 +23,9 @@ export function needsSteps(state: ReplicatedState, commands: readonly Command[],
  * Whether the command changes cluster settings, credentials or roles. An unfinished entry cannot hide such changes from
  * readers, so they are never applied in steps. Nodes propose each in an entry of its own.
  */
-function changesSettingsOfCluster(command: Command): boolean {
+function changesClusterOrAuth(command: Command): boolean {
   const { type } = command;
-  if (type === 'schemaChecked') return changesSettingsOfCluster(command.command);
+  if (type === 'schemaChecked') return changesClusterOrAuth(command.command);
   return type === 'clusterUpdate' || type === 'authIssue' || type === 'authRevoke' || type === 'authRole';
 }
 

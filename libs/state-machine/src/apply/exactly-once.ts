@@ -105,7 +105,7 @@ function keepForSession(context: ApplyContext, { leaseId, sequence }: SessionReq
   hash.mixNumber(sequence);
   mixOutcome(hash, outcome);
   if (context.behaviour >= BEHAVIOURS.limitedAnswers) {
-    for (const forgetful of sessions.forgetLargest()) hash.mixText(forgetful);
+    for (const affectedSession of sessions.forgetLargest()) hash.mixText(affectedSession);
   }
   return outcome;
 }

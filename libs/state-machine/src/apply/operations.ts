@@ -38,7 +38,7 @@ export function put({ state, proposedAtMs }: ApplyContext, operation: PutOperati
   const current = operation.keepValue || operation.keepLease ? keySpace.get(operation.key) : null;
   const content = operation.keepValue && current !== null ? current.content : operation.value;
   const previous = keySpace.put(operation.key, { content, leaseId: leaseAfterPut(operation, current) }, proposedAtMs);
-  return { type: 'put', revision: keySpace.revisionInside, previous: operation.wantPrevious ? previous : null };
+  return { type: 'put', revision: keySpace.pendingRevision, previous: operation.wantPrevious ? previous : null };
 }
 
 /** Deletes the keys without any checks. The caller runs the guards first and commits afterwards. */
@@ -48,7 +48,7 @@ export function deleteRange(context: ApplyContext, operation: DeleteOperation): 
   const { keySpace } = context.state;
   const deleted = keySpace.delete(key(range.start), context.proposedAtMs);
   const previous = wantPrevious && deleted !== null ? [deleted] : [];
-  return { type: 'deleted', revision: keySpace.revisionInside, deletedCount: deleted === null ? 0 : 1, previous };
+  return { type: 'deleted', revision: keySpace.pendingRevision, deletedCount: deleted === null ? 0 : 1, previous };
 }
 
 function* deleteKeys({ state, proposedAtMs, pace }: ApplyContext, operation: DeleteOperation): Steps<DeleteOutcome> {
@@ -65,9 +65,9 @@ function* deleteKeys({ state, proposedAtMs, pace }: ApplyContext, operation: Del
       if (pace.isDue()) yield;
     }
   } while (page.length === KEYS_PER_PAGE);
-  return { type: 'deleted', revision: keySpace.revisionInside, deletedCount, previous };
+  return { type: 'deleted', revision: keySpace.pendingRevision, deletedCount, previous };
 }
 
 export function readRange({ state }: ApplyContext, operation: RangeOperation): RangeOutcome {
-  return { type: 'range', revision: state.keySpace.revisionInside, ...state.keySpace.rangeNow(operation) };
+  return { type: 'range', revision: state.keySpace.pendingRevision, ...state.keySpace.rangeNow(operation) };
 }

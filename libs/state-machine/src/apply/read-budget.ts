@@ -37,7 +37,7 @@ export class ReadBudget {
    * Charges the comparison's reads. Returns false if the budget is exceeded, in which case it must not be evaluated.
    */
   allows({ range, target }: Comparison): boolean {
-    this.#read({ range, limit: 0, keysOnly: target !== 'value' });
+    this.#chargeRead({ range, limit: 0, keysOnly: target !== 'value' });
     return !this.isExceeded;
   }
 
@@ -45,26 +45,27 @@ export class ReadBudget {
   add(operation: PutOperation | DeleteOperation | RangeOperation): void {
     switch (operation.type) {
       case 'put':
-        if (operation.wantPrevious) this.#answer({ range: singleKey(operation.key), limit: 0, keysOnly: false });
+        if (operation.wantPrevious)
+          this.#chargeResponse({ range: singleKey(operation.key), limit: 0, keysOnly: false });
         this.#puts.push(operation);
         return;
       case 'delete':
-        if (operation.wantPrevious) this.#answer({ range: operation.range, limit: 0, keysOnly: false });
+        if (operation.wantPrevious) this.#chargeResponse({ range: operation.range, limit: 0, keysOnly: false });
         this.#deleted.add(operation.range);
         return;
       case 'range':
-        return this.#answer(operation);
+        return this.#chargeResponse(operation);
     }
   }
 
-  #answer(read: Read): void {
-    this.#read(read);
+  #chargeResponse(read: Read): void {
+    this.#chargeRead(read);
     for (const { key, value } of this.#puts) {
       if (contains(read.range, key)) this.#spend(1, RECORD_BYTES + (read.keysOnly ? 0 : value.length));
     }
   }
 
-  #read({ range, limit, keysOnly }: Read): void {
+  #chargeRead({ range, limit, keysOnly }: Read): void {
     const reach = limit === 0 ? Infinity : limit + this.#deleted.countIn(range);
     const count = Math.min(reach, this.#keySpace.liveCount(range));
     this.#spend(count, count * RECORD_BYTES);

@@ -28,7 +28,7 @@ export function executeTransaction(
   const wrongShape = refuseShape(transaction);
   if (wrongShape !== null) return wrongShape;
   const budget = readBudgetOf(context);
-  const branch = choose(context.state, transaction, budget);
+  const branch = chooseBranch(context.state, transaction, budget);
   if (budget?.isExceeded === true) return refusal('TOO_LARGE');
   const refused = refuseSteps(context.state, branch, new Set());
   if (refused !== null) return refused;
@@ -37,13 +37,13 @@ export function executeTransaction(
 }
 
 /** Evaluates the comparisons and selects the branch to run. The result is invalid if the budget was exceeded. */
-function choose(state: ReplicatedState, transaction: TransactionOperation, budget: ReadBudget | null): Branch {
+function chooseBranch(state: ReplicatedState, transaction: TransactionOperation, budget: ReadBudget | null): Branch {
   const succeeded = transaction.comparisons.every(
     (comparison) => budget?.allows(comparison) !== false && holds(state.keySpace, comparison),
   );
   const operations: readonly Operation[] = succeeded ? transaction.success : transaction.failure;
   const steps = operations.map((each): Step => {
-    if (each.type === 'transaction') return choose(state, each, budget);
+    if (each.type === 'transaction') return chooseBranch(state, each, budget);
     budget?.add(each);
     return each;
   });
@@ -65,7 +65,7 @@ function refuseSteps(state: ReplicatedState, branch: Branch, entered: Set<string
 function refuseStep(state: ReplicatedState, step: Step, entered: Set<string>): Refusal | null {
   switch (step.type) {
     case 'put':
-      return refusePut(state, step) ?? refuseSecondPlace(state, step, entered);
+      return refusePut(state, step) ?? refuseSecondQueueEntry(state, step, entered);
     case 'delete':
       return refuseDelete(state, step);
     case 'range':
@@ -77,7 +77,7 @@ function refuseStep(state: ReplicatedState, step: Step, entered: Set<string>): R
   }
 }
 
-function refuseSecondPlace(state: ReplicatedState, operation: PutOperation, entered: Set<string>): Refusal | null {
+function refuseSecondQueueEntry(state: ReplicatedState, operation: PutOperation, entered: Set<string>): Refusal | null {
   const current = state.keySpace.get(operation.key);
   const leaseId = leaseAfterPut(operation, current);
   if (current !== null || leaseId === null) return null;
@@ -103,7 +103,7 @@ function* run(context: ApplyContext, branch: Branch): Steps<TransactionOutcome> 
   }
   return {
     type: 'transaction',
-    revision: context.state.keySpace.revisionInside,
+    revision: context.state.keySpace.pendingRevision,
     succeeded: branch.succeeded,
     responses,
   };

@@ -6,7 +6,7 @@ import type { ApplyResult } from '../state-machine-api.js';
 import type { ReplicatedState } from './apply-context.js';
 import type { Steps } from './steps.js';
 
-const selfHiding = (state: ReplicatedState): readonly { freeze(): void; thaw(): void }[] => [
+const freezableSections = (state: ReplicatedState): readonly { freeze(): void; thaw(): void }[] => [
   state.leases,
   state.instances,
   state.rollouts,
@@ -36,14 +36,14 @@ export class UnfinishedEntry {
     this.configSchemas = state.configSchemas.copy();
     this.dataBytes = dataBytes(state);
     this.stateHash = state.hash.digest();
-    for (const section of selfHiding(state)) section.freeze();
+    for (const section of freezableSections(state)) section.freeze();
   }
 
   /** Runs the next step. Returns null if more steps remain. */
   step(): ApplyResult | null {
     const step = this.steps.next();
     if (step.done !== true) return null;
-    for (const section of [this.state.keySpace, this.state.queues, ...selfHiding(this.state)]) section.thaw();
+    for (const section of [this.state.keySpace, this.state.queues, ...freezableSections(this.state)]) section.thaw();
     return step.value;
   }
 }

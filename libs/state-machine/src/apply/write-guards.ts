@@ -47,6 +47,6 @@ function refuseLease(
   if (!state.leases.has(after.leaseId)) return refusal('LEASE_NOT_FOUND');
   // An existing key must not join a queue: its createRevision may be older than the current holder's, which would give
   // two holders and a decreasing fencing token.
-  const returns = current !== null && entryIdOfKey(after.key, after.leaseId) !== null;
-  return returns ? refusal('QUEUE_PLACE_LOST') : null;
+  const rejoinsQueue = current !== null && entryIdOfKey(after.key, after.leaseId) !== null;
+  return rejoinsQueue ? refusal('QUEUE_PLACE_LOST') : null;
 }

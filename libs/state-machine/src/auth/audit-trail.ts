@@ -35,7 +35,7 @@ export function audit(context: ApplyContext, kind: AuditKind, { action, target, 
 }
 
 /** Joins as many items as fit in an audit entry, followed by "and N more" for the rest. */
-export function listed(items: readonly string[]): string {
+export function formatDetailList(items: readonly string[]): string {
   const list = new DetailList();
   for (const item of items) list.add(item);
   return list.text;

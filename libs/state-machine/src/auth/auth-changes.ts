@@ -1,6 +1,6 @@
 import type { ApplyContext } from '../apply/apply-context.js';
 import type { RefusalCode } from '../outcomes.js';
-import { listed } from './audit-trail.js';
+import { formatDetailList } from './audit-trail.js';
 import {
   ADMIN_ROLE,
   CERTIFICATE_PREFIX,
@@ -39,7 +39,7 @@ export function issue(context: ApplyContext, command: IssueCommand): AuthResult 
   return {
     action: reason === 'create' ? created : `auth.${reason}`,
     target: publicName(credential),
-    detail: listed([
+    detail: formatDetailList([
       `identity ${identity}`,
       ...roles.map((role) => `role ${role}`),
       ...(node === '' ? [] : [`node ${node}`]),
@@ -63,7 +63,7 @@ export function revoke(context: ApplyContext, { credential, force }: RevokeComma
   if (!force && losesLastAdmin(context, { credential })) return 'LAST_ADMIN';
   credentials.delete(credential);
   const action = tokenIdOf(credential) === null ? 'certificate.unmap' : 'token.revoke';
-  return { action, target: publicName(credential), detail: listed([`identity ${stored.identity}`]) };
+  return { action, target: publicName(credential), detail: formatDetailList([`identity ${stored.identity}`]) };
 }
 
 export function changeRole(context: ApplyContext, command: RoleCommand): AuthResult {
@@ -78,7 +78,7 @@ export function changeRole(context: ApplyContext, command: RoleCommand): AuthRes
   if (!command.force && losesLastAdmin(context, { role: name, grants })) return 'LAST_ADMIN';
   if (step === 'delete') deleteRole(context, name);
   else roles.set(name, grants);
-  return { action: `role.${step}`, target: name, detail: listed(command.grants.map(grantText)) };
+  return { action: `role.${step}`, target: name, detail: formatDetailList(command.grants.map(grantText)) };
 }
 
 /** Null if a grant to revoke is absent: success would suggest that the access is gone. */

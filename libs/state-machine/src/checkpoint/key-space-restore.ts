@@ -9,15 +9,15 @@ import { RevisionLog } from '../mvcc/revision-log.js';
 import type { StateMeta } from '../rows/section-rows.js';
 import { SortedRuns } from './sorted-runs.js';
 import { chargedBytes, isSameRecord, StoredRecord } from '../mvcc/stored-record.js';
-import type { PlacedVersion, VersionWithValue } from '../rows/version-rows.js';
+import type { PositionedVersion, VersionWithValue } from '../rows/version-rows.js';
 import { VersionStore } from '../mvcc/version-store.js';
 
 const EMPTY_STORE_REVISION = FIRST_WRITTEN_REVISION - 1;
 /** Sized so that a step takes 1 to 2 ms. */
 const KEYS_PER_STEP = 2_048;
-const COOLED_VERSIONS_PER_REVISION = 2;
+const EVICTED_VERSIONS_PER_WRITE = 2;
 /** Enough for the largest revision that writes values. */
-const MAX_COOLED_VERSIONS = 20_000;
+const MAX_EVICTED_VERSIONS = 20_000;
 
 /**
  * Builds a key space from versions in revision order. Checks that each version is a valid successor of its key's
@@ -29,7 +29,7 @@ export class KeySpaceRestore {
   readonly #entries = new KeyMap<Key, StoredRecord | KeyHistory>();
   readonly #keys = new SortedRuns<Key>();
   /** Keys whose newest version is a deletion. */
-  readonly #departed = new KeyMap<Key, true>();
+  readonly #deletedKeys = new KeyMap<Key, true>();
   /** Keys that have a version attached to a lease. May contain duplicates. */
   readonly #attached: Key[] = [];
   /** Keys with a compacted version that the sweep still has to free. */
@@ -39,7 +39,7 @@ export class KeySpaceRestore {
   readonly #cooling: HistoryCooling;
   #liveBytes = 0;
   #openRevision = 0;
-  #open: PlacedVersion[] = [];
+  #openVersions: PositionedVersion[] = [];
 
   /**
    * @param present the key space that stays in use until the restored one replaces it. The two share identical records,
@@ -53,8 +53,8 @@ export class KeySpaceRestore {
     this.#meta = meta;
     this.#present = present;
     this.#log = new RevisionLog(toRevision(Math.max(readableFrom, EMPTY_STORE_REVISION) + 1));
-    const place = { entries: this.#entries, log: this.#log };
-    this.#cooling = new HistoryCooling(place, revision, present.hotHistory.maxHotBytes);
+    const targets = { entries: this.#entries, log: this.#log };
+    this.#cooling = new HistoryCooling(targets, revision, present.hotHistory.maxHotBytes);
   }
 
   /** Keys that are, or were, attached to a lease. */
@@ -63,12 +63,12 @@ export class KeySpaceRestore {
   }
 
   /** @throws CorruptStateRows if the version is inconsistent with those added before */
-  add({ version, position }: PlacedVersion): void {
+  add({ version, position }: PositionedVersion): void {
     const { modRevision } = version;
     const { revision, readableFrom } = this.#meta;
     const exists = modRevision >= FIRST_WRITTEN_REVISION && modRevision <= revision;
     checkRows(exists, `a version of revision ${modRevision} of ${revision}`);
-    if (modRevision !== this.#openRevision) this.#close(modRevision);
+    if (modRevision !== this.#openRevision) this.#closeRevision(modRevision);
     const entry = this.#entries.get(version.key);
     const newest = entry instanceof KeyHistory ? entry.newest : (entry ?? null);
     this.#check(version, newest);
@@ -77,9 +77,9 @@ export class KeySpaceRestore {
       this.#liveBytes -= chargedBytes(newest);
     }
     if (isRecord(version)) this.#liveBytes += chargedBytes(version);
-    const kept = this.#kept(version, newest);
+    const kept = this.#deduplicate(version, newest);
     this.#append(kept, entry);
-    if (modRevision > readableFrom) this.#open.push({ version: kept, position });
+    if (modRevision > readableFrom) this.#openVersions.push({ version: kept, position });
     else if (newest !== null) this.#unswept.push(newest.key);
   }
 
@@ -89,12 +89,12 @@ export class KeySpaceRestore {
    */
   *finish(): Generator<undefined, KeySpace> {
     const { revision, compactRevision, readableFrom } = this.#meta;
-    this.#close(revision + 1);
+    this.#closeRevision(revision + 1);
     const live = new KeyIndex();
-    const isAllLive = this.#departed.isEmpty;
+    const isAllLive = this.#deletedKeys.isEmpty;
     let count = 0;
     for (const key of this.#keys.inOrder()) {
-      if (isAllLive || this.#departed.get(key) === undefined) live.add(key);
+      if (isAllLive || this.#deletedKeys.get(key) === undefined) live.add(key);
       count += 1;
       if (count % KEYS_PER_STEP === 0) yield;
     }
@@ -112,12 +112,12 @@ export class KeySpaceRestore {
   }
 
   /** Returns an equal version that reuses an existing record or key string where possible, to save memory. */
-  #kept(version: VersionWithValue, newest: KeyVersion | null): VersionWithValue {
+  #deduplicate(version: VersionWithValue, newest: KeyVersion | null): VersionWithValue {
     const { key, modRevision } = version;
     if (isRecord(version) && modRevision <= this.#present.revision) {
       const held = this.#present.recordAt(key, modRevision);
       if (held instanceof StoredRecord) {
-        held.settle();
+        held.pack();
         if (isSameRecord(held, version)) return held;
       }
     }
@@ -152,21 +152,21 @@ export class KeySpaceRestore {
         this.#entries.set(key, version);
         return this.#keys.add(key);
       }
-      this.#departed.delete(key);
-    } else this.#departed.set(key, true);
+      this.#deletedKeys.delete(key);
+    } else this.#deletedKeys.set(key, true);
     if (entry instanceof KeyHistory) entry.append(version);
     else if (entry !== undefined) this.#entries.set(key, new KeyHistory([entry, version]));
   }
 
   /** Appends the collected versions to the revision log, and starts collecting those of revision `next`. */
-  #close(next: number): void {
-    if (this.#open.length > 0) {
+  #closeRevision(next: number): void {
+    if (this.#openVersions.length > 0) {
       this.#log.append(this.#inOrder());
       // What is left over is evicted with later entries, or when the node is idle.
-      const budget = Math.min(COOLED_VERSIONS_PER_REVISION * this.#open.length, MAX_COOLED_VERSIONS);
-      this.#cooling.cool(this.#meta.readableFrom, budget);
+      const budget = Math.min(EVICTED_VERSIONS_PER_WRITE * this.#openVersions.length, MAX_EVICTED_VERSIONS);
+      this.#cooling.evict(this.#meta.readableFrom, budget);
     }
-    this.#open = [];
+    this.#openVersions = [];
     const { nextRevision } = this.#log;
     const isNext = next === nextRevision || next <= this.#meta.readableFrom;
     checkRows(isNext, `revision ${nextRevision} is missing`);
@@ -174,12 +174,12 @@ export class KeySpaceRestore {
   }
 
   #inOrder(): KeyVersion[] {
-    const placed = this.#open;
-    const isWhole = (): boolean => placed.every(({ position }, index) => position === index);
+    const placed = this.#openVersions;
+    const isComplete = (): boolean => placed.every(({ position }, index) => position === index);
     // The largest revisions come from range deletions, and are already in order.
-    if (isWhole()) return placed.map(({ version }) => version);
+    if (isComplete()) return placed.map(({ version }) => version);
     placed.sort((left, right) => left.position - right.position);
-    checkRows(isWhole(), `revision ${this.#openRevision} is not whole`);
+    checkRows(isComplete(), `revision ${this.#openRevision} is not whole`);
     return placed.map(({ version }) => version);
   }
 }

@@ -60,24 +60,24 @@ export class NewClusterRows {
 
   /** Converts the next rows. Input and output are in key order. @throws CorruptStateRows, MalformedCommandBatch */
   take(rows: readonly StateRow[]): readonly StateRow[] {
-    const taken: StateRow[] = [];
-    for (const row of rows) this.#add(row, taken);
-    return taken;
+    const output: StateRow[] = [];
+    for (const row of rows) this.#add(row, output);
+    return output;
   }
 
   /** Returns the rows that are still to be written after the last `take`. */
   finish(): readonly StateRow[] {
-    const taken: StateRow[] = [];
-    this.#endLeases(taken);
-    return taken;
+    const output: StateRow[] = [];
+    this.#endLeases(output);
+    return output;
   }
 
-  #add(row: StateRow, taken: StateRow[]): void {
+  #add(row: StateRow, output: StateRow[]): void {
     const [section = 0] = row.key;
-    if (section > SECTIONS.endedLeases) this.#endLeases(taken);
+    if (section > SECTIONS.endedLeases) this.#endLeases(output);
     switch (section) {
       case SECTIONS.meta:
-        taken.push(metaRow(this.#meta));
+        output.push(metaRow(this.#meta));
         return;
       case SECTIONS.leases:
         this.#leases.push(decodeLeaseKey(row.key));
@@ -87,7 +87,7 @@ export class NewClusterRows {
         this.#ended.push(decodeLeaseIdValue(row.value));
         return;
       case SECTIONS.versions:
-        if (!this.#attached.has(attachmentOf(row).key)) taken.push(row);
+        if (!this.#attached.has(attachmentOf(row).key)) output.push(row);
         return;
       case SECTIONS.authMarks:
       case SECTIONS.credentials:
@@ -96,17 +96,17 @@ export class NewClusterRows {
       case SECTIONS.dataAudit:
       case SECTIONS.lockHolds:
       case SECTIONS.idempotencyKeys:
-        taken.push(row);
+        output.push(row);
         return;
       case SECTIONS.cluster:
       case SECTIONS.settingVersions:
       case SECTIONS.configRetentions:
       case SECTIONS.configSchemas:
-        taken.push(withoutHistoryId(row));
+        output.push(withoutHistoryId(row));
         return;
       case SECTIONS.instances:
         // The lock history names its holders through these rows.
-        if (this.#remembered.has(decodeLeaseKey(row.key))) taken.push(endedInstanceRow(row));
+        if (this.#remembered.has(decodeLeaseKey(row.key))) output.push(endedInstanceRow(row));
         return;
       case SECTIONS.readers:
       case SECTIONS.rollouts:
@@ -123,7 +123,7 @@ export class NewClusterRows {
   }
 
   /** Emits the ended-lease rows, once. The backup's live leases come last, and the last `MAX_ENDED_LEASES` are kept. */
-  #endLeases(taken: StateRow[]): void {
+  #endLeases(output: StateRow[]): void {
     if (this.#isPastLeases) return;
     this.#isPastLeases = true;
     const ended = [...this.#ended, ...this.#leases];
@@ -132,7 +132,7 @@ export class NewClusterRows {
       const leaseId = ended[at];
       if (leaseId === undefined) continue;
       this.#remembered.add(leaseId);
-      taken.push({ key: numberedKey(SECTIONS.endedLeases, first + at), value: leaseIdValue(leaseId) });
+      output.push({ key: numberedKey(SECTIONS.endedLeases, first + at), value: leaseIdValue(leaseId) });
     }
   }
 }

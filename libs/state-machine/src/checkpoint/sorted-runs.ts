@@ -34,7 +34,7 @@ export class SortedRuns<Text extends string> {
         first.head = text;
         first.next += 1;
       }
-      sinkFirst(heap);
+      siftDown(heap);
     }
   }
 
@@ -46,16 +46,16 @@ export class SortedRuns<Text extends string> {
 }
 
 /** Moves the root down until the array is a min-heap again. */
-function sinkFirst<Text extends string>(heap: OpenRun<Text>[]): void {
+function siftDown<Text extends string>(heap: OpenRun<Text>[]): void {
   const sinking = at(heap, 0);
-  let place = 0;
-  for (let child = 1; child < heap.length; child = 2 * place + 1) {
+  let index = 0;
+  for (let child = 1; child < heap.length; child = 2 * index + 1) {
     const right = heap[child + 1];
     if (right !== undefined && right.head < at(heap, child).head) child += 1;
     const smaller = at(heap, child);
     if (sinking.head <= smaller.head) break;
-    heap[place] = smaller;
-    place = child;
+    heap[index] = smaller;
+    index = child;
   }
-  heap[place] = sinking;
+  heap[index] = sinking;
 }

@@ -98,7 +98,7 @@ export class StateBuilder {
   }
 
   /** Discards the changes tracked while adding rows, which are saved already. Call it regularly to bound memory. */
-  settle(): void {
+  discardTrackedChanges(): void {
     const { leases, sessions, idempotencyKeys } = this.#state;
     leases.takeChanges();
     sessions.takeChanges();
@@ -138,8 +138,8 @@ export class StateBuilder {
     const { leases, sessions } = this.#state;
     const leaseId = decodeLeaseKey(row.key);
     checkRows(leases.has(leaseId), `session ${leaseId} has no lease`);
-    const isMore = sessions.acknowledge(leaseId, decodeNumberValue(row.value));
-    checkRows(isMore, `session ${leaseId} acknowledged nothing`);
+    const hasAdvanced = sessions.acknowledge(leaseId, decodeNumberValue(row.value));
+    checkRows(hasAdvanced, `session ${leaseId} acknowledged nothing`);
   }
 
   #addSessionOutcome(row: StateRow): void {

@@ -19,13 +19,13 @@ const SOME_KEYS = 750;
 const ENTRIES_TO_SWEEP = 32;
 /** Each write supersedes a version. The total is more than the sweep frees after one entry. */
 const MANY_WRITES = 5_000;
-const MOST_FREED_PER_ENTRY = 4_096;
+const MAX_FREED_PER_ENTRY = 4_096;
 /** Allowed overshoot: the sweep visits versions in groups of 64, and each may free a few more. */
-const SWEPT_AT_ONCE = 64 * 3;
+const SWEEP_OVERSHOOT = 64 * 3;
 const WRITES_OF_ONE_KEY = 15_000;
 const HOT_WRITES_PER_ENTRY = 1_500;
 /** Puts per transaction. */
-const MOST_PUTS = 100;
+const PUTS_PER_TRANSACTION = 100;
 /** Together they write more versions than the sweep visits after one entry. */
 const TRANSACTIONS = 60;
 const BIG_RECORDS = 5;
@@ -139,7 +139,7 @@ describe('changes of the state', () => {
     const again = Array.from({ length: MANY_WRITES }, (_, at) => put(`key/${at}`, 'again'));
     machine.run(...again, compact(1 + 2 * MANY_WRITES));
     const atOnce = tally(rowsIn(machine.state.takeChanges())).gone;
-    expect(atOnce).toBe(MOST_FREED_PER_ENTRY);
+    expect(atOnce).toBe(MAX_FREED_PER_ENTRY);
     machine.run();
     expect(tally(rowsIn(machine.state.takeChanges())).gone).toBe(MANY_WRITES - atOnce);
   });
@@ -157,7 +157,7 @@ describe('changes of the state', () => {
       const changes = machine.state.takeChanges();
       const { gone } = tally(rowsIn(changes));
       expect(gone).toBeGreaterThan(0);
-      expect(gone).toBeLessThan(MOST_FREED_PER_ENTRY + SWEPT_AT_ONCE);
+      expect(gone).toBeLessThan(MAX_FREED_PER_ENTRY + SWEEP_OVERSHOOT);
       left -= gone;
       store.save(changes);
       const second = restored(store.rows, { index: machine.state.lastApplied, term: 1 });
@@ -193,12 +193,13 @@ describe('changes of the state', () => {
         [],
         Array.from({ length: count }, (_, at) => put(`key/${String(from + count - at).padStart(5, '0')}`, 'value')),
       );
-    for (let number = 0; number < TRANSACTIONS; number += 1) machine.run(backwards(number * MOST_PUTS, MOST_PUTS));
+    for (let number = 0; number < TRANSACTIONS; number += 1)
+      machine.run(backwards(number * PUTS_PER_TRANSACTION, PUTS_PER_TRANSACTION));
     const compacted = compact(machine.state.revision - 2);
     // At the capture, some versions are swept (up to the middle of a revision), some only compacted, some neither.
     machine.run(compacted);
     const keys = ofSection(machine.state.takeChanges(), SECTIONS.versions).map(({ key }) => Buffer.from(key));
-    expect(keys).toHaveLength(TRANSACTIONS * MOST_PUTS);
+    expect(keys).toHaveLength(TRANSACTIONS * PUTS_PER_TRANSACTION);
     expect(keys).toEqual(keys.toSorted((left, right) => Buffer.compare(left, right)));
   });
 

@@ -136,15 +136,15 @@ function* versionRows({ gone: freed, slots, compacted }: TakenVersions): Iterabl
 
 /** Groups consecutive versions by revision, with at most `MAX_SORTED_VERSIONS` in a group. */
 function* byRevision(versions: Iterable<KeyVersion>): IterableIterator<KeyVersion[]> {
-  let ofOne: KeyVersion[] = [];
+  let group: KeyVersion[] = [];
   for (const version of versions) {
-    if (ofOne.length === MAX_SORTED_VERSIONS || (ofOne.length > 0 && ofOne[0]?.modRevision !== version.modRevision)) {
-      yield ofOne;
-      ofOne = [];
+    if (group.length === MAX_SORTED_VERSIONS || (group.length > 0 && group[0]?.modRevision !== version.modRevision)) {
+      yield group;
+      group = [];
     }
-    ofOne.push(version);
+    group.push(version);
   }
-  if (ofOne.length > 0) yield ofOne;
+  if (group.length > 0) yield group;
 }
 
 const byKey = (left: KeyVersion, right: KeyVersion): number => (left.key < right.key ? -1 : 1);

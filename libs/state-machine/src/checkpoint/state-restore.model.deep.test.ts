@@ -10,7 +10,7 @@ import { TestMachine } from '../test-support/test-machine.js';
 const SEED = 7_301;
 const PROPERTY_RUNS = 80;
 /** Fewer runs, because each one applies three workloads. */
-const BESIDE_RUNS = 40;
+const DIVERGED_STATE_RUNS = 40;
 const STEPS_BEFORE = 50;
 const STEPS_AFTER = 25;
 const META_ROWS = 1;
@@ -59,17 +59,17 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
     fc.assert(
       fc.property(lives(STEPS_BEFORE), (steps) => {
         const machine = new TestMachine();
-        const untold = new TestMachine();
+        const withoutCheckpoints = new TestMachine();
         const store = new RowStore();
         for (const step of steps) {
-          live(untold, step);
+          live(withoutCheckpoints, step);
           if (step.type === 'take') store.save(machine.state.takeChanges());
           else live(machine, step);
         }
         store.save(machine.state.takeChanges());
         const { compactRevision } = machine.state;
         expectSame(
-          withoutPositions(rowsOf(untold.state), compactRevision),
+          withoutPositions(rowsOf(withoutCheckpoints.state), compactRevision),
           withoutPositions(store.rows, compactRevision),
         );
       }),
@@ -79,18 +79,18 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
 
   it('is the same beside whatever other state, of which nothing is left', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), lives(STEPS_AFTER), (common, after, astray) => {
+      fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), lives(STEPS_AFTER), (common, after, diverging) => {
         const [machine, other] = [new TestMachine(), new TestMachine()];
         for (const step of common) expectSame(live(other, step), live(machine, step));
         for (const step of after) live(machine, step);
-        for (const step of astray) live(other, step);
+        for (const step of diverging) live(other, step);
         const rows = rowsOf(machine.state);
         new RowStore().save([rows]).restoreInto(other.state, positionOf(machine));
         expectSame(everythingReadable(other.state), everythingReadable(machine.state));
-        for (const step of astray) expectSame(live(other, step), live(machine, step));
+        for (const step of diverging) expectSame(live(other, step), live(machine, step));
         expectSame(everythingReadable(other.state), everythingReadable(machine.state));
       }),
-      { seed: SEED, numRuns: BESIDE_RUNS },
+      { seed: SEED, numRuns: DIVERGED_STATE_RUNS },
     );
   });
 

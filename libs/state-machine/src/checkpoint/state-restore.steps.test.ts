@@ -14,13 +14,13 @@ const COMMANDS_PER_ENTRY = 500;
 /** Coprime with the count, so that the keys are written in a scattered order. */
 const STRIDE = 3_001;
 /** The most keys or queue entries that one step processes. */
-const MOST_PER_STEP = 2_048;
+const MAX_WORK_PER_STEP = 2_048;
 const EVERY_KEY = { range: prefixRange(''), limit: 0, revision: null, keysOnly: false };
 
 const positionOf = (machine: TestMachine) => ({ index: machine.state.lastApplied, term: machine.term });
 const nameOf = (number: number): string => `key/${(number * STRIDE) % MANY_KEYS}`;
 
-function machineWithMuch(): TestMachine {
+function largeMachine(): TestMachine {
   const machine = new TestMachine();
   machine.run(grant(1));
   const commands = Array.from({ length: MANY_KEYS }, (_, number) => put(nameOf(number), `value ${number}`));
@@ -35,16 +35,16 @@ function machineWithMuch(): TestMachine {
   return machine;
 }
 
-const MUCH = machineWithMuch();
-const ROWS = rowsOf(MUCH.state);
-const POSITION = { index: MUCH.state.lastApplied, term: MUCH.term };
+const LARGE_MACHINE = largeMachine();
+const ROWS = rowsOf(LARGE_MACHINE.state);
+const POSITION = { index: LARGE_MACHINE.state.lastApplied, term: LARGE_MACHINE.term };
 
-function expectMuch(machine: StateMachine): void {
-  expect(machine.stateHash).toBe(MUCH.state.stateHash);
-  expectSame(machine.range(EVERY_KEY), MUCH.state.range(EVERY_KEY));
-  expect(machine.queueNames('locks', '')).toEqual(MUCH.state.queueNames('locks', ''));
+function expectLargeState(machine: StateMachine): void {
+  expect(machine.stateHash).toBe(LARGE_MACHINE.state.stateHash);
+  expectSame(machine.range(EVERY_KEY), LARGE_MACHINE.state.range(EVERY_KEY));
+  expect(machine.queueNames('locks', '')).toEqual(LARGE_MACHINE.state.queueNames('locks', ''));
   for (const name of ['lock/0', 'lock/4999']) {
-    expectSame(machine.queue('locks', name), MUCH.state.queue('locks', name));
+    expectSame(machine.queue('locks', name), LARGE_MACHINE.state.queue('locks', name));
   }
 }
 
@@ -63,14 +63,14 @@ describe('a restore of much', () => {
       expect(prepared.lastApplied).toBe(0);
     }
     // A lock adds work as a key, as an attachment to its lease, and as a queue entry.
-    expect(steps).toBeGreaterThan((MANY_KEYS + 2 * MANY_LOCKS) / MOST_PER_STEP);
+    expect(steps).toBeGreaterThan((MANY_KEYS + 2 * MANY_LOCKS) / MAX_WORK_PER_STEP);
     expect(restore.prepare()).toBe(false);
     restore.finish(POSITION);
-    expectMuch(prepared);
+    expectLargeState(prepared);
 
     const atOnce = new StateMachine();
     new RowStore().save([ROWS]).restoreInto(atOnce, POSITION);
-    expectMuch(atOnce);
+    expectLargeState(atOnce);
     expect(rowsOf(atOnce)).toEqual(rowsOf(prepared));
   });
 
@@ -105,8 +105,8 @@ describe('a restore beside another state', () => {
 
   it('takes nothing from one that went another way, though keys and revisions are the same', () => {
     const [right, wrong] = [new TestMachine(), new TestMachine()];
-    right.run(put('a', 'right'), put('b', 'b'.repeat(MOST_PER_STEP)));
-    wrong.run(put('a', 'wrong'), put('b', 'x'.repeat(MOST_PER_STEP)));
+    right.run(put('a', 'right'), put('b', 'b'.repeat(MAX_WORK_PER_STEP)));
+    wrong.run(put('a', 'wrong'), put('b', 'x'.repeat(MAX_WORK_PER_STEP)));
     new RowStore().save(right.state.takeChanges()).restoreInto(wrong.state, positionOf(right));
     expect(text(wrong.state.get(key('a'))?.value ?? missing())).toBe('right');
     expectSame(wrong.state.get(key('b')), right.state.get(key('b')));

@@ -34,14 +34,14 @@ export class StateRestore {
   add(rows: readonly StateRow[]): void {
     invariant(!this.#isOver, 'rows after the end of a restore');
     invariant(this.#steps === null, 'rows after the last one');
-    this.#endingOnThrow(() => {
+    this.#runOrAbort(() => {
       for (const row of rows) {
         checkRows(isBefore(this.#lastKey, row.key), 'rows out of order, or one of them twice');
         this.#lastKey = row.key;
         this.#addRow(row);
       }
     });
-    this.#builder?.settle();
+    this.#builder?.discardTrackedChanges();
     this.#lastKey = new Uint8Array(this.#lastKey);
   }
 
@@ -53,13 +53,13 @@ export class StateRestore {
   prepare(): boolean {
     invariant(!this.#isOver, 'steps after the end of a restore');
     if (this.#built !== null) return false;
-    this.#endingOnThrow(() => {
+    this.#runOrAbort(() => {
       checkRows(this.#builder !== null, 'no rows');
       this.#steps ??= this.#builder.finish();
       const step = this.#steps.next();
       if (step.done === true) this.#built = step.value;
     });
-    this.#builder?.settle();
+    this.#builder?.discardTrackedChanges();
     return this.#built === null;
   }
 
@@ -69,7 +69,7 @@ export class StateRestore {
    */
   finish(position: AppliedPosition): void {
     invariant(!this.#isOver, 'a restore ends once');
-    this.#endingOnThrow(() => {
+    this.#runOrAbort(() => {
       checkRows(this.#builder !== null, 'no rows');
       const { index, term } = this.#builder.position;
       const expected = index === position.index && term === position.term;
@@ -83,7 +83,7 @@ export class StateRestore {
   }
 
   /** Runs `work`, and ends the restore if it throws. Decoding errors are rethrown as CorruptStateRows. */
-  #endingOnThrow(work: () => void): void {
+  #runOrAbort(work: () => void): void {
     this.#isOver = true;
     try {
       work();

@@ -30,7 +30,7 @@ export class ByteCounter implements ByteSink {
   }
 
   varint(value: number): void {
-    if (!isNatural(value)) refuseNumber(value);
+    if (!isNatural(value)) throwInvalidNumber(value);
     this.#size += varintSize(value);
   }
 
@@ -89,7 +89,7 @@ export class ByteWriter implements ByteSink {
 
   /** Writes an integer from 0 to 2^53 - 1 as eight big-endian bytes, so that byte order equals numeric order. */
   uint64(value: number): void {
-    if (!isNatural(value)) refuseNumber(value);
+    if (!isNatural(value)) throwInvalidNumber(value);
     this.uint32(Math.floor(value / TWO_POW_32));
     this.uint32(value % TWO_POW_32);
   }
@@ -135,7 +135,7 @@ export class ByteWriter implements ByteSink {
 const isNatural = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
 /** Used instead of `invariant`, which would build the message for every valid number too. */
-function refuseNumber(value: number): never {
+function throwInvalidNumber(value: number): never {
   throw new StateInvariantViolation(`not a whole number from 0 to 2^53: ${value}`);
 }
 

@@ -12,7 +12,7 @@ import { prefixRange } from '../mvcc/key-range.js';
 import { SCHEMA_STEPS, SCHEMA_VERDICTS, type ConfigCommand, type ConfigSchemaCommand } from './command-types.js';
 import { ROLLOUT_COMMANDS } from '../rollouts/commands.js';
 import { decodeChange, encodeChange } from './change-codec.js';
-import { executeConfigChange, executeHistoryCut, needsOfChange } from './config-change.js';
+import { executeConfigChange, executeHistoryTrim, needsOfChange } from './config-change.js';
 import { executeConfigSchema } from './schema-guard.js';
 
 export const CONFIG_COMMANDS: CommandTable<ConfigCommand['type'] | 'schemaChecked'> = {
@@ -78,7 +78,7 @@ export const CONFIG_COMMANDS: CommandTable<ConfigCommand['type'] | 'schemaChecke
       sink.text(name);
     },
     decode: (source) => ({ type: 'configPurge', prefix: source.text(NAME_LENGTH), name: source.text(NAME_LENGTH) }),
-    execute: (context, command) => new Unfinished(executeHistoryCut(context, command)),
+    execute: (context, command) => new Unfinished(executeHistoryTrim(context, command)),
     work: () => Infinity,
   },
   configRetention: {
@@ -95,7 +95,7 @@ export const CONFIG_COMMANDS: CommandTable<ConfigCommand['type'] | 'schemaChecke
       sink.varint(keptVersions);
     },
     decode: (source) => ({ type: 'configRetention', prefix: source.text(NAME_LENGTH), keptVersions: source.varint() }),
-    execute: (context, command) => new Unfinished(executeHistoryCut(context, command)),
+    execute: (context, command) => new Unfinished(executeHistoryTrim(context, command)),
     work: () => Infinity,
   },
 };

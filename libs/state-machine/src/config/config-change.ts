@@ -59,7 +59,7 @@ export function* writeSettings(context: ApplyContext, command: Writes): Steps<Ou
 }
 
 /** Purges history, or sets how much of it a namespace keeps. The outcome counts the versions that were dropped. */
-export function* executeHistoryCut(
+export function* executeHistoryTrim(
   { state, pace }: ApplyContext,
   command: Extract<ConfigCommand, { readonly type: 'configPurge' | 'configRetention' }>,
 ): Steps<Outcome> {

@@ -18,11 +18,11 @@ export type StoredSchema = {
   readonly revision: number;
 };
 
-type SchemaPlace = Pick<StoredSchema, 'prefix' | 'isCandidate'>;
+type SchemaId = Pick<StoredSchema, 'prefix' | 'isCandidate'>;
 
 export type ConfigSchemasReader = Pick<ConfigSchemas, 'revision' | 'get' | 'covering' | 'all'>;
 
-const idOf = ({ prefix, isCandidate }: SchemaPlace): string => `${Number(isCandidate)}${prefix}`;
+const idOf = ({ prefix, isCandidate }: SchemaId): string => `${Number(isCandidate)}${prefix}`;
 
 /** The JSON Schemas of the settings. The state machine stores them; nodes evaluate them before they propose. */
 export class ConfigSchemas {
@@ -48,8 +48,8 @@ export class ConfigSchemas {
     return this.#byteCount;
   }
 
-  get(place: SchemaPlace): StoredSchema | undefined {
-    return this.#schemas.get(idOf(place));
+  get(schemaId: SchemaId): StoredSchema | undefined {
+    return this.#schemas.get(idOf(schemaId));
   }
 
   /** In no fixed order. */
@@ -78,18 +78,18 @@ export class ConfigSchemas {
     return copy;
   }
 
-  set(place: SchemaPlace, schema: string): void {
-    this.delete(place);
+  set(schemaId: SchemaId, schema: string): void {
+    this.delete(schemaId);
     this.#revision += 1;
-    this.#schemas.set(idOf(place), { ...place, schema, revision: this.#revision });
-    this.#changed.created(idOf(place));
+    this.#schemas.set(idOf(schemaId), { ...schemaId, schema, revision: this.#revision });
+    this.#changed.created(idOf(schemaId));
     this.#recount();
   }
 
-  delete(place: SchemaPlace): boolean {
-    if (!this.#schemas.delete(idOf(place))) return false;
+  delete(schemaId: SchemaId): boolean {
+    if (!this.#schemas.delete(idOf(schemaId))) return false;
     this.#revision += 1;
-    this.#changed.deleted(idOf(place));
+    this.#changed.deleted(idOf(schemaId));
     this.#recount();
     return true;
   }

@@ -34,7 +34,7 @@ export function executeLockEnter(context: ApplyContext, command: LockEnterComman
   const keys = ids.map((id) => key(queueKey(id)));
   if (keys.some(({ length }) => length > MAX_KEY_BYTES) || value.length > MAX_VALUE_BYTES) return refusal('TOO_LARGE');
   if (!leases.has(leaseId)) return refusal('LEASE_NOT_FOUND');
-  const outcome = answerRepeat(context, command, keys) ?? refuseEntry(context, command);
+  const outcome = outcomeOfRetry(context, command, keys) ?? refuseEntry(context, command);
   if (outcome !== null) return outcome;
 
   const request: LockRequest = { terms, chain, lockCount: keys.length, entries: [], attachedTo: leaseId };
@@ -59,7 +59,7 @@ function isWellFormed({ names, caller, chain, terms }: LockEnterCommand): boolea
 }
 
 /** Handles a repeated request, in which one of the caller's keys already exists. Returns null for a new request. */
-function answerRepeat(context: ApplyContext, command: LockEnterCommand, keys: readonly Key[]): Outcome | null {
+function outcomeOfRetry(context: ApplyContext, command: LockEnterCommand, keys: readonly Key[]): Outcome | null {
   const { keySpace, queues } = context.state;
   const existing = keys.find((each) => keySpace.get(each) !== null);
   if (existing === undefined) return null;

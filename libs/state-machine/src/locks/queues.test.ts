@@ -10,7 +10,7 @@ import { lease } from '../test-support/commands.js';
 const SEED = 4_071;
 const PROPERTY_RUNS = 100;
 const NAMES = ['a', 'b', 'c'];
-const MAX_MEMBERS = 40;
+const MAX_ENTRIES = 40;
 /** More queues than `settleRestored` processes in one step. */
 const MANY_QUEUES = 5_000;
 
@@ -35,7 +35,7 @@ function enterAll(queues: Queues, records: readonly KeyRecord[]): void {
   for (const record of records) if (record.leaseId !== null) queues.enterRestored(record, record.leaseId);
 }
 
-const seen = (queues: Queues) =>
+const contentsOf = (queues: Queues) =>
   queues.names('locks', '').map((name) => ({
     name,
     entries: [...(queues.queue('locks', name)?.entries() ?? [])].map(({ id, holding }) => [id.leaseId, holding]),
@@ -44,7 +44,7 @@ const seen = (queues: Queues) =>
 describe('queues that are restored', () => {
   it('are those that were entered one after the other, in whatever order their keys come', () => {
     const order = fc
-      .array(fc.constantFrom(...NAMES), { maxLength: MAX_MEMBERS })
+      .array(fc.constantFrom(...NAMES), { maxLength: MAX_ENTRIES })
       .map(recordsOf)
       .chain((records) => fc.tuple(fc.constant(records), fc.shuffledSubarray(records, { minLength: records.length })));
     fc.assert(
@@ -56,19 +56,19 @@ describe('queues that are restored', () => {
         // A key may have been attached more than once.
         enterAll(restored, [...shuffled, ...shuffled]);
         while (restored.settleRestored().next().done !== true);
-        expect(seen(restored)).toEqual(seen(followed));
+        expect(contentsOf(restored)).toEqual(contentsOf(followed));
         for (const each of records) {
           const leaving = {
             type: 'delete',
             key: each.key,
-            modRevision: revision(MAX_MEMBERS + 2),
+            modRevision: revision(MAX_ENTRIES + 2),
             previous: each,
           } as const;
           restored.follow(leaving);
           followed.follow(leaving);
           expect(restored.settle()).toEqual(followed.settle());
         }
-        expect(seen(restored)).toEqual([]);
+        expect(contentsOf(restored)).toEqual([]);
       }),
       { seed: SEED, numRuns: PROPERTY_RUNS },
     );

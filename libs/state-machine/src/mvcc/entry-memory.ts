@@ -47,12 +47,13 @@ export class EntryMemory {
     this.#valueBytes += this.#writtenBytes;
     this.#writtenBytes = 0;
     this.#nextRevision = this.#log.nextRevision;
-    if (this.#valueBytes > 0 && this.#valueBytes * MAX_ENTRY_BYTES_PER_VALUE_BYTE < this.#entryBytes) this.#release();
+    if (this.#valueBytes > 0 && this.#valueBytes * MAX_ENTRY_BYTES_PER_VALUE_BYTE < this.#entryBytes)
+      this.#packValues();
   }
 
-  #release(): void {
+  #packValues(): void {
     for (const slot of this.#log.slots(this.#firstRevision, this.#nextRevision - 1)) {
-      for (const version of versionsIn(slot)) if (isRecord(version)) version.settle();
+      for (const version of versionsIn(slot)) if (isRecord(version)) version.pack();
     }
     this.#valueBytes = 0;
     this.#firstRevision = this.#nextRevision;

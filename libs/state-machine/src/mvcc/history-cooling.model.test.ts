@@ -4,7 +4,7 @@ import { MAX_ALWAYS_HOT_BYTES } from './history-cooling.js';
 import { key } from '../ids.js';
 import { KEYS } from '../test-support/arbitrary-history.js';
 import { live, lives, type LifeStep } from '../test-support/arbitrary-life.js';
-import { answersOf, everythingReadable } from '../test-support/everything-readable.js';
+import { rawReadResults, everythingReadable } from '../test-support/everything-readable.js';
 import { expectSame, withPlainRecords } from '../test-support/expect-same.js';
 import { RowStore } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
@@ -36,7 +36,7 @@ class Node {
 
   /** The results of all reads, with cold records loaded from the checkpoint. */
   everythingReadable() {
-    const { readable, coldCount } = warmed(answersOf(this.machine.state), this.store);
+    const { readable, coldCount } = warmed(rawReadResults(this.machine.state), this.store);
     return { readable: withPlainRecords(readable), coldCount };
   }
 }
@@ -56,7 +56,7 @@ function hotBytesIn({ machine }: Node): number {
 }
 
 /** Applies the steps to both machines, and checks that every entry has the same result. */
-function liveBoth(node: Node, hot: TestMachine, steps: readonly LifeStep[]): void {
+function applyToBoth(node: Node, hot: TestMachine, steps: readonly LifeStep[]): void {
   for (const step of steps) {
     if (step.type === 'take') node.take();
     else expectSame(live(node.machine, step), live(hot, step));
@@ -74,7 +74,7 @@ describe('a state of which old values are in the checkpoint only', () => {
         (maxHotHistoryBytes, before, [, ...after]) => {
           const node = new Node(maxHotHistoryBytes);
           const hot = new TestMachine();
-          liveBoth(node, hot, before);
+          applyToBoth(node, hot, before);
           const seen = node.everythingReadable();
           expectSame(seen.readable, everythingReadable(hot.state));
           coldCount += seen.coldCount;
@@ -90,7 +90,7 @@ describe('a state of which old values are in the checkpoint only', () => {
           expectSame(again.readable, everythingReadable(hot.state));
           coldCount += again.coldCount;
 
-          liveBoth(restarted, hot, after);
+          applyToBoth(restarted, hot, after);
           expectSame(restarted.everythingReadable().readable, everythingReadable(hot.state));
           const counted = hotBytesIn(restarted);
           expect(restarted.machine.state.hotHistoryBytes).toBe(counted);

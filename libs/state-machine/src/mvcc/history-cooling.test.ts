@@ -11,13 +11,13 @@ const SHORT = 'x'.repeat(MAX_ALWAYS_HOT_BYTES);
 const MANY_KEYS = 20_000;
 /** The most versions that are swept or evicted after one entry. */
 const MAX_STEP_VERSIONS = 4_096;
-const ENTRIES_TO_COOL = 10;
+const ENTRIES_TO_EVICT = 10;
 
 /** Saves a checkpoint, then applies empty entries so that eviction runs. */
 function checkpoint(machine: TestMachine, store = new RowStore()): RowStore {
   store.save(machine.state.takeChanges());
   machine.state.changesSaved(machine.state.lastApplied);
-  for (let entry = 0; entry < ENTRIES_TO_COOL; entry += 1) machine.run();
+  for (let entry = 0; entry < ENTRIES_TO_EVICT; entry += 1) machine.run();
   return store;
 }
 
@@ -75,7 +75,7 @@ describe('values of old versions', () => {
     machine.run(put('a', LONG));
     machine.run(put('a', LONG));
     machine.state.takeChanges();
-    for (let entry = 0; entry < ENTRIES_TO_COOL; entry += 1) machine.run();
+    for (let entry = 0; entry < ENTRIES_TO_EVICT; entry += 1) machine.run();
     expect(hotVersions(machine)).toEqual([
       [2, true],
       [3, true],
@@ -101,7 +101,7 @@ describe('values of old versions', () => {
     // The changes have been encoded, but are not durable yet.
     expect([...machine.state.takeChanges()]).not.toEqual([]);
     machine.state.changesSaved(savedAt);
-    for (let entry = 0; entry < ENTRIES_TO_COOL; entry += 1) machine.run();
+    for (let entry = 0; entry < ENTRIES_TO_EVICT; entry += 1) machine.run();
     expect(hotVersions(machine)).toEqual([
       [2, true],
       [3, true],
@@ -116,7 +116,7 @@ describe('values of old versions', () => {
     checkpoint(machine);
     // A value that was current at the last checkpoint is not evicted before the next one.
     machine.run(put('a', LONG));
-    for (let entry = 0; entry < ENTRIES_TO_COOL; entry += 1) machine.run();
+    for (let entry = 0; entry < ENTRIES_TO_EVICT; entry += 1) machine.run();
     expect(hotVersions(machine)).toEqual([
       [2, true],
       [4, true],
@@ -208,7 +208,7 @@ describe('values of old versions', () => {
     for (let count = 0; count < 100; count += 1) machine.run(put('a', LONG), put('b', LONG));
     expect(machine.state.hotHistoryBytes).toBe(2 * 99 * LONG.length);
     machine.run(compact(machine.state.revision));
-    for (let entry = 0; entry < ENTRIES_TO_COOL; entry += 1) machine.run();
+    for (let entry = 0; entry < ENTRIES_TO_EVICT; entry += 1) machine.run();
     expect(machine.state.hotHistoryBytes).toBe(0);
   });
 

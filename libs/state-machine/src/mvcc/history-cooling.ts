@@ -13,7 +13,7 @@ export const MAX_HOT_HISTORY_BYTES = 64 * 1024 * 1024;
 export const MAX_ALWAYS_HOT_BYTES = 64;
 
 /** The two structures that refer to a version. Eviction replaces the version in both. */
-export type CoolingPlace = {
+export type EvictionTargets = {
   readonly entries: KeyMap<Key, StoredRecord | KeyHistory>;
   readonly log: RevisionLog;
 };
@@ -26,7 +26,7 @@ export type CoolingPlace = {
  * after it, are served from memory. Eviction is local to a node: no outcome, event or hash depends on it.
  */
 export class HistoryCooling {
-  readonly #entries: CoolingPlace['entries'];
+  readonly #entries: EvictionTargets['entries'];
   readonly #log: RevisionLog;
   readonly maxHotBytes: number;
   #hotBytes = 0;
@@ -37,7 +37,7 @@ export class HistoryCooling {
   #savedRevision: number;
 
   /** @param savedRevision all versions up to it are in a checkpoint */
-  constructor({ entries, log }: CoolingPlace, savedRevision: Revision, maxHotBytes: number) {
+  constructor({ entries, log }: EvictionTargets, savedRevision: Revision, maxHotBytes: number) {
     this.#entries = entries;
     this.#log = log;
     this.#coldRevision = log.oldestRevision - 1;
@@ -50,7 +50,7 @@ export class HistoryCooling {
     return this.#hotBytes;
   }
 
-  /** Whether `cool` has values to evict now. */
+  /** Whether `evict` has values to evict now. */
   get isDue(): boolean {
     return this.#hotBytes > this.maxHotBytes && this.#coldRevision < this.#savedRevision;
   }
@@ -70,19 +70,19 @@ export class HistoryCooling {
   }
 
   /** Evicts values while over the limit, visiting at most `budget` versions. Called once per entry. */
-  cool(compactRevision: Revision, budget: number): void {
-    if (this.#hotBytes > this.maxHotBytes) this.#coolTo(this.maxHotBytes, compactRevision, budget);
+  evict(compactRevision: Revision, budget: number): void {
+    if (this.#hotBytes > this.maxHotBytes) this.#evictDownTo(this.maxHotBytes, compactRevision, budget);
   }
 
   /**
-   * As `cool`, but ignores the limit and visits all saved versions, which also packs the current ones. Returns true if
+   * As `evict`, but ignores the limit and visits all saved versions, which also packs the current ones. Returns true if
    * versions remain.
    */
-  coolAll(compactRevision: Revision, budget: number): boolean {
-    return this.#coolTo(-Infinity, compactRevision, budget);
+  evictAll(compactRevision: Revision, budget: number): boolean {
+    return this.#evictDownTo(-Infinity, compactRevision, budget);
   }
 
-  #coolTo(maxHotBytes: number, compactRevision: Revision, budget: number): boolean {
+  #evictDownTo(maxHotBytes: number, compactRevision: Revision, budget: number): boolean {
     if (compactRevision > this.#coldRevision) {
       // Skip compacted revisions: the sweep frees the versions that they superseded.
       this.#coldRevision = compactRevision;
@@ -94,7 +94,7 @@ export class HistoryCooling {
       const versions = this.#log.versionsOf(this.#coldRevision + 1);
       const end = Math.min(versions.length, this.#done + left);
       left -= end - this.#done;
-      for (; this.#done < end; this.#done += 1) this.#passed(at(versions, this.#done));
+      for (; this.#done < end; this.#done += 1) this.#evictPredecessor(at(versions, this.#done));
       if (end < versions.length) break;
       this.#coldRevision += 1;
       this.#done = 0;
@@ -102,9 +102,9 @@ export class HistoryCooling {
     return this.#coldRevision < last;
   }
 
-  #passed(version: KeyVersion): void {
+  #evictPredecessor(version: KeyVersion): void {
     // Pack the value: it may be long-lived, and must not keep alive a buffer that it shares with evicted values.
-    if (isRecord(version)) version.settle();
+    if (isRecord(version)) version.pack();
     const { key, modRevision } = version;
     const entry = this.#entries.get(key);
     const previous = entry instanceof KeyHistory ? entry.versionAt(modRevision - 1) : null;

@@ -87,7 +87,7 @@ export class KeyHistory {
   }
 
   #firstVisible(compactRevision: Revision): number {
-    const index = this.#indexAt(compactRevision, this.#endNear(compactRevision));
+    const index = this.#indexAt(compactRevision, this.#searchBound(compactRevision));
     if (index < this.#dropped) return this.#dropped;
     return isTombstone(at(this.#versions, index)) ? index + 1 : index;
   }
@@ -97,7 +97,7 @@ export class KeyHistory {
    * `revision`, or the array's length. Compaction looks for one of the oldest versions, and a binary search of the
    * whole history would touch many that are no longer in the CPU cache.
    */
-  #endNear(revision: number): number {
+  #searchBound(revision: number): number {
     const { length } = this.#versions;
     for (let step = 1; ; step *= 2) {
       const end = this.#dropped + step;

@@ -2,7 +2,7 @@
  * Must be a power of two. With a million keys, a shard has 62,500 and rehashes in 2 to 3 ms. More shards slow down
  * every lookup.
  */
-const PARTS = 16;
+const SHARD_COUNT = 16;
 const HASH_FACTOR = 0x01000193;
 /** About this many characters of a long key are hashed to choose its shard. */
 const SAMPLED_CHARACTERS = 8;
@@ -14,13 +14,13 @@ const SAMPLED_CHARACTERS = 8;
  * The last lookup is cached, because callers read a key, often several times, before they change it.
  */
 export class KeyMap<Text extends string, Value> {
-  readonly #parts: readonly Map<Text, Value>[] = Array.from({ length: PARTS }, () => new Map<Text, Value>());
+  readonly #shards: readonly Map<Text, Value>[] = Array.from({ length: SHARD_COUNT }, () => new Map<Text, Value>());
   #lastKey: Text | null = null;
-  #lastPart = new Map<Text, Value>();
+  #lastShard = new Map<Text, Value>();
   #lastValue: Value | undefined = undefined;
 
   get isEmpty(): boolean {
-    return this.#parts.every((part) => part.size === 0);
+    return this.#shards.every((shard) => shard.size === 0);
   }
 
   get(key: Text): Value | undefined {
@@ -30,29 +30,29 @@ export class KeyMap<Text extends string, Value> {
 
   set(key: Text, value: Value): void {
     if (key !== this.#lastKey) this.#seek(key);
-    this.#lastPart.set(key, value);
+    this.#lastShard.set(key, value);
     this.#lastValue = value;
   }
 
   delete(key: Text): boolean {
     if (key !== this.#lastKey) this.#seek(key);
     this.#lastValue = undefined;
-    return this.#lastPart.delete(key);
+    return this.#lastShard.delete(key);
   }
 
   #seek(key: Text): void {
     this.#lastKey = key;
-    this.#lastPart = this.#parts[partNumber(key)] ?? this.#lastPart;
-    this.#lastValue = this.#lastPart.get(key);
+    this.#lastShard = this.#shards[shardIndex(key)] ?? this.#lastShard;
+    this.#lastValue = this.#lastShard.get(key);
   }
 }
 
 /** FNV-1a over characters sampled from the whole key, because keys often share a prefix or a suffix. */
-function partNumber(text: string): number {
+function shardIndex(text: string): number {
   const step = 1 + Math.floor(text.length / SAMPLED_CHARACTERS);
   let hash = text.length;
   for (let index = text.length - 1; index >= 0; index -= step) {
     hash = Math.imul(hash ^ text.charCodeAt(index), HASH_FACTOR);
   }
-  return (hash ^ (hash >>> 16)) & (PARTS - 1);
+  return (hash ^ (hash >>> 16)) & (SHARD_COUNT - 1);
 }

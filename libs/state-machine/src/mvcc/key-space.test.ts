@@ -88,10 +88,10 @@ describe('range, now', () => {
 });
 
 describe('compaction, FAILURE-MODES 47', () => {
-  const story = () => machineWith(put('a', '1'), put('a', '2'), put('b', '1'), del('b'), put('a', '3'));
+  const machineWithHistory = () => machineWith(put('a', '1'), put('a', '2'), put('b', '1'), del('b'), put('a', '3'));
 
   it('keeps what is current at the compacted revision and refuses what is older', () => {
-    const machine = story();
+    const machine = machineWithHistory();
     expect(machine.do(compact(4))).toMatchObject({ type: 'compacted', compactRevision: 4, revision: 6 });
     expect(machine.state.getAt(A, revision(3))).toMatchObject({
       type: 'refused',
@@ -104,14 +104,14 @@ describe('compaction, FAILURE-MODES 47', () => {
   });
 
   it('leaves no trace of a key that was deleted at the compacted revision', () => {
-    const machine = story();
+    const machine = machineWithHistory();
     machine.run(compact(5));
     expect(machine.state.getAt(key('b'), revision(5))).toBeNull();
     expect(machine.state.history(key('b'))).toEqual([]);
   });
 
   it('forgets a deleted key wholly, so that it can come and go again', () => {
-    const machine = story();
+    const machine = machineWithHistory();
     machine.run(compact(5));
     machine.run();
     machine.run(put('b', '2'), del('b'));
@@ -120,7 +120,7 @@ describe('compaction, FAILURE-MODES 47', () => {
   });
 
   it('refuses events from the compacted revision on down, and gives those above it with what was there before', () => {
-    const machine = story();
+    const machine = machineWithHistory();
     expect(machine.state.eventsFrom(revision(0), 10)).toHaveLength(5);
     machine.run(compact(4));
     expect(machine.state.eventsFrom(revision(4), 10)).toMatchObject({ code: 'COMPACTED', revisionDetail: 4 });
@@ -134,7 +134,7 @@ describe('compaction, FAILURE-MODES 47', () => {
   });
 
   it('is refused at or below the compacted revision and above the current one', () => {
-    const machine = story();
+    const machine = machineWithHistory();
     expect(machine.do(compact(7))).toMatchObject({ code: 'FUTURE_REVISION', revisionDetail: 6 });
     expect(machine.do(compact(0))).toMatchObject({ code: 'COMPACTED', revisionDetail: 0 });
     machine.run(compact(6));

@@ -28,7 +28,7 @@ export const FIRST_WRITTEN_REVISION = EMPTY_STORE_REVISION + 1;
 const SWEPT_VERSIONS_PER_ENTRY = 64;
 const SWEPT_VERSIONS_PER_WRITE = 2;
 /** The minimum eviction budget of an entry, however little it wrote. Takes less than 1 ms. */
-const COOLED_VERSIONS_PER_ENTRY = 1_024;
+const EVICTED_VERSIONS_PER_ENTRY = 1_024;
 /** Keeps the sweep after one entry under 10 ms. */
 const MAX_SWEPT_VERSIONS_PER_ENTRY = 4_096;
 /**
@@ -148,7 +148,7 @@ export class KeySpace {
 
   /** Whether the checkpoint still has rows of versions that were freed. */
   get hasObsoleteRows(): boolean {
-    return this.#changes.hasGoneRows;
+    return this.#changes.hasRowsToDelete;
   }
 
   get freedVersionCount(): number {
@@ -161,7 +161,7 @@ export class KeySpace {
   }
 
   /** The revision as an operation inside a transaction sees it: one more once something was written. */
-  get revisionInside(): Revision {
+  get pendingRevision(): Revision {
     return this.#events.length > 0 ? this.#nextRevision : this.#revision;
   }
 
@@ -204,7 +204,7 @@ export class KeySpace {
     // A put that keeps the old value does not refer to this entry's buffer.
     if (previous === null || content !== previous.content) this.#entryMemory.wrote(content);
     if (previous !== null) this.#cooling.superseded(previous);
-    this.#note(record, { type: 'put', record, previous });
+    this.#recordWrite(record, { type: 'put', record, previous });
     return previous;
   }
 
@@ -217,7 +217,7 @@ export class KeySpace {
     this.#versions.append(tombstone, previous);
     this.#liveBytes -= chargedBytes(previous);
     this.#cooling.superseded(previous);
-    this.#note(tombstone, { type: 'delete', key: previous.key, modRevision, previous });
+    this.#recordWrite(tombstone, { type: 'delete', key: previous.key, modRevision, previous });
     return previous;
   }
 
@@ -302,7 +302,7 @@ export class KeySpace {
   sweep(): void {
     const wanted = SWEPT_VERSIONS_PER_ENTRY + this.#sweepDebt;
     let budget = Math.min(wanted, MAX_SWEPT_VERSIONS_PER_ENTRY);
-    this.#cooling.cool(this.#readableFrom, Math.max(COOLED_VERSIONS_PER_ENTRY, budget));
+    this.#cooling.evict(this.#readableFrom, Math.max(EVICTED_VERSIONS_PER_ENTRY, budget));
     this.#sweepDebt = wanted - budget;
     this.#sweptInEntry = 0;
     while (budget > 0 && this.#unswept.length > 0) {
@@ -319,7 +319,7 @@ export class KeySpace {
           if (!this.#versions.holds(version)) continue;
         }
         // Pack only current records. A superseded one is freed as soon as compaction passes its successor.
-        if (isRecord(version) && (isOnly || this.#versions.current(version.key) === version)) version.settle();
+        if (isRecord(version) && (isOnly || this.#versions.current(version.key) === version)) version.pack();
         this.#changes.survived(version);
       }
       budget -= Math.max(versions.length, freed);
@@ -340,7 +340,7 @@ export class KeySpace {
 
   /** One step of evicting every old value that a checkpoint holds. Returns whether more steps are needed. */
   evictHistory(): boolean {
-    return this.#cooling.coolAll(this.#readableFrom, COOLED_VERSIONS_PER_ENTRY);
+    return this.#cooling.evictAll(this.#readableFrom, EVICTED_VERSIONS_PER_ENTRY);
   }
 
   /** Captures the versions added or freed since the last call, in time proportional to their number. */
@@ -350,7 +350,7 @@ export class KeySpace {
 
   /** Reports that the last captured changes are durable, so their superseded values may be evicted. */
   changesSaved(): void {
-    this.#cooling.saved(this.#changes.givenThrough);
+    this.#cooling.saved(this.#changes.takenThrough);
   }
 
   /** Frees compacted versions of a key, and returns how many. The rest go when the sweep reaches its next version. */
@@ -364,7 +364,7 @@ export class KeySpace {
     return dropped.length;
   }
 
-  #note(version: KeyVersion, event: KeyEvent): void {
+  #recordWrite(version: KeyVersion, event: KeyEvent): void {
     if (this.#events === NO_EVENTS) {
       this.#written = [version];
       this.#events = [event];

@@ -55,7 +55,7 @@ export class StoredRecord implements KeyRecord {
   }
 
   /** Packs the value to save memory (see `StoredValue`). Call it for a record that is likely to be long-lived. */
-  settle(): void {
+  pack(): void {
     if (typeof this.kept !== 'string' && this.kept.length <= MAX_PACKED_BYTES) this.kept = packValue(this.kept);
   }
 
@@ -74,7 +74,7 @@ export class StoredRecord implements KeyRecord {
   }
 }
 
-/** Whether two records are equal. `settle` must have been called on both, unless they were created packed. */
+/** Whether two records are equal. `pack` must have been called on both, unless they were created packed. */
 export const isSameRecord = (left: StoredRecord, right: StoredRecord): boolean =>
   left.key === right.key &&
   left.modRevision === right.modRevision &&

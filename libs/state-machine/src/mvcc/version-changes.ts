@@ -27,7 +27,7 @@ export type CapturedVersions = {
 };
 
 /** The parts of the key space that `VersionChanges` reads. */
-export type VersionPlace = {
+export type VersionSource = {
   readonly log: RevisionLog;
   /** No version that is visible at this revision or later has been freed. */
   readonly readableFrom: () => Revision;
@@ -53,8 +53,8 @@ type OpenCapture = {
  * still readable.
  */
 export class VersionChanges {
-  readonly #place: VersionPlace;
-  #givenThrough: Revision;
+  readonly #source: VersionSource;
+  #takenThrough: Revision;
   #gone: VersionId[] = [];
   /**
    * Unsaved versions that the sweep removed from the revision log, but that are still visible at the compacted
@@ -63,18 +63,18 @@ export class VersionChanges {
   #survivors = new Map<Key, KeyVersion>();
   #open: OpenCapture | null = null;
 
-  constructor(place: VersionPlace, givenThrough: Revision) {
-    this.#place = place;
-    this.#givenThrough = givenThrough;
+  constructor(source: VersionSource, takenThrough: Revision) {
+    this.#source = source;
+    this.#takenThrough = takenThrough;
   }
 
   /** All revisions up to this one have been handed to a checkpoint. */
-  get givenThrough(): Revision {
-    return this.#givenThrough;
+  get takenThrough(): Revision {
+    return this.#takenThrough;
   }
 
   /** Whether the next capture deletes rows. */
-  get hasGoneRows(): boolean {
+  get hasRowsToDelete(): boolean {
     return this.#gone.length > 0;
   }
 
@@ -86,7 +86,7 @@ export class VersionChanges {
   dropped(versions: readonly KeyVersion[], successor: KeyVersion | null): void {
     for (const [index, version] of versions.entries()) {
       const { modRevision, key } = version;
-      const isGivenOut = modRevision <= this.#givenThrough;
+      const isGivenOut = modRevision <= this.#takenThrough;
       if (!isGivenOut && this.#survivors.get(key) === version) this.#survivors.delete(key);
       if (!isGivenOut && (isTombstone(version) || isRecord(version))) version.isFreed = true;
       if (wasCurrentAt(this.#open, version, versions[index + 1] ?? successor)) {
@@ -102,19 +102,19 @@ export class VersionChanges {
 
   /** Called after each sweep, once every version that left the log has been passed to `dropped` or `survived`. */
   swept(): void {
-    if (this.#open !== null && this.#open.kept.length > MAX_KEPT_VERSIONS) this.#settle(this.#open);
+    if (this.#open !== null && this.#open.kept.length > MAX_KEPT_VERSIONS) this.#close(this.#open);
   }
 
   /** Records that the sweep removed this version from the revision log, but did not free it. */
   survived(version: KeyVersion): void {
-    if (version.modRevision > this.#givenThrough) this.#survivors.set(version.key, version);
+    if (version.modRevision > this.#takenThrough) this.#survivors.set(version.key, version);
   }
 
   /** Captures the changes since the last call. */
   capture(): CapturedVersions {
-    if (this.#open !== null) this.#settle(this.#open);
+    if (this.#open !== null) this.#close(this.#open);
     const captured: OpenCapture = {
-      through: toRevision(this.#place.log.nextRevision - 1),
+      through: toRevision(this.#source.log.nextRevision - 1),
       gone: this.#gone,
       kept: [],
       taken: null,
@@ -123,26 +123,26 @@ export class VersionChanges {
     this.#open = captured;
     return {
       passingCount: () => (captured.taken === null ? this.#passingCount(captured) : 0),
-      read: () => captured.taken ?? this.#settle(captured),
+      read: () => captured.taken ?? this.#close(captured),
     };
   }
 
   #passingCount({ through }: OpenCapture): number {
-    const firstNew = Math.max(this.#givenThrough + 1, this.#place.log.oldestRevision);
+    const firstNew = Math.max(this.#takenThrough + 1, this.#source.log.oldestRevision);
     return Math.max(0, through + 1 - firstNew);
   }
 
   /** Fixes the contents of the capture. Later writes and compactions do not affect the result. */
-  #settle(captured: OpenCapture): TakenVersions {
+  #close(captured: OpenCapture): TakenVersions {
     const { through, gone, kept } = captured;
-    const readableFrom = toRevision(Math.min(this.#place.readableFrom(), through));
+    const readableFrom = toRevision(Math.min(this.#source.readableFrom(), through));
     kept.sort((left, right) => left.modRevision - right.modRevision);
     const survivors = this.#takeSurvivors(through);
     const unswept = this.#unsweptSlots(readableFrom);
     const compacted = { [Symbol.iterator]: () => merged(kept, heldVersions(survivors, unswept)) };
-    const slots = this.#place.log.slots(Math.max(this.#givenThrough, readableFrom) + 1, through);
+    const slots = this.#source.log.slots(Math.max(this.#takenThrough, readableFrom) + 1, through);
     captured.taken = { gone, slots, compacted, readableFrom };
-    this.#givenThrough = through;
+    this.#takenThrough = through;
     this.#open = null;
     return captured.taken;
   }
@@ -155,10 +155,10 @@ export class VersionChanges {
     return later.length === 0 ? all : all.filter(({ modRevision }) => modRevision <= through);
   }
 
-  /** The compacted revisions after `givenThrough` that the sweep has not reached yet. */
+  /** The compacted revisions after `takenThrough` that the sweep has not reached yet. */
   #unsweptSlots(readableFrom: Revision): readonly Slot[] {
-    const { log } = this.#place;
-    const first = Math.max(this.#givenThrough + 1, log.oldestRevision);
+    const { log } = this.#source;
+    const first = Math.max(this.#takenThrough + 1, log.oldestRevision);
     return first > readableFrom ? [] : [log.versionsOf(first), ...log.slots(first + 1, readableFrom)];
   }
 }

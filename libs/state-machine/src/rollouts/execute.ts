@@ -12,9 +12,9 @@ import type { ReaderReport } from './reader-view.js';
 import { MAX_READERS, MAX_READERS_PER_SESSION, NO_REPORTER, type Reporter } from './readers.js';
 import { AWAITED_STATES, hasAllAnswers, isCanary, type Participant } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
-import { done } from './start.js';
-import { abort, advance, asCluster, enter, promote } from './transitions.js';
-import { hasLostAuthor, isExcused } from './trust.js';
+import { rolloutChanged } from './start.js';
+import { abort, advance, asCluster, enterPhase, promote } from './transitions.js';
+import { hasLostAuthor, hasLostAccessOrToken } from './trust.js';
 
 export function executeReaderReport(context: ApplyContext, command: CommandOf<'readerReport'>): Outcome {
   const { state } = context;
@@ -46,7 +46,7 @@ export function executeReaderReport(context: ApplyContext, command: CommandOf<'r
       else rollouts.setParticipants(running, [[leaseId, { ...participant, readerIds }]]);
     }
   }
-  return done(state, 0);
+  return rolloutChanged(state, 0);
 }
 
 function reporterOf(context: ApplyContext, leaseId: LeaseId, { reason, prefixes }: ReaderReport): Reporter {
@@ -64,7 +64,7 @@ export function executeRolloutReport(
   const { id, leaseId, verdict, reason } = command;
   const running = state.rollouts.runningWithId(id);
   const participant = running?.participants.get(leaseId);
-  if (running === undefined || participant === undefined) return done(state, id);
+  if (running === undefined || participant === undefined) return rolloutChanged(state, id);
   state.hash.mixText(leaseId);
   state.hash.mixText(verdict);
   const change = (changed: Partial<Participant>): void =>
@@ -73,7 +73,7 @@ export function executeRolloutReport(
   const answered = new Set(answer?.readerIds ?? participant.readerIds);
   const isWhole = participant.readerIds.every((readerId) => answered.has(readerId));
   if (verdict === 'accepted' || verdict === 'unaffected') {
-    if (participant.state !== 'asked' || !isWhole) return done(state, id);
+    if (participant.state !== 'asked' || !isWhole) return rolloutChanged(state, id);
     change({ state: 'accepted', isAffected: verdict === 'accepted', findings: answer?.findings ?? null });
     fillVacancy(context, running, leaseId);
   } else if (verdict === 'applied') {
@@ -86,29 +86,29 @@ export function executeRolloutReport(
       abort(asCluster(context), running, { cause: verdict, detail: reason, leaseId });
     }
   }
-  return done(state, id);
+  return rolloutChanged(state, id);
 }
 
 export function* executeAdvance(context: ApplyContext, command: CommandOf<'rolloutAdvance'>): Steps<Outcome> {
   const { id, step, leaderTerm, silentLeaseId: leaseId } = command;
   const running = context.state.rollouts.runningWithId(id);
-  if (running?.rollout.step !== step || leaderTerm !== context.term) return done(context.state, id);
+  if (running?.rollout.step !== step || leaderTerm !== context.term) return rolloutChanged(context.state, id);
   // Checked here because a token expires without a log entry.
   if (hasLostAuthor(context, running.rollout)) abort(asCluster(context), running, { cause: 'authorRevoked' });
   else if (command.restartsBake) {
-    if (running.rollout.phase === 'bake') enter(context, running, { phase: 'bake' });
-  } else if (leaseId !== null) yield* endBySilence(context, running, leaseId);
+    if (running.rollout.phase === 'bake') enterPhase(context, running, { phase: 'bake' });
+  } else if (leaseId !== null) yield* handleSilentParticipant(context, running, leaseId);
   else if (running.rollout.vacancies.length > 0) giveUpVacancies(context, running);
   else if (hasAllAnswers(running.rollout)) yield* advance(context, running);
-  return done(context.state, id);
+  return rolloutChanged(context.state, id);
 }
 
-function* endBySilence(context: ApplyContext, running: RunningRollout, leaseId: LeaseId): Steps<undefined> {
+function* handleSilentParticipant(context: ApplyContext, running: RunningRollout, leaseId: LeaseId): Steps<undefined> {
   const { phase, isPlan } = running.rollout;
   const state = running.participants.get(leaseId)?.state;
   if (state === undefined || (state !== 'asked' && state !== AWAITED_STATES[phase])) return undefined;
   const suspects = isPlan ? [...running.participants].filter(([, each]) => each.state === 'asked') : [[leaseId]];
-  const excused = suspects.flatMap(([each]) => (each && isExcused(context, running, each) ? [each] : []));
+  const excused = suspects.flatMap(([each]) => (each && hasLostAccessOrToken(context, running, each) ? [each] : []));
   dismiss(context, running, excused);
   if (isPlan) yield* advance(context, running);
   else if (excused.length === 0)
@@ -130,5 +130,5 @@ export function* executeEnd(context: ApplyContext, command: CommandOf<'rolloutEn
   }
   const isPromoted = rollouts.all.get(id)?.phase === 'promoted';
   if (isPromoted !== promotes) return refusal(isPromoted ? 'ROLLOUT_PROMOTED' : 'ROLLOUT_ABORTED');
-  return done(context.state, id);
+  return rolloutChanged(context.state, id);
 }

@@ -7,7 +7,7 @@ import type { RunningRollout } from './rollouts.js';
 import { takesPart } from './trust.js';
 
 const MAX_KEPT_PATHS = 20;
-const MAX_WEIGHED_PATHS = 1_000;
+const MAX_CHECKED_PATHS = 1_000;
 
 /** `later`: the prefixes of the layers that override the roll-out's namespace. */
 type View = ReaderView & { readonly later: readonly string[] };
@@ -42,20 +42,20 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
     isAffected ||= participant.isAffected || participant.findings === null;
   }
   const unread = new Set(Array.from(candidate).flatMap(([name, value]) => (value === null ? [] : [name])));
-  const [suspects, defaulted, masked] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const [reportedUnused, defaulted, masked] = [new Set<string>(), new Set<string>(), new Set<string>()];
   // Ignore reported paths that the change does not touch.
-  const isOfChange = (path: string): boolean =>
+  const isTouchedByChange = (path: string): boolean =>
     withKeysAbove(path).some((name) => candidate.has(name)) || namesOf(candidate).touches({ path, isLayered: false });
   for (const { views, findings } of groups.values()) {
     for (const view of views) for (const name of namesOf(candidate).within(view)) unread.delete(name);
-    for (const path of findings?.unused.filter(isOfChange) ?? []) suspects.add(path);
-    for (const path of findings?.defaulted.filter(isOfChange) ?? []) defaulted.add(path);
-    for (const path of findings?.masked.filter(isOfChange) ?? []) masked.add(path);
+    for (const path of findings?.unused.filter(isTouchedByChange) ?? []) reportedUnused.add(path);
+    for (const path of findings?.defaulted.filter(isTouchedByChange) ?? []) defaulted.add(path);
+    for (const path of findings?.masked.filter(isTouchedByChange) ?? []) masked.add(path);
     if (pace.isDue(candidate.size)) yield;
   }
-  const unused = new Set([...suspects].sort().slice(0, MAX_WEIGHED_PATHS));
+  const unused = new Set([...reportedUnused].sort().slice(0, MAX_CHECKED_PATHS));
   for (const group of groups.values()) {
-    for (const path of unused) if (keeps(state, group, path)) unused.delete(path);
+    for (const path of unused) if (usesPath(state, group, path)) unused.delete(path);
     if (pace.isDue(unused.size)) yield;
   }
   const hasInstances =
@@ -74,7 +74,7 @@ export function* fleetFindings(context: ApplyContext, running: RunningRollout): 
  * Whether the group's instances use the setting at `path`. An older SDK reports no findings, and is assumed to use
  * everything that it reads. A group whose `unused` list was truncated never counts as using it.
  */
-function keeps({ keySpace }: ReplicatedState, { views, findings }: Group, path: string): boolean {
+function usesPath({ keySpace }: ReplicatedState, { views, findings }: Group, path: string): boolean {
   // If a later layer overrides the path, the instance uses that layer's value instead.
   const isOverridden = ({ later }: View): boolean =>
     later.some((layer) => withKeysAbove(path).some((name) => keySpace.get(key(layer + name)) !== null));

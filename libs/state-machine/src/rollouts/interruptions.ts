@@ -10,7 +10,7 @@ import type { Outcome } from '../outcomes.js';
 import { dismiss, leave } from './membership.js';
 import { foldersOf } from './reader-view.js';
 import { abort, asCluster } from './transitions.js';
-import { hasLostAuthor, isExcused, isShutOut } from './trust.js';
+import { hasLostAuthor, hasLostAccessOrToken, hasLostReadAccess } from './trust.js';
 
 /**
  * Removes an ended session from all roll-outs, and deletes its readers. Must run before the session's instance is
@@ -19,7 +19,7 @@ import { hasLostAuthor, isExcused, isShutOut } from './trust.js';
 export function endReaders(context: ApplyContext, leaseId: LeaseId, reason: 'revoked' | 'expired'): void {
   const { readers, rollouts } = context.state;
   for (const running of rollouts.running.values()) {
-    if (reason === 'expired' && isExcused(context, running, leaseId)) dismiss(context, running, [leaseId]);
+    if (reason === 'expired' && hasLostAccessOrToken(context, running, leaseId)) dismiss(context, running, [leaseId]);
     else leave(context, running, leaseId, reason === 'revoked');
   }
   readers.deleteSession(leaseId);
@@ -29,7 +29,7 @@ export function endReaders(context: ApplyContext, leaseId: LeaseId, reason: 'rev
  * Executes a command, then aborts each roll-out whose keys it wrote, whose schemas it changed, or whose author lost
  * write access through it.
  */
-export function* abortingOutdated(
+export function* executeAndAbortConflicts(
   context: ApplyContext,
   command: Command,
   execute: () => Work<Outcome>,
@@ -63,7 +63,7 @@ function* followGrants(context: ApplyContext): Steps<undefined> {
       dismiss(
         context,
         running,
-        [...running.participants.keys()].filter((leaseId) => isShutOut(context, running, leaseId)),
+        [...running.participants.keys()].filter((leaseId) => hasLostReadAccess(context, running, leaseId)),
       );
   }
   return undefined;

@@ -8,7 +8,7 @@ import { namesOf } from './reader-view.js';
 import type { Reader } from './readers.js';
 import { ASKED, isCanary, type Participant, type Rollout, type Vacancy } from './rollout.js';
 import { MAX_ROLLOUT_PARTS, type RunningRollout } from './rollouts.js';
-import { abort, addCanaries, asCluster, enter } from './transitions.js';
+import { abort, addCanaries, asCluster, enterPhase } from './transitions.js';
 
 /**
  * A bad value must neither stop the fleet one instance at a time, nor be promoted by the survivors. So the candidate
@@ -37,7 +37,7 @@ export function join(context: ApplyContext, running: RunningRollout, reader: Rea
   const readerIds = [...participant.readerIds, readerId];
   rollouts.setParticipants(running, [[leaseId, { ...participant, state, readerIds }]]);
   rollouts.update(running, { joinCount });
-  if (state === 'applying') enter(context, running, { phase: 'stage' });
+  if (state === 'applying') enterPhase(context, running, { phase: 'stage' });
 }
 
 /** Handles an instance that closed its session or last reader (`isClean`), or whose session expired. */
@@ -66,7 +66,7 @@ export function dismiss(context: ApplyContext, running: RunningRollout, leaseIds
   const present = plan.stages[stage - 1];
   if (present !== undefined && running.rollout.canaryCount < canaryCount) {
     addCanaries(context, running, canariesOfStage(context, running, present));
-    enter(context, running, { phase: 'stage' });
+    enterPhase(context, running, { phase: 'stage' });
   }
   const remaining = present === undefined ? running.rollout.instanceCount : running.rollout.canaryCount;
   if (remaining === 0 && !isPlan) abort(asCluster(context), running, { cause: 'instancesLeft' });
@@ -97,11 +97,11 @@ function replaceCanary(context: ApplyContext, running: RunningRollout, [leaseId,
         identityOf(state, entry[0]) === identity &&
         isReady(context, entry),
     );
-    const open = changed(vacancies, { identity, leaseId, count: 1 });
-    if (next === null) enter(context, running, { phase: 'stage', vacancies: open });
+    const open = adjustVacancies(vacancies, { identity, leaseId, count: 1 });
+    if (next === null) enterPhase(context, running, { phase: 'stage', vacancies: open });
   }
   state.rollouts.update(running, { closedCount, relapseCount });
-  if (next !== null) appoint(context, running, next);
+  if (next !== null) appointReplacement(context, running, next);
 }
 
 /** Makes the participant replace a canary that shut down, if it has accepted the candidate and finished starting. */
@@ -113,8 +113,8 @@ export function fillVacancy(context: ApplyContext, running: RunningRollout, leas
   if (vacancy === undefined || participant?.state !== 'accepted' || !participant.isAffected) return;
   if (participant.joinNumber === 0 && isSuspect(running.rollout)) return;
   if (!isReady(context, [leaseId, participant]) || !isEligible(state, running, leaseId)) return;
-  state.rollouts.update(running, { vacancies: changed(vacancies, { ...vacancy, count: -1 }) });
-  appoint(context, running, [leaseId, participant]);
+  state.rollouts.update(running, { vacancies: adjustVacancies(vacancies, { ...vacancy, count: -1 }) });
+  appointReplacement(context, running, [leaseId, participant]);
 }
 
 /**
@@ -127,7 +127,7 @@ export function giveUpVacancies(context: ApplyContext, running: RunningRollout):
   const canaries = [...running.participants].filter(([, participant]) => isCanary(participant));
   const tried = new Set(canaries.map(([leaseId]) => identityOf(context.state, leaseId)));
   const fatal = vacancies.findLast(({ identity }) => isSuspect(running.rollout) || !tried.has(identity));
-  if (fatal === undefined) return enter(context, running, { phase: 'stage', vacancies: [] });
+  if (fatal === undefined) return enterPhase(context, running, { phase: 'stage', vacancies: [] });
   const detail = `${closedCount - renewedCount}`;
   abort(asCluster(context), running, { cause: 'instancesLeft', detail, leaseId: fatal.leaseId });
 }
@@ -150,18 +150,21 @@ function appointSuccessors(context: ApplyContext, running: RunningRollout, vacan
     .filter((entry) => isSuccessor(entry) && isReady(context, entry))
     .sort(([, one], [, other]) => other.joinNumber - one.joinNumber)
     .slice(0, vacancy.count);
-  for (const entry of successors) appoint(context, running, entry);
+  for (const entry of successors) appointReplacement(context, running, entry);
 }
 
-function appoint(context: ApplyContext, running: RunningRollout, [leaseId, participant]: Entry): void {
+function appointReplacement(context: ApplyContext, running: RunningRollout, [leaseId, participant]: Entry): void {
   const canary: Participant = { ...participant, isRenewal: participant.joinNumber > 0 };
   addCanaries(context, running, [[leaseId, canary]]);
   // Restart the stage, so that the new canary gets the full bake time.
-  enter(context, running, { phase: 'stage', renewedCount: running.rollout.renewedCount + Number(canary.isRenewal) });
+  enterPhase(context, running, {
+    phase: 'stage',
+    renewedCount: running.rollout.renewedCount + Number(canary.isRenewal),
+  });
 }
 
 /** Adds the count of `change` to the vacancies of its identity. */
-function changed(vacancies: readonly Vacancy[], change: Vacancy): readonly Vacancy[] {
+function adjustVacancies(vacancies: readonly Vacancy[], change: Vacancy): readonly Vacancy[] {
   const count = change.count + (vacancies.find(({ identity }) => identity === change.identity)?.count ?? 0);
   const others = vacancies.filter(({ identity }) => identity !== change.identity);
   return count === 0 ? others : [...others, { ...change, count }];

@@ -231,9 +231,9 @@ export class Rollouts implements RolloutsReader {
     const isOver = ({ id }: Rollout): boolean => this.runningWithId(id) === undefined;
     const all = [...this.#all.values()].filter(({ isPlan }) => !isPlan);
     const ofNamespace = all.filter((rollout) => rollout.prefix === prefix);
-    const crowded =
+    const overLimit =
       ofNamespace.length > KEPT_ROLLOUTS_PER_NAMESPACE ? ofNamespace : all.length > KEPT_ROLLOUTS ? all : [];
-    const oldest = crowded.find(isOver);
+    const oldest = overLimit.find(isOver);
     for (const rollout of this.#all.values()) {
       if (rollout.isPlan ? !isOver(rollout) : rollout !== oldest) continue;
       this.#tables.records.delete(rowName(rollout.id));

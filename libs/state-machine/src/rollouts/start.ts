@@ -19,7 +19,7 @@ import {
   type Candidate,
   type RunningRollout,
 } from './rollouts.js';
-import { abort, asCluster, auditRollout, inParts, listedWrites, promote } from './transitions.js';
+import { abort, asCluster, auditRollout, inBatches, formatWrites, promote } from './transitions.js';
 import { takesPart } from './trust.js';
 
 const KEPT_KEYS = 20;
@@ -29,7 +29,7 @@ const NO_OPTIONS = { isPlan: false, isStrict: false, ifRunning: false };
 
 type Start = Omit<CheckStartCommand, 'type'>;
 
-export const done = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
+export const rolloutChanged = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
   type: 'rolloutChanged',
   revision: keySpace.revision,
   id,
@@ -44,7 +44,7 @@ export function* executeStart(context: ApplyContext, command: StartCommand): Ste
   if (!NAMESPACE_PREFIX.test(prefix)) return refusal('MALFORMED');
   const refused = refuseChange(state, command);
   if (refused !== null) return refused;
-  if (command.writes.length === 0) return done(state, 0);
+  if (command.writes.length === 0) return rolloutChanged(state, 0);
   const other = start.isPlan ? undefined : rollouts.running.get(prefix);
   if (other !== undefined) return refusal('ROLLOUT_RUNNING', revision(other.rollout.id));
   const folder = command.prefix.slice(prefix.length);
@@ -56,13 +56,13 @@ export function* executeStart(context: ApplyContext, command: StartCommand): Ste
   if (unfit !== null) return unfit;
   if (context.pace.isDue(candidate.size + participants.length)) yield;
   const running = rollouts.start(recordOf(context, start, candidate), candidate);
-  yield* inParts(context, participants, (some) => rollouts.setParticipants(running, some));
+  yield* inBatches(context, participants, (some) => rollouts.setParticipants(running, some));
   const { id } = running.rollout;
   for (const number of [id, candidate.size, participants.length]) hash.mixNumber(number);
-  if (start.isPlan) auditRollout(context, running.rollout, 'config.plan', listedWrites(running));
-  else auditRollout(context, running.rollout, 'rollout.start', `${id}: ${listedWrites(running)}`);
+  if (start.isPlan) auditRollout(context, running.rollout, 'config.plan', formatWrites(running));
+  else auditRollout(context, running.rollout, 'rollout.start', `${id}: ${formatWrites(running)}`);
   if (participants.length === 0 && !start.isPlan) yield* storeUnchecked(context, running);
-  return done(state, id);
+  return rolloutChanged(state, id);
 }
 
 function* storeUnchecked(context: ApplyContext, running: RunningRollout): Steps<undefined> {

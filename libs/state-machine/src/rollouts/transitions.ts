@@ -1,6 +1,6 @@
 import type { ApplyContext } from '../apply/apply-context.js';
 import type { Steps } from '../apply/steps.js';
-import { audit, listed, SETTING_KEY } from '../auth/audit-trail.js';
+import { audit, formatDetailList, SETTING_KEY } from '../auth/audit-trail.js';
 import { CLUSTER_IDENTITY } from '../auth/command-types.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import { isHeld, writeSettings } from '../config/config-change.js';
@@ -26,11 +26,11 @@ export function auditRollout(context: ApplyContext, { prefix }: Rollout, action:
     audit(context, 'data', { action, target: SETTING_KEY.exec(prefix)?.[1] ?? '', detail });
 }
 
-export const listedWrites = ({ candidate }: RunningRollout): string =>
-  listed(Array.from(candidate, ([name, value]) => `${value === null ? 'delete' : 'set'} ${name}`));
+export const formatWrites = ({ candidate }: RunningRollout): string =>
+  formatDetailList(Array.from(candidate, ([name, value]) => `${value === null ? 'delete' : 'set'} ${name}`));
 
 /** Changes many participants, with pauses. */
-export function* inParts(
+export function* inBatches(
   { pace }: ApplyContext,
   entries: readonly Entry[],
   change: (some: readonly Entry[]) => void,
@@ -46,7 +46,7 @@ export function* inParts(
 /** Ends a check, stage or bake that has succeeded, or a plan. */
 export function* advance(context: ApplyContext, running: RunningRollout): Steps<undefined> {
   const { phase, stage, plan, isPlan, isStrict } = running.rollout;
-  if (phase === 'stage') return enter(context, running, { phase: 'bake' });
+  if (phase === 'stage') return enterPhase(context, running, { phase: 'bake' });
   const next = plan.stages[stage];
   const hasPlans = context.behaviour >= BEHAVIOURS.plans;
   // Findings are computed again before the promotion, because a deploy may have changed the validators.
@@ -62,9 +62,9 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
   if (next === undefined && untried.length === 0) return yield* promote(asCluster(context), running);
   // If there is no next stage, repeat the last one for the identities that have had no canary.
   const fresh = next && { stage: stage + 1, closedCount: 0, renewedCount: 0, relapseCount: 0 };
-  enter(context, running, { phase: 'stage', ...fresh });
+  enterPhase(context, running, { phase: 'stage', ...fresh });
   const canaries = next === undefined ? untried : canariesOfStage(context, running, next);
-  yield* inParts(context, canaries, (some) => addCanaries(context, running, some));
+  yield* inBatches(context, canaries, (some) => addCanaries(context, running, some));
   if (running.rollout.canaryCount === 0) abort(asCluster(context), running, { cause: 'instancesLeft' });
   return undefined;
 }
@@ -93,7 +93,7 @@ export function* promote(context: ApplyContext, running: RunningRollout): Steps<
   state.rollouts.end(running, { ...phaseChange(context, running, 'promoted'), revision: state.keySpace.revision });
   auditRollout(context, running.rollout, 'rollout.promote', `${id}`);
   // With an actor, `executeAudited` already records the written keys.
-  if (context.actor === null) auditRollout(context, running.rollout, 'config.change', listedWrites(running));
+  if (context.actor === null) auditRollout(context, running.rollout, 'config.change', formatWrites(running));
   return undefined;
 }
 
@@ -124,7 +124,7 @@ export function addCanaries({ state }: ApplyContext, running: RunningRollout, ch
   );
 }
 
-export function enter(
+export function enterPhase(
   context: ApplyContext,
   running: RunningRollout,
   change: Partial<Rollout> & Pick<Rollout, 'phase'>,

@@ -35,12 +35,12 @@ const readersOf = ({ state }: ApplyContext, { participants }: RunningRollout, le
   participants.get(leaseId)?.readerIds.flatMap((readerId) => state.readers.get(leaseId, readerId) ?? []) ?? [];
 
 /** The participant has lost a grant that it needs. */
-export const isShutOut = (context: ApplyContext, running: RunningRollout, leaseId: LeaseId): boolean =>
+export const hasLostReadAccess = (context: ApplyContext, running: RunningRollout, leaseId: LeaseId): boolean =>
   readersOf(context, running, leaseId).some((reader) => !takesPart(context, reader));
 
 /** The participant's silence is explained by a lost grant or token, and says nothing about the candidate. */
-export const isExcused = (context: ApplyContext, running: RunningRollout, leaseId: LeaseId): boolean =>
-  isShutOut(context, running, leaseId) ||
+export const hasLostAccessOrToken = (context: ApplyContext, running: RunningRollout, leaseId: LeaseId): boolean =>
+  hasLostReadAccess(context, running, leaseId) ||
   readersOf(context, running, leaseId).some(
     ({ credential }) => credential !== '' && context.state.auth.actor(credential, context.proposedAtMs) === null,
   );

@@ -42,42 +42,45 @@ function framedSize(encode: Encode): { readonly body: number; readonly total: nu
   return { body, total: counter.size };
 }
 
-type Whole = { readonly prefix: ByteSource; readonly body: ByteSource };
-type Begun = { readonly prefix: Uint8Array; readonly parts: Uint8Array[]; missing: number };
+type JoinedParts = { readonly prefix: ByteSource; readonly body: ByteSource };
+type PendingParts = { readonly prefix: Uint8Array; readonly parts: Uint8Array[]; missing: number };
 
 /** Reassembles the rows of `partRows`, which must be added in key order. */
 export class PartJoiner {
-  #begun: Begun | null = null;
+  #pending: PendingParts | null = null;
 
   /** Returns the complete encoding after its last part, else null. @throws CorruptStateRows for an unexpected part */
-  add({ key, value }: StateRow): Whole | null {
+  add({ key, value }: StateRow): JoinedParts | null {
     checkRows(key.length > PART_NUMBER_BYTES, 'the key of a part is too short');
     const prefix = key.subarray(0, key.length - PART_NUMBER_BYTES);
     const part = new ByteSource(key.subarray(prefix.length)).uint16();
     if (part === 0) return this.#begin(prefix, value);
-    const begun = this.#begun;
-    checkRows(begun !== null && equal(begun.prefix, prefix), 'a part without those before it');
-    checkRows(part === begun.parts.length, `part ${part} after ${begun.parts.length} parts`);
-    checkRows(value.length === Math.min(begun.missing, MAX_PART_BYTES), 'a part of another length than it should have');
-    begun.parts.push(new Uint8Array(value));
-    begun.missing -= value.length;
-    if (begun.missing > 0) return null;
-    this.#begun = null;
-    return { prefix: new ByteSource(begun.prefix), body: bodyOf(concatenated(begun.parts)) };
+    const pending = this.#pending;
+    checkRows(pending !== null && equal(pending.prefix, prefix), 'a part without those before it');
+    checkRows(part === pending.parts.length, `part ${part} after ${pending.parts.length} parts`);
+    checkRows(
+      value.length === Math.min(pending.missing, MAX_PART_BYTES),
+      'a part of another length than it should have',
+    );
+    pending.parts.push(new Uint8Array(value));
+    pending.missing -= value.length;
+    if (pending.missing > 0) return null;
+    this.#pending = null;
+    return { prefix: new ByteSource(pending.prefix), body: bodyOf(concatenated(pending.parts)) };
   }
 
   /** @throws CorruptStateRows when parts are missing */
   finish(): void {
-    checkRows(this.#begun === null, 'parts are missing at the end');
+    checkRows(this.#pending === null, 'parts are missing at the end');
   }
 
-  #begin(prefix: Uint8Array, value: Uint8Array): Whole | null {
+  #begin(prefix: Uint8Array, value: Uint8Array): JoinedParts | null {
     this.finish();
     const source = new ByteSource(value);
     const missing = source.varint() - source.remaining;
     if (missing === 0) return { prefix: new ByteSource(prefix), body: source };
     checkRows(missing > 0 && value.length === MAX_PART_BYTES, 'a first part of another length than it should have');
-    this.#begun = { prefix: new Uint8Array(prefix), parts: [new Uint8Array(value)], missing };
+    this.#pending = { prefix: new Uint8Array(prefix), parts: [new Uint8Array(value)], missing };
     return null;
   }
 }

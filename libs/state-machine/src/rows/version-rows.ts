@@ -14,7 +14,7 @@ import { lengthOfValue, packValue } from '../mvcc/stored-value.js';
 
 /** Uniquely identifies a version. */
 export type VersionId = { readonly modRevision: Revision; readonly key: Key };
-export type PlacedVersion = { readonly version: VersionWithValue; readonly position: number };
+export type PositionedVersion = { readonly version: VersionWithValue; readonly position: number };
 export type VersionWithValue = Exclude<KeyVersion, ColdRecord>;
 
 /** Byte offsets of the fields in a row's key and, below, in its value. */
@@ -63,7 +63,7 @@ export function versionRow(
 }
 
 /** @throws CorruptStateRows or MalformedCommandBatch */
-export function decodeVersionRow(row: StateRow): PlacedVersion {
+export function decodeVersionRow(row: StateRow): PositionedVersion {
   const bytes = row.value;
   const keyLength = row.key.length - KEY_OFFSETS.key;
   checkRows(keyLength > 0 && keyLength <= MAX_KEY_BYTES, `a version of a key of ${keyLength} bytes`);

@@ -41,7 +41,7 @@ export class IdempotencyKeys {
     this.#remembered.set(idempotencyKey, { idempotencyKey, commandHash, outcome: keepOutcome(outcome) });
     this.#order.push(idempotencyKey);
     this.#heldBytes += outcomeBytes(outcome);
-    while (this.#isTooMuch()) this.#forgetOldest();
+    while (this.#isOverLimit()) this.#forgetOldest();
   }
 
   get size(): number {
@@ -68,7 +68,7 @@ export class IdempotencyKeys {
   }
 
   /** The newest outcome is kept regardless of its size. Otherwise even an immediate retry would take effect again. */
-  #isTooMuch(): boolean {
+  #isOverLimit(): boolean {
     const { size } = this.#remembered;
     return size > MAX_IDEMPOTENCY_KEYS || (size > 1 && this.#heldBytes > MAX_IDEMPOTENCY_OUTCOME_BYTES);
   }

@@ -138,20 +138,20 @@ describe('changes of sessions', () => {
 
 describe('sessions that hold too much together', () => {
   const THIRD = Math.ceil(RECORDS_TOO_MANY / 3);
-  const forgetfulOf = (...held: readonly (readonly [number, number])[]): readonly LeaseId[] => {
+  const sessionsLosingOutcomes = (...held: readonly (readonly [number, number])[]): readonly LeaseId[] => {
     const sessions = new Sessions();
     for (const [number, recordCount] of held) sessions.remember(lease(number), 1, deletedWith(recordCount));
     return sessions.forgetLargest();
   };
 
   it('forget nothing up to the limit', () => {
-    expect(forgetfulOf([1, THIRD], [2, THIRD])).toEqual([]);
+    expect(sessionsLosingOutcomes([1, THIRD], [2, THIRD])).toEqual([]);
   });
 
   it('forget those that hold most first, whoever came first', () => {
-    expect(forgetfulOf([1, 1], [2, THIRD], [3, 2 * THIRD])).toEqual([lease(3)]);
-    expect(forgetfulOf([3, THIRD], [1, THIRD], [2, THIRD])).toEqual([lease(1)]);
-    expect(forgetfulOf([1, THIRD], [2, THIRD], [3, THIRD])).toEqual([lease(1)]);
+    expect(sessionsLosingOutcomes([1, 1], [2, THIRD], [3, 2 * THIRD])).toEqual([lease(3)]);
+    expect(sessionsLosingOutcomes([3, THIRD], [1, THIRD], [2, THIRD])).toEqual([lease(1)]);
+    expect(sessionsLosingOutcomes([1, THIRD], [2, THIRD], [3, THIRD])).toEqual([lease(1)]);
   });
 
   it('count long keys, too, which a checkpoint has in full', () => {
@@ -167,7 +167,7 @@ describe('sessions that hold too much together', () => {
 
   it('forget little at one entry, for which all nodes stand still', () => {
     const held = Array.from({ length: RECORDS_TOO_MANY }, (_, index) => [index + 1, 1] as const);
-    const forgotten = forgetfulOf(...held).length * MAX_VALUE_BYTES;
+    const forgotten = sessionsLosingOutcomes(...held).length * MAX_VALUE_BYTES;
     expect(forgotten).toBeGreaterThanOrEqual(FORGOTTEN_OUTCOME_BYTES);
     expect(forgotten).toBeLessThan(FORGOTTEN_OUTCOME_BYTES + 2 * MAX_VALUE_BYTES);
   });

@@ -16,19 +16,19 @@ import { partCount } from '../rows/row-parts.js';
 type Session = {
   readonly leaseId: LeaseId;
   acknowledgedThrough: number;
-  /** Outcomes by sequence number. `takeChanges` moves them from `fresh` to `given`, so none is in both. */
-  fresh: Map<number, KeptOutcome>;
-  given: Map<number, KeptOutcome>;
+  /** Outcomes by sequence number. `takeChanges` moves them from `pending` to `taken`, so none is in both. */
+  pending: Map<number, KeptOutcome>;
+  taken: Map<number, KeptOutcome>;
   /** Outcome rows that the next checkpoint must delete. */
-  gone: GoneOutcome[];
+  gone: DeletedOutcomeRows[];
   /** The sum of `outcomeBytes` over the outcomes. The per-session limit applies to this. */
   heldBytes: number;
   /** `heldBytes` plus the records' keys. The limit on all sessions together applies to this. */
-  savedBytes: number;
+  bytesWithKeys: number;
 };
 
 /** The rows of one outcome to delete: parts `fromPart` (inclusive) to `toPart` (exclusive). */
-export type GoneOutcome = {
+export type DeletedOutcomeRows = {
   readonly leaseId: LeaseId;
   readonly sequence: number;
   readonly fromPart: number;
@@ -39,7 +39,7 @@ export type GoneOutcome = {
 export type SessionChanges = {
   /** `acknowledgedThrough` null: the session is gone. */
   readonly sessions: readonly { readonly leaseId: LeaseId; readonly acknowledgedThrough: number | null }[];
-  readonly gone: readonly GoneOutcome[];
+  readonly gone: readonly DeletedOutcomeRows[];
   readonly outcomes: readonly {
     readonly leaseId: LeaseId;
     readonly sequence: number;
@@ -64,15 +64,15 @@ export class Sessions {
   /** The sessions that have outcome rows to write or delete. */
   readonly #touched = new Set<Session>();
   readonly #changedRows = new ChangedRows<LeaseId>();
-  #goneWithSessions: GoneOutcome[] = [];
+  #rowsOfEndedSessions: DeletedOutcomeRows[] = [];
   /** The sum over all sessions. */
-  #savedBytes = 0;
+  #bytesWithKeys = 0;
 
   /** The outcome of an earlier attempt; null when there was none; 'acknowledged' when it is not kept any more. */
   recall(leaseId: LeaseId, sequence: number): Outcome | 'acknowledged' | null {
     const session = this.#sessions.get(leaseId);
     if (sequence <= (session?.acknowledgedThrough ?? 0)) return 'acknowledged';
-    const kept = session?.fresh.get(sequence) ?? session?.given.get(sequence);
+    const kept = session?.pending.get(sequence) ?? session?.taken.get(sequence);
     return kept === undefined ? null : outcomeOf(kept);
   }
 
@@ -89,9 +89,9 @@ export class Sessions {
 
   remember(leaseId: LeaseId, sequence: number, outcome: Outcome): void {
     const session = this.#open(leaseId);
-    if (session.fresh.size === 0) this.#touched.add(session);
-    session.fresh.set(sequence, keepOutcome(outcome));
-    this.#hold(session, outcome, 1);
+    if (session.pending.size === 0) this.#touched.add(session);
+    session.pending.set(sequence, keepOutcome(outcome));
+    this.#countBytes(session, outcome, 1);
   }
 
   /**
@@ -100,16 +100,16 @@ export class Sessions {
    * ANSWER_FORGOTTEN. Returns the sessions that lost outcomes.
    */
   forgetLargest(): readonly LeaseId[] {
-    if (this.#savedBytes <= MAX_ALL_SESSIONS_OUTCOME_BYTES) return NO_SESSIONS;
-    const forgetful: LeaseId[] = [];
+    if (this.#bytesWithKeys <= MAX_ALL_SESSIONS_OUTCOME_BYTES) return NO_SESSIONS;
+    const affected: LeaseId[] = [];
     // Filter first: a few of 100,000 sessions may hold all the bytes, and sorting the rest would dominate the cost.
-    const holding = [...this.#sessions.values()].filter(({ savedBytes }) => savedBytes > 0);
-    for (const session of holding.sort(bySavedBytes)) {
-      if (this.#savedBytes <= MAX_ALL_SESSIONS_OUTCOME_BYTES - FORGOTTEN_OUTCOME_BYTES) break;
+    const holding = [...this.#sessions.values()].filter(({ bytesWithKeys }) => bytesWithKeys > 0);
+    for (const session of holding.sort(largestFirst)) {
+      if (this.#bytesWithKeys <= MAX_ALL_SESSIONS_OUTCOME_BYTES - FORGOTTEN_OUTCOME_BYTES) break;
       this.#forgetRecords(session);
-      forgetful.push(session.leaseId);
+      affected.push(session.leaseId);
     }
-    return forgetful;
+    return affected;
   }
 
   /** Drops the outcomes up to and including `sequence`. Returns false if it was already acknowledged. */
@@ -123,7 +123,7 @@ export class Sessions {
       for (let each = session.acknowledgedThrough + 1; each <= sequence; each += 1) this.#forget(session, each);
     } else {
       // The client can send an arbitrarily large number, so iterate over the outcomes instead of counting up to it.
-      for (const each of [...session.fresh.keys(), ...session.given.keys()])
+      for (const each of [...session.pending.keys(), ...session.taken.keys()])
         if (each <= sequence) this.#forget(session, each);
     }
     if (session.gone.length > 0) this.#touched.add(session);
@@ -137,9 +137,9 @@ export class Sessions {
     this.#sessions.delete(leaseId);
     this.#touched.delete(session);
     if (session.acknowledgedThrough > 0) this.#changedRows.deleted(leaseId);
-    for (const sequence of session.given.keys()) this.#forget(session, sequence);
-    for (const gone of session.gone) this.#goneWithSessions.push(gone);
-    this.#savedBytes -= session.savedBytes;
+    for (const sequence of session.taken.keys()) this.#forget(session, sequence);
+    for (const gone of session.gone) this.#rowsOfEndedSessions.push(gone);
+    this.#bytesWithKeys -= session.bytesWithKeys;
   }
 
   /** Returns the changes since the last call, in time proportional to their number. */
@@ -148,17 +148,17 @@ export class Sessions {
       const acknowledgedThrough = this.#sessions.get(leaseId)?.acknowledgedThrough ?? 0;
       return { leaseId, acknowledgedThrough: acknowledgedThrough > 0 ? acknowledgedThrough : null };
     });
-    const gone = this.#goneWithSessions.map((each) => this.#unlessThereAgain(each));
-    this.#goneWithSessions = [];
+    const gone = this.#rowsOfEndedSessions.map((each) => this.#excludeOverwrittenParts(each));
+    this.#rowsOfEndedSessions = [];
     const outcomes: { leaseId: LeaseId; sequence: number; outcome: KeptOutcome }[] = [];
     for (const session of this.#touched) {
-      const { leaseId, fresh } = session;
-      for (const each of session.gone) gone.push(this.#unlessThereAgain(each));
+      const { leaseId, pending } = session;
+      for (const each of session.gone) gone.push(this.#excludeOverwrittenParts(each));
       session.gone = [];
-      for (const [sequence, outcome] of fresh) outcomes.push({ leaseId, sequence, outcome });
-      if (session.given.size === 0) session.given = fresh;
-      else for (const [sequence, outcome] of fresh) session.given.set(sequence, outcome);
-      session.fresh = new Map();
+      for (const [sequence, outcome] of pending) outcomes.push({ leaseId, sequence, outcome });
+      if (session.taken.size === 0) session.taken = pending;
+      else for (const [sequence, outcome] of pending) session.taken.set(sequence, outcome);
+      session.pending = new Map();
     }
     this.#touched.clear();
     return { sessions, gone, outcomes };
@@ -168,39 +168,39 @@ export class Sessions {
    * Excludes from a deletion the rows that a new outcome with the same sequence number overwrites. That happens when
    * ANSWER_FORGOTTEN replaces an outcome, or when a new session reuses the id of an ended one.
    */
-  #unlessThereAgain(gone: GoneOutcome): GoneOutcome {
-    const again = this.#sessions.get(gone.leaseId)?.fresh.get(gone.sequence);
-    return again === undefined ? gone : { ...gone, fromPart: partsOf(outcomeOf(again)) };
+  #excludeOverwrittenParts(gone: DeletedOutcomeRows): DeletedOutcomeRows {
+    const replacement = this.#sessions.get(gone.leaseId)?.pending.get(gone.sequence);
+    return replacement === undefined ? gone : { ...gone, fromPart: partsOf(outcomeOf(replacement)) };
   }
 
   #forgetRecords(session: Session): void {
-    for (const [sequence, kept] of [...session.fresh, ...session.given]) {
+    for (const [sequence, kept] of [...session.pending, ...session.taken]) {
       if (outcomeBytes(outcomeOf(kept)) === 0) continue;
       this.#forget(session, sequence);
-      session.fresh.set(sequence, FORGOTTEN);
+      session.pending.set(sequence, FORGOTTEN);
     }
     this.#touched.add(session);
   }
 
   #forget(session: Session, sequence: number): void {
-    const { leaseId, fresh, given } = session;
-    const kept = fresh.get(sequence) ?? given.get(sequence);
+    const { leaseId, pending, taken } = session;
+    const kept = pending.get(sequence) ?? taken.get(sequence);
     if (kept === undefined) return;
     const outcome = outcomeOf(kept);
-    this.#hold(session, outcome, -1);
-    if (fresh.delete(sequence)) return;
-    given.delete(sequence);
+    this.#countBytes(session, outcome, -1);
+    if (pending.delete(sequence)) return;
+    taken.delete(sequence);
     session.gone.push({ leaseId, sequence, fromPart: 0, toPart: partsOf(outcome) });
   }
 
   /** Adds the outcome's size to the byte counts, or subtracts it. */
-  #hold(session: Session, outcome: Outcome, sign: 1 | -1): void {
+  #countBytes(session: Session, outcome: Outcome, sign: 1 | -1): void {
     const heldBytes = outcomeBytes(outcome);
     if (heldBytes === 0) return;
-    const savedBytes = heldBytes + outcomeKeyBytes(outcome);
+    const bytesWithKeys = heldBytes + outcomeKeyBytes(outcome);
     session.heldBytes += sign * heldBytes;
-    session.savedBytes += sign * savedBytes;
-    this.#savedBytes += sign * savedBytes;
+    session.bytesWithKeys += sign * bytesWithKeys;
+    this.#bytesWithKeys += sign * bytesWithKeys;
   }
 
   #open(leaseId: LeaseId): Session {
@@ -209,21 +209,21 @@ export class Sessions {
     const session: Session = {
       leaseId,
       acknowledgedThrough: 0,
-      fresh: new Map(),
-      given: NO_OUTCOMES,
+      pending: new Map(),
+      taken: NO_OUTCOMES,
       gone: [],
       heldBytes: 0,
-      savedBytes: 0,
+      bytesWithKeys: 0,
     };
     this.#sessions.set(leaseId, session);
     return session;
   }
 }
 
-const heldOutcomes = (session: Session): number => session.fresh.size + session.given.size;
+const heldOutcomes = (session: Session): number => session.pending.size + session.taken.size;
 
 const partsOf = (outcome: Outcome): number => partCount((sink) => encodeOutcome(sink, outcome));
 
 /** Largest first. Ties are broken by lease id, so that the order is the same on every node. */
-const bySavedBytes = (left: Session, right: Session): number =>
-  right.savedBytes - left.savedBytes || (left.leaseId < right.leaseId ? -1 : 1);
+const largestFirst = (left: Session, right: Session): number =>
+  right.bytesWithKeys - left.bytesWithKeys || (left.leaseId < right.leaseId ? -1 : 1);

@@ -13,11 +13,11 @@ const ALL = { range: prefixRange(''), limit: 0, keysOnly: false };
  * always including those around the compacted one.
  */
 export function everythingReadable(machine: StateMachine) {
-  return withPlainRecords(answersOf(machine));
+  return withPlainRecords(rawReadResults(machine));
 }
 
 /** As `everythingReadable`, but leaves the records in their stored form. Some may be cold. */
-export function answersOf(machine: StateMachine) {
+export function rawReadResults(machine: StateMachine) {
   const { revision: now, compactRevision, stateHash, lastApplied } = machine;
   const step = Math.max(1, Math.floor((now - compactRevision) / SAMPLED_REVISIONS));
   const revisions: number[] = [Math.max(0, compactRevision - 1), compactRevision, compactRevision + 1, now, now + 1];
