@@ -39,6 +39,11 @@ export async function checkRequirements(): Promise<Requirement[]> {
   return [
     requirement('postgres', 'needs the PostgreSQL server programs, version 13 or newer', hasPostgres),
     requirement('root', 'needs to run as root', process.getuid?.() === 0),
+    requirement(
+      'unshare',
+      'needs to create a process namespace',
+      spawnSync('unshare', ['--pid', '--fork', 'true']).status === 0,
+    ),
     requirement('linux', 'needs Linux', process.platform === 'linux'),
     requirement(
       'pyyaml',

@@ -35,12 +35,23 @@ export class LoopbackPods implements AsyncDisposable {
     this.mountVolumes(ordinal);
     const [command, ...args] = this.container.command;
     const onOutput = (text: string): void => void (this.log += text);
-    this.running.set(ordinal, new Program(command, args, { cwd: ROOT, env: this.environment(ordinal), onOutput }));
+    const program = new Program(command, args, { cwd: ROOT, env: this.environment(ordinal), onOutput, detached: true });
+    // As in a container, all processes end with the first.
+    program.child.once('exit', () => {
+      try {
+        process.kill(-Number(program.child.pid), 'SIGKILL');
+      } catch {
+        // None was left.
+      }
+    });
+    this.running.set(ordinal, program);
   }
 
   /** Returns the exit code. */
   async stop(ordinal: number, signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
-    return (await this.running.get(ordinal)?.stop(signal)) ?? null;
+    const program = this.running.get(ordinal);
+    await program?.stop(signal);
+    return (await program?.ended)?.code ?? null;
   }
 
   /** Writes the Secrets into a pod's volumes, as at its start and after they have changed. */

@@ -85,7 +85,13 @@ spec:
               if [ "${LATCHKEY_NODE_ID##*-}" -ge {{ $initial }} ]; then
                 export LATCHKEY_JOIN=true LATCHKEY_PEERS="$LATCHKEY_PEERS,$LATCHKEY_JOINING_PEERS"
               fi
-              exec node --enable-source-maps dist/server/bundle/main.js
+              # As process 1, a node that is still starting would miss SIGTERM. Like one that hangs, it would use up the long grace period.
+              trap 'kill -TERM $node || exit; (sleep 30; kill -KILL $node) &' TERM INT
+              node --enable-source-maps dist/server/bundle/main.js &
+              node=$!
+              # A trapped signal interrupts `wait`.
+              while wait $node; status=$?; kill -0 $node 2> /dev/null; do :; done
+              exit $status
           env:
             {{- include "latchkey.environment" . | nindent 12 }}
             {{- with .Values.extraEnv }}
