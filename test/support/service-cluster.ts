@@ -86,10 +86,10 @@ export class ServiceCluster {
     return promise;
   }
 
-  /** An SDK client of n1. It ends with the cluster's clock. */
-  async connect(): Promise<Latchkey> {
+  /** An SDK client of these nodes. It ends with the cluster's clock. */
+  async connect(ids: readonly string[] = ['n1']): Promise<Latchkey> {
     const parts = { clock: this.clock, nodes: this.nodes, newLeaseId, random: () => 0 };
-    const { core } = new TestClient(parts, readSettings({ endpoints: [endpointOf('n1')] }));
+    const { core } = new TestClient(parts, readSettings({ endpoints: ids.map(endpointOf) }));
     await this.settle(core.open());
     return new Latchkey(core);
   }

@@ -11,6 +11,7 @@ import { expectRejoined, expectRejoining, metricsOf, untilVoterAgain } from './r
 const VERIFY_INTERVAL_MS = 3_000;
 /** See docs/reference/node-settings.md. */
 const HISTORY_LOST_EXIT = 6;
+const PATIENCE_MS = 120_000;
 const WRITES = 200;
 
 /** One bit of what was written is another one now, in a row in the middle: nobody reads it before the next start. */
@@ -40,6 +41,21 @@ describe('a running node with a flipped bit in its database, FAILURE-MODES 29, 3
     );
   }
 
+  async function cleanScrubsUntilExit(id: string): Promise<number> {
+    const counts: number[] = [];
+    await waitFor(
+      `${id} to exit`,
+      async () => {
+        const metrics = await metricsOf(cluster, id).catch(() => '');
+        const [, count] = /^latchkey_store_verify_passes_total (\d+)/m.exec(metrics) ?? [];
+        if (count !== undefined) counts.push(Number(count));
+        return cluster.runningIds.includes(id) ? null : true;
+      },
+      PATIENCE_MS,
+    );
+    return (counts.at(-1) ?? 0) - (counts[0] ?? 0);
+  }
+
   beforeAll(async () => {
     cluster = await ServerCluster.start({ settings: { LATCHKEY_VERIFY_INTERVAL_MS: String(VERIFY_INTERVAL_MS) } });
     client = await connect({ endpoints: cluster.endpoints, requestTimeoutMs: 20_000 });
@@ -58,6 +74,8 @@ describe('a running node with a flipped bit in its database, FAILURE-MODES 29, 3
       cluster.forgetOutput();
       const load = await WriteLoad.start(cluster.endpoints, { clientCount: 2, pauseMs: 20 });
       await queryOnce(cluster.databaseUrl(harmed), harm);
+      // The scrub in flight may be past the damage. The next one must find it.
+      expect(await cleanScrubsUntilExit(harmed)).toBeLessThanOrEqual(1);
       expect(await cluster.ended(harmed)).toBe(HISTORY_LOST_EXIT);
       expect(cluster.output(harmed)).toContain('database corruption detected');
       cluster.startNode(harmed);
