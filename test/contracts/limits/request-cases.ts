@@ -61,12 +61,15 @@ const DATA: readonly LimitCase[] = [
 const schemaOfDepth = (levels: number): object => (levels === 0 ? {} : { not: schemaOfDepth(levels - 1) });
 const aliased = (count: number): string => `a: &a ${'x'.repeat(64 * KIB)}\nb: [${times(count, () => '*a').join()}]`;
 
+const retention = (versions: number): Probe => ({
+  http: ['PUT /v1/config/app/-/retention', { versions }],
+  wire: { op: 'configRetention', namespace: 'app', versions },
+  sdk: (client) => client.config('app').setRetention({ versions }),
+});
+
 const CONFIG: readonly LimitCase[] = [
-  invalid('Config: Versions kept', 1_000, (versions) => ({
-    http: ['PUT /v1/config/app/-/retention', { versions }],
-    wire: { op: 'configRetention', namespace: 'app', versions },
-    sdk: (client) => client.config('app').setRetention({ versions }),
-  })),
+  invalid('Config: Versions kept', 1_000, retention),
+  atLeast('Config: Versions kept', 1, retention),
   tooLarge('Config: One change', 10_000, (size) =>
     change(
       'many',

@@ -1,3 +1,5 @@
+import type { RunnerTask } from 'vitest';
+
 const COMPACTOR = 'libs/node-service/src/history/history-compactor';
 const LOCKS = 'libs/state-machine/src/locks/lock-enter';
 const ROLLOUTS = 'libs/state-machine/src/rollouts/rollouts';
@@ -5,7 +7,8 @@ const FLEET = 'test/contracts/limits/fleet';
 
 /**
  * Rows that no single node reaches in seconds, or that are the same on every front because they refuse no request. Each names a test
- * file, without `.test.ts`, and words from the title of the test.
+ * file, without `.test.ts`, and words from the title of the test that exceeds the limit. That file's run fails unless it has such
+ * a test; see `assertLimitsTested`. The figures are compared in `product-figures.ts`.
  */
 export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, title: string])[] = [
   ['History: Revisions', COMPACTOR, 'is cut when a tenth too much'],
@@ -46,7 +49,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
     'apps/server/src/transport/sdk-wire/dense-frame',
     'a request with too many values',
   ],
-  ['Cluster: Leases', 'apps/sdk/src/session/lease-limit', 'needs a new lease with that limit'],
+  ['Cluster: Leases', 'libs/node-service/src/requests/lease-grant', 'that found no room'],
   ['Cluster: Members', 'libs/raft/src/membership/membership-plan', 'tooManyMembers'],
   ['Cluster: Remembered', 'libs/state-machine/src/sessions/idempotency-keys', 'forget the oldest first'],
   ['Cluster: Responses kept', 'libs/state-machine/src/sessions/sessions', 'forget those that hold most'],
@@ -61,7 +64,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Node: Checkpoint readers', 'libs/storage-lmdb/src/lmdb-stores', 'limits open views'],
   ['HTTP: Pause in reading', 'apps/server/src/transport/http/unread-answers', 'cost their client the connection'],
   ['SDK: Pending requests', 'apps/sdk/src/requests/request-pipeline', 'keep out one more'],
-  ['Nest: [Delay of a cron run', 'apps/sdk/src/nest/cron/cron-once', 'logs the fire times that passed'],
+  ['Nest: [Delay of a cron run', 'apps/sdk/src/nest/cron/cron-once', 'that an outage delays by'],
   ['Nest: [Running work', 'apps/sdk/src/nest/locks/locked', 'outlasts shutdownTimeoutMs'],
   ['Access: Bootstrap', 'test/contracts/limits/start', '32 to 256 characters'],
   ['Audit: [Entries kept', 'libs/state-machine/src/auth/auth', 'is bounded'],
@@ -70,3 +73,15 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Plug-ins: Options', 'apps/server/src/plugins/load-plugin', 'refuses a wrong setting'],
   ['Plug-ins: Command', 'apps/server/src/embedding/custom-replica', 'too large or not bytes'],
 ];
+
+/** Called with each test file. Vitest has collected its tests, so a comment or dead code cannot stand in for one. CI fails on a skip. */
+export function assertLimitsTested(file: Readonly<RunnerTask>): void {
+  const titles = titlesOf(file);
+  for (const [row, path, words] of TESTED_ELSEWHERE) {
+    if (file.name === `${path}.test.ts` && !titles.some((title) => title.includes(words)))
+      throw new Error(`the limit "${row}" needs a test named "${words}"; restore it, or update tested-elsewhere.ts`);
+  }
+}
+
+const titlesOf = (task: Readonly<RunnerTask>): string[] =>
+  task.type === 'test' ? [task.name] : task.tasks.flatMap(titlesOf);

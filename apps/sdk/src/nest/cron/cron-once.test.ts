@@ -117,6 +117,18 @@ describe('@CronOnce', () => {
     expect(starts).toEqual(['00:01']);
   });
 
+  it('skips a fire time that an outage delays by more than a minute', async () => {
+    await startJob(undefined, '1 0 * * *', { timeZone: 'UTC' });
+    const killed = [await cluster.killLeader(), await cluster.killLeader()];
+    await passMinutes(2);
+    await cluster.advanceTime(MINUTE_MS);
+    for (const id of killed) await cluster.restart(id);
+    await cluster.advanceTime(20_000);
+    await passMinutes(1);
+    expect(starts).toEqual([]);
+    expect(logged.join()).toContain('T00:01');
+  });
+
   it('refuses wrong schedules and duplicate names', async () => {
     expect(() => CronOnce('61 * * * *')).toThrow('minute');
     expect(() => CronOnce('0 0 30 2 *')).toThrow('never fires');
