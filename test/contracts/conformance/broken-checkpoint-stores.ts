@@ -198,7 +198,7 @@ class MergesSnapshots extends CheckpointStoreOnDisk {
   }
 }
 
-class KeepsTheTailAlways extends CheckpointStoreOnDisk {
+export class KeepsTheTailAlways extends CheckpointStoreOnDisk {
   override installSnapshot(installation: SnapshotInstallation): Promise<void> {
     const last = this.disk.base.index + this.disk.entries.length;
     return super.installSnapshot({ ...installation, keepsTail: installation.staging.snapshot.index <= last });
@@ -261,7 +261,8 @@ class DoesNotFenceCheckpoints extends CheckpointStoreOnDisk {
   override async save(checkpoint: Checkpoint): Promise<void> {
     try {
       await super.save(checkpoint);
-    } catch {
+    } catch (error) {
+      if ((error as { code?: string }).code !== 'fenced') throw error;
       const { meta } = checkpoint;
       if (this.disk.checkpoint !== null) this.disk.checkpoint = { ...this.disk.checkpoint, meta };
     }
@@ -296,7 +297,6 @@ export const BROKEN_CHECKPOINT_STORES: readonly (new (disk: MemoryDisk) => Check
   NeverCompacts,
   CompactsBeyondTheCheckpoint,
   MergesSnapshots,
-  KeepsTheTailAlways,
   DropsTheTailAlways,
   ForgetsTheHardStateOfAnInstallation,
   StagesIntoTheState,

@@ -2,23 +2,29 @@ import { checkpointStoreChecks, interruptedCheckpointChecks } from '@latchkey/co
 import { LogStoreError } from '@latchkey/replica';
 import { MemoryCheckpointStore, MemoryDisk, MemoryLogStore } from '@latchkey/storage-memory';
 import { describe, expect, it } from 'vitest';
-import { BROKEN_CHECKPOINT_STORES } from './broken-checkpoint-stores.js';
+import { BROKEN_CHECKPOINT_STORES, KeepsTheTailAlways } from './broken-checkpoint-stores.js';
 import { rejectedChecks } from './rejected-checks.js';
+
+const placeWith = (Store: (typeof BROKEN_CHECKPOINT_STORES)[number]) => async () => {
+  const disk = new MemoryDisk();
+  return {
+    open: async () => ({ logStore: new MemoryLogStore(disk), checkpoints: new Store(disk) }),
+    dispose: async () => undefined,
+  };
+};
 
 describe('the checkpoint store contract rejects stores that break it', () => {
   it.each(BROKEN_CHECKPOINT_STORES.map((BrokenStore) => [BrokenStore.name, BrokenStore] as const))(
     'a store that %s',
     async (_name, BrokenStore) => {
-      const rejected = await rejectedChecks(checkpointStoreChecks, async () => {
-        const disk = new MemoryDisk();
-        return {
-          open: async () => ({ logStore: new MemoryLogStore(disk), checkpoints: new BrokenStore(disk) }),
-          dispose: async () => undefined,
-        };
-      });
-      expect(rejected).not.toEqual([]);
+      expect(await rejectedChecks(checkpointStoreChecks, placeWith(BrokenStore))).not.toEqual([]);
     },
   );
+
+  it('a store that always keeps the tail, which then refuses a valid append', async () => {
+    const check = checkpointStoreChecks.find(({ name }) => name.startsWith('a snapshot that does not keep the tail'));
+    await expect(check?.run(placeWith(KeepsTheTailAlways))).rejects.toThrow('entry 7 was appended, expected entry 13');
+  });
 
   it('a store whose interrupted save leaves half of the rows', async () => {
     const rejected = await rejectedChecks(interruptedCheckpointChecks, async () => {
