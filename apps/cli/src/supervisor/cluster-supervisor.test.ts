@@ -4,8 +4,8 @@ import { viewCluster } from './cluster-view.js';
 import { isRunning } from './process-identity.js';
 import {
   data,
+  fakeDatabases,
   LIMIT_MS,
-  NODE_COUNT,
   pidOf,
   startAndWait,
   supervise,
@@ -41,13 +41,16 @@ describe('a supervised cluster', () => {
   });
 
   it('stops every node before any database, and leaves no process', async () => {
-    const { supervisor: started, happening } = await supervise('postgres');
+    const runningAtDatabaseStop: number[] = [];
+    const { supervisor: started } = await supervise('postgres', {}, async (options) => ({
+      ...(await fakeDatabases({ order: [], died: [] })(options)),
+      stop: async () => void runningAtDatabaseStop.push(identities.filter(isRunning).length),
+    }));
     await startAndWait(started);
-    const identities = started.states.flatMap((node) => (node.process === null ? [] : [node.process]));
-    expect(identities).toHaveLength(NODE_COUNT);
+    const identities = started.states.flatMap((node) => node.process ?? []);
+    expect(identities.map(isRunning)).toEqual([true, true]);
     await started.stop();
-    expect(identities.filter(isRunning)).toEqual([]);
-    expect(happening.order.slice(-NODE_COUNT).toSorted()).toEqual(['stop database n1', 'stop database n2']);
+    expect(runningAtDatabaseStop).toEqual([0, 0]);
     expect(() => writtenState()).toThrow(/ENOENT/);
   });
 
@@ -140,8 +143,11 @@ describe('a supervised cluster', () => {
   it('ends all processes at once when forced', async () => {
     const { supervisor: started } = await supervise('memory');
     await startAndWait(started);
-    const identities = started.states.flatMap((node) => (node.process === null ? [] : [node.process]));
+    const identities = started.states.flatMap((node) => node.process ?? []);
+    expect(identities.map(isRunning)).toEqual([true, true]);
+    using signals = vi.spyOn(process, 'kill');
     started.kill();
-    await vi.waitUntil(() => identities.every((identity) => !isRunning(identity)), { timeout: LIMIT_MS });
+    expect(signals.mock.calls).toEqual(identities.map(({ pid }) => [pid, 'SIGKILL']));
+    await expect.poll(() => identities.map(isRunning)).toEqual([false, false]);
   });
 });

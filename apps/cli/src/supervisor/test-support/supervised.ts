@@ -15,7 +15,7 @@ import type { DatabaseStarter } from '../embedded-database.js';
 
 const FAKE_NODE = fileURLToPath(new URL('./fake-node.mjs', import.meta.url));
 export const LIMIT_MS = 10_000;
-export const NODE_COUNT = 2;
+const NODE_COUNT = 2;
 
 export let data: DataDirectory;
 let supervisor: ClusterSupervisor | null = null;
