@@ -167,6 +167,7 @@ it('imports a file into the draft, and one with secrets directly', async () => {
   await ui.chooseFile('app.yml', 'db:\n  host: dé2\n  port: 5432\nversion: 1.10\n');
   await ui.shows('1 edited, 1 new, 1 deleted');
   await ui.shows('1 warning');
+  await ui.expectAccessible();
   await ui.button('Add to draft').click();
   await ui.button('Review').click();
   await save(ui);
