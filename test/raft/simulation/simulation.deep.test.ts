@@ -1,25 +1,12 @@
-import { readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { reportOf, simulate, type PlanOptions } from '../../simulator/index.js';
-import { MUTANTS } from '../../../tools/mutation/mutants.mjs';
+import { reportOf, simulate } from '../../simulator/index.js';
 
 const SECONDS = 10;
 /** A checkpoint that was never written shows when the node begins again, for which it has to crash after one. */
 const CHECKPOINT_SECONDS = 20;
 const CALM_SEED = 1;
 const LYING_SEEDS = [1, 2, 3];
-
-type Regression = {
-  readonly what: string;
-  /** Reverts the fix. */
-  readonly mutant: string;
-  /** Absent when the seed no longer reaches the bug. */
-  readonly options?: PlanOptions;
-};
-
-const regressions = JSON.parse(
-  readFileSync(new URL('./regressions.json', import.meta.url), 'utf8'),
-) as readonly Regression[];
 
 describe('simulated clusters', () => {
   it('do work: without faults every operation is acknowledged and locks change hands', async () => {
@@ -32,7 +19,7 @@ describe('simulated clusters', () => {
 
   it.each(LYING_SEEDS)('are caught when disks call durable what they have not written, seed %i', async (seed) => {
     const result = await simulate({ seed, seconds: SECONDS, hasLyingDisks: true });
-    expect(result.violation).not.toBeNull();
+    expect(['durableAcknowledgement', 'voteDurability']).toContain(result.violation?.invariant);
     expect(reportOf(result)).toContain(`again: npm run simulate -- --seed ${seed} --seconds ${SECONDS}`);
   });
 
@@ -43,21 +30,21 @@ describe('simulated clusters', () => {
       including: ['smallCheckpoints'],
       hasLyingDisks: 'checkpoints',
     });
-    expect(violation).not.toBeNull();
+    expect(['checkpointCommitted', 'indexOrder']).toContain(violation?.invariant);
   });
 });
 
-describe('failures that were found once', () => {
-  it('each have a mutant with a direct test', () => {
-    const guarded = MUTANTS.filter(({ tests }) => tests !== undefined).map(({ id }) => id);
-    expect(regressions.filter(({ mutant }) => !guarded.includes(mutant))).toEqual([]);
-  });
-
-  it.each(regressions.flatMap(({ what, options }) => (options === undefined ? [] : [{ what, options }])))(
-    '$what',
-    async ({ options }) => {
-      const result = await simulate(options);
-      if (result.violation !== null) expect.fail(reportOf(result));
-    },
-  );
+// Each mutant reverts a fix, and also has a direct test. Drop a seed when a change of timing keeps it from reaching its bug.
+it.each([
+  ['first-start-with-a-majority', '--seed 911208 --seconds 4 --profile stores'],
+  ['first-start-across-a-partition', '--seed 911307 --seconds 4 --profile stores'],
+])('the seed that found %s fails with that mutant, and passes without', (mutant, options) => {
+  const replay = (id: string): string =>
+    spawnSync(process.execPath, ['tools/simulate.mjs', ...options.split(' ')], {
+      cwd: new URL('../../..', import.meta.url),
+      env: { ...process.env, LATCHKEY_MUTANT: id },
+      encoding: 'utf8',
+    }).stdout;
+  expect(replay('')).toContain('failed: none');
+  expect(replay(mutant)).toContain('is broken');
 });
