@@ -1,7 +1,9 @@
 // `npm run mutate`: applies each mutant in turn and runs the suite until it fails. Exit 1 when a mutant lives.
 import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { mutate } from './apply-mutant.mjs';
 import { MUTANTS } from './mutants.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -34,6 +36,9 @@ const unitTestsOf = ({ file, tests }) => {
 /** In the output of vitest. */
 const FAILED_FILE = /FAIL.*?([\w/-]+(?:\.[\w-]+)*\.test\.ts)/;
 
+/** A mutant that does not parse, or uses a name that is gone, fails any test without testing it. */
+const INVALID_CODE = /ReferenceError: .* is not defined|Transform failed.*/;
+
 /** A mutant that makes the suite hang is noticed too. */
 const MAX_RUN_MS = 180_000;
 
@@ -54,12 +59,16 @@ function run(command, args, mutantId) {
   });
 }
 
-const unitTests = (mutant, id) =>
-  run(VITEST, ['run', ...unitTestsOf(mutant), '--bail', '1', '--reporter', 'dot', '--passWithNoTests'], id);
+const unitTests = (mutant, id) => run(VITEST, ['run', ...unitTestsOf(mutant), '--bail', '1', '--reporter', 'dot'], id);
 
 /** What notices it; null when nothing does. */
 async function killerOf(mutant) {
   const { passed, output } = await unitTests(mutant, mutant.id);
+  const invalid = passed ? null : INVALID_CODE.exec(output);
+  if (invalid !== null) {
+    console.error(`${mutant.id} is not valid code, and counts as alive: ${invalid[0]}`);
+    return null;
+  }
   if (!passed) return FAILED_FILE.exec(output)?.[1] ?? 'unit tests';
   if (!values['no-simulation'] && !(await run(process.execPath, SIMULATION, mutant.id)).passed) return 'simulation';
   return null;
@@ -76,10 +85,12 @@ function chosen() {
 }
 
 const mutants = chosen();
-if (mutants.length === 0) {
+if (mutants.length === 0 || mutants.length < new Set(values.only).size) {
   console.error(USAGE);
   process.exit(2);
 }
+// Throws for a mutant that no longer fits its source, which would otherwise fail every test and count as killed.
+for (const mutant of mutants) mutate(mutant, readFileSync(ROOT + mutant.file, 'utf8'));
 // A suite that fails anyway would kill everything.
 for (const paths of new Set(mutants.map((mutant) => unitTestsOf(mutant).join(' ')))) {
   const { passed, output } = await unitTests({ file: '', tests: paths.split(' ') }, '');
