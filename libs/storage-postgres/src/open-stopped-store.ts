@@ -12,7 +12,9 @@ import { refuseNewerFormat } from './identity/store-claim.js';
 import { readState } from './log/log-reader.js';
 import { STORE_TABLE } from './schema-names.js';
 
-/** Unlike the sessions of a node, which are named `latchkey <node id> …`. */
+/**
+ * Differs from the names of a node's sessions, `latchkey <node id> …`, so that this session is not mistaken for one.
+ */
 const APPLICATION_NAME = 'latchkey-backup';
 /** The transaction is idle while the caller replays the log. */
 const NO_IDLE_LIMIT = 0;
@@ -66,7 +68,10 @@ async function read(connection: StoreConnection, database: string): Promise<Stop
   };
 }
 
-/** A node that waits for its peers writes nothing, and one whose URL sets `application_name` shows only by its writes. */
+/**
+ * Checks both writes and sessions: a node that waits for its peers writes nothing, and a node whose URL sets
+ * `application_name` can be detected only by its writes.
+ */
 async function refuseInUse(client: ClientBase, nodeId: string): Promise<void> {
   if (await isBeingWritten(client)) throw inUse(nodeId);
   const { rows } = await client.query<{ readonly pid: number }>(NODE_SESSIONS, [nodeId]);

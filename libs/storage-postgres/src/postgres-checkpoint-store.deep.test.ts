@@ -14,7 +14,7 @@ import { takeBack } from './test-support/older-database.js';
 
 const IDENTITY = { nodeId: nodeId('n1'), clusterId: 'orders' };
 const ENTRIES = 9;
-/** More than a save has statements. */
+/** More than the number of statements in a save. */
 const MANY_ANSWERS = 30;
 const PERSISTS_WHILE_LOCKED = 20;
 const VIEWED_ROWS = 2_000;
@@ -34,7 +34,7 @@ async function loadedStores(url: string): Promise<PostgresStores> {
   return stores;
 }
 
-/** With a log of nine entries, each a batch of its own. */
+/** Returns stores with a log of nine entries, one per batch. */
 async function filledStores(url: string): Promise<PostgresStores> {
   const stores = await loadedStores(url);
   for (let index = 1; index <= ENTRIES; index += 1) await append(stores, index);
@@ -80,7 +80,7 @@ describe('damaged checkpoint, FAILURE-MODES 29', () => {
       /0x64/,
     ],
     [
-      // The checksum of ('b', 2 2 2 2 2 2 2 2), which was there before: each row on its own is as it was once written.
+      // Restores the row's previous value and checksum, so every row is valid on its own.
       'a row of an earlier checkpoint',
       `UPDATE latchkey.state_row SET value = decode(repeat('02', 8), 'hex'), checksum = replaced_checksum WHERE key = 'b'`,
       /2 rows whose checksum total differs/,
@@ -143,7 +143,7 @@ describe('connection lost in the middle of a save, FAILURE-MODES 27', () => {
       await checkpoints.save(next);
       expect((await readRows(checkpoints)).rows).toEqual(after);
     }
-    // Only that of COMMIT is unknown; all before are known to have changed nothing.
+    // Only a failed COMMIT has an unknown outcome. Earlier failures are known to have changed nothing.
     expect(codes.slice(0, -1).every((code) => code === 'unavailable')).toBe(true);
     expect(codes.at(-1)).toBe('outcomeUnknown');
     expect(codes.length).toBeGreaterThan(4);

@@ -22,16 +22,16 @@ import { PostgresStaging, type RunStatements } from './checkpoint/snapshot-stagi
 import { dropOtherGenerations, GenerationSweep } from './checkpoint/state-waste.js';
 import { StoreConnection } from './connection/store-connection.js';
 
-/** Each has a connection of its own, and keeps the database from reusing the space of all that is deleted meanwhile. */
+/** Each view holds a connection, and keeps the database from reusing the space of rows deleted while it is open. */
 export const MAX_OPEN_VIEWS = 4;
-/** Room for a hash table of the keys that leave pages: without it the server would look through all of them for each row. */
+/** Allows enough memory to hash the keys removed from pages. Otherwise the server scans all of them for each row. */
 const BEGIN_SAVE = `BEGIN; SET LOCAL work_mem = '16MB'`;
-/** Calls that wait for their turn on the connection. The driver has a few; more are a bug of it. */
+/** The most calls that may wait for the connection. The driver makes only a few at once, so more indicate a bug. */
 const MAX_WAITING_CALLS = 64;
 
 /**
- * Checkpoints in the database of a `PostgresLogStore`, under its claim. They have a connection of their own, on which one
- * call runs after the other, so that no persist waits for a checkpoint.
+ * Stores checkpoints in the database of a `PostgresLogStore`, under its claim. Calls run one at a time on a separate
+ * connection, so that log writes never wait for a checkpoint.
  */
 export class PostgresCheckpointStore implements CheckpointStore {
   private connection: StoreConnection | null = null;
@@ -53,8 +53,8 @@ export class PostgresCheckpointStore implements CheckpointStore {
   }
 
   /**
-   * Not left to the first save: others may have taken all connections by then, and a node that writes its log, but cannot
-   * save what it has applied, keeps all of it in memory.
+   * Connects before the first save, by which time other clients may have taken all connections. A node that can write
+   * its log but cannot save checkpoints keeps everything in memory.
    */
   async connect(): Promise<void> {
     if (this.connection?.lostReason === null) return;
@@ -63,7 +63,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
 
   save(checkpoint: Checkpoint): Promise<void> {
     return this.onConnection(async (client, writer, willWrite) => {
-      // These changes would turn an older checkpoint into a wrong one with valid checksums.
+      // On a rolled-back database, these changes would produce a wrong checkpoint with valid checksums.
       await this.logStore.confirmed.assertKept(client);
       await client.query(BEGIN_SAVE);
       const sweptCount = await writeCheckpoint(client, checkpoint, writer);
@@ -135,8 +135,8 @@ export class PostgresCheckpointStore implements CheckpointStore {
   }
 
   /**
-   * When it is its turn: gives up the state and what was staged, by what `work` does to the database. Views that are open
-   * end, because they would keep the table from being emptied.
+   * Queues `work`, which resets the database. First abandons any staged snapshot, and aborts open views, which would
+   * keep the tables from being truncated.
    */
   giveUp(work: () => Promise<void>): Promise<void> {
     return this.inTurn(async () => {
@@ -147,7 +147,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     });
   }
 
-  /** Ends with the log store. Idempotent. A call under way fails. */
+  /** Called when the log store closes. Idempotent. A call in flight fails. */
   async close(): Promise<void> {
     this.isClosed = true;
     const views = [...this.views].map((view) => view.close());
@@ -186,7 +186,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     await dropOtherGenerations(client, [record.generation, ...staged], signal);
   }
 
-  /** Each slice has a turn of its own, so that no other call waits for more than one. */
+  /** Deletes a generation. Each slice is queued separately, so that other calls wait for at most one. */
   private async sweep(generation: number): Promise<void> {
     const sweep = new GenerationSweep(generation);
     try {
@@ -203,7 +203,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     return { epoch: claim.epoch, owner: this.logStore.owner };
   }
 
-  /** One call after the other. The connection is thrown away after any failure, and opened again when it is needed. */
+  /** Queues `work` on the connection. The connection is discarded after any failure, and reopened on demand. */
   private onConnection(
     work: (client: ClientBase, writer: Writer, willWrite: () => void) => Promise<void>,
   ): Promise<void> {

@@ -18,7 +18,7 @@ const IDENTITY = { nodeId: nodeId('n1'), clusterId: 'orders' };
 const N2 = nodeId('n2');
 const ENTRIES = 9;
 const PAGE_BYTES = 1_000;
-/** More than `startAnew` has statements. */
+/** More than the number of statements in `startAnew`. */
 const MANY_ANSWERS = 40;
 const HEAP_PAGE_BYTES = 8_192;
 const ANEW = { storeId: 'anew', wantsVoteBack: true, joinedIndex: logIndex(0) };
@@ -279,7 +279,7 @@ describe('giving up a history', () => {
   });
 });
 
-/** Past the tables: the server writes a file of its own over, and notices once it has forgotten what was in it. */
+/** Makes the server overwrite the table's file. It notices the damage once the page is no longer cached. */
 async function spoil(url: string, table: string): Promise<void> {
   await queryOnce(url, 'CHECKPOINT');
   const garbage = [Buffer.alloc(HEAP_PAGE_BYTES, 0xa5)];

@@ -24,14 +24,14 @@ import type { PostgresLogStore } from './postgres-log-store.js';
 import { StoreConnection } from './connection/store-connection.js';
 import { testWrite } from './connection/test-write.js';
 
-/** Calls that wait for their turn. The driver has one per peer at most; more are a bug of it. */
+/** The most calls that may be queued. The driver makes at most one per peer, so more indicate a bug. */
 const MAX_WAITING_CALLS = 256;
 
 type Work<Result> = (connection: StoreConnection) => Promise<Result>;
 
 /**
- * Who the store of a `PostgresLogStore` is, under its claim. Asked at start and written to about once a minute, so a
- * connection is opened for each call and none is kept; calls run one after the other, and wait for none of the others.
+ * Stores the identity of a `PostgresLogStore`, under its claim. It is read at startup and written about once a minute,
+ * so each call opens its own connection. Calls run one at a time, independently of log and checkpoint writes.
  */
 export class PostgresIdentityStore implements IdentityStore {
   private connection: StoreConnection | null = null;
@@ -44,7 +44,9 @@ export class PostgresIdentityStore implements IdentityStore {
     private readonly checkpoints: PostgresCheckpointStore,
   ) {}
 
-  /** @throws LogStoreError `corrupt` also when the row is lost that says whose store it is: nothing says it then */
+  /**
+   * @throws LogStoreError, which is `corrupt` if the store row is missing, because no other row identifies the store
+   */
   identify(): Promise<StoreIdentity> {
     return this.onConnection('reading', (connection) => readIdentity(connection, this.logStore.owner));
   }
@@ -90,7 +92,7 @@ export class PostgresIdentityStore implements IdentityStore {
     return this.onConnection('writing', ({ client }) => testWrite(client));
   }
 
-  /** Ends with the log store. Idempotent. A call under way fails. */
+  /** Called when the log store closes. Idempotent. A call in flight fails. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.connection?.destroy();

@@ -132,7 +132,7 @@ describe('write that the server does not answer, FAILURE-MODES 30', () => {
     const indices = indicesOf((await loading).entries);
     expect([[1], [1, 2]]).toContainEqual(indices);
     await store.persist(append(command(indices.length + 1)));
-    // Nothing of the session that was given up came in between.
+    // The abandoned session wrote nothing in between.
     expect(indicesOf((await storeAt(url).load()).entries)).toEqual([...indices, indices.length + 1]);
   });
 });

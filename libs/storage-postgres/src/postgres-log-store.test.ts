@@ -19,7 +19,7 @@ const LONG_LOG_ROWS = 700;
 const LONG_LOG_BATCH = 30;
 const ENTRY_BYTES = 300;
 
-/** Checks that Postgres does for each row that is written with a batch of entries. */
+/** Returns the CHECK constraints that Postgres evaluates on each log write. */
 async function checksIn(url: string): Promise<unknown[]> {
   const checks = await queryOnce(
     url,

@@ -23,22 +23,22 @@ export type PostgresLogStoreOptions = {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   /**
-   * A write of the log that the server has not answered by then is given up as unknown. Much shorter than the limits of
-   * statements that may be at work for long: whoever waits for a write waits for nothing else.
+   * A log write without a response after this time fails with an unknown outcome. Much shorter than the timeouts of
+   * long-running statements, because the node can make no progress while it waits.
    */
   readonly persistTimeoutMs?: number;
 };
 
 const PERSIST_TIMEOUT_MS = 6_000;
 
-/** Lives as long as the log store. */
+/** A component that is connected and closed together with the log store. */
 type Companion = {
-  /** Before each load. @throws any error of the client */
+  /** Called before each load. @throws any error of the client */
   connect?(): Promise<void>;
   close(): Promise<void>;
 };
 
-/** What is in the database while this object owns it: enough to add to it without reading. */
+/** The connection and cached database state of the current claim: enough to append without reading. */
 type Owned = {
   readonly connection: StoreConnection;
   readonly claim: StoreClaim;
@@ -47,7 +47,7 @@ type Owned = {
   readonly place: RowPlace;
 };
 
-/** A write in two parts: what only looks at the database, and the one statement that changes it. */
+/** A write operation. It may read first, and must call `willWrite` before its one modifying statement. */
 type Write = (owned: Owned, willWrite: () => void) => Promise<Pick<Owned, 'hardState' | 'tail' | 'place'>>;
 
 export function createPostgresLogStore(options: PostgresLogStoreOptions): PostgresLogStore {
@@ -71,17 +71,17 @@ export class PostgresLogStore implements LogStore {
     this.confirmed = new ConfirmedState(options, this.owner);
   }
 
-  /** Which store this is, and the number of the last claim. Null before the first `load` and after a failure. */
+  /** The current claim. Null before the first `load` and after a failure. */
   get claim(): StoreClaim | null {
     return this.owned?.claim ?? null;
   }
 
-  /** The last claim of this object, also when its connection is lost since. Null before the first `load`. */
+  /** This object's latest claim, even if its connection has since been lost. Null before the first `load`. */
   get lastClaim(): StoreClaim | null {
     return this.confirmed.claim;
   }
 
-  /** What is to be connected, and closed, with this store. */
+  /** Sets the components to connect and close together with this store. */
   joinedBy(...companions: readonly Companion[]): void {
     this.companions = companions;
   }
@@ -122,7 +122,9 @@ export class PostgresLogStore implements LogStore {
     });
   }
 
-  /** The part of `CheckpointStore.installSnapshot` that concerns the log: all of it, once the rows are staged. */
+  /**
+   * Implements `CheckpointStore.installSnapshot` for a staged snapshot. It runs here because it also changes the log.
+   */
   installSnapshot(staged: StagedSnapshot): Promise<void> {
     return this.write(async ({ connection, claim, ...before }, willWrite) => {
       const plan = await planInstallation(connection.client, staged, before);
@@ -137,8 +139,8 @@ export class PostgresLogStore implements LogStore {
   }
 
   /**
-   * `IdentityStore.startAnew`. Needs no load that has succeeded, only the claim that every load begins with; and a load
-   * must follow, since what this object knows of the log is over.
+   * Implements `IdentityStore.startAnew`. Needs only the claim that a load starts with, even if that load then failed.
+   * Discards the cached state of the log, so another load must follow.
    */
   giveUp(history: NewHistory): Promise<void> {
     return this.alone('writing', async (database) => {
@@ -162,14 +164,20 @@ export class PostgresLogStore implements LogStore {
     });
   }
 
-  /** Claims a database that has lost data, even if it names an earlier owner or is empty, so that it can be marked as lost. */
+  /**
+   * Claims a database that has lost data, even if it names an earlier owner or is empty, so that it can be marked as
+   * lost.
+   */
   async claimIfRolledBack(connection: StoreConnection): Promise<void> {
     if ((await this.confirmed.findLoss(connection.client)) === null) return;
     await migrate(connection);
     this.confirmed.claim = await claimStore(connection, this.options, { owner: this.owner, isReclaim: false });
   }
 
-  /** Returns the error to report for a failed call. An older copy of the database refuses calls as a takeover does. */
+  /**
+   * Returns the error to report for a failed call. A rolled-back database also fails as `fenced`, so this checks for
+   * one.
+   */
   async explain(failure: Error): Promise<Error> {
     if (this.isClosed || !(failure instanceof LogStoreError && failure.code === 'fenced')) return failure;
     const { url, nodeId } = this.options;
@@ -193,7 +201,7 @@ export class PostgresLogStore implements LogStore {
   }
 
   private async loadFrom(connection: StoreConnection): Promise<DurableState> {
-    // First, because any other refusal would end the only process that can tell.
+    // Check for a rollback first. Any other error could end this process, the only one that can detect it.
     await this.confirmed.assertKept(connection.client);
     await checkServer(connection.client, this.options.url);
     await migrate(connection);
@@ -216,7 +224,7 @@ export class PostgresLogStore implements LogStore {
       invariant(owned !== null, 'the store was written before it was loaded, or after a failure');
       let stage: FailureStage = 'reading';
       try {
-        // Nothing was asked of it, so nothing can have been written.
+        // The connection was lost while idle, so this write has certainly not happened.
         if (owned.connection.lostReason !== null) throw owned.connection.lostReason;
         const { connection, claim } = owned;
         const { hardState, tail, place } = await write(owned, () => {
@@ -225,7 +233,7 @@ export class PostgresLogStore implements LogStore {
         this.owned = { connection, claim, hardState, tail, place };
         this.confirmed.raise({ term: hardState.currentTerm, lastIndex: tail.lastIndex });
       } catch (error) {
-        // A refused batch has reached nobody; everything else leaves a connection in an unknown state.
+        // An invalid batch was never sent. Any other error leaves the connection in an unknown state.
         if (error instanceof InvariantViolation) throw error;
         this.discard();
         throw storeFailure(error, { stage, database });
@@ -233,7 +241,7 @@ export class PostgresLogStore implements LogStore {
     });
   }
 
-  /** The driver calls one method at a time; two at once would both build on the same end of the log. */
+  /** Runs `work`, and asserts that no other call is in flight: two writes would both append to the same tail. */
   private async alone<Result>(stage: FailureStage, work: (database: string) => Promise<Result>): Promise<Result> {
     invariant(!this.isClosed, 'a closed store was used');
     invariant(!this.isBusy, 'concurrent calls to the log store');
@@ -270,7 +278,8 @@ async function appendBatch(
 ): ReturnType<Write> {
   const { client } = owned.connection;
   const { truncateFrom } = batch;
-  // Awaits nothing unless something is cut off: the statement has left when `persist` returns, before the caller's next work.
+  // Only a truncation awaits. Otherwise the statement is sent before `persist` returns, ahead of the caller's next
+  // work.
   const { tail, dropFrom, kept } =
     truncateFrom === null ? atTheEnd(owned.tail) : await appendPointAt(client, owned.tail, truncateFrom);
   assertFollows(kept.length === 0 ? tail.lastIndex : (kept.at(-1)?.index ?? 0), batch.entries);

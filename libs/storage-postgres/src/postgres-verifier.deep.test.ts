@@ -13,7 +13,7 @@ const IDENTITY = { nodeId: nodeId('n1'), clusterId: 'orders' };
 const ENTRIES = 9;
 const STATE_ROWS = 40;
 const STATE_TABLES = 'latchkey.state_row and latchkey.state_page';
-/** One row a page, and all rows in one. */
+/** Page sizes that give one row per page, and all rows in one page. */
 const SMALL_PAGE_BYTES = 1;
 const LARGE_PAGE_BYTES = 256 * 1024;
 
@@ -137,7 +137,7 @@ describe('verifying a store that is as it was written', () => {
     await verified(stores, SMALL_PAGE_BYTES, async (_, { table, byteCount }) => {
       if (table !== STATE_TABLES || byteCount === 0) return;
       stateRowCount += 1;
-      // The versions have been read with the first row, and from now on they lie in the other table.
+      // The versions were fetched with the first row. Saving them again moves them to `state_row`.
       if (stateRowCount === 1) await database.save(3, rows);
     });
     expect(stateRowCount).toBe(rows.length);

@@ -15,7 +15,7 @@ import { StateRowReader } from './checkpoint/state-row-reader.js';
 import { verifyRowTotals } from './checkpoint/state-verifier.js';
 import { StoreConnection } from './connection/store-connection.js';
 
-/** A row of the state lies in either, and both are read as one. */
+/** The name in reports for the two state tables, which are read together. */
 const STATE_TABLES = `${ROW_TABLE} and ${PAGE_TABLE}`;
 
 const PAGES_PER_FETCH = 4;
@@ -42,7 +42,7 @@ export class PostgresVerifier implements StoreVerifier {
     }
   }
 
-  /** Ends with the log store. A pass under way fails. */
+  /** Called when the log store closes. A scrub in progress fails. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const connection of this.connections) connection.destroy();
@@ -77,7 +77,7 @@ export class PostgresVerifier implements StoreVerifier {
     }
   }
 
-  /** Again when the state was replaced as a whole in the middle. */
+  /** Verifies the checkpoint's rows. Starts again if another generation replaces them meanwhile. */
   private async *state(client: ClientBase, maxBytes: number): AsyncIterable<VerifiedPage> {
     for (let isComplete = false; !isComplete;) {
       const { generation } = (await this.guarded(STATE_TABLES, () => readRecord(client))).record;
@@ -97,7 +97,7 @@ export class PostgresVerifier implements StoreVerifier {
     }
   }
 
-  /** @throws LogStoreError, naming the table where that would not be clear */
+  /** Runs `read`, and adds the table's name to a corruption error. @throws LogStoreError */
   private async guarded<Result>(table: string, read: () => Promise<Result>): Promise<Result> {
     try {
       return await read();

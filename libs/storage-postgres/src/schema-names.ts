@@ -1,15 +1,15 @@
-/** Everything of a node lives in one schema, so that it can share a database with nothing but itself. */
+/** The schema of all of a node's tables. Its name is fixed, so two nodes cannot share a database. */
 export const SCHEMA = 'latchkey';
 export const STORE_TABLE = `${SCHEMA}.store`;
 /**
- * Its only row, to be found by the index. Each write leaves a dead row behind, and while somebody's transaction is open they all
- * stay; the living one comes last, so no vacuum makes the table short again. Whoever looked for it without the index would go
- * through gigabytes of nothing from then on.
+ * Selects the store's only row via the index. Each write leaves a dead tuple, and any open transaction keeps them all.
+ * The live tuple is then last, so vacuum cannot shrink the table, and a sequential scan could read gigabytes of empty
+ * pages.
  */
 export const STORE_ROW = `${STORE_TABLE} WHERE id = 1`;
-/** Reads the whole log: its segments are its children. Rows of its own are those that an older Latchkey has left. */
+/** The parent of the log segments, so reading it returns the whole log. Only older releases insert into it directly. */
 export const BATCH_TABLE = `${SCHEMA}.log_batch`;
-/** Where rows of the log go, into one at a time. */
+/** The tables that hold the log. One at a time receives new rows. */
 export const SEGMENT_TABLES: readonly string[] = [1, 2, 3].map((number) => `${SCHEMA}.log_segment_${number}`);
 export const CHECKPOINT_TABLE = `${SCHEMA}.checkpoint`;
 export const ROW_TABLE = `${SCHEMA}.state_row`;
@@ -21,8 +21,8 @@ export const GENERATION_SEQUENCE = `${SCHEMA}.state_generation`;
 export const MIGRATIONS_TABLE = 'migrations';
 
 /**
- * What the tables and the bytes in them mean, those of log entries too (`behaviour-flags.ts` of the state machine). A store of a
- * newer format is refused, not guessed at. A store starts at this format, which Latchkey 0.1 reads, and moves on with the
- * cluster version (`identity/store-format.ts`). A migration must not raise it: that would rule out a rollback.
+ * The version of the tables and their encodings, including log entries (`behaviour-flags.ts` of the state machine). A
+ * store with an unknown, newer format is refused. A new store has this format, which Latchkey 0.1 reads, and it rises
+ * with the cluster version (`identity/store-format.ts`). A migration must not raise it: that would rule out a rollback.
  */
 export const STORE_FORMAT = 10;

@@ -29,7 +29,7 @@ function oneByOne(step: LifeStep): LifeStep[] {
 
 const bytesOf = (key: string): Buffer => Buffer.from(key, 'latin1');
 
-/** The machine's answers in the words of the views. */
+/** Returns the state machine's keys in the shape of the view's rows. */
 function keysOf(machine: StateMachine) {
   const answer = machine.range({ range: prefixRange(''), limit: 0, revision: null, keysOnly: false });
   return answer.records.map((record) => ({

@@ -306,7 +306,7 @@ describe('the role latchkey_reader', () => {
     await logStore.close();
     expect(await queryOnce(serverUrl, `SELECT FROM pg_roles WHERE rolname = 'latchkey_reader'`)).toEqual([]);
     expect(await queryOnce(url.href, 'SELECT node FROM latchkey.status')).toEqual([{ node: 'n1' }]);
-    // For the next one, which finds it there.
+    // The next store finds that the role already exists.
     await queryOnce(serverUrl, 'CREATE ROLE latchkey_reader NOLOGIN');
     const nextUrl = await createDatabase();
     const next = createPostgresStores({ url: nextUrl, nodeId: nodeId('n1'), clusterId: 'orders' });

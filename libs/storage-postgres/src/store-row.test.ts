@@ -3,10 +3,10 @@ import { expect, it, vi } from 'vitest';
 import { queryOnce } from '../../../test/support/postgres.js';
 import { metaOf, RowDatabase, version } from './test-support/row-database.js';
 
-/** Some hundred pages of the table. */
+/** Enough to fill a few hundred heap pages. */
 const WRITES = 10_000;
 
-/** As long as this transaction is open nothing that it leaves behind can be taken away, as while a person's is. */
+/** Updates the row many times in one transaction, which keeps the dead tuples as a user's open transaction would. */
 const WRITE_OFTEN = `
   DO $$
   DECLARE place tid;
@@ -18,7 +18,7 @@ const WRITE_OFTEN = `
     END LOOP;
   END $$`;
 
-/** Since the table was made; a session has counted its own when it is gone. */
+/** Counts the sequential scans of the table. Waits for other sessions to end, which flushes their statistics. */
 async function searchesOfWholeTable(url: string): Promise<unknown> {
   const others = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()`;
   await vi.waitFor(async () => expect(await queryOnce(url, others)).toEqual([]), { timeout: 10_000, interval: 20 });

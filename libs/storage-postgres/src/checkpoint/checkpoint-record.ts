@@ -8,25 +8,25 @@ import type { RowTotals } from './row-totals.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CHECKPOINT_TABLE } from '../schema-names.js';
 
-/** The one row that says which rows are the applied state, and where the log begins. */
+/** The single row of the checkpoint table. It identifies the rows of the applied state, and the start of the log. */
 export type CheckpointRecord = {
   /** Null: nothing was checkpointed yet. */
   readonly meta: SnapshotMeta | null;
-  /** The state's rows are those of this generation; others are on their way in or out. */
+  /** The generation whose rows are the current state. Other generations are being staged or await deletion. */
   readonly generation: number;
   readonly totals: RowTotals;
   readonly base: LogPosition;
   /**
-   * The end of the last log row that is not needed any more, at `base` or before: a row holds a batch, and is kept as long
-   * as one of its entries is. The chain of checksums begins here; rows that begin at or before it are waste.
+   * The end of the last log row that is no longer needed. It can be before `base`, because a row holds a batch and is
+   * kept while any of its entries is needed. The checksum chain starts here, and rows up to here are garbage.
    */
   readonly cut: LogTail;
 };
 
-/** As it was read, and who had claimed the store then. */
+/** The checkpoint record as it was read, with the epoch of the claim that owned the store at that time. */
 export type FoundRecord = {
   readonly epoch: number;
-  /** Tells this version of the row from those after it. */
+  /** Identifies this version of the row, so that an update can detect a concurrent change. */
   readonly checksum: number;
   readonly record: CheckpointRecord;
 };
@@ -117,12 +117,12 @@ export function assignments(first: number): string {
   return COLUMNS.map((column, position) => `${column} = $${first + position}`).join(', ');
 }
 
-/** A list of the columns that `recordValues` are of, or of what stands for each. */
+/** Returns the columns of `recordValues` as an SQL list. `shown` can replace each name, such as by a placeholder. */
 export function recordColumns(shown: (position: number, column: string) => string = (_, column) => column): string {
   return COLUMNS.map((column, position) => shown(position, column)).join(', ');
 }
 
-/** Over everything but the epoch, which changes hands. */
+/** Covers every column except the epoch, which each claim updates separately. */
 function checksumOf(values: readonly (number | Buffer | null)[]): number {
   return crc32(values.map((value) => (Buffer.isBuffer(value) ? value.toString('hex') : String(value))).join('|'));
 }

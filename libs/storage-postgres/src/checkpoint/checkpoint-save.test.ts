@@ -27,7 +27,7 @@ afterEach(async () => {
   await proxy[Symbol.asyncDispose]();
 });
 
-/** Commits of the checkpoint's row hang from now on, as on a disk that stalls. @returns what lets them end */
+/** Blocks commits of the checkpoint row, as a stalled disk would. Returns a function that unblocks them. */
 async function holdCommits(): Promise<() => Promise<void>> {
   await queryOnce(
     database.url,
@@ -56,7 +56,7 @@ const outcomeOf = (call: Promise<void>): Promise<string> =>
     (error: unknown) => (error instanceof LogStoreError ? error.code : String(error)),
   );
 
-/** Where the checkpoint is, and the first byte of each of its values. */
+/** Returns the checkpoint's index, followed by the first byte of each value. */
 async function readRows(checkpoints: CheckpointStore): Promise<number[]> {
   const view = await checkpoints.openView();
   const bytes: number[] = [];
@@ -101,7 +101,7 @@ describe('a save whose commit is still at work when the node gives it up', () =>
     await letCommitsEnd();
     const outcome = await second;
     expect(await readRows(database.checkpoints)).toEqual([3, 2]);
-    // Tried again, it sees what is there.
+    // The retry reads the current record, and succeeds.
     expect(outcome).toBe('unavailable');
     await next();
     expect(await readRows(database.checkpoints)).toEqual([3, 2]);

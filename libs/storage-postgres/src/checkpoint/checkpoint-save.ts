@@ -7,7 +7,7 @@ import { RowWriter } from './row-writer.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CHECKPOINT_TABLE, STORE_ROW } from '../schema-names.js';
 
-/** Who writes: the number of the claim, and the store object that made it. */
+/** Identifies a writer by the epoch of its claim and the id of the store object that made the claim. */
 export type Writer = { readonly epoch: number; readonly owner: string };
 
 const FENCED_UPDATE = {
@@ -15,7 +15,7 @@ const FENCED_UPDATE = {
   text: `UPDATE ${CHECKPOINT_TABLE} SET ${assignments(3)} WHERE epoch = $1 AND checksum = $2`,
 };
 
-/** Everything of a save between BEGIN and COMMIT. @returns how many rows have left pages */
+/** Writes a checkpoint inside the caller's transaction. Returns the number of rows removed from pages. */
 export async function writeCheckpoint(
   client: ClientBase,
   { meta, changes }: Checkpoint,
@@ -30,7 +30,7 @@ export async function writeCheckpoint(
     if (!(await writing.write(batch))) throw await refusalOf(client, writer);
   }
   const { totals, sweptCount } = await writing.finish();
-  // Read late, and not locked: the log is never truncated to before what is applied, so it can only have grown since.
+  // No lock is needed: applied entries are never truncated, so the log keeps reaching the checkpoint.
   const { rows } = await client.query<{ readonly last_index: string }>(`SELECT last_index FROM ${STORE_ROW}`);
   const lastIndex = safeIntegerFrom(rows[0]?.last_index, 'the last index');
   invariant(meta.index <= lastIndex, `checkpoint ${meta.index} is beyond the end of the log, ${lastIndex}`);
@@ -39,13 +39,13 @@ export async function writeCheckpoint(
 }
 
 /**
- * The fence of everything but the log: a claim changes the row's epoch, and waits for whoever has updated the row. It comes
- * last in a transaction, so that a process that hangs in the middle keeps no newcomer out; and persists never touch the
- * row, so that they and checkpoints do not wait for each other.
+ * Updates the checkpoint row. This fences checkpoint writes: a new claim changes the row's epoch, after waiting for any
+ * transaction that has updated the row. Call it last in a transaction, so that a process that hangs earlier does not
+ * block its successor. Log writes never touch this row, so they and checkpoints do not block each other.
  *
- * It is also written only as it was found: a commit that we have given up may end at any time, and what follows from the
- * row before it, such as the sum of all rows, would be wrong for ever.
- * @throws LogStoreError fenced; unavailable when the row has changed since: what it says now must be read first
+ * The update also requires the row to be unchanged since it was read. An abandoned commit can still complete at any
+ * time, and values derived from the older row, such as the row totals, would then be permanently wrong.
+ * @throws LogStoreError fenced; unavailable if the row has changed and must be read again
  */
 export async function updateRecord(
   client: ClientBase,
@@ -57,7 +57,10 @@ export async function updateRecord(
   if (rowCount !== 1) throw await refusalOf(client, writer);
 }
 
-/** Why the checkpoint is not what it was: another process took the store, or this one had more to do with it than it knew. */
+/**
+ * Returns the error for a failed epoch or checksum condition: `fenced` if another process owns the store, otherwise
+ * `unavailable`.
+ */
 export async function refusalOf(client: ClientBase, { owner }: Writer): Promise<LogStoreError> {
   const { rows } = await client.query<{ readonly owner: string | null }>(`SELECT owner FROM ${STORE_ROW}`);
   return rows[0]?.owner === owner

@@ -13,19 +13,24 @@ export type Viewed = {
   readonly totals: RowTotals;
 };
 
-/** The lock comes before the snapshot: the tables cannot be emptied between the record and the rows that it speaks of. */
+/**
+ * Locks before the snapshot is taken, so that the tables cannot be truncated between reading the record and its rows.
+ */
 export const BEGIN_VIEW = `
   BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY;
   LOCK TABLE ${ROW_TABLE}, ${PAGE_TABLE} IN ACCESS SHARE MODE`;
 
-/** Pages are small, for the sake of the event loop; for the sake of the database answers are not. */
+/** Pages are small to keep the event loop responsive. Fetching several at once saves queries. */
 const PAGES_PER_FETCH = 16;
 
-/** One transaction with one snapshot of the database, on a connection of its own. The server ends it when it lies idle. */
+/**
+ * Reads a checkpoint from one database snapshot, in a transaction on a dedicated connection. The server ends the
+ * transaction if it is idle for too long.
+ */
 export class PostgresCheckpointView implements CheckpointView {
   private readonly reader: StateRowReader;
   private seen: RowTotals = NO_ROWS;
-  /** Asked for while the page before is being used, so that the database and this process work at the same time. */
+  /** The next page, prefetched so that the database works while the caller processes the current one. */
   private ahead: Promise<readonly StateRow[] | null> | null = null;
   private isReading = false;
   private isClosed = false;
@@ -54,7 +59,7 @@ export class PostgresCheckpointView implements CheckpointView {
     try {
       const page = await (this.ahead ?? this.read(maxBytes));
       this.ahead = page === null ? Promise.resolve(null) : this.read(maxBytes);
-      // Whoever asks for it hears of a failure; nobody may.
+      // Avoids an unhandled rejection. The next call, if there is one, gets the error.
       this.ahead.catch(() => undefined);
       return page;
     } catch (error) {
@@ -64,7 +69,7 @@ export class PostgresCheckpointView implements CheckpointView {
     }
   }
 
-  /** Ends it under whoever reads it, who is told that it is unavailable. */
+  /** Destroys the connection. The view's reader gets an `unavailable` error. */
   lose(): void {
     this.connection.destroy();
   }
@@ -76,7 +81,7 @@ export class PostgresCheckpointView implements CheckpointView {
   }
 
   private async read(maxBytes: number): Promise<readonly StateRow[] | null> {
-    // Several pages may have been fetched: each is taken apart in a turn of its own.
+    // One fetch can hold several pages. Decode each in its own turn of the event loop.
     await nextTurn();
     const page = await this.reader.nextPage(maxBytes);
     if (page === null) return this.end();

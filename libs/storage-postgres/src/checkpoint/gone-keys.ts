@@ -1,12 +1,12 @@
 import { byteaElements, elementsIn } from '../connection/binary-array.js';
 
-/** One behind the other, in parts. */
+/** A sorted sequence of keys, encoded in consecutive buffers. */
 type Run = Buffer[];
 
 /**
- * Keys that are to be taken out of pages, a hundred thousand at once perhaps. They come as their versions were freed, and go in
- * their own order, in which they lie. Each part of them is sorted when it comes, and parts are merged as the keys are asked for: all
- * of it in one turn would keep the event loop from everything else.
+ * Collects the keys to remove from pages, and returns them in key order, which is how pages store them. Keys arrive in
+ * the order in which their versions were freed, possibly a hundred thousand at once. Sorting them in one step would
+ * block the event loop, so each batch is sorted when it is added, and the batches are merged lazily.
  */
 export class GoneKeys {
   /** Encoded, since each key as an object would take five times the memory. */
@@ -31,7 +31,7 @@ export class GoneKeys {
     this.size += part.length;
   }
 
-  /** In their order, so many at a time. */
+  /** Yields the keys in order, up to `keyCount` at a time. */
   *slices(keyCount: number): Iterable<readonly Uint8Array[]> {
     let slice: Uint8Array[] = [];
     for (const key of merged(this.runs)) {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { queryOnce } from '../../../../test/support/postgres.js';
 import { keyOf, metaOf, RowDatabase, version, VERSIONS } from '../test-support/row-database.js';
 
-/** Enough of them that go are worth a vacuum. */
+/** Removing this many versions triggers a vacuum. */
 const MANY_VERSIONS = 100_000;
 const PAGE_OF_CHANGES = 500;
 const SHORT_VALUE_BYTES = 20;
@@ -26,7 +26,7 @@ function pages(change: (number: number) => StateRowChange): StateRowChange[][] {
 
 describe('a vacuum that takes minutes', () => {
   it('keeps neither a compaction waiting, nor the next checkpoint, nor the end of the node', async () => {
-    // A page of the table each tenth of a second.
+    // Slows the vacuum to one table page per 100 ms.
     const name = new URL(database.url).pathname.slice(1);
     await queryOnce(database.url, `ALTER DATABASE ${name} SET vacuum_cost_delay = 100`);
     await queryOnce(database.url, `ALTER DATABASE ${name} SET vacuum_cost_limit = 1`);

@@ -3,17 +3,17 @@ import { withTimeout } from '../connection/pg-internals.js';
 import { PAGE_TABLE } from '../schema-names.js';
 import { StoreConnection } from '../connection/store-connection.js';
 
-/** So many versions of keys are worth a vacuum, after which the next ones take their space. Some 32 MB. */
+/** The number of removed key versions, about 32 MB, that triggers a vacuum. */
 const VACUUM_AFTER_ROWS = 100_000;
 const VACUUM_TIMEOUT_MS = 10 * 60_000;
 
 /**
- * Gives the space of versions that have left pages to the next ones. Not left to autovacuum, which looks once a minute and may
- * be off: in a minute the tables grow by hundreds of megabytes. It can take minutes, so it has a connection of its own, and
- * nobody waits for it.
+ * Vacuums the page table, so that the space of removed key versions is reused. Autovacuum is not enough: it may be off,
+ * and checks only once a minute, in which the tables can grow by hundreds of megabytes. A vacuum can take minutes, so
+ * it runs in the background on a dedicated connection.
  */
 export class PageVacuum {
-  /** Versions that have left pages since their table was vacuumed. */
+  /** Versions removed from pages since the last vacuum started. */
   private sweptCount = 0;
   private running: Promise<void> | null = null;
   private connection: StoreConnection | null = null;
@@ -33,7 +33,7 @@ export class PageVacuum {
     });
   }
 
-  /** Idempotent. The server may still end what it has begun. */
+  /** Idempotent. The server may still finish a vacuum that is running. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.connection?.destroy();
@@ -46,7 +46,7 @@ export class PageVacuum {
       this.connection = await StoreConnection.open(url, `latchkey ${nodeId} vacuum`);
       if (!this.isClosed) await vacuum(this.connection);
     } catch {
-      // The table grows a little, and the next one makes good for it.
+      // The table only grows a little, until the next vacuum.
     } finally {
       await this.connection?.end();
       this.connection = null;

@@ -1,11 +1,11 @@
 import { InvariantViolation } from '@latchkey/raft';
 import type { StateChanges, StateRow, StateRowChange } from '@latchkey/replica';
 
-/** What one statement carries: little enough for the event loop to be free again soon, enough to be worth a round trip. */
+/** Limits of one statement: small enough to keep the event loop responsive, large enough to be worth a round trip. */
 export const MAX_STATEMENT_ROWS = 1_000;
 export const MAX_STATEMENT_BYTES = 256 * 1024;
 
-/** Puts pages of any size together, or cuts them, without asking for a page before it is needed. One row is never cut. */
+/** Regroups pages of any size into batches for one statement each. Reads pages lazily, and never splits a row. */
 export function* batchesOf<Row extends StateRow | StateRowChange>(pages: Iterable<readonly Row[]>): Iterable<Row[]> {
   let batch: Row[] = [];
   let byteCount = 0;
@@ -22,7 +22,9 @@ export function* batchesOf<Row extends StateRow | StateRowChange>(pages: Iterabl
   if (batch.length > 0) yield batch;
 }
 
-/** The pages of a state machine. What goes wrong there is no failure of the database, and trying again would not help. */
+/**
+ * Yields the state machine's pages. Its errors are rethrown as bugs, so that they are not retried as database failures.
+ */
 export function* pagesFrom(changes: StateChanges): StateChanges {
   try {
     yield* changes;

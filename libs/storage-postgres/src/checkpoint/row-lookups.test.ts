@@ -5,7 +5,7 @@ import { queryOnce } from '../../../../test/support/postgres.js';
 import { MAX_WAITING_LOOKUPS } from './row-lookups.js';
 import { keyOf, META, RowDatabase, rowOf, version, VERSIONS } from '../test-support/row-database.js';
 
-/** Many pages, a few of which begin and end with each of the rows looked for. */
+/** Enough rows for many pages, so that the lookups include the first and last rows of pages. */
 const MANY = 3_000;
 /** Longer than a page may be. */
 const LONG_VALUE_BYTES = 100_000;
@@ -18,7 +18,7 @@ beforeEach(async () => {
 
 afterEach(() => database.close());
 
-/** Values as the rows would have them, or null. */
+/** Returns the value of each key in hex, or null if it has no row. */
 async function found(keys: readonly Uint8Array[]): Promise<(string | null)[]> {
   const values = await database.checkpoints.readRows(keys);
   return values.map((value) => (value === null ? null : Buffer.from(value).toString('hex')));
@@ -38,7 +38,7 @@ describe('single rows in the database', () => {
   it('are found in every place of a page, in rows of their own, and between pages there is nothing', async () => {
     const even = Array.from({ length: MANY }, (_, at) => version(2 * (at + 1)));
     await database.save(1, [rowOf(META, 0), ...even, version(2 * MANY + 2, LONG_VALUE_BYTES)]);
-    // An older row beside the pages, as an update of one leaves it.
+    // Updating a paged row moves it to `state_row`.
     await database.save(2, [version(2, 7)]);
     const all = [rowOf(META, 0), version(2, 7), ...even.slice(1), version(2 * MANY + 2, LONG_VALUE_BYTES)];
     for (let start = 0; start < all.length; start += MAX_READ_ROWS) {
@@ -83,7 +83,7 @@ describe('single rows in the database', () => {
 
   it('are refused to whoever comes when too many wait already, and to all once the store is closed', async () => {
     await database.save(1, [version(1)]);
-    // One is under way.
+    // The first lookup is in flight, and does not count as waiting.
     const asked = Array.from({ length: 1 + MAX_WAITING_LOOKUPS + 1 }, () => found([keyOf(VERSIONS, 1)]));
     const answers = await Promise.allSettled(asked);
     expect(answers.filter(({ status }) => status === 'rejected')).toHaveLength(1);

@@ -11,9 +11,9 @@ import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CHECKPOINT_TABLE, PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 import { StoreConnection } from '../connection/store-connection.js';
 
-/** Calls that wait for their turn on the connection; the ones after them are refused. */
+/** The most lookups that may wait for the connection. Further ones are refused. */
 export const MAX_WAITING_LOOKUPS = 1_024;
-/** Of calls that share a statement: the largest values come to 32 MiB. */
+/** The most rows in a statement that combines several lookups: 32 MiB at the maximum value size. */
 const MAX_SHARED_ROWS = 64;
 const IDLE_CONNECTION_MS = 60_000;
 
@@ -37,7 +37,7 @@ const LOOKUP = {
 
 type FoundColumns = {
   readonly epoch: string;
-  /** Of the key, counted from 1. */
+  /** The key's position in the request, counted from 1. */
   readonly place: number;
   readonly value: Buffer | null;
   readonly checksum: string | null;
@@ -51,8 +51,8 @@ type Lookup = {
 };
 
 /**
- * Reads single rows of the latest checkpoint: see `CheckpointStore.readRows`. On a connection of its own, which is opened when
- * it is needed and closed when it has not been for a minute.
+ * Implements `CheckpointStore.readRows`, which reads single rows of the latest checkpoint. Uses a dedicated connection,
+ * opened on demand and closed after a minute without use.
  */
 export class RowLookups {
   private connection: StoreConnection | null = null;
@@ -75,7 +75,7 @@ export class RowLookups {
     });
   }
 
-  /** Idempotent. A call under way fails. */
+  /** Idempotent. A call in flight fails. */
   async close(): Promise<void> {
     this.isClosed = true;
     if (this.idle !== null) clearTimeout(this.idle);
@@ -85,7 +85,7 @@ export class RowLookups {
     this.connection = null;
   }
 
-  /** One statement after the other; those that wait meanwhile share the next one. */
+  /** Runs one statement at a time. Lookups that arrive meanwhile are combined into the next one. */
   private async run(): Promise<void> {
     if (this.idle !== null) clearTimeout(this.idle);
     this.idle = null;
@@ -144,7 +144,7 @@ export class RowLookups {
   }
 }
 
-/** The calls that come next: one, and those after it that are asked on the same claim and fit. */
+/** Dequeues the first lookup, and those after it that have the same epoch and fit within `MAX_SHARED_ROWS`. */
 function takeTogether(waiting: Lookup[]): readonly Lookup[] {
   let rowCount = 0;
   let count = 0;

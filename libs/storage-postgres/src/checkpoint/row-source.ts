@@ -5,32 +5,32 @@ import { CopiedTuples } from '../connection/copied-tuples.js';
 import { copyOut } from '../connection/pg-internals.js';
 import { checksumOfRow } from './row-totals.js';
 
-/** How one of the tables of the state is read: as tuples, each of which has one or more rows. */
+/** Describes how to read a state table. Each Postgres tuple holds one or more state rows. */
 export type RowTable = {
   readonly name: string;
   readonly columns: string;
   readonly columnCount: number;
-  /** The column that tuples are in the order of. */
+  /** The column to sort tuples by. */
   readonly order: string;
-  /** How long a tuple is, as an expression. */
+  /** An SQL expression for a tuple's size. */
   readonly byteCount: string;
-  /** @returns where to go on: what the tuple has in the column `order` */
+  /** Passes the rows of one tuple to `add`. Returns its `order` column, after which the next fetch continues. */
   readonly read: (tuples: CopiedTuples, add: (key: Buffer, value: Buffer, checksum: number) => void) => Buffer;
 };
 
 export type CheckedRow = { readonly row: StateRow; readonly checksum: number };
 
 const FIRST_TUPLES = 64;
-/** Bounds what the server looks at for one answer when rows are tiny. */
+/** Limits the tuples that the server scans for one fetch when rows are tiny. */
 const MAX_TUPLES = 5_000;
 const MIN_TUPLES = 8;
-/** What lengths and checksums add to keys and values, when rows are small. */
+/** The estimated overhead of lengths and checksums, as a fraction of the keys and values of small rows. */
 const FRAMING = 0.25;
-/** The tuple that is too much: a page. */
+/** Room for the last tuple of a fetch, which may exceed the byte limit by a page. */
 const SPARE_BYTES = 16 * 1024;
 const SHOWN_KEY_BYTES = 32;
 
-/** Rows of one of the tables. What was fetched is taken apart tuple by tuple, as rows are taken. Each fits its checksum. */
+/** Reads the rows of one state table in key order. Decodes fetched tuples lazily, and verifies each row's checksum. */
 export class RowSource {
   private tuples: CopiedTuples | null = null;
   private byteCount = 0;
@@ -48,12 +48,12 @@ export class RowSource {
     private readonly table: RowTable,
   ) {}
 
-  /** Goes on to the next row that was fetched; false when it is to be fetched first, true also at the end. */
+  /** Makes the next row available. Returns false if `fetch` must be called first; true also at the end of the table. */
   goOn(): boolean {
     return this.position < this.rows.length || this.isAtEnd || this.takeTuple();
   }
 
-  /** Of the next row; null at the end. */
+  /** Null at the end of the table. */
   get nextKey(): Uint8Array | null {
     return this.rows[this.position]?.row.key ?? null;
   }
@@ -65,7 +65,7 @@ export class RowSource {
     return next;
   }
 
-  /** Until there is a row, or the end. @throws LogStoreError corrupt, naming the row */
+  /** Fetches until a row is available or the table ends. @throws LogStoreError corrupt, naming the row */
   async fetch(maxBytes: number): Promise<void> {
     while (!this.goOn()) await this.fetchSome(maxBytes);
   }
@@ -80,7 +80,7 @@ export class RowSource {
     this.tupleCount = 0;
   }
 
-  /** Goes on to the rows of the next tuple that has any; false when what was fetched has none left, and there may be more. */
+  /** Decodes the next non-empty tuple. Returns false if another fetch is needed. */
   private takeTuple(): boolean {
     const { tuples } = this;
     if (tuples === null) return false;
@@ -101,7 +101,7 @@ export class RowSource {
     this.rows.push({ row: checkedRow(key, value, checksum), checksum });
   };
 
-  /** The next ones are as many as fit, if they are as long as these. */
+  /** Sizes the next fetch from the average tuple size of this one. An empty fetch marks the end of the table. */
   private endOfFetched(): void {
     this.isAtEnd = this.tupleCount === 0;
     const fitting = Math.ceil((this.maxBytes * this.tupleCount) / this.byteCount) + 1;
@@ -110,7 +110,7 @@ export class RowSource {
   }
 }
 
-/** What is in front of a tuple must leave room for it, so at least one comes, and at most one is too much. */
+/** Selects the tuples that start within `maxBytes`. The first always does, and only the last can exceed the limit. */
 function tuplesQuery(
   { name, columns, order, byteCount }: RowTable,
   { generation, after }: { readonly generation: number; readonly after: Buffer | null },

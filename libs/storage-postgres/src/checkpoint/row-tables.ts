@@ -2,7 +2,7 @@ import { LogStoreError } from '@latchkey/replica';
 import type { RowTable } from './row-source.js';
 import { PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 
-/** `state_row`: a row each. */
+/** `state_row` holds one state row per tuple. */
 export const STATE_ROWS: RowTable = {
   name: ROW_TABLE,
   columns: 'key, value, checksum',
@@ -17,7 +17,7 @@ export const STATE_ROWS: RowTable = {
   },
 };
 
-/** `state_page`: many to a tuple, in three arrays. Its length is looked at without reading what lies out of line. */
+/** `state_page` holds many state rows per tuple, in three arrays. `pg_column_size` does not read TOASTed data. */
 export const STATE_PAGES: RowTable = {
   name: PAGE_TABLE,
   columns: 'last_key, row_checksums, row_keys, row_values',

@@ -1,24 +1,24 @@
 import { crc32 } from 'node:zlib';
 
 /**
- * What a whole set of rows must come to, whatever their order: a row that is missing, added, or left over from another
- * time changes the sum, and a row that was altered does not fit its own checksum. Kept up to date by each change, since the
- * database tells the checksums of the rows that were replaced.
+ * An order-independent summary of a set of rows. A missing, extra or stale row changes the totals, while an altered row
+ * fails its own checksum. Each write updates the totals incrementally, using the checksums that the database returns
+ * for the rows it replaced.
  */
 export type RowTotals = {
   readonly count: number;
-  /** Of the rows' checksums, modulo `SUM_LIMIT`. */
+  /** The sum of the rows' checksums, modulo `SUM_LIMIT`. */
   readonly sum: number;
 };
 
 export const NO_ROWS: RowTotals = { count: 0, sum: 0 };
 
-/** Far beyond the sum of a page, and exact as a number with room for two of them. */
+/** Far above the sum of one page, and small enough that adding two sums stays exact. */
 export const SUM_LIMIT = 2 ** 48;
 /** Odd, with its bits well mixed: makes small lengths differ in many bits. */
 const SPREAD = 0x9e3779b1;
 
-/** The key's length is under the checksum too, or bytes could move from key to value unseen. */
+/** Also covers the key's length, to detect bytes that move between key and value. */
 export function checksumOfRow(key: Uint8Array, value: Uint8Array): number {
   // For some empty arrays, zlib returns 0 instead of the checksum that it was given.
   const checksum = value.byteLength === 0 ? crc32(key) : crc32(value, crc32(key));

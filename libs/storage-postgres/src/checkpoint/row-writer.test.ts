@@ -15,7 +15,7 @@ const PAGES = 1_500;
 const LONG_KEY_BYTES = 500;
 const SEED = 20_261_222;
 const MANY = 3_000;
-/** Of some 1,200 pages, which compared with each other would be more than a million. */
+/** About 1,200 pages, so a plan that compares every pair makes over a million comparisons. */
 const VERSIONS_TAKEN_FOR_NONE = 60_000;
 
 let database: RowDatabase;
@@ -26,7 +26,7 @@ beforeEach(async () => {
 
 afterEach(() => database.close());
 
-/** From now on the server notes down how many pages each statement writes anew. */
+/** Installs a trigger that records how many pages each statement rewrites. */
 async function countWrittenPages(): Promise<void> {
   await queryOnce(
     database.url,
@@ -53,7 +53,7 @@ type PlanNode = {
   readonly Plans?: readonly PlanNode[];
 };
 
-/** Takes the versions out of their pages. @returns the rows that the server has looked at */
+/** Removes the versions from their pages. Returns the number of rows that the server scanned. */
 async function rowsLookedAtFor(going: readonly number[]): Promise<number> {
   const keys = going.map((number) => keyOf(VERSIONS, number));
   const [generation] = await queryOnce(database.url, 'SELECT generation FROM latchkey.checkpoint');
@@ -62,7 +62,7 @@ async function rowsLookedAtFor(going: readonly number[]): Promise<number> {
   return rowsLookedAt(answer?.['QUERY PLAN']);
 }
 
-/** By all steps of a statement that has run, those included that were looked at in vain. */
+/** Sums the rows of all nodes of an executed plan, including the rows that filters removed. */
 function rowsLookedAt(answer: unknown): number {
   const ofNode = (node: PlanNode): number => {
     const perLoop = [node['Actual Rows'], node['Rows Removed by Filter'], node['Rows Removed by Join Filter']];

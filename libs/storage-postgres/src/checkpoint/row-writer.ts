@@ -9,13 +9,13 @@ import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CHECKPOINT_TABLE, ROW_TABLE } from '../schema-names.js';
 import { appendPages, isPaged, readPagesEnd, removeFromPages, type PagesEnd } from './state-pages.js';
 
-/** Where rows are written: a generation, under the claim of an epoch. */
+/** The generation to write to, and the epoch of the writer's claim. */
 export type RowPlace = { readonly generation: number; readonly epoch: number };
 
-/** What the rows of the generation come to now, and how many of them have left pages. */
+/** The generation's new totals, and the number of rows removed from pages. */
 export type WrittenRows = { readonly totals: RowTotals; readonly sweptCount: number };
 
-/** What the rows that went, or were replaced, came to. */
+/** The totals of the deleted or replaced rows. */
 type GoneColumns = { readonly count: string; readonly sum: string };
 
 const GONE = `count(gone)::text AS count, coalesce(sum(gone), 0)::text AS sum`;
@@ -41,7 +41,7 @@ const REMOVE = {
     SELECT ${GONE} FROM removed`,
 };
 
-/** A process that was fenced must not add to what may be another's staging by now. */
+/** Checks the epoch, because a fenced process must not add to a generation that its successor may be using. */
 const STAGE = {
   name: 'latchkey-rows-stage-1',
   text: `
@@ -52,28 +52,31 @@ const STAGE = {
 };
 
 /**
- * Keys to take out of pages in one statement. Each may lie in a page of its own, which is read and written anew: on a slow disk
- * more of them would take longer than a statement may. With fewer, planning would be most of the work where they lie side by side.
+ * The most keys to remove from pages in one statement. Each key may cause a different page to be read and rewritten, so
+ * more could exceed the statement timeout on a slow disk. With fewer, planning would dominate when keys are adjacent.
  */
 export const MAX_PAGE_REMOVALS = 2_000;
-/** Keys to gather before they are taken out: half a million. With more, pages that have lost some already are written once more. */
+/**
+ * The most bytes of keys, about half a million keys, to collect before removing them from pages. A checkpoint that
+ * removes more may rewrite some pages again.
+ */
 export const MAX_GONE_BYTES = 16 * 1024 * 1024;
 
-/** Brings the rows of a generation from what one checkpoint says to what the next says, in one transaction. */
+/** Applies the changes between two checkpoints to the rows of a generation, inside the caller's transaction. */
 export class RowWriter {
   private pagesEnd: PagesEnd | null = null;
   private goneFromPages = new GoneKeys();
   private sweptCount = 0;
   private readonly rowBytes = new RowBytes();
 
-  /** @param totals what the rows of the generation come to */
+  /** @param totals the generation's totals before the changes */
   constructor(
     private readonly client: ClientBase,
     private readonly place: RowPlace,
     private totals: RowTotals,
   ) {}
 
-  /** @returns false when the claim is not the last one any more */
+  /** @returns false if the store has been claimed again */
   async write(changes: readonly StateRowChange[]): Promise<boolean> {
     const removed: Uint8Array[] = [];
     const upserted: StateRow[] = [];
@@ -90,13 +93,13 @@ export class RowWriter {
         upserted.push(change);
       }
     }
-    // The same checkpoint once more, after nobody could say whether it was saved.
+    // These keys can already be in pages when a save is retried after an unknown outcome.
     if (repeated.length > 0) await this.removeRepeated(repeated);
     this.goneFromPages.add(goneFromPages);
     await this.remove(removed);
     await this.upsert(upserted);
     if (this.goneFromPages.byteCount >= MAX_GONE_BYTES) await this.removePaged();
-    // Keys that go are only gathered: a hundred thousand of them must not keep the event loop from everything else.
+    // A batch that only collects keys awaits no query. Yield, so that many such batches do not block the event loop.
     if (upserted.length + removed.length + appended.length === 0) await nextTurn();
     if (appended.length === 0) return true;
     const added = await appendPages(this.client, this.place, appended, this.rowBytes);
@@ -145,9 +148,9 @@ export class RowWriter {
 const isRow = (change: StateRowChange): change is StateRow => change.value !== null;
 
 /**
- * Rows whose keys are new in the generation.
- * @param pagesEnd of what was staged before
- * @returns what they come to; null when the claim is not the last one any more
+ * Inserts rows whose keys do not exist in the generation yet.
+ * @param pagesEnd the end of the pages staged so far
+ * @returns the totals of the rows; null if the store has been claimed again
  */
 export async function stageRows(
   client: ClientBase,

@@ -18,7 +18,7 @@ export type StagedSnapshot = {
   readonly keepsTail: boolean;
 };
 
-/** What the store's row and the checkpoint's are to say afterwards. */
+/** The contents of the store row and the checkpoint row after an installation. */
 export type InstallationPlan = {
   readonly state: DurableRow;
   readonly record: CheckpointRecord;
@@ -26,8 +26,8 @@ export type InstallationPlan = {
 };
 
 /**
- * One statement: no row of the state is touched, only the name of the generation that is the state. Entries that the new
- * base covers stay as waste for the next compaction. Store before checkpoint: the order in which a claim takes them.
+ * Installs a snapshot by switching the current generation, without touching any state row. Entries up to the new base
+ * remain as garbage for the next compaction. Locks the store row before the checkpoint row, as a claim does.
  */
 const INSTALL = {
   name: 'latchkey-install-1',
@@ -51,7 +51,7 @@ export async function planInstallation(
   invariant(!keepsTail || base.index <= before.tail.lastIndex, 'the log ends before the snapshot: no tail to keep');
   const cut = keepsTail
     ? await cutAt(client, base, record.cut)
-    : // Another chain: no row of the log before can pass for a part of it.
+    : // Start a new checksum chain, so that no row of the old log can link to it.
       { lastIndex: base.index, checksum: crc32(`snapshot|${base.index}|${base.term}|${record.cut.checksum}`) };
   return {
     state: { ...(hardState ?? before.hardState), tail: keepsTail ? before.tail : cut },
@@ -61,8 +61,8 @@ export async function planInstallation(
 }
 
 /**
- * Writes it all or nothing, in one statement and one round trip; the statement is its own transaction.
- * @returns where the store's row is now
+ * Installs the snapshot atomically, in one auto-committed statement.
+ * @returns the new location of the store row
  * @throws LogStoreError fenced; any error of the client
  */
 export async function writeInstallation(

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { queryOnce } from '../../../../test/support/postgres.js';
 import { META, metaOf, RowDatabase, rowOf } from '../test-support/row-database.js';
 
-/** Not dropped by a single statement. */
+/** More than one statement deletes. */
 const MANY_ROWS = 5_000;
 const WAIT = { timeout: 20_000, interval: 20 };
 

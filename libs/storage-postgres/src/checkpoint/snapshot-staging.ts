@@ -8,13 +8,13 @@ import { NO_ROWS, plus, type RowTotals } from './row-totals.js';
 import { stageRows } from './row-writer.js';
 import { PagesEnd } from './state-pages.js';
 
-/** Runs on the checkpoints' connection, when it is this call's turn. */
+/** Queues `work` on the checkpoint store's connection. */
 export type RunStatements = (work: (client: ClientBase, writer: Writer) => Promise<void>) => Promise<void>;
 
 /**
- * Rows under the number of a generation that is not the state yet. Each append is durable on its own: what makes them the
- * state is one number in the checkpoint's row. A number is never given twice, so nothing that a broken append or an older
- * process may have left can get in.
+ * Writes a snapshot's rows under a new generation. Each append is durable on its own, but the rows become the state
+ * only when the checkpoint row names their generation. Generation numbers are never reused, so rows left by a failed
+ * append or an earlier process cannot become part of another snapshot.
  */
 export class PostgresStaging implements SnapshotStaging {
   private rowTotals: RowTotals = NO_ROWS;
@@ -40,7 +40,7 @@ export class PostgresStaging implements SnapshotStaging {
 
   async append(rows: readonly StateRow[]): Promise<void> {
     if (this.condition !== 'open') throw new LogStoreError('unavailable', `the staging is ${this.condition}`);
-    // Unless it succeeds: some of the rows may be there.
+    // A failed append may have written some of its rows, so the staging stays broken unless this one succeeds.
     this.condition = 'broken';
     await this.run(async (client, writer) => {
       const { pagesEnd, rowBytes } = this;
@@ -54,18 +54,20 @@ export class PostgresStaging implements SnapshotStaging {
     this.condition = 'open';
   }
 
-  /** Before the installation is tried: whatever comes of it, these rows may be the state from now on. */
+  /**
+   * Call before attempting the installation. Even if that fails, the rows may have become the state, and must be kept.
+   */
   close(): void {
     invariant(this.condition === 'open', `a snapshot was installed whose staging is ${this.condition}`);
     this.condition = 'installed';
   }
 
-  /** The store that it was for is no more; its rows are waste. */
+  /** Called when the store is reset, which makes the staged rows garbage. */
   abandon(): void {
     this.condition = 'discarded';
   }
 
-  /** Does not wait for the rows to go: a node that must load its log again would take no part until then. */
+  /** Deletes the rows in the background. Waiting would keep a node that must reload its log out of the cluster. */
   async discard(): Promise<void> {
     if (this.condition === 'discarded' || this.condition === 'installed') return;
     this.condition = 'discarded';

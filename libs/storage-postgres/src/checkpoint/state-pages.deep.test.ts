@@ -15,13 +15,13 @@ const MANY = 3_000;
 const SEED = 20_261_121;
 const ROUNDS = 15;
 const PAGES_OF_GONE = 20;
-/** Enough of them that go are worth a vacuum. */
+/** Removing this many versions triggers a vacuum. */
 const MANY_VERSIONS = 100_000;
 const PAGE_OF_CHANGES = 500;
 const SHORT_VALUE_BYTES = 20;
 const SWEPT_ROUNDS = 6;
 const WAIT = { timeout: 20_000, interval: 20 };
-/** Of some 1,200 pages, which compared with each other would be more than a million. */
+/** About 1,200 pages, so a plan that compares every pair makes over a million comparisons. */
 const VERSIONS_TAKEN_FOR_NONE = 60_000;
 /** Longer than a page may be. */
 const LONG_VALUE_BYTES = 100_000;
@@ -50,7 +50,7 @@ async function readRows(checkpoints: CheckpointStore = database.checkpoints): Pr
   return rows;
 }
 
-/** A look for damage, to its end. @throws LogStoreError */
+/** Runs a full scrub. @throws LogStoreError */
 async function verify(): Promise<void> {
   let rowCount = 0;
   for await (const page of database.stores.verifier.verify({ maxBytesPerPage: VIEW_BYTES })) rowCount += page.rowCount;
@@ -63,7 +63,7 @@ async function count(from: string): Promise<number> {
 const pagesCount = () => count('latchkey.state_page');
 const rowsCount = () => count('latchkey.state_row');
 
-/** Since the database was made, by statements of sessions that have ended. */
+/** Returns the total number of page tuples read by sessions that have ended. */
 async function pagesSeen(): Promise<number> {
   const [row] = await queryOnce(
     database.url,
@@ -209,12 +209,12 @@ describe('versions of keys', () => {
       3,
       numbers(0, VERSIONS_TAKEN_FOR_NONE).map((number) => version(number)),
     );
-    // As the node does it: from then on the server knows how many pages there are, and nothing of their keys.
+    // Vacuum without ANALYZE, as the node does: the planner learns the page count, but nothing about the keys.
     await queryOnce(database.url, 'VACUUM (TRUNCATE FALSE) latchkey.state_page');
     const seenBefore = await pagesSeen();
     expect(await readRows()).toHaveLength(VERSIONS_TAKEN_FOR_NONE);
     const pages = await pagesCount();
-    // The server counts for a session when that has ended.
+    // The server updates the statistics when the session ends.
     const seen = await vi.waitFor(async () => {
       const since = (await pagesSeen()) - seenBefore;
       expect(since).toBeGreaterThanOrEqual(pages);

@@ -9,21 +9,21 @@ import { CHECKPOINT_TABLE, PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 import { ANSWER_TIMEOUT_MS } from '../connection/store-connection.js';
 
 /**
- * Versions of keys (libs/state-machine/src/rows/state-rows.ts) are nearly all that a checkpoint writes, come in the order of their
- * keys, and never change until they go. They lie many to a row of `state_page`: what costs is the number of rows, which an
- * index, the log of the server and its vacuum have to do with each, and not so much their bytes.
+ * The first byte of the row keys of key versions (libs/state-machine/src/rows/state-rows.ts). Versions are nearly all
+ * that a checkpoint writes, arrive in key order, and never change. They are packed into pages, the tuples of
+ * `state_page`, because the cost of indexing, WAL and vacuum depends more on the number of tuples than on their size.
  *
- * The pages of a generation do not overlap, and a key is either in a page or in `state_row`. Every row may lie in `state_row`.
+ * The pages of a generation do not overlap. Any row may be in `state_row` instead, but never in both tables.
  */
 const PAGED_SECTION = 4;
 const FIRST_PAGED_KEY = Buffer.of(PAGED_SECTION);
 const FIRST_KEY_BEHIND = Buffer.of(PAGED_SECTION + 1);
 
-/** So that a page fits into one of the server's, of 8,160 bytes, with its own key and the headers of the arrays. */
+/** Lets a page, with its key and array headers, fit into the 8,160 bytes of one Postgres heap page. */
 const MAX_PAGE_BYTES = 7_800;
-/** In the arrays: two lengths with their padding, and the checksum. */
+/** The overhead of a row in the arrays: two lengths with their padding, and the checksum. */
 const ROW_OVERHEAD_BYTES = 22;
-/** Bounds what is taken apart when one row of a page goes. */
+/** Limits how many rows are rewritten when one row is removed from a page. */
 const MAX_PAGE_ROWS = 64;
 
 const LAST_KEYS = `
@@ -31,7 +31,7 @@ const LAST_KEYS = `
     UNION ALL
     (SELECT key FROM ${ROW_TABLE} WHERE generation = $1 AND key >= $2 AND key < $3 ORDER BY key DESC LIMIT 1)`;
 
-/** A process that was fenced must not add to what may be another's by now. */
+/** Checks the epoch, because a fenced process must not add to a generation that its successor may be using. */
 const APPEND = {
   name: 'latchkey-pages-append-2',
   text: `
@@ -46,13 +46,15 @@ const APPEND = {
 };
 
 /**
- * Looked at are the pages from the first of the keys, $3, to the last, $4. When these are more than the keys, the page of each key is
- * looked for instead: the server would take all pages apart for a few keys that lie far from each other.
- * A page from which some rows go is written anew. The server must not be free to choose: it does not know how many pages there
- * are, as after a vacuum of nearly none. So pages are found again by their `ctid`, and not by a join, which could compare every
- * page with every other; and `IN` in an expression is a hash table in every plan, though without `OFFSET` it would be one for
- * each place where `is_gone` stands.
- * The statement has no name, because a plan for the few pages of the beginning would go through all of them later.
+ * Removes the keys $2 from their pages, deleting empty pages and rewriting the others. It scans the pages from the
+ * first key, $3, to the last, $4. If that range has more pages than there are keys, it looks up each key's page
+ * instead, so that a few distant keys do not unpack every page.
+ *
+ * The statement leaves the planner no choice, because the estimated page count can be far too low, such as after a
+ * vacuum of an almost empty table:
+ * - Pages are found again by `ctid`. A join could compare every page with every other.
+ * - `IN` inside an expression is a hash table in every plan. `OFFSET 0` avoids one table per use of `is_gone`.
+ * - The statement is not prepared, because a plan cached for a small table would later scan all pages.
  */
 export const REMOVE = `
     WITH near AS MATERIALIZED (
@@ -89,11 +91,11 @@ export const REMOVE = `
 
 export const isPaged = (key: Uint8Array): boolean => key[0] === PAGED_SECTION;
 
-/** The greatest key of a generation that may lie in a page. */
+/** Tracks the greatest paged key of a generation. Only greater keys can go into new pages. */
 export class PagesEnd {
   constructor(private lastKey: Uint8Array = FIRST_PAGED_KEY) {}
 
-  /** Whether the row belongs into the next page; then it is the last from now on. Rows that do not are not in any page's way. */
+  /** If the key can be appended to the pages, advances to it and returns true. Other rows belong in `state_row`. */
   takes(key: Uint8Array): boolean {
     if (!isPaged(key) || Buffer.compare(key, this.lastKey) <= 0) return false;
     this.lastKey = key;
@@ -108,10 +110,11 @@ export async function readPagesEnd(client: ClientBase, generation: number): Prom
 }
 
 /**
- * The arrays of a batch are written where those of the batch before were, and the statement as well (`StatementBytes`).
- * @param rows behind all pages, in the order of their keys
- * @param rowBytes nobody else's while this runs
- * @returns what they come to; null when the claim is not the last one any more
+ * Appends the rows as new pages. Reuses the previous batch's buffers for the arrays and the statement
+ * (`StatementBytes`).
+ * @param rows in key order, and after all existing pages
+ * @param rowBytes must not be used by another caller during the call
+ * @returns the totals of the rows; null if the store has been claimed again
  */
 export async function appendPages(
   client: ClientBase,
@@ -132,7 +135,10 @@ export async function appendPages(
   return Number(count) === lasts.length ? totalsOf(checksums) : null;
 }
 
-/** @param keys at least one, in their order. @returns what those of them came to that were in pages */
+/**
+ * @param keys sorted, and at least one
+ * @returns the totals of the rows that were found in pages and removed
+ */
 export async function removeFromPages(
   client: ClientBase,
   generation: number,
@@ -146,7 +152,7 @@ export async function removeFromPages(
   };
 }
 
-/** The place of the last row of each page, counted from 1. */
+/** Splits the rows into pages. Returns the position of each page's last row, counted from 1. */
 function pageEnds(rows: readonly StateRow[]): number[] {
   const ends: number[] = [];
   let rowCount = 0;

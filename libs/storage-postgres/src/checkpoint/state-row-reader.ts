@@ -5,7 +5,10 @@ import { RowSource } from './row-source.js';
 import { STATE_PAGES, STATE_ROWS } from './row-tables.js';
 import { PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 
-/** One statement, so that both tables are of one moment. A key that pages have twice lies in one of them, or in two that follow. */
+/**
+ * Counts the copies of a key, in one statement so that both tables are read from one snapshot. Duplicates in pages are
+ * in the same page or in two consecutive ones.
+ */
 const PLACES_OF_KEY = `
   SELECT count(*)::integer AS count
   FROM (
@@ -16,24 +19,24 @@ const PLACES_OF_KEY = `
     CROSS JOIN LATERAL unnest(p.row_keys) AS r(key)
     WHERE r.key = $2) AS places`;
 
-/** Rows of one generation in key order, each of which fits its checksum. */
+/** Rows of one generation in key order, with verified checksums. */
 export type RowPage = {
-  /** Views of what was read from the server. */
+  /** The keys and values point into the fetched buffer; they are not copies. */
   readonly rows: readonly StateRow[];
   readonly byteCount: number;
   readonly totals: RowTotals;
 };
 
 /**
- * Reads the rows of a generation, from both tables, in the order of their keys. What the database does not do itself, since it
- * would have to take its pages apart and sort what is sorted already.
+ * Reads the rows of a generation in key order by merging both state tables. To do that in SQL, the server would have to
+ * unpack the pages and sort rows that are already sorted.
  */
 export class StateRowReader {
   private readonly paged: RowSource;
   private readonly single: RowSource;
   private lastKey: Uint8Array | null = null;
 
-  /** @param pagesPerFetch what an answer of the server may hold: asking costs both ends as much as some hundred rows */
+  /** @param pagesPerFetch how many pages to fetch per query; a query costs both sides as much as a few hundred rows */
   constructor(
     private readonly client: ClientBase,
     private readonly generation: number,
@@ -44,7 +47,7 @@ export class StateRowReader {
   }
 
   /**
-   * The next rows, at least one and at most one that is too much; null when there are none left.
+   * Returns at least one row, or null at the end. Only the last row can exceed `maxBytes`.
    * @throws LogStoreError corrupt, naming the row
    */
   async nextPage(maxBytes: number): Promise<RowPage | null> {
@@ -78,8 +81,9 @@ export class StateRowReader {
   }
 
   /**
-   * Whoever looks for damage reads the tables at two moments. In between, a checkpoint that is saved again, since nobody could say
-   * whether it was saved, moves its versions out of the pages: they are seen in both tables, but are never in both at once.
+   * Throws `corrupt` for a key that is out of order or duplicated, unless it only moved between the tables. A scrub
+   * reads the two tables at different times. In between, a save that is retried after an unknown outcome can move
+   * versions from pages to `state_row`, so the scrub sees them twice.
    */
   private async assertMoved(key: Uint8Array, lastKey: Uint8Array): Promise<void> {
     if (Buffer.compare(key, lastKey) === 0) {

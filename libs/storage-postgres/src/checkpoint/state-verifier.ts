@@ -6,7 +6,7 @@ import { isSame, SUM_LIMIT } from './row-totals.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 
-/** Going through millions of rows, one after the other. */
+/** The sum may scan millions of rows. */
 const SUM_TIMEOUT_MS = 10 * 60_000;
 
 const SUM = `
@@ -19,9 +19,10 @@ const SUM = `
     WHERE p.generation = $1 AND r.key IS NOT NULL) AS r(checksum)`;
 
 /**
- * That no row of the checkpoint is missing and none is too many, by the rows' own checksums. One statement, because all
- * rows must be of one moment: saves go on meanwhile. With it a row is right if it fits its checksum at any time.
- * @returns how many rows there are
+ * Checks that the checkpoint has no missing or extra row, by summing the stored checksums. Uses one statement, because
+ * saves continue meanwhile and all rows must come from one snapshot. Given this check, each row can be verified against
+ * its own checksum at any other time.
+ * @returns the generation that was checked, and its row count
  * @throws LogStoreError corrupt
  */
 export async function verifyRowTotals(

@@ -5,8 +5,9 @@ const SLICE_ROWS = 2_000;
 const SLICE_PAGES = 200;
 
 /**
- * Without names, so that no plan for the small tables of the beginning is used later. What is kept is not gone through: the
- * index may hold a hundred thousand entries of rows that have left it since the last vacuum.
+ * Finds the first generation between $1 and $2. The bounds skip the kept generations, which may have a hundred thousand
+ * dead index entries since the last vacuum. The statements in this file are not prepared, so that a plan for small
+ * tables is not reused after they have grown.
  */
 const NEXT_GENERATION = `
     SELECT min(generation) AS generation
@@ -15,10 +16,12 @@ const NEXT_GENERATION = `
           (SELECT generation FROM ${PAGE_TABLE} WHERE generation > $1 AND generation < $2 ORDER BY generation LIMIT 1)) AS g`;
 
 const NO_GENERATION = -1;
-/** Where the sequence of generations ends. */
+/** The maximum value of the generation sequence. */
 const LAST_GENERATION = 2 ** 31 - 1;
 
-/** By `ctid`, because the server might compare each row of the table with each of the slice when it takes the table for small. */
+/**
+ * Deletes by `ctid`. With a join, a planner that underestimates the table could compare every row with the whole slice.
+ */
 const dropSliceOf = (table: string, key: string, limit: number): string => `
     WITH dropped AS (
       DELETE FROM ${table}
@@ -29,8 +32,8 @@ const dropSliceOf = (table: string, key: string, limit: number): string => `
 const DROP_SLICES = [dropSliceOf(ROW_TABLE, 'key', SLICE_ROWS), dropSliceOf(PAGE_TABLE, 'last_key', SLICE_PAGES)];
 
 /**
- * Rows of generations that are neither the state nor its successor: of replaced states and of stagings that were left.
- * @param signal once it is aborted, the rest is left to the next call
+ * Deletes all generations except `kept`: replaced states and abandoned stagings.
+ * @param signal aborting it leaves the rest to the next call
  */
 export async function dropOtherGenerations(
   client: ClientBase,

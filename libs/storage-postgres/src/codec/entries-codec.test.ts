@@ -23,7 +23,7 @@ const content = fc.oneof(
   }),
 );
 
-/** Consecutive entries whose terms never fall, with indices up to the last one that a number holds. */
+/** Consecutive entries with non-decreasing terms, and indices up to the largest safe integer. */
 const runs: fc.Arbitrary<LogEntry[]> = fc
   .record({
     firstIndex: fc.oneof(fc.integer({ min: 1, max: 1_000 }), fc.constant(MAX_INDEX - MAX_ENTRIES)),
@@ -79,7 +79,7 @@ describe('entries codec', () => {
         const position = at % bytes.length;
         bytes[position] = (bytes[position] ?? 0) ^ flips;
         try {
-          // A damaged data byte is not the codec's to find: that is what the row's checksum is for.
+          // The codec cannot detect a damaged data byte. The row's checksum does.
           expect(decodeEntries(bytes, rowOf(entries))).toHaveLength(entries.length);
         } catch (error) {
           expect(error).toMatchObject({ name: 'LogStoreError', code: 'corrupt' });

@@ -4,20 +4,23 @@ import { LogStoreError } from '@latchkey/replica';
 import { ByteCursor } from './byte-cursor.js';
 import { membershipByteLength, readMembership, writeMembership } from './membership-codec.js';
 
-/** First byte of every row; a reader that does not know it refuses. */
+/** The first byte of every row. The decoder rejects other versions. */
 const CODEC_VERSION = 1;
 
-/** Second part of each entry's first byte. The index is not stored: entries are consecutive from the row's first. */
+/** The low four bits of each entry's first byte. Indexes are not stored: they count up from the row's first index. */
 const TAG = { noop: 0, command: 1, membership: 2, membershipWithAddresses: 3 } as const;
 const TAG_BITS = 0x0f;
-/** Set when a term follows because it differs from the entry before (the first entry: from the row's first term). */
+/**
+ * Flag in an entry's first byte: a term follows, because it differs from the previous entry's (or the row's first
+ * term).
+ */
 const NEW_TERM = 0x10;
 
 export type TakeBytes = (size: number) => Buffer;
 
 const newBytes: TakeBytes = (size) => Buffer.allocUnsafe(size);
 
-/** Bytes of a run of entries in a row, without the version byte; the run's first term is in the row itself. */
+/** Returns the encoded size of one entry. For a row's first entry, `previousTerm` is the row's first term. */
 export function entryByteLength(entry: LogEntry, previousTerm: number): number {
   const fixed = 1 + (entry.term === previousTerm ? 0 : varintSize(entry.term));
   switch (entry.type) {
@@ -33,8 +36,8 @@ export function entryByteLength(entry: LogEntry, previousTerm: number): number {
 }
 
 /**
- * One row's entries, which are consecutive and at least one. The data is copied.
- * @param take where the row gets its bytes
+ * Encodes one or more consecutive entries as the bytes of a row, copying their data.
+ * @param take allocates the buffer
  */
 export function encodeEntries(entries: readonly LogEntry[], take: TakeBytes = newBytes): Buffer {
   const firstTerm = entries[0]?.term ?? 0;

@@ -5,13 +5,16 @@ import { ByteCursor } from './byte-cursor.js';
 
 type Addresses = Readonly<Record<string, string>>;
 
-/** Of the three sets of nodes. Whether addresses follow is for the place to say where the membership stands. */
+/**
+ * Returns the encoded size of the three node sets and any addresses. The caller must record whether there are
+ * addresses.
+ */
 export function membershipByteLength({ voters, votersOutgoing, learners, addresses }: Membership): number {
   const nodes = nodesByteLength(voters) + nodesByteLength(votersOutgoing) + nodesByteLength(learners);
   return nodes + (addresses === undefined ? 0 : addressesByteLength(addresses));
 }
 
-/** @returns the offset behind it */
+/** @returns the offset after the membership */
 export function writeMembership(bytes: Buffer, start: number, membership: Membership): number {
   let offset = start;
   for (const nodes of [membership.voters, membership.votersOutgoing, membership.learners]) {
@@ -33,7 +36,7 @@ export function readMembership(cursor: ByteCursor, hasAddresses: boolean): Membe
   return hasAddresses ? { ...membership, addresses: readAddresses(cursor) } : membership;
 }
 
-/** A membership on its own. */
+/** Encodes a membership outside a log entry. The first byte says whether it has addresses. */
 export function encodeMembership(membership: Membership): Buffer {
   const bytes = Buffer.allocUnsafe(1 + membershipByteLength(membership));
   bytes[0] = membership.addresses === undefined ? 0 : 1;
@@ -91,7 +94,7 @@ function nodeFrom(text: string): NodeId {
   try {
     return nodeId(text);
   } catch (cause) {
-    // A bug of whoever makes a membership, but not of whoever reads a damaged one.
+    // `nodeId` treats an invalid id as a bug, but in stored data it means corruption.
     throw new LogStoreError('corrupt', `${JSON.stringify(text)} is not a node id`, { cause });
   }
 }

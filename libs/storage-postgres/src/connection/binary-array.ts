@@ -1,32 +1,32 @@
 /**
- * Arrays as Postgres receives them in binary. node-postgres would send them as text: hexadecimal for bytea, twice as long,
- * quoted element by element. It passes a Buffer on untouched and says that it is binary; the statement casts the parameter.
+ * Encodes arrays in Postgres' binary format. node-postgres would send them as text, with each element quoted and bytea
+ * in hex at twice the size. It sends a Buffer unchanged as a binary parameter, which the statement casts.
  */
 const HEADER_BYTES = 20;
 const LENGTH_BYTES = 4;
 const BIGINT_BYTES = 8;
 
-/** Type numbers of Postgres' catalogue, the same in every version. */
+/** Type OIDs, which are the same in every Postgres version. */
 const BYTEA_TYPE = 17;
 const BIGINT_TYPE = 20;
 
 const newBytes = (size: number): Buffer => Buffer.allocUnsafe(size);
 
-/** For a parameter `$n::bytea[]`. @param take gives what it is written into */
+/** Encodes a parameter `$n::bytea[]`. @param take allocates the buffer */
 export function byteaArray(items: readonly Uint8Array[], take = newBytes): Buffer {
   const bytes = take(HEADER_BYTES + elementsByteLength(items));
   writeElements(bytes, writeHeader(bytes, BYTEA_TYPE, items.length), items);
   return bytes;
 }
 
-/** As they lie in an array: for many that are kept for a while. */
+/** Encodes length-prefixed elements without the array header, as a compact way to keep many in memory. */
 export function byteaElements(items: readonly Uint8Array[]): Buffer {
   const bytes = Buffer.allocUnsafe(elementsByteLength(items));
   writeElements(bytes, 0, items);
   return bytes;
 }
 
-/** Views of what `byteaElements` has written. */
+/** Yields the elements that `byteaElements` encoded, without copying them. */
 export function* elementsIn(bytes: Buffer): Generator<Buffer> {
   for (let end = 0; end < bytes.length;) {
     const start = end + LENGTH_BYTES;
@@ -35,7 +35,7 @@ export function* elementsIn(bytes: Buffer): Generator<Buffer> {
   }
 }
 
-/** For a parameter `$n::bigint[]`, of natural numbers. */
+/** Encodes non-negative integers as a parameter `$n::bigint[]`. */
 export function bigintArray(items: readonly number[]): Buffer {
   const bytes = Buffer.allocUnsafe(HEADER_BYTES + items.length * (LENGTH_BYTES + BIGINT_BYTES));
   let offset = writeHeader(bytes, BIGINT_TYPE, items.length);

@@ -1,6 +1,6 @@
 import { LogStoreError } from '@latchkey/replica';
 
-/** `PGCOPY`, and what makes it notice conversions of text. */
+/** The binary COPY signature. The bytes after `PGCOPY` detect newline and encoding conversions. */
 const SIGNATURE = Buffer.from('PGCOPY\n\u00ff\r\n\0', 'latin1');
 const FLAGS_BYTES = 4;
 const NUMBER_BYTES = 4;
@@ -8,11 +8,13 @@ const COUNT_BYTES = 2;
 const BIGINT_BYTES = 8;
 const END = -1;
 
-/** Tuples of a binary COPY, from front to back, field by field. Bytes that it gives are views. Throws `corrupt` rather than go past the end. */
+/**
+ * Reads the tuples of a binary COPY field by field, without copying bytes. Throws `corrupt` if the input is truncated.
+ */
 export class CopiedTuples {
   private offset: number;
 
-  /** @param table for the words of an error */
+  /** @param table used in error messages */
   constructor(
     private readonly bytes: Buffer,
     private readonly table: string,
@@ -23,7 +25,7 @@ export class CopiedTuples {
     this.offset += extensionBytes;
   }
 
-  /** Goes to the first field of the next tuple; false behind the last one. */
+  /** Advances to the first field of the next tuple. Returns false after the last tuple. */
   next(fieldCount: number): boolean {
     this.need(COUNT_BYTES);
     const count = this.bytes.readInt16BE(this.offset);
@@ -41,7 +43,7 @@ export class CopiedTuples {
     return this.bytes.subarray(start, this.offset);
   }
 
-  /** Of a natural number. */
+  /** Reads a bigint, which must be a non-negative safe integer. */
   readBigint(): number {
     if (this.readLength() !== BIGINT_BYTES) throw this.malformed('invalid integer length');
     this.need(BIGINT_BYTES);
@@ -51,22 +53,22 @@ export class CopiedTuples {
     return value;
   }
 
-  /** How many elements an array has: they are to be read next, one by one. */
+  /** Reads an array's header and returns its length. The caller reads the elements next. */
   readArrayLength(): number {
     this.readLength();
     const dimensions = this.readNumber();
-    // Whether it has nulls, which reading them finds out, and what it is an array of, which the query says.
+    // Skip the null flag (reading a null element fails anyway) and the element type (the query fixes it).
     this.readNumber();
     this.readNumber();
     if (dimensions === 0) return 0;
     if (dimensions !== 1) throw this.malformed(`an array of ${dimensions} dimensions`);
     const count = this.readNumber();
-    // Where it begins to count.
+    // Skip the lower bound.
     this.readNumber();
     return count;
   }
 
-  /** Of what follows. Null has a negative one. */
+  /** Reads a length prefix. A negative one means NULL, which is never valid here. */
   private readLength(): number {
     const byteLength = this.readNumber();
     if (byteLength < 0) throw this.malformed('a part of it is missing');

@@ -1,21 +1,24 @@
 /**
- * Everything that the store uses of node-postgres beyond its documented API: the `query_timeout` of a single query, the handlers
- * that it calls on a `Submittable`, and the connection's stream. The test beside this file fails if an upgrade changes these.
+ * Everything that the store uses of node-postgres beyond its documented API: the `query_timeout` of a single query, the
+ * handlers that it calls on a `Submittable`, and the connection's stream. The test beside this file fails if an upgrade
+ * changes these.
  */
 import type { ClientBase, Connection, QueryConfig, Submittable } from 'pg';
 import { StatementBytes, type StatementValue } from './statement-bytes.js';
 
-/** Returns a query that fails if the server has not responded within `timeoutMs`, instead of the connection's own limit. */
+/**
+ * Returns a query that fails if the server has not responded within `timeoutMs`, instead of the connection's own limit.
+ */
 export function withTimeout(query: QueryConfig<unknown[]>, timeoutMs: number): QueryConfig<unknown[]> {
   return Object.assign({ query_timeout: timeoutMs }, query);
 }
 
 /**
- * What a query finds, as the server's COPY sends it in binary: copied-tuples.ts reads that. All of it is gathered, so the query
- * must bound it. node-postgres takes answers as text only, which makes bytea hexadecimal: twice as long, and several times
- * as slow at both ends (docs/internals/decisions/0011-checkpoint-rows.md).
- * @param query without parameters, which COPY has not
- * @param expectedBytes of the answer; more is only slower
+ * Runs a query as a binary COPY, and returns the output for `CopiedTuples`. The whole output is buffered, so the query
+ * must limit its size. node-postgres reads ordinary results only as text, with bytea in hex: twice as long, and several
+ * times slower on both sides (docs/internals/decisions/0011-checkpoint-rows.md).
+ * @param query must have no parameters, which COPY does not support
+ * @param expectedBytes the initial buffer size; the buffer grows if needed
  * @throws any error of the client
  */
 export function copyOut(client: ClientBase, query: string, expectedBytes: number): Promise<Buffer> {
@@ -28,7 +31,7 @@ export function copyOut(client: ClientBase, query: string, expectedBytes: number
   });
 }
 
-/** What node-postgres looks for has the names it uses; nobody else calls it. */
+/** Only node-postgres uses the public members, and it dictates their names. */
 class CopyOut implements Submittable {
   private bytes: Buffer;
   private byteLength = 0;
@@ -36,7 +39,7 @@ class CopyOut implements Submittable {
   constructor(
     private readonly query: string,
     expectedBytes: number,
-    /** Node-postgres puts one of its own in front, which ends its timer, and another when the time is over. */
+    /** node-postgres wraps this callback to clear its query timer, and replaces it after a timeout. */
     public callback: (error: Error | null, bytes?: Buffer) => void,
   ) {
     this.bytes = Buffer.allocUnsafeSlow(expectedBytes);
@@ -46,7 +49,7 @@ class CopyOut implements Submittable {
     connection.query(`COPY (${this.query}) TO STDOUT (FORMAT binary)`);
   }
 
-  /** @param chunk lies in the client's own buffer, which it uses again */
+  /** @param chunk must be copied, because the client reuses its buffer */
   handleCopyData({ chunk }: { readonly chunk: Buffer }): void {
     const end = this.byteLength + chunk.length;
     if (end > this.bytes.length) this.growTo(end);
@@ -55,7 +58,7 @@ class CopyOut implements Submittable {
   }
 
   handleCommandComplete(): void {
-    // The next message is what ends it.
+    // The query ends with the ReadyForQuery message that follows.
   }
 
   handleReadyForQuery(): void {
@@ -73,12 +76,12 @@ class CopyOut implements Submittable {
   }
 }
 
-/** A prepared statement whose answer is at most one row of one column, as text. */
+/** A prepared statement that returns at most one row with one column, as text. */
 export type StatementText = { readonly name: string; readonly text: string };
 
 type ConnectionState = { readonly bytes: StatementBytes; readonly preparedNames: Set<string> };
 
-/** Never shared: what one has not sent yet must not change. */
+/** Each connection has its own buffer, so that another connection cannot overwrite bytes that are not sent yet. */
 const states = new WeakMap<Connection, ConnectionState>();
 
 function stateOf(connection: Connection): ConnectionState {
@@ -91,12 +94,11 @@ function stateOf(connection: Connection): ConnectionState {
 }
 
 /**
- * Runs a statement as node-postgres' own `Query` does, less what the log's hot path has no use for: the description of the
- * answer's columns is neither asked for nor built into objects again for each write, and parameters are written where those of
- * the last statement were.
- * `Submittable` is node-postgres' own extension point. What it saves: docs/internals/decisions/0005-log-rows.md.
- * @returns the first column of the first row; null when there was no row
- * @throws any error of the client, also that of `answerTimeoutMs`. The connection is not to be used after one.
+ * Runs a statement with less overhead than node-postgres' `Query`, via its `Submittable` extension point. It does not
+ * request or parse a row description, and reuses the previous statement's buffer for the parameters. For the savings,
+ * see docs/internals/decisions/0005-log-rows.md.
+ * @returns the first column of the first row; null if there is no row
+ * @throws any error of the client, including a timeout. The connection must then be discarded.
  */
 export function runLean(
   client: ClientBase,
@@ -112,7 +114,7 @@ export function runLean(
   });
 }
 
-/** What node-postgres looks for has the names it uses; nobody else calls it. */
+/** Only node-postgres uses the public members, and it dictates their names. */
 class LeanStatement implements Submittable {
   private answer: string | null = null;
   private connection: Connection | null = null;
@@ -121,7 +123,7 @@ class LeanStatement implements Submittable {
     private readonly statement: StatementText,
     private readonly values: StatementValue[],
     readonly query_timeout: number,
-    /** Node-postgres puts one of its own in front, which ends its timer, and another when the time is over. */
+    /** node-postgres wraps this callback to clear its query timer, and replaces it after a timeout. */
     public callback: (error: Error | null, answer?: string | null) => void,
   ) {}
 
@@ -130,10 +132,10 @@ class LeanStatement implements Submittable {
     const { name, text } = this.statement;
     const { stream } = connection;
     const { bytes, preparedNames } = stateOf(connection);
-    // All messages leave as one.
+    // Send all messages in one write.
     stream.cork();
     if (!preparedNames.has(name)) connection.parse({ name, text, types: [] }, true);
-    // As node-postgres does: a connection that has ended says so by itself.
+    // Skip the write on a closed connection, as node-postgres does. The connection reports that error itself.
     if (stream.writable) stream.write(bytes.write(name, this.values));
     stream.uncork();
   }

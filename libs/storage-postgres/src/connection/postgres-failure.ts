@@ -2,16 +2,18 @@ import { InvariantViolation } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
 import { setupAdvice } from './setup-advice.js';
 
-/** Where the failed statement stood: only a write that may have reached the server has an unknown outcome. */
+/** The stage at which a call failed. Only a write that may have reached the server has an unknown outcome. */
 export type FailureStage = 'reading' | 'writing';
 
 /** What node-postgres gives for an ErrorResponse of the server. */
 type ServerError = Error & { readonly severity: string; readonly code: string };
 
-/** Data pages that do not fit their checksum, and tables that are not what a migration made of them. */
+/**
+ * SQLSTATEs that indicate corruption: damaged pages or indexes, tables that differ from the schema, and invalid data.
+ */
 const DAMAGE = /^(XX00[12]|42(P01|703|P10)|22)/;
 
-/** Reasons that say more to a person than the server's own words. */
+/** Plain descriptions of common SQLSTATEs. */
 const REASONS: readonly { readonly code: RegExp; readonly text: string }[] = [
   { code: /^53100$/, text: 'the database disk is full' },
   { code: /^53300$/, text: 'the database has too many connections' },
@@ -22,11 +24,11 @@ const REASONS: readonly { readonly code: RegExp; readonly text: string }[] = [
   { code: /^57P0[123]$/, text: 'the database is stopping or starting' },
 ];
 
-/** The words of node-postgres, and of its pool, for a limit on a query or on a connection that was not kept. */
+/** The messages of node-postgres and its pool for query and connection timeouts. */
 const TIMED_OUT =
   /^(Query read timeout|timeout e(xpired|xceeded when trying to connect)|Connection terminated due to connection timeout)$/;
 
-/** Turns whatever a database call threw into an error of the port. A bug of ours stays what it is. */
+/** Converts the error of a database call to a `LogStoreError`. Programming errors are returned unchanged. */
 export function storeFailure(
   error: unknown,
   place: { readonly stage: FailureStage; readonly database: string },
@@ -39,8 +41,8 @@ export function storeFailure(
 
 function codeOf(error: unknown, stage: FailureStage): 'unavailable' | 'outcomeUnknown' | 'corrupt' {
   if (stage === 'reading') return isServerError(error) && DAMAGE.test(error.code) ? 'corrupt' : 'unavailable';
-  // A statement on its own that ends with an ERROR was rolled back. FATAL and PANIC end the connection, perhaps after the
-  // commit; and a connection that is simply gone says nothing (FAILURE-MODES 27).
+  // An auto-committed statement that ends with ERROR was rolled back. FATAL, PANIC or a lost connection can come after
+  // the commit, so the outcome is unknown (FAILURE-MODES 27).
   return isServerError(error) && error.severity === 'ERROR' ? 'unavailable' : 'outcomeUnknown';
 }
 
@@ -64,7 +66,7 @@ function reasonOf(error: unknown): string {
   return TIMED_OUT.test(single.message) ? 'the server does not answer' : single.message;
 }
 
-/** As `reasonOf`, for everybody: the words of a server, or of a network, can name what is nobody's business. */
+/** Like `reasonOf`, but safe to expose: it omits server and network messages, which can contain private details. */
 function summaryOf(error: unknown): string {
   if (isServerError(error)) {
     return REASONS.find(({ code }) => code.test(error.code))?.text ?? `database error (SQLSTATE ${error.code})`;

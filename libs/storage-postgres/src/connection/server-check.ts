@@ -4,7 +4,7 @@ import type { ClientBase } from 'pg';
 const OLDEST_SERVER = 13;
 const VERSION_FACTOR = 10_000;
 const OPT_OUT = 'latchkey_durable_without';
-/** Storage can make these unnecessary. None makes up for a commit that returns before its WAL is written. */
+/** Settings that some storage makes unnecessary. No storage makes it safe to turn off `synchronous_commit`. */
 const WAIVABLE = ['fsync', 'full_page_writes'];
 
 type ServerFacts = {
@@ -28,9 +28,8 @@ const FACTS = `
          current_setting('data_sync_retry') AS data_sync_retry`;
 
 /**
- * Refuses a server on which "committed" does not mean "survives a crash" (FAILURE-MODES 26, 28).
- * The session commits synchronously whatever the default says; a default of `off` is refused all the same: whoever set it
- * did not mean this database to be durable.
+ * Refuses a server on which a commit may not survive a crash (FAILURE-MODES 26, 28). The session always commits
+ * synchronously, but a default of `off` is still refused: it shows that the database is not meant to be durable.
  * @throws LogStoreError unsafe, unavailable
  */
 export async function checkServer(client: ClientBase, url: string): Promise<void> {

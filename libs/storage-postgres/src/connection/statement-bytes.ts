@@ -1,8 +1,8 @@
-/** A parameter as it travels: text, or bytes in binary. */
+/** A statement parameter. Strings are sent in text format, and Buffers in binary. */
 export type StatementValue = Buffer | string | null;
 
 const INITIAL_BYTES = 64 * 1024;
-/** A longer statement gets bytes of its own, which nobody keeps. */
+/** The largest buffer that is reused. A longer statement gets a temporary one. */
 export const MAX_KEPT_BYTES = 1024 * 1024;
 
 const BIND = 0x42;
@@ -12,26 +12,26 @@ const NULL_LENGTH = -1;
 const HEADER_BYTES = 5;
 const INT16_BYTES = 2;
 const INT32_BYTES = 4;
-/** Of the whole answer, then Sync: end of the transaction. */
+/** An Execute message without a row limit, then Sync, which ends an implicit transaction. */
 const EXECUTE_AND_SYNC = Buffer.from([0x45, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0x53, 0, 0, 0, 4]);
 
 /**
- * Where the statements of one connection are written before they leave. A new buffer for each would be as long as what it
- * carries, and V8 collects its whole heap for every 64 MiB of those: docs/internals/hot-path.md. Source: PostgreSQL, "Frontend/Backend
- * Protocol", 55.7 Message Formats.
+ * A reusable buffer for the outgoing statements of one connection. Allocating one per statement is costly, because V8
+ * runs a full garbage collection for every 64 MiB of buffers (docs/internals/hot-path.md).
+ * Source: PostgreSQL, "Frontend/Backend Protocol", 55.7 Message Formats.
  */
 export class StatementBytes {
   private kept = Buffer.alloc(0);
 
   /**
-   * Bind, Execute and Sync of a statement that the server knows by `name`. They hold until the next call, which must wait until
-   * the server has answered this one: then all of it has left.
+   * Encodes Bind, Execute and Sync for the prepared statement `name`. The next call overwrites the result, so it must
+   * wait for the server's response, which shows that all bytes were sent.
    */
   write(name: string, values: readonly StatementValue[]): Buffer {
     const size = sizeOf(name, values);
     const bytes = this.roomFor(size);
     let at = HEADER_BYTES;
-    // The portal without a name.
+    // The unnamed portal.
     bytes[at++] = 0;
     at = writeText(bytes, at, name);
     bytes[at++] = 0;
@@ -39,7 +39,7 @@ export class StatementBytes {
     for (const value of values) at = bytes.writeInt16BE(Buffer.isBuffer(value) ? FORMAT.binary : FORMAT.text, at);
     at = bytes.writeInt16BE(values.length, at);
     for (const value of values) at = writeValue(bytes, at, value);
-    // All columns of the answer in one format.
+    // One format code for all result columns.
     at = bytes.writeInt16BE(1, at);
     at = bytes.writeInt16BE(FORMAT.text, at);
     bytes[0] = BIND;

@@ -15,7 +15,7 @@ describe('a transaction whose host has died in the middle', () => {
 describe('limits that an administrator has set for all sessions', () => {
   it('do not end a long transaction of a node, nor a connection that waits for work', async () => {
     const url = await createDatabase();
-    // Whichever of them the server knows.
+    // Older servers lack one or both of these settings.
     const limits = `SELECT name, setting FROM pg_settings WHERE name IN ('transaction_timeout', 'idle_session_timeout')`;
     const known = await queryOnce(url, limits);
     const database = new URL(url).pathname.slice(1);

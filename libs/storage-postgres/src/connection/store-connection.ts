@@ -28,25 +28,25 @@ import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-
 import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
-/** The server gives up a statement after this long. */
+/** The server cancels a statement after this long. */
 const STATEMENT_TIMEOUT_MS = 15_000;
 /** Longest wait for another session: a migration or claim of a process that starts at the same time. */
 const LOCK_TIMEOUT_MS = 10_000;
-/** We give up a server that does not even say that it gave up: hung, stopped, or behind a dead network. */
+/** The client-side timeout, for a server that cannot report its own: hung, stopped or unreachable. */
 export const ANSWER_TIMEOUT_MS = 20_000;
 /**
- * The server ends a session whose transaction does nothing for so long: a save whose process hangs, a view that nobody reads,
- * a claim whose host has died. It would believe in that one's connection for two hours, and keep its locks.
+ * The server ends a session that is idle in a transaction for this long: a save whose process hangs, an unread view, or
+ * a claim whose host has died. Otherwise a dead host's connection would keep its locks for two hours.
  */
 const MAX_IDLE_IN_TRANSACTION_MS = 60_000;
 const GOODBYE_TIMEOUT_MS = 2_000;
-/** One for the work, one that TypeORM uses beside it while it migrates. */
+/** One connection for the store, and one that TypeORM needs during migrations. */
 const POOL_SIZE = 2;
 
 /**
- * What is read in an order is read by an index that has it. Without statistics, as of a table that was vacuumed and never
- * analyzed, the server would rather take all rows behind the place, and sort them, for each part that is read. To compile a
- * plan takes longer than any of ours runs; before Postgres 18 a sort that cannot be helped would be a reason to.
+ * Sorting is off, because every ordered read has a matching index. Without statistics, as for a table that was vacuumed
+ * but never analyzed, the planner would read and sort all remaining rows for each page. JIT is off, because compiling
+ * takes longer than any of these statements runs, and before Postgres 18 an unavoidable sort would trigger it.
  */
 const SESSION_SETTINGS = `
   SET enable_sort = off;
@@ -61,7 +61,8 @@ const SESSION_SETTINGS = `
 
 /**
  * One connection, used until the first error and then thrown away: nothing about a session is assumed after a failure.
- * Identity and migrations use TypeORM's `runner`. The log and checkpoints are on the hot path, and use its `pg` client directly.
+ * Identity and migrations use TypeORM's `runner`. The log and checkpoints are on the hot path, and use its `pg` client
+ * directly.
  */
 export class StoreConnection {
   private lostBecause: Error | null = null;
@@ -72,7 +73,7 @@ export class StoreConnection {
     readonly client: ClientBase,
     private readonly sockets: ReadonlySet<Socket>,
   ) {
-    // Also the only thing between a lost connection and an 'error' event that nobody handles.
+    // This listener also keeps a lost connection from raising an unhandled 'error' event.
     client.on('error', (error) => {
       this.lostBecause ??= error;
     });
@@ -136,7 +137,7 @@ export class StoreConnection {
     try {
       await dataSource.initialize();
       const runner = dataSource.createQueryRunner();
-      // TypeORM calls it unknown: it does not depend on node-postgres' types.
+      // TypeORM does not depend on node-postgres' types, so the client needs a cast.
       const client = (await runner.connect()) as ClientBase;
       const connection = new StoreConnection(dataSource, runner, client, sockets);
       await refuseSharedSessions(url, client, dataSource);
@@ -148,25 +149,25 @@ export class StoreConnection {
     }
   }
 
-  /** Why the connection is known to be gone, though nothing was asked of it. */
+  /** The error that ended the connection, even while it was idle; null if none is known. */
   get lostReason(): Error | null {
     return this.lostBecause;
   }
 
-  /** At once, without a goodbye. A statement under way fails here; the server may still complete it. */
+  /** Closes the sockets immediately. A statement in flight fails here, but the server may still complete it. */
   destroy(): void {
     this.closeSockets();
     void this.end();
   }
 
-  /** Says goodbye, but waits for no hung server. Never throws. */
+  /** Closes the connection gracefully, or forcibly if the server hangs. Never throws. */
   async end(): Promise<void> {
     const impatience = setTimeout(() => this.closeSockets(), GOODBYE_TIMEOUT_MS);
     try {
       await this.runner.release();
       if (this.dataSource.isInitialized) await this.dataSource.destroy();
     } catch {
-      // It was broken; that is why it ends.
+      // The connection is already broken.
     } finally {
       clearTimeout(impatience);
     }
@@ -178,8 +179,9 @@ export class StoreConnection {
 }
 
 /**
- * What an administrator allows the sessions of people. A checkpoint, a snapshot and the sum of all rows are one transaction
- * each, however much there is: with a limit they would end in the middle, each time again. Older servers have no such limits.
+ * Returns SQL that disables a timeout which an administrator may have set for interactive sessions. A checkpoint, a
+ * snapshot and the sum of all rows each take one transaction of any length, so they could time out on every attempt.
+ * Does nothing on older servers that lack the setting.
  */
 function withoutLimit(setting: string): string {
   return `SELECT set_config('${setting}', '0', false) WHERE current_setting('${setting}', true) IS NOT NULL`;

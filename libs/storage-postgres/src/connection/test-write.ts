@@ -34,7 +34,9 @@ const MISSING_PRIVILEGE = `
 /** A row lock is written to the WAL and is refused in a read-only transaction, but leaves no dead row. */
 const LOCK_ROW = `SELECT FROM ${IDENTITY_TABLE} FOR KEY SHARE`;
 
-/** Spills to a temporary file. Writing a row would not do: it fits into space that the table and the WAL already have. */
+/**
+ * Spills to a temporary file. Writing a row would not do: it fits into space that the table and the WAL already have.
+ */
 const TAKE_SPACE = `SET LOCAL work_mem = '64kB'; SELECT count(*) FROM generate_series(1, 10000)`;
 
 /** `IdentityStore.testWrite`, on a connection of its own. @throws LogStoreError unavailable; any error of the client */

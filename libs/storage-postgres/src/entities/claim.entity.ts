@@ -1,13 +1,13 @@
 import { EntitySchema } from 'typeorm';
 import { SCHEMA } from '../schema-names.js';
 
-/** That a process has claimed the store; see `StoreIdentity.claims`. BIGINT comes as text. */
+/** One claim of the store by a process; see `StoreIdentity.claims`. BIGINT columns are read as text. */
 export type ClaimColumns = {
   readonly epoch: string;
   readonly mark: string;
-  /** The node has taken part by this claim. */
+  /** Whether the node participated in Raft under this claim. */
   readonly kept: boolean;
-  /** Over all before. */
+  /** Covers all the columns above. */
   readonly checksum: string;
 };
 

@@ -1,19 +1,19 @@
 import { EntitySchema } from 'typeorm';
 import { SCHEMA } from '../schema-names.js';
 
-/** What a store says of itself besides its name, which is in the store's row; see `StoreIdentity`. */
+/** The store's identity, except for its id and epoch, which are in the store row; see `StoreIdentity`. */
 export type IdentityColumns = {
   /** Always 1. */
   readonly id: number;
-  /** The store object of the last claim: what another one wants to write finds no row to allow it. */
+  /** The store object that made the latest claim. Identity writes by any other object match no row. */
   readonly owner: string | null;
   readonly wantsVoteBack: boolean;
   readonly founders: readonly string[] | null;
   /** BIGINT, as text. */
   readonly joinedIndex: string;
-  /** Why what the store holds is not to be used any more. */
+  /** Why the store's data must no longer be used; null if it is usable. */
   readonly lost: string | null;
-  /** BIGINT, as text. Over the four before. */
+  /** Covers the four columns above. BIGINT, as text. */
   readonly checksum: string;
 };
 

@@ -1,17 +1,17 @@
 import { EntitySchema } from 'typeorm';
 import { SCHEMA } from '../schema-names.js';
 
-/** What this node has seen of the store of another; see `PeerRecord`. BIGINT comes as text. */
+/** What this node has recorded about a peer's store; see `PeerRecord`. BIGINT columns are read as text. */
 export type PeerColumns = {
   readonly node: string;
   readonly storeId: string;
   readonly epoch: string;
   readonly term: string;
   readonly lastIndex: string;
-  /** Null in a row of an older Latchkey. */
+  /** Null in a row that an older release wrote. */
   readonly mark: string | null;
   readonly knownIndex: string;
-  /** Over all before. */
+  /** Covers all the columns above. */
   readonly checksum: string;
 };
 

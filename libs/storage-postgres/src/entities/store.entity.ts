@@ -2,27 +2,27 @@ import { EntitySchema } from 'typeorm';
 import { SCHEMA } from '../schema-names.js';
 
 /**
- * The one row that says whose store this is, who may write it, and what Raft must remember besides the log.
- * Every persist updates it: that is the fence (the update finds no row once another process has claimed the store), and
- * it makes the loss of the log's last rows visible, which no chain of checksums could show.
+ * The store row: the single row that holds the store's node and cluster, its current writer, and Raft's hard state.
+ * Every log write updates it, for two reasons. The update is the fence, since it matches no row once another process
+ * has claimed the store. It also records the end of the log, since a checksum chain cannot reveal missing last rows.
  */
 export type StoreRecord = {
   /** Always 1. */
   readonly id: number;
-  /** Made with the store; another one means another history. */
+  /** Generated when the store is created, and replaced when it is reset. */
   readonly storeId: string;
   readonly clusterId: string;
   readonly nodeId: string;
   readonly format: number;
-  /** One more for each claim; a write names the epoch of its claim. BIGINT, here and below. */
+  /** Incremented by each claim. Every write checks it. This and the numbers below are BIGINT, read as text. */
   readonly epoch: string;
-  /** Names the store object of the last claim, so that it can tell its own from another's. */
+  /** The id of the store object that made the latest claim, which lets that object recognize its own claim. */
   readonly owner: string | null;
   readonly currentTerm: string;
   readonly votedFor: string | null;
   readonly lastIndex: string;
   readonly lastChecksum: string;
-  /** Over the four before. */
+  /** Covers the four columns above. */
   readonly stateChecksum: string;
 };
 

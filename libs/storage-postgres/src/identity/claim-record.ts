@@ -6,10 +6,10 @@ import { ClaimEntity, type ClaimColumns } from '../entities/claim.entity.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CLAIM_TABLE, STORE_ROW } from '../schema-names.js';
 
-/** As many as `randomInt` can tell apart. */
+/** The largest range that `randomInt` supports. */
 const MARK_COUNT = 2 ** 48 - 1;
 
-/** The others stay; by place and not by epoch, so that a damaged epoch takes none away. */
+/** Keeps the latest claims by rank, not by a range of epochs, so that a damaged epoch cannot expire the others. */
 const FORGET_OLD_CLAIMS = `
   DELETE FROM ${CLAIM_TABLE}
   WHERE epoch NOT IN (SELECT epoch FROM ${CLAIM_TABLE} ORDER BY epoch DESC LIMIT ${MAX_REMEMBERED_CLAIMS})
@@ -24,7 +24,7 @@ export function claimColumns(claim: RememberedClaim): ClaimColumns {
   return { epoch: String(claim.epoch), mark: String(claim.mark), kept: claim.isKept, checksum };
 }
 
-/** Part of the transaction that makes the claim. */
+/** Records a claim and prunes old ones. Must run in the transaction that makes the claim. */
 export async function writeClaim(manager: EntityManager, epoch: number): Promise<void> {
   const claim = claimColumns({ epoch, mark: randomInt(MARK_COUNT), isKept: false });
   // An existing row for this epoch is damage. It is kept, so that the next read reports it.
@@ -32,7 +32,7 @@ export async function writeClaim(manager: EntityManager, epoch: number): Promise
   await manager.query(FORGET_OLD_CLAIMS);
 }
 
-/** Part of the transaction that makes the claim, which is the first one of its history. */
+/** Replaces all claims with this one. Must run in the transaction that resets the store. */
 export async function writeFirstClaim(manager: EntityManager, epoch: number): Promise<void> {
   await manager.getRepository(ClaimEntity).deleteAll();
   await writeClaim(manager, epoch);
@@ -51,7 +51,7 @@ export async function readClaims(manager: EntityManager): Promise<readonly Remem
   const latest = claims.slice(-MAX_REMEMBERED_CLAIMS);
   const [first, last] = [latest[0], latest.at(-1)];
   const isPresent = raw.at(-1)?.present === true;
-  // Each claim has the epoch after that of the one before.
+  // The latest claims must have consecutive epochs, ending with the store's.
   if (isPresent && first !== undefined && last !== undefined && last.epoch - first.epoch === latest.length - 1)
     return claims;
   throw new LogStoreError('corrupt', `${CLAIM_TABLE} is damaged: rows are missing, or there are too many`);

@@ -29,8 +29,9 @@ const READ_STORE = `
   FROM ${STORE_ROW}`;
 
 /**
- * What the database has confirmed to this process. It tells an older copy, such as a promoted asynchronous replica, from a
- * database that another process has claimed: both name another owner (FAILURE-MODES 32, 33).
+ * Tracks the writes that the database has confirmed to this process. This distinguishes an older copy, such as a
+ * promoted asynchronous replica, from a database that another process has claimed. Both can name a different owner
+ * (FAILURE-MODES 32, 33).
  */
 export class ConfirmedState {
   /** The last claim of this process. */
@@ -43,20 +44,20 @@ export class ConfirmedState {
     private readonly owner: string,
   ) {}
 
-  /** After the database has confirmed a write. */
+  /** Call after the database has confirmed a write. */
   raise(confirmed: Partial<Confirmed>): void {
     const before = this.confirmed;
     const { term = before.term, lastIndex = before.lastIndex, checkpointIndex = before.checkpointIndex } = confirmed;
     this.confirmed = { term, lastIndex, checkpointIndex };
   }
 
-  /** Before a write that removes the entries after `lastIndex`. */
+  /** Call before a write that removes the entries after `lastIndex`. */
   shortenLog(lastIndex: number): void {
     this.loweredCount += 1;
     this.raise({ lastIndex: Math.min(lastIndex, this.confirmed.lastIndex) });
   }
 
-  /** Before the history is given up. */
+  /** Call before the store is reset. */
   reset(): void {
     this.loweredCount += 1;
     this.confirmed = NOTHING;

@@ -14,22 +14,21 @@ import { storeFailure } from '../connection/postgres-failure.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { IDENTITY_TABLE, PEER_TABLE, STORE_TABLE } from '../schema-names.js';
 
-/** What a store says of itself besides its name and its epoch. */
+/** The fields of `StoreIdentity` that the identity row holds. */
 export type SelfRecord = {
   readonly wantsVoteBack: boolean;
-  /** As `StoreIdentity` has them. */
   readonly founders: readonly NodeId[] | null;
   readonly joinedIndex: LogIndex;
   readonly lost: LossReason | null;
 };
 
-/** A store that has not joined, or is not lost, has the checksum that it had before there was a column for that. */
+/** Omits an unset `joinedIndex` or `lost`, so that rows written before those columns existed stay valid. */
 export function checksumOfSelf({ wantsVoteBack, founders, joinedIndex, lost }: SelfRecord): number {
   if (joinedIndex > 0) return crc32(JSON.stringify([wantsVoteBack, founders, lost, joinedIndex]));
   return crc32(JSON.stringify(lost === null ? [wantsVoteBack, founders] : [wantsVoteBack, founders, lost]));
 }
 
-/** A record without a mark, or without the index of a membership, has the checksum that it had before there were any. */
+/** Omits an unset `knownIndex` or `mark`, so that rows written before those columns existed stay valid. */
 export function checksumOfPeer(record: PeerRecord): number {
   const { node, storeId, epoch, mark, term: seenTerm, lastIndex, knownIndex } = record;
   const values = [node, storeId, epoch, seenTerm, lastIndex];
@@ -38,9 +37,9 @@ export function checksumOfPeer(record: PeerRecord): number {
 }
 
 /**
- * Who the store is, from one snapshot of the database. Damage to log, hard state or checkpoint does not matter.
- * @throws LogStoreError fenced when another object than `owner` has claimed the store; corrupt when a row that says who
- *   the store is, or what it remembers, is lost or damaged
+ * Reads the store's identity from one database snapshot. Works even if the log, hard state or checkpoint is damaged.
+ * @throws LogStoreError fenced if `owner` no longer owns the store; corrupt if the store row, or an identity, claim or
+ *   peer row, is missing or damaged
  */
 export async function readIdentity({ client, runner }: StoreConnection, owner: string): Promise<StoreIdentity> {
   const { manager } = runner;
@@ -52,7 +51,7 @@ export async function readIdentity({ client, runner }: StoreConnection, owner: s
   const { wantsVoteBack, founders, joinedIndex, lost } = await readSelf(manager);
   const claims = (await readClaims(manager)).map(({ epoch: claimed, mark }) => ({ epoch: claimed, mark }));
   const peers = await readPeers(manager);
-  // Comes last: a page that cannot be read ends the transaction.
+  // Must come last, because an unreadable page aborts the transaction.
   const isNew = await isUnwritten(client, epoch);
   await runner.rollbackTransaction();
   return { storeId: store.storeId, epoch, claims, isNew, wantsVoteBack, founders, joinedIndex, lost, peers };
@@ -77,7 +76,7 @@ export async function readSelf(manager: EntityManager): Promise<SelfRecord> {
 /** @throws LogStoreError corrupt */
 export async function readPeers(manager: EntityManager): Promise<PeerRecord[]> {
   const rows = await manager.getRepository(PeerEntity).find();
-  // Not by the database, whose order depends on its collation.
+  // Sorted here, because the database's order depends on its collation.
   return rows.map(peerFrom).toSorted((left, right) => (left.node < right.node ? -1 : 1));
 }
 
@@ -98,7 +97,7 @@ function peerFrom(columns: PeerColumns): PeerRecord {
   return record;
 }
 
-/** What cannot be read was written. */
+/** Whether the store has no hard state, entries or checkpoint. A corrupt store counts as written. */
 async function isUnwritten(client: ClientBase, epoch: number): Promise<boolean> {
   try {
     const { currentTerm, votedFor, tail } = await readStateRow(client, epoch);
@@ -124,7 +123,7 @@ function nodeFrom(name: string, table: string): NodeId {
   try {
     return nodeId(name);
   } catch (cause) {
-    // A bug of whoever writes one, but not of whoever reads a damaged row.
+    // `nodeId` treats an invalid id as a bug, but in stored data it means corruption.
     throw new LogStoreError('corrupt', `${table} is damaged: ${JSON.stringify(name)} is not a node id`, { cause });
   }
 }

@@ -9,9 +9,10 @@ import { checksumOfPeer, checksumOfSelf, claimedByAnother, readSelf, type SelfRe
 import { IDENTITY_TABLE, PEER_TABLE } from '../schema-names.js';
 
 /**
- * The fence: a claim of another object changes the row's owner, and waits for whoever has locked it. The owner and not its
- * epoch, since what is remembered of others stays true while the owner loads again. Peers are written throughout a node's life, so
- * each write is one statement: a process that froze inside a transaction would keep its successor from claiming the store.
+ * Fences peer writes: a claim by another store object waits for this row lock, and then changes the owner. The fence
+ * checks the owner and not the epoch, because peer records stay valid when the same owner reloads. Peers are written
+ * for as long as a node runs, so each write is one statement: a process that froze inside a transaction would keep its
+ * successor from claiming the store.
  */
 const OWNER = `WITH owner AS (SELECT FROM ${IDENTITY_TABLE} WHERE owner = $1 FOR SHARE)`;
 
@@ -55,9 +56,9 @@ export async function erasePeers(runner: QueryRunner, owner: string, nodes: read
 }
 
 /**
- * The same founders once more are no harm: that is a repetition after an unknown outcome.
+ * Records the initial members. Writing the same ones again is allowed, for retries after an unknown outcome.
  * @throws LogStoreError fenced, corrupt; any error of the client
- * @throws InvariantViolation when others are remembered
+ * @throws InvariantViolation if different members are already recorded
  */
 export function writeFounders(runner: QueryRunner, owner: string, founders: readonly NodeId[]): Promise<void> {
   return asOwner(runner, owner, async () => {
@@ -68,7 +69,10 @@ export function writeFounders(runner: QueryRunner, owner: string, founders: read
   });
 }
 
-/** The greatest stays. @throws LogStoreError fenced, corrupt; any error of the client */
+/**
+ * Records `joinedIndex`, unless a greater one is recorded.
+ * @throws LogStoreError fenced, corrupt; any error of the client
+ */
 export function writeJoined(runner: QueryRunner, owner: string, joinedIndex: LogIndex): Promise<void> {
   return asOwner(runner, owner, async () => {
     const self = await readSelf(runner.manager);
@@ -77,7 +81,10 @@ export function writeJoined(runner: QueryRunner, owner: string, joinedIndex: Log
   });
 }
 
-/** The first reason stays. @throws LogStoreError fenced, corrupt; any error of the client */
+/**
+ * Marks the store as lost. A second call keeps the first reason.
+ * @throws LogStoreError fenced, corrupt; any error of the client
+ */
 export function writeLoss(runner: QueryRunner, owner: string, reason: LossReason): Promise<void> {
   return asOwner(runner, owner, async () => {
     const self = await readSelf(runner.manager);
@@ -85,7 +92,10 @@ export function writeLoss(runner: QueryRunner, owner: string, reason: LossReason
   });
 }
 
-/** All or nothing. @throws LogStoreError fenced, corrupt; any error of the client */
+/**
+ * Atomically sets `wantsVoteBack` and deletes the peer record of `node`.
+ * @throws LogStoreError fenced, corrupt; any error of the client
+ */
 export function writeVoteWanted(runner: QueryRunner, owner: string, node: NodeId): Promise<void> {
   return asOwner(runner, owner, async () => {
     await writeSelf(runner, owner, { ...(await readSelf(runner.manager)), wantsVoteBack: true });
@@ -93,7 +103,10 @@ export function writeVoteWanted(runner: QueryRunner, owner: string, node: NodeId
   });
 }
 
-/** Nothing is done when it is forgotten already. @throws LogStoreError fenced, corrupt; any error of the client */
+/**
+ * Marks the claim at `epoch` as kept, unless it was already pruned.
+ * @throws LogStoreError fenced, corrupt; any error of the client
+ */
 export function writeKept(runner: QueryRunner, owner: string, epoch: number): Promise<void> {
   return asOwner(runner, owner, async () => {
     const claim = (await readClaims(runner.manager)).find((known) => known.epoch === epoch);
@@ -108,7 +121,9 @@ async function writeSelf({ manager }: QueryRunner, owner: string, self: SelfReco
   await manager.getRepository(IdentityEntity).update({ owner }, columns);
 }
 
-/** Runs `write` in a transaction that keeps out other claims. It is not rolled back: a failed connection is discarded. */
+/**
+ * Runs `write` in a transaction that keeps out other claims. It is not rolled back: a failed connection is discarded.
+ */
 async function asOwner(runner: QueryRunner, owner: string, write: () => Promise<void>): Promise<void> {
   await runner.startTransaction();
   const identities = runner.manager.getRepository(IdentityEntity);

@@ -21,13 +21,13 @@ import {
 } from '../schema-names.js';
 
 /**
- * Longest wait for whoever reads a table that is to be emptied: a person's query, a backup. Shorter than the server waits
- * before it looks for a deadlock.
+ * How long TRUNCATE waits for readers of the table, such as a user's query or a backup. Shorter than the server's
+ * default `deadlock_timeout`.
  */
 const EMPTY_LOCK_TIMEOUT_MS = 500;
 const LOCK_NOT_AVAILABLE = '55P03';
 
-/** A claim as well: what the process before, or this one, may still have on the way finds another epoch. */
+/** Also increments the epoch, which fences any write still in flight from this process or an earlier one. */
 const BEGIN_ANEW = `
   UPDATE ${STORE_TABLE}
   SET store_id = $2, epoch = epoch + 1, current_term = 0, voted_for = NULL,
@@ -48,10 +48,10 @@ const NO_FOUNDER = `
       joined_index = excluded.joined_index, lost = NULL, checksum = excluded.checksum`;
 
 /**
- * Everything between BEGIN and COMMIT that makes the store a new one. Nothing of what was there is read, since it may be
- * unreadable; what is remembered of other nodes stays.
- * @returns the epoch from now on
- * @throws LogStoreError fenced; corrupt when the row that says whose store it is is lost
+ * Resets the store to an empty one, inside the caller's transaction. Does not read the old data, which may be corrupt.
+ * Peer records are kept.
+ * @returns the new epoch
+ * @throws LogStoreError fenced; corrupt if the store row is missing
  */
 export async function writeNewHistory(
   { client, runner }: StoreConnection,
@@ -60,7 +60,7 @@ export async function writeNewHistory(
 ): Promise<number> {
   const { storeId, wantsVoteBack, joinedIndex } = history;
   const stateChecksum = checksumOfState({ currentTerm: 0, votedFor: null, tail: EMPTY_LOG });
-  // Store, checkpoint, identity: the order in which a claim takes them.
+  // Lock the rows in the same order as a claim: store, checkpoint, identity.
   const { rows } = await client.query<{ readonly epoch: string }>(BEGIN_ANEW, [owner, storeId, stateChecksum]);
   if (rows[0] === undefined) throw await refusal(client);
   const epoch = safeIntegerFrom(rows[0].epoch, 'the epoch');
@@ -71,15 +71,17 @@ export async function writeNewHistory(
   const checksum = checksumOfSelf({ wantsVoteBack, founders: [], joinedIndex, lost: null });
   await client.query(NO_FOUNDER, [owner, wantsVoteBack, joinedIndex, checksum]);
   await writeFirstClaim(runner.manager, epoch);
-  // The new log begins with the numbers of the old one, whose rows must be gone.
+  // The new log reuses the indexes of the old one, so the old rows must be deleted now.
   if (!(await isEmptied(client, BATCH_TABLE))) await client.query(`DELETE FROM ${BATCH_TABLE}`);
-  // Rows of another generation are waste that compaction drops in slices, if it cannot be done at once.
+  // These may fail: the old generation is garbage, which compaction deletes in slices.
   await isEmptied(client, ROW_TABLE);
   await isEmptied(client, PAGE_TABLE);
   return epoch;
 }
 
-/** In no time whatever its size, and though its pages may be unreadable; but not while somebody reads the table. */
+/**
+ * Truncates the table, which is fast at any size and works on unreadable pages. Returns false if a reader blocks it.
+ */
 async function isEmptied(client: ClientBase, table: string): Promise<boolean> {
   await client.query(`SAVEPOINT emptying; SET LOCAL lock_timeout = ${EMPTY_LOCK_TIMEOUT_MS}`);
   try {
@@ -87,7 +89,7 @@ async function isEmptied(client: ClientBase, table: string): Promise<boolean> {
     return true;
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && error.code === LOCK_NOT_AVAILABLE)) throw error;
-    // Takes the setting back as well.
+    // Also restores `lock_timeout`.
     await client.query('ROLLBACK TO SAVEPOINT emptying');
     return false;
   }

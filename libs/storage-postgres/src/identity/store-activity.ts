@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { ClientBase } from 'pg';
 import { STORE_ROW } from '../schema-names.js';
 
-/** A node that takes part rewrites the store's row at least once a second, also when it is idle. */
+/** A node that participates in Raft rewrites the store row at least once a second, even when idle. */
 const WATCH_MS = 1_500;
 const WATCH_STEP_MS = 100;
 

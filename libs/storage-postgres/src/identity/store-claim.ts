@@ -16,26 +16,26 @@ import {
 import type { StoreConnection } from '../connection/store-connection.js';
 import { NEWEST_STORE_FORMAT } from './store-format.js';
 
-/** Whose store it is. */
+/** The node and cluster that a store belongs to. */
 export type StoreOwnership = { readonly nodeId: string; readonly clusterId: string };
 
-/** The right to write, until the next claim of anybody. */
+/** The exclusive right to write to the store, valid until the next claim. */
 export type StoreClaim = {
-  /** Names the history: made with the store, and made anew when its history is given up. */
+  /** Generated when the store is created, and replaced when it is reset. */
   readonly storeId: string;
-  /** Number of this claim. */
+  /** Incremented by each claim. */
   readonly epoch: number;
 };
 
-/** Any number that no other program is likely to lock in this database: "latchkey" in ASCII, as far as it fits. */
+/** An advisory lock id that other programs are unlikely to use: "latc" in ASCII. */
 const MIGRATION_LOCK = 0x6c617463;
 
-/** Makes or updates the tables. Processes that start at the same time do it one after the other. */
+/** Creates or updates the tables. An advisory lock serializes processes that start at the same time. */
 export async function migrate({ client, dataSource }: StoreConnection): Promise<void> {
   const known = await client.query<{ readonly found: string | null }>(
     `SELECT to_regclass('${SCHEMA}.${MIGRATIONS_TABLE}')::text AS found`,
   );
-  // The usual start: nothing to do, nothing to wait for.
+  // Usually no migration is pending, and the lock is not needed.
   if (known.rows[0]?.found !== null && !(await dataSource.showMigrations())) return;
   await client.query('SELECT pg_advisory_lock($1)', [MIGRATION_LOCK]);
   try {
@@ -49,13 +49,13 @@ export async function migrate({ client, dataSource }: StoreConnection): Promise<
 }
 
 /**
- * Makes this store object the only one that may write (FAILURE-MODES 33). The newcomer wins, since the process before may
- * be dead without the server knowing; the older one is fenced by its next write, which names an older epoch. The update
- * waits for a write under way, so what is read afterwards is all there will ever be of the older claim.
+ * Makes this store object the only writer (FAILURE-MODES 33). The latest claim wins, because the previous process may
+ * have died without the server noticing. If it is alive, its next write has an old epoch and is fenced. The update
+ * waits for any write in flight, so later reads see everything that the previous owner will ever write.
  *
- * No session-wide advisory lock is held besides: it would add nothing to the epoch in every write, and it would keep a
- * newcomer out for as long as the server believes in the connection of a machine that is gone.
- * @param owner names the claiming store object
+ * No session-level advisory lock is held. It would add nothing to the epoch check in every write, and would block a new
+ * process until the server drops the connection of a dead machine.
+ * @param owner the id of the claiming store object
  * @throws LogStoreError foreign; fenced when another object has claimed the store since this one did
  */
 export async function claimStore(
@@ -81,7 +81,10 @@ export async function claimStore(
   return { storeId: claimed.store_id, epoch };
 }
 
-/** A database that was claimed before and has lost the row is damaged, not new: its name is gone, and what it voted for. */
+/**
+ * Creates the store row if the database was never claimed. A claimed database without the row is damaged, not new: it
+ * has lost its id and its vote.
+ */
 async function createIfNew({ client }: StoreConnection, { nodeId, clusterId }: StoreOwnership): Promise<void> {
   const state = { currentTerm: 0, votedFor: null, tail: EMPTY_LOG };
   await client.query(

@@ -4,11 +4,11 @@ import { readRecord } from '../checkpoint/checkpoint-record.js';
 import { readRowBefore } from './log-reader.js';
 import { entriesOf, type LogTail } from './log-row.js';
 
-/** Where an append stands: the log ends at `tail` once the rows from `dropFrom` on are gone. */
+/** Where an append starts: the log ends at `tail` once the rows from `dropFrom` on are deleted. */
 export type AppendPoint = {
   readonly tail: LogTail;
   readonly dropFrom: number | null;
-  /** Entries of a row that is cut inside: they are written anew, since rows never change. */
+  /** The surviving entries of a row that the truncation splits. Rows are immutable, so these are written again. */
   readonly kept: readonly LogEntry[];
 };
 
@@ -16,12 +16,12 @@ export const atTheEnd = (tail: LogTail): AppendPoint => ({ tail, dropFrom: null,
 
 /**
  * @throws LogStoreError corrupt
- * @throws InvariantViolation for a truncation of what is compacted
+ * @throws InvariantViolation if `truncateFrom` is already compacted
  */
 export async function appendPointAt(client: ClientBase, tail: LogTail, truncateFrom: LogIndex): Promise<AppendPoint> {
   if (truncateFrom > tail.lastIndex) return atTheEnd(tail);
   const row = await readRowBefore(client, truncateFrom);
-  // Read after the row, since compaction goes on meanwhile: it moves the cut first and drops the rows then.
+  // Read the record after the row, because a concurrent compaction first moves the cut and then deletes rows.
   const { base, cut } = (await readRecord(client)).record;
   invariant(truncateFrom > base.index, `cannot truncate at entry ${truncateFrom}: it is compacted`);
   if (row === null || row.firstIndex <= cut.lastIndex) return { tail: cut, dropFrom: truncateFrom, kept: [] };

@@ -6,8 +6,8 @@ import { readRowBefore } from './log-reader.js';
 import { entriesOf, type LogTail } from './log-row.js';
 
 /**
- * Where the chain of rows can be cut so that everything behind entry `index` stays: at that entry, or in front of the row
- * that it shares with later ones.
+ * Returns the last row boundary that keeps every entry after `index`: at that entry if it ends its row, otherwise
+ * before its row.
  * @throws LogStoreError corrupt
  */
 export async function cutAt(client: ClientBase, { index, term }: LogPosition, before: LogTail): Promise<LogTail> {
@@ -20,8 +20,9 @@ export async function cutAt(client: ClientBase, { index, term }: LogPosition, be
 }
 
 /**
- * Moves the base, in one statement. From then on the rows up to the cut are waste, whoever empties their segments.
- * @returns where the waste ends
+ * Advances the log's base in one statement. The rows up to the new cut become garbage, which any later compaction may
+ * delete.
+ * @returns the index of the last entry in those rows
  * @throws LogStoreError
  */
 export async function moveBase(client: ClientBase, base: LogPosition, writer: Writer): Promise<number> {
@@ -30,7 +31,7 @@ export async function moveBase(client: ClientBase, base: LogPosition, writer: Wr
   const checkpointIndex = record.meta?.index ?? 0;
   invariant(base.index <= checkpointIndex, `entry ${base.index} is not checkpointed: it cannot be compacted`);
   if (base.index <= record.base.index) {
-    // Nothing to write; but one that is fenced shall hear of it.
+    // Nothing changes, but the update tells a fenced process that it is fenced.
     await updateRecord(client, { found, next: record }, writer);
     return record.cut.lastIndex;
   }

@@ -11,7 +11,7 @@ import { BATCH_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 
 export type StoredState = {
   readonly hardState: HardState;
-  /** Above `checkpoint.base`. */
+  /** The entries after `checkpoint.base`. */
   readonly entries: readonly LogEntry[];
   readonly tail: LogTail;
   readonly checkpoint: CheckpointRecord;
@@ -23,7 +23,7 @@ const MIN_PAGE_ROWS = 8;
 const MAX_PAGE_ROWS = 5_000;
 const FIRST_PAGE_ROWS = 64;
 
-/** The lock comes before the snapshot: no segment can be emptied between the record that says where the log begins and its rows. */
+/** Locks before the snapshot is taken, so that no segment is truncated between reading the log's start and its rows. */
 export const BEGIN_READING = `
   BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY;
   LOCK TABLE ${BATCH_TABLE} IN ACCESS SHARE MODE`;
@@ -51,9 +51,9 @@ type StateColumns = {
 };
 
 /**
- * Reads and verifies everything: each row's checksum, that each row follows the one before it in index and in chain, and
- * that the log begins at the cut and ends where the last persist said it does. All from one snapshot, which a claim of
- * another process in the middle cannot tear.
+ * Reads the hard state and the whole log. Verifies each row's checksum, that indexes and the checksum chain are
+ * continuous, and that the log runs from the cut to the end recorded by the last write. Reads from one snapshot, so a
+ * concurrent claim cannot make the result inconsistent.
  * @throws LogStoreError corrupt, naming the row; fenced
  */
 export async function readState(client: ClientBase, epoch: number): Promise<StoredState> {
@@ -93,7 +93,7 @@ export function assertHolds({ meta, base }: CheckpointRecord, tail: LogTail): vo
   }
 }
 
-/** The last row that begins in front of `index`; null when there is none. */
+/** Returns the last row that starts before `index`, or null. */
 export async function readRowBefore(client: ClientBase, index: number): Promise<LogRow | null> {
   const { rows } = await client.query<BatchColumns>({
     name: 'latchkey-row-before-1',
@@ -103,7 +103,10 @@ export async function readRowBefore(client: ClientBase, index: number): Promise<
   return rows[0] === undefined ? null : rowFrom(rows[0]);
 }
 
-/** Rows that begin behind `index`, in order: at least one if there is any, and at most one too much. @throws LogStoreError corrupt */
+/**
+ * Returns the next rows that start after `index`, at least one if any exists. Only the last can exceed `maxBytes`.
+ * @throws LogStoreError corrupt
+ */
 export async function readPageAfter(client: ClientBase, index: number, maxBytes: number): Promise<LogRow[]> {
   const { rows } = await client.query<BatchColumns>({
     name: 'latchkey-bounded-page-1',
@@ -143,7 +146,10 @@ export async function readStateRow(client: ClientBase, epoch: number): Promise<D
   return state;
 }
 
-/** Entries up to the base that share a row with later ones are left out. The others are views of what came from the server. */
+/**
+ * Adds the entries after the base to `entries`, and returns the end of the log. Their data points into the fetched
+ * buffers.
+ */
 async function readLog(client: ClientBase, { base, cut }: CheckpointRecord, entries: LogEntry[]): Promise<LogTail> {
   let tail = cut;
   for (let pageRows = FIRST_PAGE_ROWS; ;) {

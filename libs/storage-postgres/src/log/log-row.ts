@@ -30,7 +30,7 @@ const header = Buffer.alloc(HEADER_NUMBERS * DOUBLE_BYTES);
 
 type Unchecked = Omit<LogRow, 'checksum'>;
 
-/** Everything in the row is under its checksum, and through the one before also everything in front of it. */
+/** Covers the whole row and, via `previousChecksum`, all earlier rows. */
 function checksumOf(row: Unchecked): number {
   header.writeDoubleLE(row.previousChecksum, 0);
   header.writeDoubleLE(row.firstIndex, DOUBLE_BYTES);
@@ -40,10 +40,7 @@ function checksumOf(row: Unchecked): number {
   return crc32(row.bytes, crc32(header));
 }
 
-/**
- * The rows that hold `entries` behind `tail`.
- * @param take where they get their bytes
- */
+/** Encodes `entries` as rows that follow `tail`. @param take allocates their buffers */
 export function rowsOf(entries: readonly LogEntry[], tail: LogTail, take?: TakeBytes): LogRow[] {
   const rows: LogRow[] = [];
   let previousChecksum = tail.checksum;
@@ -83,10 +80,7 @@ function endOfRow(entries: readonly LogEntry[], start: number): number {
   return entries.length;
 }
 
-/**
- * The entries of a row that was read.
- * @throws LogStoreError corrupt, naming the row
- */
+/** Verifies a row's checksum and decodes its entries. @throws LogStoreError corrupt, naming the row */
 export function entriesOf(row: LogRow): LogEntry[] {
   if (checksumOf(row) !== row.checksum) {
     throw new LogStoreError('corrupt', `${nameOf(row)} is damaged: checksum mismatch`);

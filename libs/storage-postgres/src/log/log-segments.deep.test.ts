@@ -14,7 +14,7 @@ import { randomFrom } from '../test-support/seeded-random.js';
 
 const N1 = nodeId('n1');
 const MEMBERSHIP = { voters: [N1], votersOutgoing: [], learners: [] };
-/** Of writing and compaction. */
+/** Each round writes and compacts. */
 const ROUNDS = 40;
 const SEED = 20_261_123;
 const ROWS_PER_ROUND = 20;
@@ -46,7 +46,7 @@ const command = (index: number, byte = index % 251): LogEntry => ({
   data: new Uint8Array(8).fill(byte),
 });
 
-/** Each a row of its own. */
+/** Appends each entry as a separate row. */
 async function append(from: number, to: number): Promise<void> {
   for (let index = from; index <= to; index += 1) {
     await stores.logStore.persist({ hardState: null, truncateFrom: null, entries: [command(index)] });
@@ -58,7 +58,7 @@ async function compact(index: number): Promise<void> {
   await stores.checkpoints.compactLog(positionOf(index));
 }
 
-/** Which entries begin a row, by the table that the row is in. */
+/** Returns the first index of each row, grouped by table. */
 async function rowsByTable(): Promise<Record<string, number[]>> {
   const rows = await queryOnce(
     url,
@@ -72,7 +72,7 @@ async function rowsByTable(): Promise<Record<string, number[]>> {
 
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, at) => from + at);
 
-/** As another process, after the one before has ended. */
+/** Closes the stores and loads them again, as a new process would. */
 async function reopened(): Promise<DurableState> {
   await stores.logStore.close();
   stores = await loaded();
@@ -223,7 +223,7 @@ describe('a segment that is waste', () => {
     await append(1, 4);
     const client = new Client({ connectionString: url });
     await client.connect();
-    // All of its rows would pass for those up to the cut that the one before knows.
+    // The new log's rows are all before the previous owner's cut, so they look like garbage to it.
     const dropping = new LogSegments().dropWaste(client, 5, own);
     await expect(dropping).rejects.toThrow(LogStoreError);
     await expect(dropping).rejects.toMatchObject({ code: 'fenced' });

@@ -6,13 +6,13 @@ import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { BATCH_TABLE, CHECKPOINT_TABLE, SEGMENT_TABLES } from '../schema-names.js';
 
 /**
- * Longest wait for whoever uses a segment that is to be emptied, since others wait behind: a write of the log into it that was
- * under way, a person's query. After it the segment is left for the next time.
+ * How long to wait for the lock on a segment that is still in use, by a log write in flight or a user's query. Short,
+ * because other statements queue behind the request. On timeout, the segment is left to the next compaction.
  */
 const EMPTY_LOCK_TIMEOUT_MS = 50;
 const LOCK_NOT_AVAILABLE = '55P03';
 
-/** An older Latchkey knew no segments; its rows go like those of one. */
+/** Older releases wrote to the parent table, so it is emptied like a segment. */
 const TABLES = [BATCH_TABLE, ...SEGMENT_TABLES];
 
 const LAST_ROWS = SEGMENT_TABLES.map(
@@ -23,23 +23,23 @@ const UNUSED = TABLES.map((table) => `SELECT '${table}' AS name WHERE pg_relatio
   ' UNION ALL ',
 );
 
-/** By the last row, which the index has: the server would rather look at all of them for one behind the cut. */
+/** SQL that tests whether no row starts after the cut, $1. `max` uses the index; a search for such a row might scan. */
 const isWaste = (table: string): string => `coalesce((SELECT max(first_index) FROM ONLY ${table}) <= $1, true)`;
 
 /**
- * The parts of the log's table. Rows are not deleted when they are not needed any more: a segment is emptied as a whole, in no
- * time, once all of it is waste; deleting and vacuuming had cost as much as writing. At each compaction the rows begin to
- * go elsewhere, so that this comes soon.
+ * Rotates the log across several tables, its segments. A segment is truncated once all its rows are garbage, because
+ * deleting and vacuuming single rows costs as much as writing them. Each compaction switches new rows to an empty
+ * segment, so that the previous one can soon be truncated.
  */
 export class LogSegments {
   private inUse = firstOf(LOG_SEGMENTS);
 
-  /** Where new rows go. */
+  /** The segment that receives new rows. */
   get current(): LogSegment {
     return this.inUse;
   }
 
-  /** After a load: rows go on where the last ones lie. */
+  /** Selects the segment that holds the last row. Call after a load. */
   async findCurrent(client: ClientBase): Promise<void> {
     const { rows } = await client.query<{ readonly segment: number }>(
       `SELECT segment FROM (${LAST_ROWS}) AS s WHERE last_row IS NOT NULL ORDER BY last_row DESC LIMIT 1`,
@@ -48,7 +48,8 @@ export class LogSegments {
   }
 
   /**
-   * Empties what has no row behind `through`, which is durable as the cut of the log.
+   * Switches to an empty segment, if any, and truncates the others that have no row after `through`, the log's durable
+   * cut.
    * @throws LogStoreError fenced; any error of the client
    */
   async dropWaste(client: ClientBase, through: number, writer: Writer): Promise<void> {
@@ -78,8 +79,8 @@ async function emptyIfWaste(
     await client.query('ROLLBACK');
     return;
   }
-  // Behind the lock, so that it holds until the table is empty: a write may have been under way, and a node that has taken the
-  // database over may have begun another log, with the same numbers.
+  // Check again under the lock. A write may have been in flight, or another process may have claimed the database and
+  // started a new log with the same indexes.
   const { rows } = await client.query<{ readonly is_waste: boolean; readonly epoch: string }>(
     `SELECT ${isWaste(table)} AS is_waste, epoch FROM ${CHECKPOINT_TABLE}`,
     [through],

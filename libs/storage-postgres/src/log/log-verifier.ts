@@ -4,7 +4,7 @@ import { assertEnds, assertFollows, assertHolds, BEGIN_READING, readPageAfter, r
 import { entriesOf, type LogRow } from './log-row.js';
 import { BATCH_TABLE } from '../schema-names.js';
 
-/** The last row that was found to be right. */
+/** The last row that was verified. */
 export type LogPlace = Pick<LogRow, 'firstIndex' | 'lastIndex' | 'checksum'>;
 
 export type LogPage = {
@@ -15,8 +15,8 @@ export type LogPage = {
 };
 
 /**
- * Verifies the rows behind `after`, as `load` does. Pages have a snapshot each, between which the log goes on: if the
- * row that was the last is not there any more, as after a truncation or compaction, it begins again where the log does.
+ * Verifies one page of rows following `after`, with the same checks as `load`. Each page uses a new snapshot, so the
+ * log can change in between. If a truncation or compaction has removed `after`, starts again from the log's first row.
  * @throws LogStoreError corrupt, naming table or row; fenced
  */
 export async function verifyLogPage(
@@ -40,7 +40,7 @@ export async function verifyLogPage(
     byteCount += row.bytes.length;
   }
   const last = rows.at(-1);
-  // Not what is appended from now on: a log that grows while it is read would have no end.
+  // Stop at the tail of this snapshot. Otherwise the scrub of a growing log might never end.
   const isAtEnd = last === undefined || last.lastIndex >= tail.lastIndex;
   if (isAtEnd) assertEnds(end, tail);
   return { next: isAtEnd ? null : placeOf(last), rowCount: rows.length, byteCount };

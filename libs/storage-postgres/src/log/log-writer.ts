@@ -9,25 +9,28 @@ import type { StatementValue } from '../connection/statement-bytes.js';
 /** One persist step, ready to be written. */
 export type LogWrite = {
   readonly epoch: number;
-  /** Where the store's row was put by the write before. */
+  /** The location of the store row after the previous write. */
   readonly place: RowPlace;
   /** See `ConfirmedState`. */
   readonly confirmed: { assertKept(client: ClientBase): Promise<void> };
-  /** What holds afterwards. */
+  /** The contents of the store row after this write. */
   readonly state: DurableRow;
   /** Rows that begin here or later are dropped first. Null: none. */
   readonly dropFrom: number | null;
   readonly rows: readonly LogRow[];
-  /** Where they go. */
+  /** The segment that receives `rows`. */
   readonly segment: LogSegment;
-  /** Whether it was written is unknown when the server has not answered by then. */
+  /** If the server does not respond within this time, the outcome is unknown. */
   readonly answerTimeoutMs: number;
 };
 
-/** Page and line of a row in its table: Postgres' `ctid`, as text. An update puts the row elsewhere. */
+/** A row's physical location: Postgres' `ctid`, as text. Every update changes it. */
 export type RowPlace = string;
 
-/** A table that holds a part of the log's rows (docs/internals/decisions/0024-log-segments.md), and what writes into it. */
+/**
+ * A table that holds part of the log, and the statements that write to it
+ * (docs/internals/decisions/0024-log-segments.md).
+ */
 export type LogSegment = {
   readonly table: string;
   readonly append: StatementText;
@@ -35,9 +38,9 @@ export type LogSegment = {
 };
 
 /**
- * The fence: finds no row once the store was claimed again, and then nothing else of the statement does anything. The row
- * is looked for where the last write put it. Each write leaves a dead row behind, and as long as a view is open they all
- * stay: after half a minute, looking for the living one among them cost more than all the rest of the write.
+ * Updates the store row, and fences the write: after another claim it matches no row, and the rest of the statement
+ * does nothing. The row is addressed by `ctid`, because each write leaves a dead tuple, and an open view keeps them
+ * all. After half a minute, finding the live one among them costs more than the rest of the write.
  */
 export const OWNER = `
   WITH owner AS (
@@ -53,8 +56,9 @@ const appendTo = (table: string): string => `${OWNER}
     RETURNING (SELECT ctid FROM owner) AS place`;
 
 /**
- * Everything else. All rows come in one bytea, which travels in binary, and are cut out of it here; an array of bytea
- * would travel as text, twice as long. The new rows wait for the number of dropped ones, since they may have their keys.
+ * The general case: an optional truncation and any number of rows. The rows are sent as one binary bytea and split
+ * here, because a bytea array would be sent as text, at twice the size. The insert depends on the count of deleted rows
+ * so that the delete runs first: new rows may reuse their keys.
  */
 const replaceIn = (table: string): string => `${OWNER},
     dropped AS (
@@ -77,8 +81,8 @@ export const LOG_SEGMENTS: readonly LogSegment[] = SEGMENT_TABLES.map((table, at
 }));
 
 /**
- * Writes it all or nothing, in one statement and one round trip; the statement is its own transaction.
- * @returns where the store's row is now
+ * Performs the write atomically, in one auto-committed statement.
+ * @returns the new location of the store row
  * @throws LogStoreError fenced; any error of the client
  */
 export async function writeLog(client: ClientBase, write: LogWrite): Promise<RowPlace> {
@@ -97,8 +101,8 @@ export async function writeLog(client: ClientBase, write: LogWrite): Promise<Row
 }
 
 /**
- * Runs a statement that begins with `OWNER` and gives the row's new place, or null when it found no row. Then it has
- * written nothing, and is tried once more if the row has only been moved by a person who had the table rewritten.
+ * Runs a statement that starts with `OWNER`, and returns the store row's new location. `statement` returns null if it
+ * matched no row and so wrote nothing. It is retried once if the row has only moved, as after a VACUUM FULL.
  * @throws LogStoreError fenced; any error of the client
  */
 export async function fenced(
@@ -116,14 +120,14 @@ export async function fenced(
   return writtenThere;
 }
 
-/** Null when the claim is not the last one any more. */
+/** Returns the location of the store row, or null if the store has been claimed again. */
 export async function placeOfStore(client: ClientBase, epoch: number): Promise<RowPlace | null> {
   const text = `SELECT ctid AS place FROM ${STORE_ROW} AND epoch = $1`;
   const { rows } = await client.query<{ readonly place: RowPlace }>(text, [epoch]);
   return rows[0]?.place ?? null;
 }
 
-/** The parameters of `OWNER`, as the server reads them. */
+/** Returns the parameters of `OWNER`, in text format. */
 export function stateValues({ epoch, state }: Pick<LogWrite, 'epoch' | 'state'>, place: RowPlace): StatementValue[] {
   const { currentTerm, votedFor, tail } = state;
   return [
@@ -150,7 +154,7 @@ function replaceValues(write: LogWrite): unknown[] {
     start += row.bytes.length;
   }
   return [
-    // Behind every entry: drops nothing.
+    // An index after the last entry deletes nothing.
     write.dropFrom ?? write.state.tail.lastIndex + 1,
     Buffer.concat(rows.map((row) => row.bytes)),
     rows.map((row) => row.firstIndex),

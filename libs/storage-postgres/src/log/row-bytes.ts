@@ -2,14 +2,14 @@
 export const MAX_KEPT_ROW_BYTES = 512 * 1024;
 
 /**
- * Where the rows of one write are encoded, one write after the other in the same place: they are copied into the statement, and
- * nobody needs them afterwards. Why not a new buffer for each: see `StatementBytes`.
+ * A reusable buffer for encoding the rows of one write. The rows are copied into the statement, so the next write can
+ * overwrite them. `StatementBytes` explains why buffers are reused.
  */
 export class RowBytes {
   private kept = Buffer.alloc(0);
   private used = 0;
 
-  /** What was taken before may be written over from now on. */
+  /** Starts a new write, which invalidates the buffers that `take` has returned. */
   begin(): void {
     this.used = 0;
   }

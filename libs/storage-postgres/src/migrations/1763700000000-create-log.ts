@@ -1,8 +1,8 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
 /**
- * The log store's first tables. The schema itself is there already: the list of migrations lies in it.
- * Literal names: what a migration did must not change with a constant.
+ * Creates the store and log tables. The schema already exists, because it holds the migrations table. All migrations
+ * use literal names and numbers, so that changing a constant cannot change what they do.
  */
 export class CreateLog1763700000000 implements MigrationInterface {
   readonly name = 'CreateLog1763700000000';
@@ -23,8 +23,8 @@ export class CreateLog1763700000000 implements MigrationInterface {
         last_checksum bigint NOT NULL,
         state_checksum bigint NOT NULL
       )`);
-    // Batches up to a page stay in the table's own pages; larger ones go out of line as they are. Compressing them
-    // would cost more than all the rest of the write (docs/internals/decisions/0005-log-rows.md).
+    // Batches that fit into a heap page stay inline, and larger ones are TOASTed uncompressed. Compression would cost
+    // more than the rest of the write (docs/internals/decisions/0005-log-rows.md).
     await runner.query(`
       CREATE TABLE latchkey.log_batch (
         first_index bigint PRIMARY KEY,

@@ -1,8 +1,6 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
-/**
- * The applied state beside the log. Literal names and numbers: what a migration did must not change with a constant.
- */
+/** Creates the tables for checkpoints of the applied state. */
 export class CreateCheckpoint1764500000000 implements MigrationInterface {
   readonly name = 'CreateCheckpoint1764500000000';
 
@@ -26,9 +24,9 @@ export class CreateCheckpoint1764500000000 implements MigrationInterface {
       )`);
     // The checksum is the CRC-32 of "0|0|null|0|0|0|0|0|0|0".
     await runner.query(`INSERT INTO latchkey.checkpoint VALUES (1, 0, 0, 0, NULL, 0, 0, 0, 0, 0, 0, 0, 569334722)`);
-    // Some room in each page, so that a changed row can stay on its page and leave the index alone. Vacuum never gives the
-    // end of a file back, for which it would lock the table. Values are stored as they are: most are small, and compressing
-    // them would cost more than all the rest of the write.
+    // The fill factor leaves room for HOT updates, which do not touch the index. Vacuum must not truncate the file,
+    // because that locks the table. Values are not compressed: most are small, and compression would cost more than the
+    // rest of the write.
     await runner.query(`
       CREATE TABLE latchkey.state_row (
         generation integer NOT NULL,
@@ -43,7 +41,7 @@ export class CreateCheckpoint1764500000000 implements MigrationInterface {
     await runner.query(`
       ALTER TABLE latchkey.log_batch SET (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0.1,
         vacuum_truncate = off, toast.vacuum_truncate = off)`);
-    // An older Latchkey would take a log without its head for a damaged one.
+    // An older release would report a compacted log as corrupt.
     await runner.query(`UPDATE latchkey.store SET format = 2`);
   }
 

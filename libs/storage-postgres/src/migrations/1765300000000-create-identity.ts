@@ -1,11 +1,11 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
-/** Who the store is, and what it remembers of others. Literal names and numbers, as in every migration. */
+/** Creates the tables for the store's identity and its records of peers. */
 export class CreateIdentity1765300000000 implements MigrationInterface {
   readonly name = 'CreateIdentity1765300000000';
 
   async up(runner: QueryRunner): Promise<void> {
-    // Whoever starts a history anew names it, by any text.
+    // The caller that resets a store chooses its new id, which need not be a UUID.
     await runner.query(`ALTER TABLE latchkey.store ALTER COLUMN store_id TYPE text`);
     await runner.query(`
       CREATE TABLE latchkey.identity (
@@ -26,7 +26,7 @@ export class CreateIdentity1765300000000 implements MigrationInterface {
         last_index bigint NOT NULL,
         checksum bigint NOT NULL
       )`);
-    // An older Latchkey would take a history that was started anew for a new founder's, and vote a second time.
+    // An older release would mistake a reset store for that of a new initial member, and could vote twice.
     await runner.query(`UPDATE latchkey.store SET format = 3`);
   }
 

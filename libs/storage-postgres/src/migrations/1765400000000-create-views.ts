@@ -1,6 +1,6 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
-/** What people may select from, as `latchkey_reader` or otherwise. The other views are steps towards these. */
+/** The views that users may query, and that `latchkey_reader` is granted. The others are intermediate steps. */
 const PUBLIC_VIEWS = [
   'keys',
   'key_history',
@@ -13,7 +13,10 @@ const PUBLIC_VIEWS = [
   'status',
 ];
 
-/** The checkpoint in plain SQL: see docs/reference/sql.md. Rows are laid out as libs/state-machine/src/rows/state-rows.ts says. */
+/**
+ * The checkpoint in plain SQL: see docs/reference/sql.md. Rows are laid out as
+ * libs/state-machine/src/rows/state-rows.ts says.
+ */
 export class CreateViews1765400000000 implements MigrationInterface {
   readonly name = 'CreateViews1765400000000';
 
@@ -33,8 +36,8 @@ export class CreateViews1765400000000 implements MigrationInterface {
 }
 
 /**
- * `text_of` must not fail, whatever the bytes. What has no backslash in Postgres' escape format is plain ASCII and its own
- * text, the usual case, and costs next to nothing; the rest is tried, and is hexadecimal if it is no text.
+ * `text_of` must accept any bytes. If their escape format has no backslash, they are plain ASCII, which is the common
+ * and cheap case. Other bytes are decoded as UTF-8, or shown in hex if that fails.
  */
 const FUNCTIONS = [
   String.raw`
@@ -61,9 +64,9 @@ const FUNCTIONS = [
 ];
 
 /**
- * What a reader may see of the versions: those above the compacted revision, and what was current at it. Others are only
- * there until they are swept. `key` partitions beside `key_bytes`, which says the same, so that a condition on either is
- * looked at before the versions are sorted.
+ * A version is visible if it is newer than the compacted revision, or was current at that revision. Others only await
+ * deletion. The window partitions by both `key` and the equivalent `key_bytes`, so that a condition on either is
+ * applied before the versions are sorted.
  */
 const KEY_VIEWS = [
   String.raw`
@@ -133,12 +136,12 @@ export const OWNER = (from: string) => `latchkey.json_of(latchkey.text_of(${from
 const PROCLAIMED = (from: string) => `latchkey.text_of(${from}.value_bytes) AS value`;
 
 /**
- * A key `<space>/<name>/<lease in hex>` that is attached to that lease stands in the queue, also without the leading zeros
- * of the lease; whoever was created first holds, once all before have left (docs/internals/architecture.md). In the escape format a slash
- * is a slash and everything is text, so the name is cut out there. The CASE is for speed: expressions only for few keys.
+ * A queue entry is a key `<space>/<name>/<lease in hex>` attached to that lease; the lease may lack its leading zeros.
+ * The oldest entry is the holder (docs/internals/architecture.md). The name is extracted from the escape format, which
+ * is always valid text and preserves slashes. The CASE limits the slow regular expressions to few keys.
  *
- * Nobody returns to a queue under the same creation, so the versions of one creation are one interval; the first to come
- * holds from the revision in which the last of those before it left.
+ * An entry never returns with the same create revision, so the versions that share one form a single interval. An entry
+ * becomes the holder at the revision at which the last earlier entry left.
  */
 const QUEUE_VIEWS = [
   String.raw`
@@ -202,7 +205,7 @@ const OTHER_VIEWS = [
     FROM latchkey.store s CROSS JOIN latchkey.checkpoint c LEFT JOIN latchkey.compaction m ON true`,
 ];
 
-/** Roles belong to the whole server: another node's may be there, and this node's user may not be allowed to make one. */
+/** Roles are server-wide: another node may have created this one, and this node's user may not be allowed to. */
 const CREATE_READER = `
   DO $$ BEGIN
     CREATE ROLE latchkey_reader NOLOGIN;

@@ -1,14 +1,14 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
 /**
- * Versions of keys, many to a row, beside the rows that an older Latchkey has left: those stay where they are until they are
- * swept. Literal names and numbers, as in every migration.
+ * Creates `state_page`, which packs many key versions into a row. Versions that an older release wrote stay in
+ * `state_row` until compaction removes them.
  */
 export class CreatePages1765600000000 implements MigrationInterface {
   readonly name = 'CreatePages1765600000000';
 
   async up(runner: QueryRunner): Promise<void> {
-    // One row fills one page of the file, so it must not be moved out of line before it is longer than that.
+    // A row is sized to fill one heap page, so only longer rows should be TOASTed.
     await runner.query(`
       CREATE TABLE latchkey.state_page (
         generation integer NOT NULL,
@@ -51,7 +51,7 @@ const VERSION_ROWS = `
     FROM latchkey.state_page p CROSS JOIN LATERAL unnest(p.row_keys, p.row_values) AS r(key, value)
     WHERE p.generation = (SELECT generation FROM latchkey.checkpoint)`;
 
-/** As `CreateViews1765400000000` made it, from other rows. */
+/** The view `key_version` of `CreateViews1765400000000`, reading from `rows`. */
 const keyVersionsFrom = (rows: string) => `
     CREATE OR REPLACE VIEW latchkey.key_version AS
     SELECT v.*,

@@ -1,6 +1,6 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
-/** Which processes have claimed the store, and by which claim others are known. Literal names and numbers, as in every migration. */
+/** Adds the table of the store's claims, and `peer.mark`, which identifies the recorded claim of a peer's store. */
 export class AddClaims1765800000000 implements MigrationInterface {
   readonly name = 'AddClaims1765800000000';
 
@@ -18,7 +18,7 @@ export class AddClaims1765800000000 implements MigrationInterface {
     await runner.query(`UPDATE latchkey.store SET format = 7`);
   }
 
-  /** A store that remembers marks of others stays as it is, and damaged to an older Latchkey: their checksums do not fit any more. */
+  /** Checksums are not recomputed, so an older release sees peer records that had a mark as corrupt. */
   async down(runner: QueryRunner): Promise<void> {
     await runner.query(`UPDATE latchkey.store SET format = 6`);
     await runner.query(`ALTER TABLE latchkey.peer DROP COLUMN mark`);

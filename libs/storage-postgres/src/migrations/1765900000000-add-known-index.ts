@@ -1,16 +1,16 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
-/** Of which memberships a node knew when it knew the store of another. Literal names and numbers, as in every migration. */
+/** Adds `peer.known_index`: the index of the latest membership for which a peer record is known to be valid. */
 export class AddKnownIndex1765900000000 implements MigrationInterface {
   readonly name = 'AddKnownIndex1765900000000';
 
   async up(runner: QueryRunner): Promise<void> {
     await runner.query(`ALTER TABLE latchkey.peer ADD COLUMN known_index bigint NOT NULL DEFAULT 0`);
-    // An older Latchkey would take the checksums for damage.
+    // An older release would report the new checksums as corruption.
     await runner.query(`UPDATE latchkey.store SET format = 8`);
   }
 
-  /** A store that remembers such indexes stays as it is, and damaged to an older Latchkey: their checksums do not fit any more. */
+  /** Checksums are not recomputed, so an older release sees peer records that had a known index as corrupt. */
   async down(runner: QueryRunner): Promise<void> {
     await runner.query(`UPDATE latchkey.store SET format = 7`);
     await runner.query(`ALTER TABLE latchkey.peer DROP COLUMN known_index`);

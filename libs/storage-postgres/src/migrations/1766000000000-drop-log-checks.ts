@@ -1,8 +1,8 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
 /**
- * Postgres reads the text of a check anew for each statement that writes a row: a seventh of all that a write of the log cost it
- * (docs/internals/decisions/0005-log-rows.md). Literal names, as in every migration.
+ * Drops the CHECK constraints on the log's write path. Postgres parses them again for every statement, which took a
+ * seventh of its time for a log write (docs/internals/decisions/0005-log-rows.md).
  */
 export class DropLogChecks1766000000000 implements MigrationInterface {
   readonly name = 'DropLogChecks1766000000000';

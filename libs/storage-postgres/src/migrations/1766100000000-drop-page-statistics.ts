@@ -1,11 +1,11 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
-/** Not those of the key, which are short, and of use to whoever asks the tables something by hand. */
+/** The primary key's columns keep their statistics: they are short, and help ad hoc queries. */
 const COLUMNS = ['row_keys', 'row_values', 'row_checksums'];
 
 /**
- * No statement rests on them, and an array of values costs the server more to sample than all the rest
- * (docs/internals/decisions/0016-version-pages.md). Literal names, as in every migration.
+ * Turns off statistics for the arrays of `state_page`. No statement depends on them, and sampling an array of values
+ * costs more than all the other columns (docs/internals/decisions/0016-version-pages.md).
  */
 export class DropPageStatistics1766100000000 implements MigrationInterface {
   readonly name = 'DropPageStatistics1766100000000';

@@ -3,9 +3,9 @@ import type { MigrationInterface, QueryRunner } from 'typeorm';
 const SEGMENTS = [1, 2, 3].map((number) => `latchkey.log_segment_${number}`);
 
 /**
- * Children of `log_batch`, which therefore shows their rows too. An older Latchkey goes on working: it reads them there, and
- * writes beside them. Nothing is deleted from them one by one (docs/internals/decisions/0024-log-segments.md), so there is nothing to
- * vacuum. Literal names, as in every migration.
+ * Creates the log segments as children of `log_batch`. An older release keeps working: it reads their rows via the
+ * parent, and writes to the parent. Autovacuum is off, because compaction truncates whole segments
+ * (docs/internals/decisions/0024-log-segments.md).
  */
 export class CreateLogSegments1766200000000 implements MigrationInterface {
   readonly name = 'CreateLogSegments1766200000000';

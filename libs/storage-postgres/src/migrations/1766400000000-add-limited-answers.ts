@@ -1,11 +1,14 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
-/** The tables stay as they are; the log may hold entries of behaviours 3 and 4, and the state answers that are forgotten. */
+/**
+ * Only raises the store format: the log may now hold entries of behaviours 3 and 4, and the state may mark the outcome
+ * of a request as forgotten.
+ */
 export class AddLimitedAnswers1766400000000 implements MigrationInterface {
   readonly name = 'AddLimitedAnswers1766400000000';
 
   async up(runner: QueryRunner): Promise<void> {
-    // An older Latchkey would take such entries for malformed, and so lose acknowledged writes.
+    // An older release would treat such entries as malformed, and so lose acknowledged writes.
     await runner.query(`UPDATE latchkey.store SET format = 10`);
   }
 

@@ -2,8 +2,8 @@ import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { historyView, OWNER, presentView, toReader } from './1765400000000-create-views.js';
 
 /**
- * Shows every lock kind in `locks` and `lock_history`, whose columns stay as they are, and adds `lock_requests` and `lock_holds`.
- * Only views change, so Latchkey 0.1 still opens the store.
+ * Shows every lock kind in `locks` and `lock_history`, whose columns stay as they are, and adds `lock_requests` and
+ * `lock_holds`. Only views change, so Latchkey 0.1 still opens the store.
  */
 export class AddLockViews1766500000000 implements MigrationInterface {
   readonly name = 'AddLockViews1766500000000';
@@ -26,7 +26,10 @@ const CURRENT_ROW = 'r.generation = (SELECT generation FROM latchkey.checkpoint)
 const LOCK_KEY = `'^locks/(.+)/([0-9a-f]{1,16})(?:[.]([A-Za-z0-9_-]+))?$'`;
 const KEY_PARTS = `latchkey.text_of(decode(parts[1], 'escape')) COLLATE "C" AS name, lpad(parts[2], 16, '0') AS lease, parts[3] AS caller`;
 
-/** Of a row in section 10 or 11 (libs/state-machine/src/rows/state-rows.ts). 0 beyond its end, null without a row. */
+/**
+ * SQL for a number in a row of section 10 or 11 (libs/state-machine/src/rows/state-rows.ts). It is 0 past the end of
+ * the row, and null if there is no row.
+ */
 const numberAt = (offset: number): string => `latchkey.number_at(r.value, ${offset})`;
 const timeAt = (offset: number): string => `to_timestamp(nullif(${numberAt(offset)}, 0) / 1000.0)`;
 const MODE_AND_WEIGHT = `CASE ${numberAt(16)} WHEN 1 THEN 'shared' WHEN 2 THEN 'semaphore' ELSE 'exclusive' END AS mode,
@@ -81,7 +84,10 @@ const LOCKS = `
   CREATE OR REPLACE VIEW latchkey.locks AS
   SELECT name, state = 'held' AS holds, position, owner, lease, fencing_token, updated_at FROM latchkey.lock_requests`;
 
-/** A plain lock holds once every earlier entry, of whatever kind, has left. The other kinds come from the recorded holds. */
+/**
+ * A plain lock holds once every earlier entry, of whatever kind, has left. The other kinds come from the recorded
+ * holds.
+ */
 const LOCK_HISTORY = `
   CREATE OR REPLACE VIEW latchkey.lock_history AS
   SELECT i.name, ${OWNER('i')}, i.lease, i.create_revision AS fencing_token, i.entered_at,

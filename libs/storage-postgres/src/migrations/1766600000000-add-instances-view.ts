@@ -17,8 +17,8 @@ export class AddInstancesView1766600000000 implements MigrationInterface {
 }
 
 /**
- * The fields of a row in section 19 (libs/state-machine/src/instances/instance.ts). Each begins with a varint, which is the length of
- * a text except in the third (pid) and the fifth (number of labels).
+ * The fields of a row in section 19 (libs/state-machine/src/instances/instance.ts). Each begins with a varint, which is
+ * the length of a text except in the third (pid) and the fifth (number of labels).
  */
 const INSTANCE_FIELDS = `
   CREATE FUNCTION latchkey.instance_fields(bytes bytea) RETURNS text[] LANGUAGE plpgsql IMMUTABLE STRICT AS $$

@@ -12,13 +12,13 @@ type Hold = {
 /** `TestMachine` proposes entry i at this time plus i. */
 const FIRST_WALL_CLOCK_MS = 1_700_000_000_000;
 
-/** Who held which lock, seen by looking after every entry. */
+/** Records the holders of each lock by inspecting the state machine after every entry. */
 export class HoldHistory {
   private readonly holds: Hold[] = [];
 
   constructor(private readonly machine: StateMachine) {}
 
-  /** After an entry that wrote one revision at most. */
+  /** Call after each entry. The entry must have written at most one revision. */
   follow(): void {
     const now = { revision: this.machine.revision, index: this.machine.lastApplied };
     const names = this.machine.queueNames('locks', '');
@@ -35,7 +35,7 @@ export class HoldHistory {
     }
   }
 
-  /** What rows of `lock_history` say that was not so, or do not say. */
+  /** Describes each wrong or missing row of `lock_history`. */
   mistakesIn(rows: readonly Record<string, unknown>[]): string[] {
     const compacted = this.machine.compactRevision;
     const expected = this.holds.filter(({ until }) => until === null || until.revision > compacted);

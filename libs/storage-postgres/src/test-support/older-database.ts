@@ -35,7 +35,7 @@ const MIGRATIONS = [
   CreateCheckpoint1764500000000,
 ];
 
-/** Makes the database what a Latchkey has left that did not know this migration, nor those after it. */
+/** Reverts `oldest` and all later migrations, to produce the database of an older release. */
 export async function takeBack(url: string, oldest: new () => MigrationInterface): Promise<void> {
   // Only `query` of a query runner is used.
   const runner = { query: (text: string) => queryOnce(url, text) } as unknown as QueryRunner;

@@ -1,7 +1,7 @@
 import { logIndex, nodeId, term } from '@latchkey/raft';
 import type { PeerRecord } from '@latchkey/replica';
 
-/** What a store may remember of another one; all its numbers differ. */
+/** A sample peer record. Its numbers all differ, so that swapped fields are noticed. */
 export const PEER: PeerRecord = {
   node: nodeId('n2'),
   storeId: 'two',

@@ -8,7 +8,7 @@ export const META = 1;
 export const VERSIONS = 4;
 export const OUTCOMES = 6;
 
-/** Checkpoints may be saved up to the last of them. */
+/** The length of the log, and so the highest index for a checkpoint. */
 const ENTRIES = 200;
 const VALUE_BYTES = 100;
 const N1 = nodeId('n1');
@@ -22,7 +22,7 @@ export class RowDatabase {
     this.stores = storesOf(url);
   }
 
-  /** @param wireTo gives the URL by which the node reaches the database at another */
+  /** @param wireTo maps the database's URL to the one that the node uses, such as a proxy's */
   static async create(wireTo = async (url: string): Promise<string> => url): Promise<RowDatabase> {
     const database = new RowDatabase(await wireTo(await createDatabase()));
     const { logStore } = database.stores;
@@ -44,7 +44,7 @@ export class RowDatabase {
     return this.checkpoints.save({ meta: metaOf(index), changes: [changes] });
   }
 
-  /** As another process, after `close`. */
+  /** Opens the stores again, as a new process would. Call after `close`. */
   async reopen(): Promise<void> {
     this.stores = storesOf(this.url);
     await this.stores.logStore.load();
@@ -81,5 +81,5 @@ export const rowOf = (section: number, number: number, bytes = VALUE_BYTES): Sta
 
 export const version = (number: number, bytes?: number): StateRow => rowOf(VERSIONS, number, bytes);
 
-/** The version goes with the next checkpoint. */
+/** Returns a change that deletes the version. */
 export const gone = (number: number): StateRowChange => ({ key: keyOf(VERSIONS, number), value: null });

@@ -1,4 +1,4 @@
-/** @returns what gives a whole number from 0 to `below` - 1, the same ones for the same seed */
+/** Returns a deterministic generator of integers from 0 to `below` - 1. */
 export function randomFrom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {

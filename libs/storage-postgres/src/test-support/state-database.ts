@@ -7,7 +7,7 @@ import { createPostgresStores, type PostgresStores } from '../postgres-stores.js
 const N1 = nodeId('n1');
 const MEMBERSHIP = { voters: [N1], votersOutgoing: [], learners: [] };
 
-/** The database of a node that saves what a state machine says, and a person who looks at it. */
+/** A node's database that saves checkpoints of a state machine, with a separate client for SQL queries. */
 export class StateDatabase {
   private lastIndex = 0;
   private historyCount = 0;
@@ -27,7 +27,7 @@ export class StateDatabase {
     return new StateDatabase(url, stores, client);
   }
 
-  /** Everything that the machine has applied, as a node would save it. */
+  /** Saves everything that the machine has applied, as a node would. */
   async save(machine: StateMachine): Promise<void> {
     const index = machine.lastApplied;
     const entries: LogEntry[] = [];
@@ -40,7 +40,7 @@ export class StateDatabase {
     await this.stores.checkpoints.save({ meta, changes: machine.takeChanges() });
   }
 
-  /** For the next machine, which begins with nothing. */
+  /** Empties the store for a new state machine. */
   async startAnew(): Promise<void> {
     this.historyCount += 1;
     await this.stores.identity.startAnew({
