@@ -10,7 +10,7 @@ export const DAY_MS = 86_400_000;
 export type Scene = { readonly name: string; readonly lease: string };
 
 export type LimitCase = {
-  /** The scope of a row of docs/reference/limits.md, and the start of its limit. */
+  /** The scope of a row of docs/reference/limits.md or overload.md, and the start of its limit. */
   readonly row: string;
   readonly code: ErrorCode;
   /** As the row and the error's message give it. */

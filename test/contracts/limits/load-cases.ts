@@ -143,7 +143,7 @@ export const LOAD_CASES: readonly Scenario[] = [
   ['Audit: Targets', auditTargets],
   ['Socket.IO: Watches', socketWatches],
   ['SDK: Watches', sdkWatches],
-  ['Config: Such requests', configRequests],
+  ['Config: Diffs, rollbacks', configRequests],
   ['Socket.IO: Pending requests', socketAcquires],
   ['Client wire: Pending requests', wireAcquires],
   ['HTTP: Unread responses', unreadResponses],

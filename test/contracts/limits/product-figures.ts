@@ -47,7 +47,7 @@ export const PRODUCT_FIGURES: Readonly<Record<string, readonly unknown[]>> = {
   'History: Keys and values': service('create-node-service', 'MAX_HISTORY_BYTES'),
   'Config: Versions kept': machine('config/config-history', 'DEFAULT_RETENTION.* keptVersions'),
   'Config: Settings read': service('config/snapshots', 'MAX_SNAPSHOT_KEYS'),
-  'Config: Such requests': service('config/handlers', 'MAX_RUNNING_REQUESTS'),
+  'Config: Diffs, rollbacks': service('config/handlers', 'MAX_RUNNING_REQUESTS'),
   'Config: Exported file': libs('config/src/jobs/file-jobs', 'MAX_EXPORT_BYTES'),
   'Config: Reading or writing': [
     shared(server('config/forked-config-jobs', 'slow:.* limitMs', 'whole:.* limitMs')),
