@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { launchChromium } from '../../../tools/bench/src/dashboard/launch-chromium.js';
+import { launchChromium } from '../../support/launch-chromium.js';
 
 export const PATIENT = { timeout: 30_000 };
 /** Would load an image and run a script if a page took it for HTML. */

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { launchChromium } from '../../../tools/bench/src/dashboard/launch-chromium.js';
+import { launchChromium } from '../../support/launch-chromium.js';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { ServerCluster } from '../../support/server-cluster.js';
