@@ -7,28 +7,29 @@ import { Random } from './world/random.js';
 import type { World } from './world/world.js';
 
 const CALM_TURN_MS = 0.05;
-/** Fewer voters leave nothing to cut. */
+/** The fewest voters that can be partitioned and still have a quorum. */
 const VOTERS_TO_CUT_MIN = 3;
 
-/** Ways in which the rest may stay away for the whole phase. The bridge is openraft #2080. */
+/** The failure that persists while a quorum must serve. The bridge is openraft #2080. */
 type Topology = 'othersDead' | 'deafLeader' | 'bridge' | 'ring' | 'chain' | 'twoLeaf';
 
 export type Serving = {
   readonly nodes: readonly SimulatedNode[];
-  /** Not each of them can talk to each other. */
+  /** Whether some links between voters are cut. */
   readonly isCut: boolean;
 };
 
 /**
- * Calm for everybody, and a random topology in which some node can talk to a quorum. Gives those that may serve.
- * @param asked memberships that may still come about
+ * Ends all transient faults, and sets up a random topology in which some node can reach a quorum. Returns the nodes
+ * that may serve.
+ * @param asked the targets of pending membership changes
  */
 export function freezeFaults(world: World, asked: readonly Membership[]): Serving {
   const random = new Random(world.plan.seed, 'liveness');
   calmDown(world);
   const damaged = damagedNodes(world);
   for (const node of world.nodes) {
-    // A process that is about to end does not come back by itself.
+    // Nothing would restart a process that exits later, so end it now.
     if (node.isEnding) node.crash({ peersLearn: true });
   }
   rewriteSettings(world);
@@ -44,7 +45,10 @@ export function freezeFaults(world: World, asked: readonly Membership[]): Servin
   return { nodes: serving, isCut: topology !== 'othersDead' };
 }
 
-/** What a person must do: a node whose log and settings name nobody who is still a member has no way back (docs/internals/decisions/0012). */
+/**
+ * Updates the configured peers of each member whose log and settings name no other current member. Such a node cannot
+ * rejoin unless an operator does this (docs/internals/decisions/0012).
+ */
 export function rewriteSettings({ nodes, committed }: World): void {
   const members = membersOf(committed.membership);
   for (const node of nodes) {
@@ -64,7 +68,7 @@ function topologyFor(voterCount: number, random: Random): Topology {
   return random.pick<Topology>(['othersDead', 'deafLeader', 'bridge', 'twoLeaf', ...sparse]);
 }
 
-/** The one set of voters that decides, whatever happens to changes that are under way; null when there are several. */
+/** Returns the set of voters if it is the same in all these memberships, and otherwise null. */
 function commonVoters(memberships: readonly Membership[]): readonly NodeId[] | null {
   const sets = memberships.flatMap(voterSetsOf);
   const [first = []] = sets;
@@ -73,8 +77,8 @@ function commonVoters(memberships: readonly Membership[]): readonly NodeId[] | n
 }
 
 /**
- * No more than a quorum of every membership that may decide; of the others, learners and those removed may live or not. Nor is
- * anybody needed whose disk is damaged: but who has not noticed it yet may go on, and lead.
+ * Crashes random voters, keeping an undamaged quorum of every possible membership. Learners and removed nodes may or
+ * may not stay up. A damaged node that has not noticed its damage may also stay up, and can become leader.
  */
 function leaveQuorum(world: World, random: Random, memberships: readonly Membership[]): readonly SimulatedNode[] {
   const voters = new Set(memberships.flatMap(voterSetsOf).flat());

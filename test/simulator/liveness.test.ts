@@ -10,7 +10,7 @@ const SEED_OF_FIVE_NODES = 1;
 const A_MOMENT_MS = 1;
 const SETTLE_MS = 5_000;
 
-/** n1 – n2 – n3 – n4 – n5, each running, with so many entries on its disk. */
+/** Starts the chain n1 – n2 – n3 – n4 – n5, with the given number of entries on each disk. */
 function chain(entryCounts: readonly number[]): World {
   const world = new World({ ...planFor({ seed: SEED_OF_FIVE_NODES, profile: 'calm' }), nodeCount: entryCounts.length });
   for (const [place, node] of world.nodes.entries()) {

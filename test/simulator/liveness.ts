@@ -12,21 +12,21 @@ import type { World } from './world/world.js';
 const ELECTION_TIMEOUTS_ALLOWED = 10;
 /** The driver's longest pause between two attempts to load a store that had failed. */
 const STORE_RELOAD_PAUSE_MS = 2_000;
-/** Until a connection that has died silently is given up, and a new one is there. */
+/** The time to detect a silently broken connection and open a new one. */
 const RECONNECT_MS = 3_500;
 const CONVERGENCE_MS = 60_000;
 const SERVE_AGAIN_MS = 1_000;
 /** Clients give up after ten seconds. */
 const DRAIN_MS = 15_000;
 const CONVERGENCE_LOOK_MS = 100;
-/** A lease ends so long after its TTL at the latest (FAILURE-MODES 40), and its end must reach every node. */
+/** The time allowed after a lease's TTL for it to expire (FAILURE-MODES 40), and for every node to apply that. */
 const LEASE_LATE_MS = 3_000;
-/** So long who was removed must not be noticed by anybody. */
+/** How long to check that restarted, removed nodes do not disrupt the cluster. */
 const QUIET_ELECTION_TIMEOUTS = 5;
 
 /**
- * Phase 2: no more faults. A quorum that can talk to each other must serve within ten election timeouts, whatever the
- * rest does; then everybody comes back and must come to one state.
+ * The liveness phase, which follows the fault phase. A connected quorum must serve within ten election timeouts, plus
+ * the time to reload and reconnect, whatever the other nodes do. Then all members return, and must converge.
  */
 export async function checkLiveness(world: World, workload: Workload, operator: Operator): Promise<void> {
   const quorum = freezeFaults(world, operator.possibleTargets);
@@ -44,7 +44,7 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
     quorum.filter(({ life }) => life?.isLeader === true && life.replica.status().role === 'leader');
   const hasLeader = await world.runUntil(deadlineMs, () => leaders().length > 0);
   if (!hasLeader && !isSomebodyElectable(world)) {
-    // Raft alone cannot help there: everybody who hears a majority is behind one of those it needs.
+    // Raft cannot elect a leader here: every node that reaches a majority is behind a voter that it needs.
     return world.trace.note(world.nowMs, null, 'liveness excused');
   }
   if (!hasLeader) return late(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
@@ -54,8 +54,8 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
     if (isExcused) return world.trace.note(world.nowMs, null, 'liveness excused');
     return late(world, `the cluster version was not raised within ${allowedMs} ms`);
   }
-  // Where links stay cut not every node reaches the leader, and clients are told to go to one that does. Nor are they told of nodes
-  // that have been removed meanwhile: those that do not know it yet would keep them for half a second each.
+  // With cut links, not every node reaches the leader, so clients connect to the leader itself. Otherwise they avoid
+  // removed nodes: each one that does not know of its removal would delay them by half a second.
   const serving = (): readonly SimulatedNode[] =>
     isCut && leaders().length > 0 ? leaders() : membersAmong(quorum, world);
   const prober = workload.prober(() => serving().map(({ id }) => id));
@@ -79,8 +79,8 @@ export function missesMember({ nodes, network }: World, leader: SimulatedNode): 
 }
 
 /**
- * Whether some node can talk to a quorum that has nothing newer than it has (Raft §5.4.1). In a long chain there may be none. Nor
- * does who starts there take part, if it cannot reach the majority whose word it needs (docs/internals/decisions/0012).
+ * Whether some node can reach a quorum whose logs are no newer than its own (Raft §5.4.1). A long chain may have none.
+ * A starting node counts only if it can reach the majority that must admit it (docs/internals/decisions/0012).
  */
 export function isSomebodyElectable({ nodes, network, committed, plan }: World): boolean {
   const voters = new Set(voterSetsOf(committed.membership).flat());
@@ -113,7 +113,7 @@ function isUpToDate({ disk: { image: candidate } }: SimulatedNode, { disk: { ima
   return candidateTerm > voterTerm || (candidateTerm === voterTerm && candidate.lastIndex >= voter.lastIndex);
 }
 
-/** Everybody back: one state, everything that was acknowledged in it, and no lease left of clients that have gone. */
+/** Heals the network and starts all members. They must converge, and the leases of closed clients must end. */
 async function checkConvergence(world: World, workload: Workload): Promise<void> {
   world.network.healAll();
   rewriteSettings(world);
@@ -132,7 +132,7 @@ async function checkConvergence(world: World, workload: Workload): Promise<void>
   await withinConvergence(world, 'the nodes did not come to one state in the end');
 }
 
-/** Some readers are slow; but each gets further. */
+/** Checks that every watcher that is behind makes progress, however slowly. */
 async function checkWatchersGoOn(world: World): Promise<void> {
   const { watchOrder } = world.invariants;
   const { lastRevision } = watchOrder;
@@ -149,7 +149,7 @@ async function checkWatchersGoOn(world: World): Promise<void> {
   if (first !== undefined) late(world, `${first}, and was given nothing for ${CONVERGENCE_MS} ms`);
 }
 
-/** Those that were removed start again, not knowing it; the others must not notice. */
+/** Restarts removed nodes, which may not know of their removal. They must not change the members' terms, or lead. */
 async function checkRemovedAreQuiet(world: World): Promise<void> {
   const members = membersOfCluster(world);
   const removed = world.nodes.filter(({ disk }) => disk.image.damage === null && disk.image.lastIndex > 0);
@@ -168,21 +168,21 @@ async function checkRemovedAreQuiet(world: World): Promise<void> {
 const termsOf = (nodes: readonly SimulatedNode[]): string =>
   nodes.map(({ life }) => life?.replica.status().currentTerm ?? 'none').join(' ');
 
-/** As it was committed last; without those whose disks are damaged, who cannot take part any more. */
+/** Returns the committed members, except those that cannot recover from a damaged disk. */
 function membersOfCluster(world: World): readonly SimulatedNode[] {
   const members: ReadonlySet<NodeId> = membersOf(world.committed.membership);
   return world.nodes.filter(({ id, disk }) => members.has(id) && (isScrubbed(world) || isSound(disk.image)));
 }
 
-/** Damage of any kind is found, and its node begins anew. */
+/** With scrubbing, all damage is detected, and the node rejoins with an empty store. */
 const isScrubbed = ({ plan }: World): boolean => plan.faults.bitRot !== undefined;
 
-/** A disk that has lost what it held is no reason to stay away: its node begins anew by itself. */
+/** A wiped or rolled-back disk counts as usable, because its node rejoins automatically. */
 function isSound({ damage }: SimulatedNode['disk']['image']): boolean {
   return damage === null || damage.type === 'lost';
 }
 
-/** Null when all members have one state, and one membership that nothing is left to do about. */
+/** Describes why the members have not converged; null if all have the same state and the same non-joint membership. */
 function whatDiffers(world: World): string | null {
   const { membership } = world.committed;
   if (isJoint(membership)) return 'the membership is joint';
@@ -223,7 +223,7 @@ function late(world: World, message: string): void {
   if (world.violation === null) world.violate({ invariant: 'liveness', message });
 }
 
-/** Runs until the promise is settled or the time is over; undefined when it is over. */
+/** Runs the simulation until the promise resolves. Returns undefined if the deadline or a violation comes first. */
 async function settled<Result>(
   world: World,
   deadlineMs: number,
@@ -234,7 +234,7 @@ async function settled<Result>(
     result = { value };
   });
   await world.runUntil(deadlineMs, () => result !== null);
-  // A null here is what the compiler thinks; the reaction above has run meanwhile.
+  // The compiler narrows `result` to null, because it does not see the callback's assignment.
   const ended = result as { readonly value: Result } | null;
   return ended?.value;
 }

@@ -1,7 +1,7 @@
 import { MAX_VOTERS } from '@latchkey/raft';
 import { Random } from './world/random.js';
 
-/** Everything that can be switched off to see whether a failure needs it. */
+/** The kinds of faults. Each can be switched off, to see whether a failure depends on it. */
 export const FAULT_CLASSES = [
   'drop',
   'duplicate',
@@ -49,13 +49,13 @@ export const FAULT_CLASSES = [
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];
 
-/** `tinySteps` makes nodes many times slower, so it is asked for by name. */
+/** `tinySteps` makes nodes many times slower, so it is on only if requested by name. */
 const DRAWN_CLASSES = FAULT_CLASSES.filter((name) => name !== 'tinySteps');
 
-/** Nodes come back from these by beginning anew. */
+/** A node recovers from these faults by rejoining with an empty store. */
 const OF_NODES_THAT_BEGIN_ANEW: readonly FaultClass[] = ['amnesia', 'bitRot', 'astray'];
 
-/** Whether the nodes look at who the stores of the others are, and begin anew when they have lost something. */
+/** Whether nodes check the identity of each other's stores, and rejoin with an empty store after a data loss. */
 export function nodesBeginAnew({ profile, faults }: Pick<SimulationPlan, 'profile' | 'faults'>): boolean {
   return (
     profile === 'stores' || profile === 'secure' || OF_NODES_THAT_BEGIN_ANEW.some((name) => faults[name] !== undefined)
@@ -79,7 +79,7 @@ export const PROFILES = [
 ] as const;
 export type Profile = (typeof PROFILES)[number];
 
-/** For nodes that do not check store identities. What only other nodes survive is asked for by name. */
+/** The faults that nodes tolerate without checking store identities. */
 const SWARM_CLASSES = DRAWN_CLASSES.filter((name) => !OF_NODES_THAT_BEGIN_ANEW.includes(name));
 
 /** Classes that a profile draws from; `stores` draws from all. */
@@ -151,7 +151,7 @@ const CLASSES_OF: Readonly<Record<Profile, readonly FaultClass[]>> = {
 /** How often nodes save their state, and how much of the log they keep behind it. */
 export type CheckpointPlan = { readonly everyEntries: number; readonly trailingEntries: number };
 
-/** What a run is, entirely: the same plan gives the same run. */
+/** All parameters of a run. The same plan always gives the same run. */
 export type SimulationPlan = {
   readonly seed: number;
   readonly profile: Profile;
@@ -174,7 +174,7 @@ export type SimulationPlan = {
   /** Intensity, in (0, 1], of every fault class that is on. */
   readonly faults: Readonly<Partial<Record<FaultClass, number>>>;
   readonly hasLyingDisks: boolean | 'checkpoints';
-  /** As the options said; for the command that runs it again. */
+  /** Copied from the options, for the replay command. */
   readonly without: readonly FaultClass[];
   readonly including: readonly FaultClass[];
 };
@@ -187,7 +187,10 @@ export type PlanOptions = {
   readonly without?: readonly FaultClass[];
   /** Classes that are on, whatever the seed says. */
   readonly including?: readonly FaultClass[];
-  /** Disks that call durable what they have not written, of all or of checkpoints: must be noticed. Never part of a fair run. */
+  /**
+   * Makes disks acknowledge writes that they drop; 'checkpoints' spares log writes. Only for testing that the
+   * invariants detect this.
+   */
   readonly hasLyingDisks?: boolean | 'checkpoints';
 };
 
@@ -211,10 +214,10 @@ export function planFor({
 }: PlanOptions): SimulationPlan {
   const random = new Random(seed, 'plan');
   const faults: Partial<Record<FaultClass, number>> = {};
-  // Some runs are wild, most leave the clients time to get somewhere between two faults.
+  // Some runs have very frequent faults, but most let clients make progress between them.
   const wildness = random.pick([0.1, 0.3, 1]);
   for (const name of FAULT_CLASSES) {
-    // A stream for each, so that a new class changes no run that does without it.
+    // Each class has its own random stream, so that adding a class does not change the runs without it.
     const own = new Random(seed, `fault ${name}`);
     const [isOn, intensity] = [own.chance(0.5), wildness * own.between(0.05, 1)];
     const isDrawn = isOn && CLASSES_OF[profile].includes(name);

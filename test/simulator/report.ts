@@ -6,7 +6,7 @@ import type { TraceLine } from './world/trace.js';
 const REPORTED_LINES = 120;
 const COLUMN_CHARACTERS = 22;
 
-/** A failed run for a person: what broke, how to run it again, and the last events with one column per node. */
+/** Formats a run's report: the violation, the replay command, and the last events with one column per node. */
 export function reportOf(result: SimulationResult): string {
   const { plan, violation } = result;
   const nodes = Array.from({ length: plan.nodeCount + plan.spareCount }, (_, position) => `n${position + 1}`);

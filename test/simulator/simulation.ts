@@ -9,12 +9,11 @@ import type { OperationCounts } from './scenarios/scenario-run.js';
 import type { TraceLine } from './world/trace.js';
 import { World } from './world/world.js';
 
-/** What came of one run. */
 export type SimulationResult = {
   readonly plan: SimulationPlan;
-  /** Null when every promise was kept. */
+  /** Null if all invariants held. */
   readonly violation: Violation | null;
-  /** Over everything that happened, in order. */
+  /** A hash of the whole trace. */
   readonly traceHash: string;
   readonly traceLineCount: number;
   readonly virtualMs: number;
@@ -27,16 +26,15 @@ export type SimulationResult = {
   /** How the roll-outs of the profile `fleet` ended. */
   readonly rollouts: RolloutCounts;
   readonly committedIndex: number;
-  /** The last things that happened. */
+  /** The end of the trace. */
   readonly lastLines: readonly TraceLine[];
 };
 
 /**
- * Runs a whole cluster with its clients in virtual time: first with the faults of the plan, then without, to see whether
- * it comes back; then checks what the clients saw. The same options give the same run, to the last line of the trace.
+ * Runs a cluster and its clients in virtual time: first with the plan's faults, then without, to check that it
+ * recovers. Finally checks that the client history is linearizable. The same options always give the same trace.
  *
- * @example
- * const { violation } = await simulate({ seed: 42, seconds: 60 });
+ * @example const { violation } = await simulate({ seed: 42, seconds: 60 });
  */
 export async function simulate(
   options: PlanOptions,

@@ -26,14 +26,14 @@ export type SimulateArguments = {
   readonly stopsAtFailure: boolean;
   readonly jobs: number;
   readonly hasLowPriority: boolean;
-  /** A process that is told which seeds to run. */
+  /** Whether this is a child process that receives its seeds from the parent. */
   readonly isWorker: boolean;
 };
 
-/** Not for people. */
+/** Internal: `SeedWorkers` passes it to child processes. */
 export const WORKER_FLAG = '--worker';
 
-/** @throws TypeError for anything that is not as USAGE says */
+/** @throws TypeError if the arguments do not match USAGE */
 export function parseArguments(words: readonly string[]): SimulateArguments {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;

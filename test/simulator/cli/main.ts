@@ -5,7 +5,7 @@ import { SeedWorkers, serveSeeds } from './seed-workers.js';
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/** `npm run simulate`. Exit code 1 when a promise was broken, 2 when the arguments are wrong. */
+/** Runs `npm run simulate`. Returns exit code 1 if an invariant was violated, and 2 for invalid arguments. */
 export async function main(words: readonly string[]): Promise<number> {
   let wanted: SimulateArguments;
   try {
@@ -30,11 +30,11 @@ async function run(wanted: SimulateArguments, words: readonly string[]): Promise
     if (outcome.isBroken) failedSeeds.push(outcome.seed);
     return !(outcome.isBroken && wanted.stopsAtFailure);
   };
-  // Processes have the priority of who starts them.
+  // Workers inherit this priority.
   if (wanted.hasLowPriority) setPriority(constants.priority.PRIORITY_LOW);
   const { firstSeed: first, lastSeed: last, jobs } = wanted;
   const [, script = ''] = process.argv;
-  // One seed alone is run here: its trace comes as it goes, and its errors have stacks.
+  // A single seed runs in this process, so that its trace is printed live and its errors have stack traces.
   if (first === last) onOutcome(await runSeed(wanted, first));
   else await new SeedWorkers({ first, last }, { script, words, jobs, onOutcome }).run();
   const speed = virtualMs / cpuMs;

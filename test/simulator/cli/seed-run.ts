@@ -3,13 +3,13 @@ import { simulate, type SimulationResult } from '../simulation.js';
 import type { SimulateArguments } from './arguments.js';
 import { shrink } from './shrink.js';
 
-/** What one seed came to. Travels between processes. */
+/** The result of one seed, as a worker sends it to the parent process. */
 export type SeedOutcome = {
   readonly seed: number;
   readonly isBroken: boolean;
   readonly virtualMs: number;
   readonly cpuMs: number;
-  /** What is printed of it; may be empty. */
+  /** The output to print; may be empty. */
   readonly text: string;
 };
 

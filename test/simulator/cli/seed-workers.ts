@@ -3,21 +3,21 @@ import { WORKER_FLAG, type SimulateArguments } from './arguments.js';
 import { runSeed, type SeedOutcome } from './seed-run.js';
 
 /**
- * Runs leave much garbage of a moderate age, and there is a worker for every core: threads that collect beside it would only
- * wait for each other. Errors are values to them: whoever wants a stack runs one seed alone.
+ * Runs create much medium-lived garbage, so the young generation is large. With a worker on every core, GC threads
+ * would only compete with each other. Stack traces are off because errors are routine; run a single seed to get them.
  */
 const NODE_FLAGS = ['--max-semi-space-size=32', '--single-threaded-gc', '--stack-trace-limit=0'];
 
 export type SeedWorkersOptions = {
-  /** The script that was started, and what it was told. */
+  /** The script that each worker runs. */
   readonly script: string;
   readonly words: readonly string[];
   readonly jobs: number;
-  /** Told of every outcome, in the order of seeds; false ends the work. */
+  /** Called for every outcome, in seed order. Returning false stops the sweep. */
   readonly onOutcome: (outcome: SeedOutcome) => boolean;
 };
 
-/** Runs every seed from `first` to `last` in processes of their own, each taking the next seed when it is done with one. */
+/** Runs the seeds from `first` to `last` on a pool of child processes. */
 export class SeedWorkers {
   private readonly outcomes = new Map<number, SeedOutcome>();
   private readonly runningSeeds = new Map<ChildProcess, number>();
@@ -33,7 +33,7 @@ export class SeedWorkers {
     this.nextToTell = seeds.first;
   }
 
-  /** @throws Error when a worker ends before its work does */
+  /** @throws Error if a worker exits abnormally */
   async run(): Promise<void> {
     await Promise.all(Array.from({ length: this.options.jobs }, () => this.work()));
   }
@@ -43,7 +43,7 @@ export class SeedWorkers {
     const worker = fork(script, [...words, WORKER_FLAG], { execArgv: NODE_FLAGS });
     return new Promise((resolve, reject) => {
       worker.on('message', (outcome) => {
-        // Only our own worker speaks on this channel.
+        // The cast is safe: only `serveSeeds` sends on this channel.
         this.take(outcome as SeedOutcome);
         this.give(worker);
       });
@@ -78,7 +78,7 @@ export class SeedWorkers {
   }
 }
 
-/** The other end: runs the seeds that it is sent. Ends with its parent. */
+/** The worker's side: runs each seed that the parent sends, until the parent disconnects. */
 export function serveSeeds(wanted: SimulateArguments): Promise<void> {
   return new Promise((resolve, reject) => {
     process.on('message', (seed) => {

@@ -2,7 +2,10 @@ import { planFor, type FaultClass, type PlanOptions } from '../plan.js';
 import { replayCommand } from '../report.js';
 import { simulate } from '../simulation.js';
 
-/** Leaves out one fault class after the other as long as the same promise breaks; tells what is left. */
+/**
+ * Minimizes a failing run: removes fault classes and shortens the run while the same invariant is still violated.
+ * Returns the remaining classes and the command to replay them.
+ */
 export async function shrink(options: PlanOptions): Promise<string> {
   const failure = await simulate(options);
   if (failure.violation === null) return 'nothing to shrink';

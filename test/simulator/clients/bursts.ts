@@ -10,7 +10,7 @@ const MEAN_INTERVAL_MS = 1_500;
 const PUTS_MAX = 40;
 const KEY = 'kv/burst';
 
-/** Now and then many writes at once at one node, each sent once and by nobody: a leader that is cut off piles them up. */
+/** Proposes bursts of writes directly to a replica, without retries. They pile up on a partitioned leader. */
 export class Bursts {
   constructor(
     private readonly context: ClientWorld,
@@ -43,7 +43,7 @@ export class Bursts {
       },
       (error: unknown) => {
         if (!life.process.isAlive || !(error instanceof ReplicaError)) return;
-        // Every other code promises that nothing was done, and that is held against it.
+        // Every other code guarantees that the write had no effect, which the history check verifies.
         if (error.code !== 'OUTCOME_UNKNOWN') end({ type: 'failed', returnedAtMs: world.nowMs });
       },
     );

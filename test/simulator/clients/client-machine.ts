@@ -2,7 +2,7 @@ import type { Clock, Timer } from '@latchkey/sdk-core';
 import type { EventQueue } from '../world/event-queue.js';
 import { SimulatedProcess } from '../world/simulated-process.js';
 
-/** Where a client program runs: a process that may be paused, and the clock port of the SDK, which may drift. */
+/** A client's machine: a process that can be paused, and the SDK's clock, which can drift. */
 export class ClientMachine implements Clock {
   readonly process: SimulatedProcess;
   /** It reaches no node, and no node reaches it. */
@@ -10,7 +10,7 @@ export class ClientMachine implements Clock {
 
   constructor(
     private readonly queue: EventQueue,
-    /** Milliseconds of its monotonic clock per true millisecond. */
+    /** The clock's speed relative to simulation time; 1 means no drift. */
     readonly rate: number,
   ) {
     this.process = new SimulatedProcess(

@@ -12,7 +12,7 @@ const A_WHILE_MS = 5_000;
 const ENOUGH_FRAMES = 50;
 const STATUS_REQUEST = { op: 'status' } as const;
 
-/** One node that runs, and a client's connection to it. */
+/** Starts a cluster, and opens a client connection to one node. */
 async function connected(rates: Partial<ClientNetworkRates> = {}) {
   const world = new World(planFor({ seed: SEED, profile: 'calm' }));
   for (const node of world.nodes) node.start();

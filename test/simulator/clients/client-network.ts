@@ -7,9 +7,9 @@ import type { Random } from '../world/random.js';
 import type { ClientMachine } from './client-machine.js';
 
 export type ClientNetworkRates = {
-  /** Of the frames, with how many their connection dies. */
+  /** The probability, per frame, that the connection breaks. */
   readonly loss: number;
-  /** Of the frames of clients, how many are held up for long: they may arrive when their client has given up on them. */
+  /** The probability that a request frame is delayed, possibly until after its client has timed out. */
   readonly late: number;
 };
 
@@ -23,17 +23,20 @@ export type ClientNetworkWorld = {
 
 const LATENCY_MS = { min: 0.2, max: 3 };
 const MEAN_LATE_MS = 800;
-/** Of the connections that die, how many do so without a word to either end. */
+/** The fraction of broken connections of which neither end is notified. */
 const SILENT_SHARE = 0.5;
-/** Of the connections, on how many the node says who leads. On the others it is somebody whom no endpoint leads to: their client stays with a follower. */
+/**
+ * The fraction of connections on which the node announces the real leader. The others announce an unreachable one, so
+ * that their clients stay connected to a follower.
+ */
 const ANNOUNCING_SHARE = 0.5;
 const OUT_OF_REACH = 'out of reach';
-/** When a node gives up a client that it hears nothing from. */
+/** How long a node takes to close a silent connection. */
 const SERVER_PING_TIMEOUT_MS = 10_000;
 /** Messages are not encoded here; this stands for the size of one watch event. */
 const EVENT_BYTES = 200;
 
-/** The wires between clients and nodes: as TCP, in order and whole until a connection dies, which can be at any moment. */
+/** The network between clients and nodes. Like TCP, it delivers in order until a connection breaks, at any moment. */
 export class ClientNetwork {
   constructor(private readonly world: ClientNetworkWorld) {}
 
@@ -81,7 +84,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
     const { random, rates } = this.world;
     const { loss, late } = rates();
     if (!this.ends.machine.isReachable) return this.die();
-    // Half of the frames that their connection dies with have got there.
+    // When the connection breaks, the frame is still sent half of the time.
     const isLost = random.chance(loss);
     if (!isLost || random.chance(0.5)) {
       const extraMs = random.chance(late) ? random.exponential(MEAN_LATE_MS) : 0;
@@ -90,7 +93,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
     if (isLost) this.die();
   }
 
-  /** What is on its way still arrives. */
+  /** Frames in flight still reach the node. */
   close(): void {
     this.isClosedByClient = true;
     this.arrive('atNode', () => this.closeAtNode());
@@ -190,7 +193,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
     });
   }
 
-  /** In the order of sending. */
+  /** Schedules a delivery, preserving the order of sending in each direction. */
   private arrive(where: 'atNode' | 'atClient', run: () => void, extraMs = 0): void {
     const { queue } = this.world;
     const arrivalMs = Math.max(queue.nowMs + this.latencyMs() + extraMs, this.lastArrivalMs[where]);

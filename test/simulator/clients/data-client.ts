@@ -4,10 +4,10 @@ import type { HistoryRecorder } from './history-recorder.js';
 import type { ClientWorld, SdkClient } from './sdk-client.js';
 import { bytesOf, textOf } from './text-bytes.js';
 
-/** What the clients of a run do, as parts of one. */
+/** The fraction of each operation. The rest are deletes. */
 const MIX = { put: 0.4, read: 0.35, compareAndSet: 0.15 } as const;
 
-/** Errors that promise that nothing was done; the history holds them against it. */
+/** Errors that guarantee that the write had no effect, which the history check verifies. */
 const NOT_DONE = ['UNAVAILABLE', 'OVERLOADED', 'CLIENT_CLOSED', 'REVISION_MISMATCH'] as const;
 
 export type DataClientOptions = {
@@ -46,7 +46,7 @@ export class DataClient {
     else await this.write(core, name, null);
   }
 
-  /** A put, or with null a delete; true when it was done. */
+  /** Puts `value`, or deletes the key if it is null. Returns true if the write is known to have taken effect. */
   async write(core: ClientCore, name: string, value: string | null, ifRevision: number | null = null) {
     const { history } = this.options;
     const { world } = this.context;
@@ -88,7 +88,7 @@ export class DataClient {
     if (seen !== null) await this.write(core, seen.key, this.options.history.nextValue(), seen.modRevision);
   }
 
-  /** The revision it was done at; null when there was nothing to delete, or a transaction's comparison failed. */
+  /** Returns the write's revision; null if there was nothing to delete, or a transaction's comparison failed. */
   private async send(
     core: ClientCore,
     name: string,

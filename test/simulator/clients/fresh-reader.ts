@@ -3,7 +3,7 @@ import type { ClientWorld } from './sdk-client.js';
 
 const INTERVAL_MS = { min: 5, max: 300 };
 
-/** Asks random nodes for a read index and sees whether it is fresh, also when nobody waits for it any more. */
+/** Requests read indexes from random nodes, and checks that each is fresh, however late it arrives. */
 export class FreshReader {
   constructor(private readonly context: ClientWorld) {}
 
@@ -13,7 +13,7 @@ export class FreshReader {
       await world.sleep(random.between(INTERVAL_MS.min, INTERVAL_MS.max));
       const node = random.pick(world.nodes);
       const { life } = node;
-      // Held back by a pause like every request: asked when it gets through.
+      // A pause delays this like any request. The read starts only when the process receives it.
       life?.process.run(() => {
         const committedWhenAsked = world.committed.committedIndex;
         life.replica.readBarrier().then(

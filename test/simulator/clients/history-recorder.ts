@@ -5,19 +5,19 @@ import { textOf } from './text-bytes.js';
 
 type WithoutEnding<Kind extends Operation> = Omit<Kind, 'ending'>;
 
-/** Some values are so long that nodes take them out of memory when they are old. */
+/** Every nth value is long enough for nodes to evict it from memory once it is old. */
 const LONG_VALUE_EVERY = 2;
 const LONG_VALUE_BYTES = 72;
 
-/** What clients did and saw, and what was applied, for the check at the end. */
+/** Records client operations and applied writes, for the linearizability check at the end of a run. */
 export class HistoryRecorder {
   private readonly operations: Operation[] = [];
   private readonly writes: AppliedWrite[] = [];
-  /** Begun, and not ended yet: nobody knows. */
+  /** Writes in flight. Their outcome counts as unknown. */
   private readonly begun = new Set<Operation>();
   private valueCount = 0;
 
-  /** Never given twice. */
+  /** Returns a value that is unique in the run. */
   nextValue(): string {
     this.valueCount += 1;
     const value = `v${this.valueCount}`;
@@ -32,7 +32,7 @@ export class HistoryRecorder {
     return this.operations.filter(({ ending }) => ending.type === 'ok').length;
   }
 
-  /** For an operation whose end may never be told. Gives what to call when it is. */
+  /** Records the start of a write that may never return. Returns a function that records its outcome. */
   begin(operation: WithoutEnding<WriteOperation>): (ending: WriteOperation['ending']) => void {
     const unknown: WriteOperation = { ...operation, ending: { type: 'unknown' } };
     this.begun.add(unknown);

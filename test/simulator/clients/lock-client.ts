@@ -6,21 +6,21 @@ const HOLD_MS = { min: 5, max: 1_500 };
 const LOOK_MS = 150;
 const PATIENCE_MS = { min: 200, max: 6_000 };
 const MEAN_THINK_MS = 200;
-/** How often, when that fault is on, a holder is paused for longer than its lease lives. */
+/** With the `clientPause` fault, the probability that a holder is paused for longer than its lease's TTL. */
 const PAUSE_CHANCE = 0.2;
-/** How often a waiter is called back by its own program. */
+/** The probability that the client aborts its wait. */
 const ABORT_CHANCE = 0.15;
-/** How often it tries once and does not wait. */
+/** The probability that the client tries once without waiting. */
 const TRY_CHANCE = 0.15;
 
 export type LockClientOptions = {
   readonly lockCount: number;
-  /** Whether it pauses while it holds. */
+  /** Whether the client may be paused while it holds a lock. */
   readonly pauses: boolean;
   readonly onGranted: () => void;
 };
 
-/** Takes a lock, holds it for a while, gives it back; sometimes gives up waiting, sometimes stands still while it holds. */
+/** Repeatedly acquires, holds and releases a lock. Sometimes aborts a wait, or is paused while holding the lock. */
 export class LockClient {
   private held: Lock | null = null;
 
@@ -61,7 +61,7 @@ export class LockClient {
     await this.sdk.close();
   }
 
-  /** Null when it gave up. */
+  /** Returns null if the attempt failed or was aborted. */
   private async acquired(core: ClientCore, name: string): Promise<Lock | null> {
     const { world, random } = this.context;
     const waitMs = random.chance(TRY_CHANCE) ? 0 : Math.round(random.between(PATIENCE_MS.min, PATIENCE_MS.max));
@@ -93,7 +93,7 @@ export class LockClient {
       machine.process.pause();
       world.queue.schedule(untilMs, () => machine.process.resume());
     }
-    // A paused program looks again when it goes on.
+    // A paused client notices a lost lock only after it resumes.
     while (world.nowMs <= untilMs && !isOver() && !lock.signal.aborted) await world.sleep(LOOK_MS);
     if (machine.process.paused) await world.sleep(untilMs - world.nowMs);
   }

@@ -9,7 +9,7 @@ const LOOK_MS = 10;
 
 type Opened = { readonly sdk: SdkClient; readonly core: ClientCore };
 
-/** Asks whether the cluster does its work now: what the liveness phase must see. */
+/** Probes whether the cluster serves requests, for the liveness phase. */
 export class Prober {
   private attempts = 0;
   private clientCount = 0;
@@ -20,7 +20,7 @@ export class Prober {
     private readonly history: HistoryRecorder,
     private readonly parts: {
       readonly newClient: (number: number) => SdkClient;
-      /** Where to go, at the moment. */
+      /** Returns the nodes that a new client should connect to. */
       readonly nodeIds: () => readonly string[];
     },
   ) {}
@@ -35,7 +35,7 @@ export class Prober {
     return true;
   }
 
-  /** Several wait for one lock; each gets it when the one before has left, and not earlier. Tries until it works. */
+  /** Checks that several waiters get a lock in order, each after the previous release. Retries until that succeeds. */
   async takesLocksInOrder(): Promise<boolean> {
     while (!(await this.takeTurns())) await this.context.world.sleep(LOOK_MS);
     return true;
@@ -46,7 +46,7 @@ export class Prober {
     await Promise.all(this.clients.map((client) => client.close()));
   }
 
-  /** False also when a session was lost on the way. */
+  /** Makes one attempt. Returns false if the order was wrong, a request failed or a session was lost. */
   private async takeTurns(): Promise<boolean> {
     this.attempts += 1;
     const name = `liveness${this.attempts}`;
@@ -57,7 +57,7 @@ export class Prober {
       void turn.lock.then((lock) => (turn.isGranted = lock !== null));
       turns.push(turn);
       const leaseId = core.session?.id ?? '';
-      // The next one enters when this one has its place.
+      // Wait for this queue entry before starting the next waiter.
       if (!(await this.isThere(core, `locks/${name}/${leaseId}`))) return false;
     }
     for (const [place, { lock }] of turns.entries()) {
@@ -81,14 +81,14 @@ export class Prober {
     }
   }
 
-  /** False when its client's session has gone meanwhile. */
+  /** Waits until the key exists. Returns false if the session is lost first. */
   private async isThere(core: ClientCore, key: string): Promise<boolean> {
     const { session } = core;
     while (core.session === session) {
       try {
         if ((await core.requests.call({ op: 'get', key })).record !== null) return true;
       } catch {
-        // Asked again.
+        // Retry.
       }
       await this.context.world.sleep(LOOK_MS);
     }

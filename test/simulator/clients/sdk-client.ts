@@ -19,23 +19,23 @@ export type SdkClientOptions = {
   readonly number: number;
   readonly sessionTtlMs: number;
   readonly requestTimeoutMs: number;
-  /** Milliseconds of its clock per true millisecond. */
+  /** The clock's speed relative to simulation time; 1 means no drift. */
   readonly clockRate: number;
   /** The fastest clock of any node. */
   readonly nodeClockRateMax: number;
-  /** With these, it registers as an instance. */
+  /** If set, the client registers as an instance. */
   readonly labels?: Labels;
   /** Default: that of the whole workload. */
   readonly principal?: Principal;
 };
 
-/** What the SDK promises to believe less than a lease's TTL. Not asked of the SDK, which is what is tested. */
+/** The safety margin that the SDK must subtract from a lease's TTL. Not imported, because the SDK is under test. */
 const PROMISED_MARGIN = 0.01;
 const PROMISED_MARGIN_MS = 20;
-/** Lease ids that one client may need. */
+/** The size of each client's range of lease ids. */
 const LEASES_OF_A_CLIENT = 2 ** 20;
 
-/** The real SDK, without its sockets and threads, on a simulated machine. Opened again when nothing is left of it. */
+/** The real SDK, without its sockets and threads, on a simulated machine. Can be reopened after it has closed. */
 export class SdkClient {
   readonly machine: ClientMachine;
   private core: ClientCore | null = null;
@@ -48,7 +48,10 @@ export class SdkClient {
     this.machine = new ClientMachine(context.world.queue, options.clockRate);
   }
 
-  /** Connected, with a session; null when none could be had in time. @param nodeIds those that the client knows */
+  /**
+   * Returns the open client, connecting first if needed; null if it gets no session in time.
+   * @param nodeIds the nodes to use as endpoints
+   */
   async opened(nodeIds: readonly string[] = this.context.world.nodes.map(({ id }) => id)): Promise<ClientCore | null> {
     if (this.core !== null) return this.core;
     const core = this.newCore(nodeIds.map(endpointOf));
@@ -61,7 +64,7 @@ export class SdkClient {
     return this.core;
   }
 
-  /** The open client's public face. */
+  /** Wraps an open client in the SDK's public API. */
   static faceOf(core: ClientCore): Latchkey {
     return new Latchkey(core);
   }
@@ -79,13 +82,13 @@ export class SdkClient {
   get session(): { readonly leaseId: LeaseId; readonly remainingMs: number; readonly toleranceMs: number } | null {
     const session = this.core?.session ?? null;
     if (session === null) return null;
-    // Its own client chose the id by the rules of the state machine.
+    // The cast is safe: `newLeaseId` below generates valid ids.
     return { leaseId: session.id as LeaseId, remainingMs: session.remainingMs, toleranceMs: this.toleranceMs };
   }
 
   /**
-   * How long after the end of a lease this client may still believe in it, because the clocks of this run drift apart
-   * further than the SDK allows for (then there is nothing that it could do); 0 when they do not.
+   * How long this client may consider a lease valid after it has ended. Zero unless the run's clock drift exceeds the
+   * SDK's safety margin, which the SDK cannot compensate for.
    */
   get toleranceMs(): number {
     const { sessionTtlMs, clockRate, nodeClockRateMax } = this.options;
@@ -93,7 +96,7 @@ export class SdkClient {
     return Math.max(0, believedMs - (sessionTtlMs * clockRate) / nodeClockRateMax);
   }
 
-  /** Code of an error that the SDK may answer with here; anything else breaks a promise. */
+  /** Returns the error's code if it is expected. Otherwise reports a violation and returns null. */
   expect(error: unknown, expected: readonly LatchkeyErrorCode[]): LatchkeyErrorCode | null {
     if (error instanceof LatchkeyError && expected.includes(error.code)) return error.code;
     const text = error instanceof LatchkeyError ? `${error.code}: ${error.message}` : String(error);

@@ -1,4 +1,4 @@
-/** Of text of characters up to 255 each, which is all that a simulation writes. */
+/** Encodes text as Latin-1, which covers everything that a simulation writes. */
 export function bytesOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let place = 0; place < text.length; place += 1) bytes[place] = text.charCodeAt(place);

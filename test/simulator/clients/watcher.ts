@@ -10,7 +10,7 @@ const STOP_MS = { min: 100, max: 5_000 };
 /** Follows all events under a prefix from the first revision on, through whichever node the SDK finds. */
 export class Watcher {
   private nextRevision = FIRST_REVISION;
-  /** Events of the revision that is being told. */
+  /** The events received so far for the current revision. */
   private gathered: SeenEvent[] = [];
   private gatheredRevision = 0;
 
@@ -49,7 +49,7 @@ export class Watcher {
     }
   }
 
-  /** Only the next revision shows that all events of the one before were there. */
+  /** Buffers an event. A revision is known to be complete only when the next one starts. */
   private take(revision: number, event: SeenEvent): void {
     if (revision !== this.gatheredRevision) this.hand();
     this.gatheredRevision = revision;
@@ -68,7 +68,7 @@ export class Watcher {
     if (!hasCode(error, 'COMPACTED')) return void this.sdk.expect(error, ['UNAVAILABLE', 'CLIENT_CLOSED']);
     this.hand();
     const compactRevision = Number(error.details['compactRevision']);
-    // At or below what has been told: the watch need not have ended.
+    // If only delivered revisions were compacted, the watch should not have ended.
     if (!(compactRevision >= this.nextRevision)) {
       const message = `${this.sdk.options.name} was refused ${this.nextRevision}; compacted was ${compactRevision}`;
       this.context.world.violate({ invariant: 'watchOrder', message });

@@ -26,7 +26,7 @@ const PROBE_TIMEOUT_MS = 1_000;
 const CLIENT_LOSS_MAX = 0.05;
 const COMPACT_EVERY_MS = 500;
 const COMPACT_BEHIND_MAX = 200;
-/** What is watched: everything, and a part. */
+/** One watcher follows all keys, and the other only those of the data clients. */
 const WATCHED_PREFIXES = ['', UNIQUE_VALUES_PREFIX];
 const FIRST_WATCHER = 900;
 const FIRST_PROBER = 1_000;
@@ -126,7 +126,7 @@ export class Workload implements ClientBeliefs {
     for (const { belief } of this.lockClients) if (belief !== null) yield belief;
   }
 
-  /** Asks only these nodes, and is in a hurry. */
+  /** Creates a prober that connects only to these nodes, with a short request timeout. */
   prober(nodeIds: () => readonly string[]): Prober {
     const newClient = (number: number): SdkClient =>
       this.sdkClient(`p${number}`, FIRST_PROBER + number, { requestTimeoutMs: PROBE_TIMEOUT_MS });

@@ -5,51 +5,53 @@ import type { Random } from '../world/random.js';
 import type { SimulatedProcess } from '../world/simulated-process.js';
 import type { CheckpointWrite, DiskImage, DiskWrite } from './disk-image.js';
 
-/** What is wrong with a disk at the moment; changed by faults. */
+/** A disk's current behaviour, which faults modify. Times are in simulation time. */
 export type DiskHealth = {
-  /** True time a write or a load takes. */
+  /** Returns the duration of one read or write. */
   latencyMs: () => number;
-  /** Nothing ends before this true time. */
+  /** No call completes before this time. */
   stalledUntilMs: number;
-  /** Every write fails, unwritten, until this true time. */
+  /** Every write fails without effect until this time. */
   fullUntilMs: number;
-  /** Of the calls, how many fail without an effect. */
+  /** The probability that a call fails without effect. */
   errorRate: number;
-  /** Of the writes, how many end without an answer: half of them written. */
+  /** The probability that a write fails with an unknown outcome. Half of these writes take effect. */
   unknownRate: number;
-  /** Of the writes, how many are called durable and are not: breaks the promise of the port, to show that it is noticed. */
+  /**
+   * The probability that a write is acknowledged but dropped. This breaks the store's contract, to test the invariants.
+   */
   lieRate: number;
-  /** Else it lies about checkpoints alone. */
+  /** Whether `lieRate` also applies to log writes. */
   liesAboutLog: boolean;
 };
 
 export type SimulatedDisk = {
   readonly image: DiskImage;
   readonly health: DiskHealth;
-  /** Who has loaded it last: nobody else may use it. */
+  /** The process that loaded the disk last. All others are fenced. */
   owner: DiskAccess | null;
 };
 
 export type DiskWorld = {
   readonly queue: EventQueue;
   readonly random: Random;
-  /** Of a claim. */
+  /** Generates the random mark of a store claim. */
   readonly newMark: () => number;
   readonly onWritten: (write: DiskWrite) => void;
   readonly onCheckpoint: (write: CheckpointWrite) => void;
-  /** The history that was on it was given up, by the process itself. */
+  /** Called just before the process empties its store to rejoin. */
   readonly onBegunAnew: () => void;
-  /** The committed log up to `index`, as its chain; null when nobody has committed that. */
+  /** Returns the chain hash of the committed log up to `index`; null if `index` is not committed. */
   readonly committedChainAt: (index: number) => number | null;
 };
 
 const STALL_LOOK_MS = 200;
 
-/** One write, as it happens on the disk: all of it, at one moment. */
+/** A pending write. `run` applies it to the disk atomically. */
 type Write = { readonly kind: WriteKind; readonly run: () => void };
 type WriteKind = 'persist' | 'save' | 'compact' | 'install' | 'identity';
 
-/** The way of one process to its disk: what both of its stores share. */
+/** One process's handle to its disk, shared by all its stores. Injects latency and failures. */
 export class DiskAccess {
   private readonly inFlight = new Set<Write>();
   private isClosed = false;
@@ -60,18 +62,20 @@ export class DiskAccess {
     readonly world: DiskWorld,
   ) {}
 
-  /** A port breaks its promise anyway: what the driver then does to it says nothing. */
+  /**
+   * Whether the disk drops acknowledged writes. If so, calls that do not match its contents are not the driver's fault.
+   */
   get isLying(): boolean {
     return this.disk.health.lieRate > 0;
   }
 
-  /** Others that were there before can do nothing more. */
+  /** Makes this process the disk's owner, which fences earlier ones. */
   claim(): void {
     this.disk.owner = this;
     this.disk.image.claim(this.world.newMark());
   }
 
-  /** What `run` gives when the disk has been asked. @throws LogStoreError */
+  /** Returns the result of `run` after the disk's latency. @throws LogStoreError */
   read<Result>(run: () => Result, mustOwn = true): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (!this.process.portCalled() || this.isClosed) return;
@@ -91,7 +95,7 @@ export class DiskAccess {
     });
   }
 
-  /** Once `run` has happened. @throws LogStoreError, after which it may have happened or not, as its code says */
+  /** Applies `run` after the disk's latency. @throws LogStoreError, whose code says whether it may have been applied */
   write(kind: WriteKind, run: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
       if (!this.process.portCalled() || this.isClosed) return;
@@ -113,7 +117,7 @@ export class DiskAccess {
     this.isClosed = true;
   }
 
-  /** The process has crashed: of the writes that were under way nobody knows what became of them. */
+  /** Called when the process crashes. Each write in flight is randomly applied or lost. */
   crashed(): void {
     const { random } = this.world;
     for (const write of this.inFlight) if (random.chance(0.5)) write.run();
@@ -140,19 +144,19 @@ export class DiskAccess {
     if (this.disk.owner !== this) throw new LogStoreError('fenced', 'another process has loaded this disk since');
   }
 
-  /** The promise of the ports' callers: one `persist` at a time, and none beside an installation. */
+  /** Checks the callers' contract: at most one `persist` or snapshot installation is in flight. */
   private isAlone(kind: WriteKind): boolean {
     if (kind !== 'persist' && kind !== 'install') return true;
     for (const other of this.inFlight) if (other.kind === 'persist' || other.kind === 'install') return false;
     return true;
   }
 
-  /** A stall holds what is under way as well as what comes. */
+  /** A stall delays calls that are already in flight as well as new ones. */
   private afterLatency(callback: () => void): void {
     const { queue } = this.world;
     const finish = (): void => {
       const { stalledUntilMs } = this.disk.health;
-      // Looked at again meanwhile: when all faults end, stalls end early.
+      // Poll, because a stall is cut short when the fault phase ends.
       if (queue.nowMs < stalledUntilMs) queue.schedule(Math.min(stalledUntilMs, queue.nowMs + STALL_LOOK_MS), finish);
       else callback();
     };

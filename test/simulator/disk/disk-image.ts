@@ -22,42 +22,42 @@ import {
 } from '@latchkey/replica';
 import { CHAIN_START, chained, EntryChains } from './entry-chain.js';
 
-/** What one change of the log was. */
+/** Describes one write to the log and hard state. */
 export type DiskWrite = {
   readonly before: HardState;
   readonly after: HardState;
-  /** The first index that was there and was taken away; null when nothing was. */
+  /** The index of the first truncated entry; null if none was truncated. */
   readonly removedFrom: LogIndex | null;
-  /** The entries that were taken away, as their chains; the first one stood at `removedFrom`. */
+  /** The chain hashes of the truncated entries, starting at `removedFrom`. */
   readonly removedChains: readonly number[];
   readonly appended: readonly LogEntry[];
 };
 
-/** What one change of checkpoint or base was. */
+/** Describes one change of the checkpoint or the log's base. */
 export type CheckpointWrite = {
   readonly kind: 'save' | 'compact' | 'install';
   readonly baseBefore: LogIndex;
   readonly checkpointBefore: LogIndex;
 };
 
-/** What is to be installed: the rows are taken over. */
+/** A snapshot to install. The disk takes ownership of `rows`. */
 export type Installation = {
   readonly meta: SnapshotMeta;
   readonly rows: Map<string, StateRow>;
-  /** Of the log up to the snapshot, as those have it who were there; null when nobody was. */
+  /** The chain hash of the committed log at the snapshot's index; null if that index is not committed. */
   readonly chain: number | null;
   readonly hardState: HardState | null;
   readonly keepsTail: boolean;
 };
 
-/** Bytes that are not what was written: reading them fails, until they are dropped or written over. */
+/** Damage to a disk. Reading a damaged entry or row fails until it is deleted or overwritten. */
 export type Damage =
   | { readonly type: 'entry'; readonly index: LogIndex }
   | { readonly type: 'row'; readonly key: string }
-  /** It can all be read, and is less than was written: of another disk, or of an earlier time. */
+  /** The disk is readable but has lost data: it was replaced or rolled back. */
   | { readonly type: 'lost' };
 
-/** Who the store on a disk is; see `StoreIdentity`. */
+/** The identity of the store on a disk; see `StoreIdentity`. */
 export type ImageIdentity = {
   readonly storeId: StoreId;
   readonly epoch: number;
@@ -77,7 +77,7 @@ export type DiskCopy = Pick<DiskImage, 'hardState' | 'base' | 'checkpoint' | 'id
   readonly rows: ReadonlyMap<string, StateRow>;
 };
 
-/** What no chain ever is: a base that nobody knows. */
+/** The chain hash of an unknown base. Real hashes are never negative. */
 const NO_CHAIN = -1;
 const NOTHING_REMOVED: readonly number[] = [];
 const EMPTY: LogPosition = { index: logIndex(0), term: term(0) };
@@ -94,26 +94,26 @@ export const NOBODY: ImageIdentity = {
 const NEW: HardState = { currentTerm: term(0), votedFor: null };
 
 /**
- * The durable state of one node: what a restart starts from. Log entries are shared, as nobody may change one; rows are
- * the disk's own.
+ * The durable state of one node, which survives a restart. Log entries are immutable and shared with other nodes, while
+ * checkpoint rows are private copies.
  */
 export class DiskImage {
   hardState = NEW;
   base = EMPTY;
   checkpoint: SnapshotMeta | null = null;
   damage: Damage | null = null;
-  /** What it held before it lost something, until the cluster counts on that no more. */
+  /** The contents before a data loss. Kept until the store is reset, because the cluster may still rely on them. */
   before: DiskImage | null = null;
   identity: ImageIdentity = NOBODY;
-  /** How often a history was given up or taken away: what was promised before binds nobody. */
+  /** Incremented when the store is reset, replaced or rolled back. Invariants track votes per value of this counter. */
   historyCount = 0;
   private entries: LogEntry[] = [];
   private chains: number[] = [];
   private baseChain = CHAIN_START;
-  /** By key, one character for each byte: such strings sort as the bytes do. */
+  /** Keyed by the row key as Latin-1 text, which sorts in byte order. */
   private rows = new Map<string, StateRow>();
 
-  /** @param entryChains of all disks of one world */
+  /** @param entryChains a cache shared by all disks of a simulation */
   constructor(private readonly entryChains = new EntryChains()) {}
 
   get lastIndex(): LogIndex {
@@ -128,7 +128,7 @@ export class DiskImage {
     return [...this.rows.keys()];
   }
 
-  /** Also at the base; null before it, and beyond the end. */
+  /** Returns null for an index before the base or after the last entry. */
   termAt(index: number): Term | null {
     if (index === this.base.index) return this.base.term;
     return this.entryAt(index)?.term ?? null;
@@ -138,7 +138,7 @@ export class DiskImage {
     return this.entries[index - this.base.index - 1] ?? null;
   }
 
-  /** See `chained`. Also at the base; null before it, and beyond the end. */
+  /** Returns the hash of the log up to and including `index` (see `chained`); null before the base or past the end. */
   chainAt(index: number): number | null {
     if (index === this.base.index) return this.baseChain;
     return this.chains[index - this.base.index - 1] ?? null;
@@ -167,7 +167,7 @@ export class DiskImage {
     return memberships;
   }
 
-  /** One more process takes it; `mark` tells it from another one that is the same in number. */
+  /** Records a new claim. `mark` distinguishes claims that get the same epoch after a rollback. */
   claim(mark: number): void {
     const { identity } = this;
     const epoch = identity.epoch + 1;
@@ -222,7 +222,7 @@ export class DiskImage {
     return { write, checkpoint };
   }
 
-  /** Another disk in its place, with nothing on it. */
+  /** Erases everything except the identity. */
   wipe(): void {
     this.hardState = NEW;
     this.base = EMPTY;
@@ -246,7 +246,7 @@ export class DiskImage {
     return { hardState, base, checkpoint, identity, baseChain, ...lists };
   }
 
-  /** Somebody takes away what was written, by `change`; others may count on it still. */
+  /** Applies `change`, which loses data that the cluster may rely on, and keeps the old contents in `before`. */
   lose(change: () => void): void {
     const before = new DiskImage(this.entryChains);
     before.rollBackTo(this.copy());
@@ -256,7 +256,7 @@ export class DiskImage {
     this.historyCount += 1;
   }
 
-  /** What it held then, and nothing of what came after. */
+  /** Restores the contents of a copy. */
   rollBackTo({ hardState, base, checkpoint, identity, entries, chains, baseChain, rows }: DiskCopy): void {
     Object.assign(this, { hardState, base, checkpoint, identity, baseChain, damage: null });
     this.entries = entries.slice();
@@ -264,7 +264,7 @@ export class DiskImage {
     this.rows = new Map(rows);
   }
 
-  /** The first entry that is not as it was when it was written; null when all are. */
+  /** Returns the index of the first entry that was mutated in memory after it was written, or null. */
   firstChanged(): LogIndex | null {
     let chain = this.baseChain;
     for (const [place, entry] of this.entries.entries()) {

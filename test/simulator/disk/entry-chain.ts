@@ -7,8 +7,8 @@ const HIGH_BITS = 2 ** 21;
 export const CHAIN_START = 0;
 
 /**
- * A number for an entry and everything before it: two logs with the same number at an index are the same up to there.
- * 53 bits, so that it is an exact number.
+ * Returns the chain hash of an entry, which covers it and all earlier entries. Two logs with the same hash at an index
+ * are identical up to there. The hash has 53 bits, so it is a safe integer.
  */
 export function chained(previous: number, entry: LogEntry): number {
   let even = Math.imul((previous | 0) ^ entry.term, 0x9e3779b1);
@@ -24,7 +24,7 @@ export function chained(previous: number, entry: LogEntry): number {
   return ((odd >>> 0) % HIGH_BITS) * TWO_POW_32 + (even >>> 0);
 }
 
-/** Chains that were computed already: an entry is written by every node, most often after the same ones. */
+/** Caches chain hashes, because every node writes the same entries, usually after the same predecessors. */
 export class EntryChains {
   private readonly known = new WeakMap<LogEntry, { readonly previous: number; readonly chain: number }>();
 

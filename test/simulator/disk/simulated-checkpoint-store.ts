@@ -21,7 +21,7 @@ export class SimulatedCheckpointStore implements CheckpointStore {
   async save({ meta, changes }: Checkpoint): Promise<void> {
     const taken: StateRowChange[] = [];
     for (const page of changes) {
-      // Between two pages others get their turn, as with a real store.
+      // Yield between pages, as a real store does.
       if (taken.length > 0) await this.access.read(() => undefined);
       for (const { key, value } of page) taken.push({ key: key.slice(), value: value === null ? null : value.slice() });
     }
@@ -86,7 +86,9 @@ export class SimulatedCheckpointStore implements CheckpointStore {
     });
   }
 
-  /** What the driver promises to the port; a disk that has lied is no judge of it. */
+  /**
+   * Asserts a precondition of the store. Skipped if the disk drops writes, since a correct driver could then fail it.
+   */
   private assert(isKept: boolean, otherwise: string): void {
     if (!isKept && !this.access.isLying) throw new InvariantViolation(otherwise);
   }
@@ -102,7 +104,7 @@ function assertWhole({ damage }: DiskImage, name: string): void {
   throw new LogStoreError('corrupt', 'a row of the checkpoint is not what was written');
 }
 
-/** The rows of the moment at which it was opened. */
+/** A snapshot of the checkpoint's rows, taken when the view is opened. */
 class View implements CheckpointView {
   private readonly rows: readonly [string, StateRow][];
   private position = 0;

@@ -3,7 +3,7 @@ import type { IdentityStore, LossReason, NewHistory, PeerRecord, StoreIdentity }
 import type { DiskAccess } from './disk-access.js';
 import type { ImageIdentity } from './disk-image.js';
 
-/** Who the store of one process is, on a disk that outlives it. */
+/** The identity store of one process, on a disk that outlives it. */
 export class SimulatedIdentityStore implements IdentityStore {
   constructor(private readonly access: DiskAccess) {}
 

@@ -9,18 +9,20 @@ import { canDoWithout, damagedNodes, possibleMemberships } from './possible-memb
 
 const ROLL_BACK_CHANCE = 0.8;
 const BACK_UP_INTERVAL_MS = 2_000;
-/** That another copy takes the place of the one that there is. */
+/** The probability, per interval, that a new backup replaces the existing one. */
 const BACK_UP_CHANCE = 0.1;
 
 export type AmnesiaWorld = { readonly world: World; readonly random: Random; readonly operator: Operator };
 
-/** Disks of a minority that are exchanged for empty ones, or set back to an earlier time, and nobody says a word about it. */
+/**
+ * Replaces disks with empty ones or rolls them back to a backup, without telling the cluster. Affects only a minority.
+ */
 export class Amnesia {
   private readonly copies = new Map<NodeId, DiskCopy>();
 
   constructor(private readonly context: AmnesiaWorld) {}
 
-  /** Copies are made from now on, as by somebody who makes backups. */
+  /** Starts taking periodic backups. */
   begin(): void {
     const { queue, nowMs } = this.context.world;
     this.backUpAll();
@@ -35,7 +37,7 @@ export class Amnesia {
     const copy = this.copies.get(node.id);
     const lost = new Set([...damagedNodes(world), node.id]);
     const memberships = possibleMemberships(world, operator.possibleTargets);
-    // What was never founded has nothing to lose.
+    // A node that has never participated has nothing to lose.
     const isUsed = image.identity.founders !== null && image.hardState.currentTerm > 0;
     if (operator.isBusy || image.damage !== null || !isUsed || !canDoWithout(memberships, lost)) return;
     node.crash({ peersLearn: random.chance(0.5) });
@@ -43,18 +45,18 @@ export class Amnesia {
       world.note(node, 'rolled back', `to ${copy.base.index + copy.entries.length}`);
       const lostStarts = image.identity.epoch - copy.identity.epoch;
       image.lose(() => image.rollBackTo(copy));
-      // Before it reaches anybody: so the epoch that the others remember may be there once more.
+      // Simulate restarts without contact to any peer, so that the store can reach the epoch that its peers recorded.
       for (let starts = random.integer(0, lostStarts + 1); starts > 0; starts -= 1) image.claim(random.bits48());
     } else {
       world.note(node, 'lost its disk');
       const hasVote = memberships.some((membership) => voterSetsOf(membership).flat().includes(node.id));
-      // On what one without a vote held nobody counts: one that joined so may go on as if it did so now.
+      // The cluster does not rely on a non-voter's data, so a node that joined can simply join again.
       if (node.joins && !hasVote) node.exchangeDisk();
       else image.lose(() => node.exchangeDisk());
     }
   }
 
-  /** A copy stays for a while: the older it is, the more has happened since. */
+  /** Usually keeps the existing backup, so that a rollback loses more. */
   private backUpAll(): void {
     const { world, random } = this.context;
     for (const { id, disk } of world.nodes) {
@@ -65,8 +67,8 @@ export class Amnesia {
   }
 
   /**
-   * Others cannot know what they have not seen: a store that was set back is told by what they remember durably, which is a
-   * claim, as their memories may end at any time. One that was made after the copy is enough: the copy does not have it.
+   * Whether all other voters can detect a rollback to this backup. They can restart at any time, so only their durable
+   * records count. It is enough that each has recorded a claim made after the backup.
    */
   private isNoticed(node: SimulatedNode, { identity }: DiskCopy): boolean {
     const { world } = this.context;

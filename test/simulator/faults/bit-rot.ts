@@ -6,16 +6,16 @@ import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
 import { canDoWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
 
-/** Mean time from the end of one look through a disk to the end of the next. */
+/** The mean time between two scrubs of a disk. */
 const SCRUB_MEAN_MS = 1_500;
 
 export type BitRotWorld = { readonly world: World; readonly random: Random; readonly operator: Operator };
 
-/** What is wrong with running nodes without their noticing: on their disks, or with the hashes of their states. */
+/** Injects silent corruption into running nodes: damaged data on disk, or a diverged state hash. */
 export class BitRot {
   constructor(private readonly context: BitRotWorld) {}
 
-  /** As a service of each node, also when there are no more faults: looks through the disk, and tells of damage. */
+  /** Starts a periodic scrub on each node, which reports damage to its replica. Continues after the fault phase. */
   scrub(): void {
     const { world, random } = this.context;
     for (const node of world.nodes) {
@@ -32,7 +32,7 @@ export class BitRot {
     }
   }
 
-  /** Flips bytes on the disk of a node, which goes on: it reads nothing of its log, nor of most rows, before its next start. */
+  /** Damages an entry or a row. The node keeps running, because it reads its log and most rows only at startup. */
   strikeDisk(): void {
     const { random, world } = this.context;
     const node = this.victim();
@@ -48,8 +48,8 @@ export class BitRot {
   }
 
   /**
-   * From now on the node tells another hash of its state than that of the others. Its answers stay right: what a node tells its
-   * clients while its state is wrong is wrong, and nobody could promise otherwise.
+   * Makes a node report a state hash that differs from its peers'. The state itself stays correct: a node with a wrong
+   * state would give clients wrong responses, which no implementation could prevent.
    */
   strikeState(): void {
     const node = this.victim();
@@ -58,7 +58,7 @@ export class BitRot {
     this.context.world.note(node, 'astray');
   }
 
-  /** A member that runs, such that a majority is sound without it. */
+  /** Picks a random member. Returns null if it cannot be damaged now, such as when no healthy majority would remain. */
   private victim(): SimulatedNode | null {
     const { world, random, operator } = this.context;
     const members = membersOf(world.committed.membership);

@@ -6,7 +6,7 @@ import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
 import { canDoWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
 
-/** Below it a cluster is made larger more often than not. */
+/** A cluster with this many voters or fewer is rarely shrunk. */
 const USUAL_VOTERS_MIN = 3;
 const SMALLER_STILL_CHANCE = 0.2;
 const PAUSE_MEAN_MS = 500;
@@ -14,7 +14,7 @@ const CRASH_WHEN_DAMAGED_CHANCE = 0.5;
 
 export type MembershipFaultWorld = { readonly world: World; readonly random: Random; readonly operator: Operator };
 
-/** Some sensible or strange sequence of changes. */
+/** Starts a randomly chosen sequence of membership changes. */
 export function changeMembers(context: MembershipFaultWorld): void {
   const { operator, random } = context;
   const stories = [grow, grow, shrink, exchange, demoteAndBack, removeAndBack, setVoters];
@@ -28,7 +28,7 @@ export function wipeMember({ world, random, operator }: MembershipFaultWorld): v
   operator.begin(() => operator.replace(random.pick(members)));
 }
 
-/** Leadership is handed on: to a voter, to whoever is furthest, or to somebody who cannot take it. */
+/** Requests a leadership transfer to a voter, to the most up-to-date peer, or to any node, even an ineligible one. */
 export function transferLeadership({ world, random, operator }: MembershipFaultWorld): void {
   const node = random.chance(0.9) ? operator.leader() : random.pick(world.nodes);
   const someone = random.chance(0.8) ? random.pick(world.committed.membership.voters) : random.pick(world.nodes).id;
@@ -36,7 +36,7 @@ export function transferLeadership({ world, random, operator }: MembershipFaultW
   if (node !== null) operator.transfer(node, to);
 }
 
-/** Flips bytes on a disk, unless too few undamaged ones would be left. It shows when they are read. */
+/** Damages an entry or a row, unless too few undamaged disks would remain. The node notices when it reads the data. */
 export function damageDisk({ world, random, operator }: MembershipFaultWorld): void {
   const node = random.pick(nodesOf(world, [...membersOf(world.committed.membership)]));
   const { image } = node.disk;
@@ -86,7 +86,7 @@ async function demoteAndBack(context: MembershipFaultWorld): Promise<void> {
   if (random.chance(0.8)) await operator.change({ type: 'promote', node });
 }
 
-/** With its old disk, and sometimes before it has heard that it was removed. */
+/** Removes a member and adds it again with its old disk, sometimes before it has learned of its removal. */
 async function removeAndBack(context: MembershipFaultWorld): Promise<void> {
   const { world, random, operator } = context;
   const [node] = nodesOf(world, [someMember(context)]);
@@ -95,7 +95,7 @@ async function removeAndBack(context: MembershipFaultWorld): Promise<void> {
   if (!operator.isOver && node.disk.image.damage === null) await operator.admit(node);
 }
 
-/** Several at once: some leave, learners take their places. */
+/** Adds up to two learners, and then replaces the set of voters in one change. */
 async function setVoters({ world, random, operator }: MembershipFaultWorld): Promise<void> {
   for (const newcomer of random.shuffled(strangers(world)).slice(0, random.integer(0, 2))) {
     operator.boot(newcomer);
@@ -107,13 +107,13 @@ async function setVoters({ world, random, operator }: MembershipFaultWorld): Pro
   await operator.change({ type: 'setVoters', voters: members.slice(0, count) });
 }
 
-/** The leader as often as all others together. */
+/** Picks the leader half of the time, and otherwise a random member. */
 function someMember({ world, random, operator }: MembershipFaultWorld): NodeId {
   const leader = random.chance(0.5) ? operator.leader() : null;
   return leader?.id ?? random.pick([...membersOf(world.committed.membership)]);
 }
 
-/** Undamaged nodes that are no members. */
+/** Returns the undamaged nodes that are not members. */
 function strangers(world: World): readonly SimulatedNode[] {
   const members = membersOf(world.committed.membership);
   return world.nodes.filter(({ id, disk }) => !members.has(id) && disk.image.damage === null);

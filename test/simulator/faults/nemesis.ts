@@ -26,13 +26,13 @@ import { Operator } from './operator.js';
 
 /** Mean time between two faults of one class at full intensity. */
 const MEAN_INTERVAL_MS = 4_000;
-/** Of those that disturb nobody for long, so that there can be more of them. */
+/** Shorter mean intervals for faults that disrupt the cluster only briefly. */
 const OFTEN: Readonly<Partial<Record<FaultClass, number>>> = { transfer: 1_000, membership: 1_000, wipeRejoin: 2_000 };
 const SUPERVISOR_LOOK_MS = 50;
 const RESTART_MS = { min: 10, max: 3_000 };
 const SLOW_DISK_MS_MAX = 80;
 
-/** Classes that strike again and again, each on its own clock. */
+/** Fault classes that are injected repeatedly, each on its own schedule. */
 const STRIKING: readonly FaultClass[] = [
   'clog',
   'isolate',
@@ -62,7 +62,7 @@ const STRIKING: readonly FaultClass[] = [
   'astray',
 ];
 
-/** Brings the plan's faults into the world, until it is told to stop; starts again what has crashed. */
+/** Injects the plan's faults and restarts crashed nodes, until it is stopped. */
 export class Nemesis {
   readonly operator: Operator;
   private isStopped = false;

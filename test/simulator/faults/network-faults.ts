@@ -29,7 +29,7 @@ export function applyNetworkBehaviour(world: World, random: Random): void {
 
 type Direction = { readonly from: NodeId; readonly to: NodeId };
 
-/** The directions that a partition of this kind cuts among `ids`, in an order of nodes that chance has chosen. */
+/** Returns the directed links that a partition of this kind cuts. Nodes get their positions in it at random. */
 export function cutDirections(kind: FaultClass, ids: readonly NodeId[], random: Random): Direction[] {
   const nodes = random.shuffled(ids);
   const all = nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => ({ from, to })));
@@ -52,16 +52,16 @@ export function cutDirections(kind: FaultClass, ids: readonly NodeId[], random: 
       return all.filter(
         ({ from, to }) => place(from) > 0 && place(to) > 0 && place(from) <= half !== place(to) <= half,
       );
-    // Everybody hears its two neighbours only.
+    // Each node reaches only its two neighbours.
     case 'ring':
       return all.filter(({ from, to }) => {
         const distance = Math.abs(place(from) - place(to));
         return distance > 1 && distance < nodes.length - 1;
       });
-    // A line: everybody hears the one before and the one after.
+    // Like a ring, but the two ends are not connected.
     case 'chain':
       return all.filter(({ from, to }) => Math.abs(place(from) - place(to)) > 1);
-    // Two hear one node each and nobody else; the rest hear each other.
+    // Two nodes reach only one node each. The rest are fully connected.
     case 'twoLeaf': {
       const hubs = [2, Math.min(3, nodes.length - 1)];
       const isCut = (leaf: number, other: number): boolean => leaf < 2 && other !== hubs[leaf];
@@ -74,14 +74,14 @@ export function cutDirections(kind: FaultClass, ids: readonly NodeId[], random: 
   }
 }
 
-/** Cuts the directions for `durationMs`; `flap` does so many times in a row. */
+/** Partitions the network for `durationMs`. `flap` cuts and restores its link several times in that period. */
 export function partition(world: World, random: Random, kind: FaultClass, durationMs: number): void {
   const directions = cutDirections(kind, world.network.nodes, random);
   const notice = random.chance(0.5) ? 'atOnce' : 'whenSilent';
   const times = kind === 'flap' ? random.integer(2, FLAP_TIMES_MAX) : 1;
   const eachMs = durationMs / times;
   world.trace.note(world.nowMs, null, kind, { first: durationMs, detail: `noticed ${notice}` });
-  // What was begun before faults ended must not open a link that is cut for good since.
+  // A timer from the fault phase must not restore a link that the liveness phase has cut.
   const set = (isBlocked: boolean): void => {
     if (!world.areFaultsOver) setAll(world, directions, isBlocked, notice);
   };
@@ -92,12 +92,12 @@ export function partition(world: World, random: Random, kind: FaultClass, durati
   }
 }
 
-/** Among these nodes, until all links are healed. */
+/** Partitions these nodes until `healAll` is called. */
 export function cutForGood(world: World, random: Random, kind: FaultClass, nodes: readonly NodeId[]): void {
   setAll(world, cutDirections(kind, nodes, random), true, random.pick(['atOnce', 'whenSilent', 'never']));
 }
 
-/** Nothing reaches `node` any more, while everybody goes on hearing it. */
+/** Blocks all messages to `node`, but not those from it. */
 export function deafen(world: World, node: NodeId): void {
   const directions = world.network.nodes.filter((from) => from !== node).map((from) => ({ from, to: node }));
   setAll(world, directions, true, 'never');

@@ -6,7 +6,7 @@ const PORT_CALLS_MAX = 40;
 const SLOW_TURN_MS_MAX = 60;
 const ERROR_RATE_MAX = 0.05;
 const LIE_RATE = 0.05;
-/** There are fewer of them. */
+/** Higher than `LIE_RATE`, because checkpoints are written less often than the log. */
 const CHECKPOINT_LIE_RATE = 0.3;
 const WALL_JUMP_MS_MAX = 3_600_000;
 
@@ -26,12 +26,12 @@ export function crash(node: SimulatedNode, random: Random): void {
   node.crash({ peersLearn: random.chance(0.7) });
 }
 
-/** In the middle of a turn: after one of the next calls of a port. */
+/** Crashes the node in the middle of a turn, after a random number of port calls. */
 export function crashInTurn(node: SimulatedNode, random: Random): void {
   node.life?.process.crashAfterPortCalls(random.integer(1, PORT_CALLS_MAX));
 }
 
-/** @param freezesClock as a suspended virtual machine: the process cannot know that time has passed */
+/** @param freezesClock also stops the monotonic clock, as in a suspended virtual machine */
 export function pause(
   world: World,
   node: SimulatedNode,
@@ -46,12 +46,12 @@ export function pause(
   world.note(node, freezesClock ? 'suspend' : 'pause', `${Math.round(durationMs)} ms`);
   process.pause();
   world.queue.schedule(world.nowMs + durationMs, () => {
-    // Another process may run there by now, whose clock goes on.
+    // If the node has restarted meanwhile, the new process's clock must not be changed.
     if (process.paused && node.life?.process === process) process.resume();
   });
 }
 
-/** Every turn waits for the CPU. */
+/** Delays each of the node's turns, as CPU contention would. */
 export function slowDown(world: World, random: Random, node: SimulatedNode, durationMs: number): void {
   const usual = node.time.turnDelayMs;
   const slowMs = random.between(1, SLOW_TURN_MS_MAX);

@@ -9,11 +9,11 @@ import { canDoWithout, damagedNodes, mayForget } from './possible-memberships.js
 const MAX_ATTEMPTS = 100;
 const RETRY_MS = { min: 10, max: 150 };
 const LOOK_MS = 20;
-/** After a change whose outcome is not known, messages with it may still be on their way. */
+/** How long a change with an unknown outcome may still take effect, via messages in flight. */
 const LATE_MS = 15_000;
 const FORGET_WAIT_MS = 10_000;
 
-/** Answers that a call of a replica may end with; anything else breaks a promise. */
+/** The errors that these replica calls may fail with. Any other is a violation. */
 const TRANSFER_ENDINGS: readonly ReplicaErrorCode[] = ['NOT_LEADER', 'TRANSFER_FAILED', 'SHUTTING_DOWN', 'NO_LEADER'];
 const CHANGE_ENDINGS: readonly ReplicaErrorCode[] = [
   'NOT_LEADER',
@@ -24,13 +24,13 @@ const CHANGE_ENDINGS: readonly ReplicaErrorCode[] = [
   'OVERLOADED',
 ];
 
-/** A change that was asked for, as long as it may come about. */
+/** A requested change, which may take effect until `untilMs`. */
 type Asked = { readonly target: Membership; untilMs: number };
 type Call = { readonly what: string; readonly life: Life; isSettled: boolean; code: ReplicaErrorCode | null };
 
-/** Who changes members and leaders, as a person at the cluster's command line would: tries again, and looks what became of it. */
+/** Simulates an administrator who transfers leadership and changes the membership, checking the result and retrying. */
 export class Operator {
-  /** What it does takes a while, and it does one thing at a time. */
+  /** Whether a task is running. The operator runs one at a time. */
   isBusy = false;
   isOver = false;
   private asked: Asked[] = [];
@@ -41,7 +41,7 @@ export class Operator {
     private readonly random: Random,
   ) {}
 
-  /** One task, unless another is under way; `run` must look at `isOver` after each wait. */
+  /** Starts a task, unless one is running. `run` must check `isOver` after each wait. */
   begin(run: () => Promise<void>): void {
     if (this.isBusy || this.isOver) return;
     this.isBusy = true;
@@ -50,18 +50,18 @@ export class Operator {
     });
   }
 
-  /** Targets of changes that may still come about. */
+  /** The memberships that requested changes may still produce. */
   get possibleTargets(): readonly Membership[] {
     this.asked = this.asked.filter(({ untilMs }) => this.world.nowMs < untilMs);
     return this.asked.map(({ target }) => target);
   }
 
-  /** Calls of processes that still live and were never answered. */
+  /** Describes the calls that are still pending on live processes. */
   get unanswered(): readonly string[] {
     return this.calls.filter(({ isSettled, life }) => !isSettled && life.process.isAlive).map(({ what }) => what);
   }
 
-  /** True when the membership is as the change wants it. */
+  /** Requests the change, with retries. Returns true once the leader's membership reflects it. */
   async change(change: MembershipChange): Promise<boolean> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS && !this.isOver; attempt += 1) {
       if (attempt > 0) await this.world.sleep(this.random.between(RETRY_MS.min, RETRY_MS.max));
@@ -80,7 +80,7 @@ export class Operator {
     return false;
   }
 
-  /** @param to null: whoever is furthest */
+  /** @param to null selects the most up-to-date voter */
   transfer(node: SimulatedNode, to: NodeId | null): void {
     const { life } = node;
     if (life === null) return;
@@ -93,21 +93,24 @@ export class Operator {
     void ended.then(({ code }) => this.world.note(node, 'transfer ended', code ?? ''));
   }
 
-  /** Learner, then voter. */
+  /** Starts the node, adds it as a learner and promotes it. */
   async admit(node: SimulatedNode): Promise<boolean> {
     this.boot(node);
     if (!(await this.change({ type: 'addLearner', node: node.id, address: null }))) return false;
     return this.change({ type: 'promote', node: node.id });
   }
 
-  /** With settings that name the members that there are now. */
+  /** Starts the node with the current members as its configured peers. */
   boot(node: SimulatedNode): void {
     node.configuredPeers = [...membersOf(this.world.committed.membership)];
     node.isSupervised = true;
     node.start();
   }
 
-  /** Removes it, gives it an empty disk when it is safe, and takes it in again; with its old disk if it never is. */
+  /**
+   * Removes the node, wipes its disk once that is safe, and adds it again. If wiping does not become safe in time, the
+   * node returns with its old disk, unless that is damaged.
+   */
   async replace(node: SimulatedNode): Promise<void> {
     const { world } = this;
     if (!(await this.change({ type: 'remove', node: node.id }))) return;
@@ -124,7 +127,7 @@ export class Operator {
     await this.admit(node);
   }
 
-  /** Who says so; there can be more than one for a while. */
+  /** Picks one of the nodes that consider themselves leader. There can briefly be several. */
   leader(): SimulatedNode | null {
     const leaders = this.world.nodes.filter(({ life }) => life?.replica.status().role === 'leader');
     return leaders.length === 0 ? null : this.random.pick(leaders);
@@ -169,7 +172,10 @@ export class Operator {
   }
 }
 
-/** Null when it cannot be asked for; not checked further, as refusals are part of the work. */
+/**
+ * Returns the membership after `change`, or null if there is none. Validates no further, so that refusals are tested
+ * too.
+ */
 function targetOf(current: Membership, change: MembershipChange): Membership | null {
   const { voters, learners } = current;
   if (change.type === 'setVoters') {

@@ -62,8 +62,8 @@ describe('a node that may forget everything, FAILURE-MODES 32', () => {
   });
 
   it('is not one whose vote could make a leader of one who knows of no removal', () => {
-    // n4 and n5 left; n3 and n5 have not heard of it. With the votes of n3, of n5 and of an n4 that has forgotten, n3 would
-    // be elected by the first membership.
+    // n4 and n5 were removed, which n3 and n5 do not know. Under the initial membership, n3 could be elected by itself,
+    // n5 and a wiped n4.
     const three = [N1, N2, N3];
     const removals = [
       [of(three, ALL), [N1, N2, N4]],
@@ -73,8 +73,8 @@ describe('a node that may forget everything, FAILURE-MODES 32', () => {
   });
 
   it('is not one who could help others that came back without anything, and are sent the old log first', () => {
-    // n3 to n5 left, n3 and n4 are new machines. With an old part of the log, in which all five vote, and with an n5 that has
-    // forgotten, they would elect one of themselves.
+    // n3 to n5 were removed, and n3 and n4 are new machines. While they hold only an old part of the log, in which all
+    // five are voters, they and a wiped n5 could elect a leader.
     const two = [N1, N2];
     const removals = [
       [of(two, ALL), [N1, N2, N5]],
@@ -84,7 +84,7 @@ describe('a node that may forget everything, FAILURE-MODES 32', () => {
     const back = world.nodes.filter(({ id }) => id === N3 || id === N4);
     for (const node of back) node.replaceMachine();
     expect(mayBeWiped(world, N5)).toBe(false);
-    // As soon as they have caught up nobody is left to help.
+    // Once they have caught up, no such majority exists.
     const caughtUp = worldWith(
       [
         [of(two, ALL), ALL],

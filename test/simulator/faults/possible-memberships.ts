@@ -5,32 +5,32 @@ import type { SimulatedNode } from '../node/simulated-node.js';
 import type { World } from '../world/world.js';
 
 /*
- * What may be taken from a cluster without taking its quorum for ever, or its memory: asked before faults that a cluster
- * cannot come back from, and when it is chosen who stays away.
+ * Decides which nodes a cluster can lose without permanently losing its quorum or its data. Used before destructive
+ * faults, and to choose the nodes that stay down in the liveness phase.
  */
 
-/** Every membership that the cluster may decide by from now on. @param asked those that were asked for and may come */
+/** Returns every membership that may be in effect from now on. @param asked the targets of pending changes */
 export function possibleMemberships(world: World, asked: readonly Membership[]): readonly Membership[] {
   const { committed } = world;
   const at = committed.memberships.at(-1)?.index ?? 0;
   const possible = [committed.membership, ...asked];
   for (const { disk, life } of world.nodes) {
     if (disk.image.damage === null) possible.push(...disk.image.membershipsAfter(at));
-    // A leader decides by what it has not written yet.
+    // A leader uses a membership before it is on its disk.
     const status = life?.replica.status();
     if (status?.role === 'leader') possible.push(status.membership);
   }
   return possible;
 }
 
-/** Nodes that do not come back with what they hold, since that is damaged, lost, or found to be wrong. */
+/** Returns the nodes whose data is unusable: damaged, lost or diverged. */
 export function damagedNodes(world: World): ReadonlySet<NodeId> {
   const isWrong = ({ disk: { image }, life }: SimulatedNode): boolean =>
     image.damage !== null || image.identity.lost !== null || life?.isAstray === true;
   return new Set(world.nodes.filter(isWrong).map(({ id }) => id));
 }
 
-/** Whether each of these memberships can decide without those nodes. */
+/** Whether every membership still has a quorum without the `lost` nodes. */
 export function canDoWithout(memberships: readonly Membership[], lost: ReadonlySet<NodeId>): boolean {
   return memberships.every((membership) =>
     voterSetsOf(membership).every((voters) => isMajority(voters, (voter) => !lost.has(voter))),
@@ -38,8 +38,8 @@ export function canDoWithout(memberships: readonly Membership[], lost: ReadonlyS
 }
 
 /**
- * Whether `node`, which was removed, may forget everything and come back under its name: nobody who does not know of the
- * removal could win an election with the votes of those who do not know of it either (FAILURE-MODES 32).
+ * Whether the removed `node` can safely be wiped and return under the same id. That requires that the nodes which have
+ * not learned of the removal cannot elect a leader among themselves (FAILURE-MODES 32).
  */
 export function mayForget(world: World, node: SimulatedNode, asked: readonly Membership[]): boolean {
   const { committed } = world;
@@ -59,7 +59,7 @@ export function mayForget(world: World, node: SimulatedNode, asked: readonly Mem
     );
 }
 
-/** Whoever has joined is sent the log from long ago, and for a while may act by any membership in it. */
+/** Returns the memberships that the node may use. One that joined replays the old log, so it may use any past one. */
 function mayActBy({ committed }: World, node: SimulatedNode): readonly Membership[] {
   const known = node.knownMemberships(committed.memberships[0]?.membership);
   return node.joins ? [...known, ...committed.memberships.map(({ membership }) => membership)] : known;

@@ -74,7 +74,7 @@ export class FleetInstance {
     await this.openReader();
   }
 
-  /** Null if all its readers have the stored settings in effect. */
+  /** Describes a reader that does not have the stored settings in effect; null if all do. */
   whatDiffers(): string | null {
     for (const reader of this.readers) {
       const { name, live, applied } = reader;
@@ -116,7 +116,7 @@ export class FleetInstance {
     } catch (error) {
       this.readers.delete(reader);
       sdk.expect(error, [...OUTAGES, 'CLIENT_CLOSED', 'COMPACTED']);
-      // As an application does whose settings cannot be read at its start.
+      // Exit, like an application that cannot read its settings at startup.
       await this.close();
     }
   }

@@ -4,7 +4,7 @@ import { OUTAGES, type FleetWorld } from './fleet-world.js';
 import { CONTESTED_KEYS, drawProposal, writesOf, type Proposal } from './proposal.js';
 
 const MEAN_THINK_MS = 300;
-/** Sometimes, so that no next roll-out wakes the canaries of the last. */
+/** An occasional long pause, so that canaries must notice the end of a roll-out without being woken by the next one. */
 const LONG_THINK_MS = 2_500;
 const MEAN_PATIENCE_MS = 500;
 const LOOK_MS = 100;

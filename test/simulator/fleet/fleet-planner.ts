@@ -4,7 +4,7 @@ import { drawProposal, NAMESPACES, PLAN_TOKEN, writesOf } from './proposal.js';
 
 const MEAN_THINK_MS = 800;
 
-/** Plans one change after another, whatever roll-outs are running. Its candidates carry the same poisons as theirs. */
+/** Requests plans in a loop, concurrently with roll-outs and with the same kinds of poisoned candidates. */
 export async function planChanges({ world, random, ledger, plans }: FleetWorld, sdk: SdkClient): Promise<void> {
   for (let count = 1; !world.areFaultsOver; count += 1) {
     await world.sleep(random.exponential(MEAN_THINK_MS));

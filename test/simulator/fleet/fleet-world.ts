@@ -7,7 +7,7 @@ import type { HarmlessPlans } from '../invariants/harmless-plans.js';
 import type { Identities } from './identities.js';
 import type { RolloutLedger } from './rollout-ledger.js';
 
-/** What faults explain, whatever the request. */
+/** Errors that any request may fail with during faults. */
 export const OUTAGES: readonly LatchkeyErrorCode[] = ['UNAVAILABLE', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'SESSION_LOST'];
 
 export type NewClient = (name: string, number: number, options?: Partial<SdkClientOptions>) => SdkClient;

@@ -16,7 +16,10 @@ import { NAMESPACES, ZONES } from './proposal.js';
 import { RolloutLedger } from './rollout-ledger.js';
 
 const PLANNER = 800;
-/** The cluster takes canaries in the order of their lease ids, which begin with the client's number: a random block, then a serial. */
+/**
+ * The cluster takes canaries in the order of their lease ids, which begin with the client's number: a random block,
+ * then a serial.
+ */
 const NUMBERS_PER_BLOCK = 10_000;
 const MEAN_RESTART_MS = 400;
 const MEAN_OUTAGE_MS = 1_500;

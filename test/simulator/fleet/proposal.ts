@@ -14,10 +14,12 @@ export const PLAN_TOKEN = 'plan-';
 const POISONS = ['reject', 'failApply', 'unhealthy', 'stall', 'crash', 'quit'] as const;
 const STAGES: readonly RolloutPlan['stages'][] = [[], [1], [1], ['100%'], [1, '50%'], [2, '100%'], [1, '25%', '100%']];
 
-/** What a value does to an instance, for as long as it is not stored. */
+/** The failure that a candidate value causes in an instance. A promoted value is harmless. */
 export type Poison = (typeof POISONS)[number];
 
-/** A roll-out as its operator asked for it. Invariants compare the cluster with this, not with the cluster's own record. */
+/**
+ * A roll-out as its operator asked for it. Invariants compare the cluster with this, not with the cluster's own record.
+ */
 export type Proposal = {
   /** The value of every key that it sets, and its comment. No other write has this value. */
   readonly token: string;
@@ -57,7 +59,10 @@ export const writesOf = ({ writes }: Proposal): ({ key: string } & ({ value: str
 export const isSeenByAll = ({ namespace, writes, victimZone }: Proposal): boolean =>
   namespace === 'app' && victimZone === null && ![...writes.values()].includes(null);
 
-/** Every instance that takes part sees the poison before the promotion. A stall is left out: a new leader may outwait it. */
+/**
+ * Whether the roll-out must abort, because every participating instance sees the poison before the promotion. A stall
+ * does not count: a new leader may wait long enough for it to end.
+ */
 export function isDoomed(proposal: Proposal): boolean {
   const { plan, poison, isForced } = proposal;
   if (!isSeenByAll(proposal) || poison === null || poison === 'stall') return false;

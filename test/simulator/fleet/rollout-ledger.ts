@@ -13,12 +13,12 @@ export type LedgerEntry = {
   readonly proposal: Proposal;
   readonly startTerm: number;
   maxInstanceCount: number;
-  /** Those after the planned ones, for identities that had no canary. */
+  /** The number of stages added after the planned ones, for identities that had no canary. */
   extraStageCount: number;
   /** Every session that has been a canary, with the stage in which it became one. */
   readonly canaries: Map<LeaseId, number>;
   rollout: Rollout;
-  /** Of the key space after the entry that ended it. Null while it runs. */
+  /** The store's revision after the entry that ended the roll-out. Null while it runs. */
   endRevision: number | null;
 };
 
@@ -26,9 +26,9 @@ export type LedgerEntry = {
 export type RolloutFact = {
   readonly term: number;
   readonly nowMs: number;
-  /** Those that were running before the entry, or that it started. */
+  /** The roll-outs that were running before the entry, or that it started. */
   readonly entries: readonly LedgerEntry[];
-  /** Those that run after the entry. */
+  /** The plans that are running after the entry. */
   readonly plans: readonly Rollout[];
 };
 
@@ -53,7 +53,7 @@ export class RolloutLedger {
     return [...this.byId.values()].filter(({ endRevision }) => endRevision === null);
   }
 
-  /** The proposals that have a value among these, and are not stored. */
+  /** Returns the unpromoted proposals whose values appear in `values`. */
   candidatesIn(values: object): readonly Proposal[] {
     return Object.values(values)
       .flatMap((token: string) => this.proposals.get(token) ?? [])

@@ -43,20 +43,20 @@ import { LockKinds } from './lock-kinds.js';
 export type Violation = {
   readonly invariant: string;
   readonly message: string;
-  /** Where in the code, when it was an error; not kept in runs of many seeds. */
+  /** The stack trace, if an error caused the violation. Sweeps of several seeds record no frames. */
   readonly stack?: string;
 };
 
 type FactKind = Exclude<keyof Invariant, 'name'>;
 
-/** Hands every fact to the invariants that want it. */
+/** Dispatches each fact (an observed event) to the invariants that handle it. */
 export class AllInvariants implements Required<Omit<Invariant, 'name'>> {
   readonly watchOrder: WatchOrder;
-  /** Who wants which fact. */
+  /** The invariants that handle each kind of fact. */
   private readonly wanting: Readonly<Record<FactKind, readonly Invariant[]>>;
   private readonly stateMachineSafety: StateMachineSafety;
 
-  /** @param report is told of every broken promise */
+  /** @param report called for every violation */
   constructor(
     report: (violation: Violation) => void,
     {
@@ -132,7 +132,7 @@ export class AllInvariants implements Required<Omit<Invariant, 'name'>> {
   }
 
   applied(fact: AppliedFact): void {
-    // What an entry does is the same on every node; that it is so is what the one invariant says.
+    // `StateMachineSafety` checks that all nodes get the same result, so the others need only the first apply.
     if (fact.isFirst) for (const invariant of this.wanting.applied) invariant.applied?.(fact);
     else this.stateMachineSafety.applied(fact);
   }

@@ -5,7 +5,7 @@ import type { CommittedState } from '../scenarios/committed-state.js';
 import { canonical } from '../scenarios/scenario-run.js';
 import type { Report } from './invariant.js';
 
-/** What a `live` shows. */
+/** The value that a `LiveConfig` exposes. */
 export type ShownValue = {
   readonly name: string;
   readonly namespaces: readonly string[];
@@ -18,8 +18,9 @@ export type ShownValue = {
 const valueOf = (stored: Uint8Array): string => JSON.parse(textOf(stored));
 
 /**
- * A promotion is all or nothing: one revision writes the whole candidate, nothing else stores any of it, and it replaces no later
- * write. An instance shows the settings of one revision, with whole candidates that were running at that revision.
+ * A promotion is all or nothing: one revision writes the whole candidate, nothing else stores any of it, and it
+ * replaces no later write. An instance shows the settings of one revision, with whole candidates that were running at
+ * that revision.
  */
 export class AtomicPromotion {
   constructor(

@@ -2,14 +2,17 @@ import type { Invariant, Report, SentFact, TurnFact } from './invariant.js';
 
 export type ResourceLimits = {
   readonly maxInFlightAppends: number;
-  /** Of the entries of one append, unless a single one is larger. */
+  /** The limit on the total size of the entries in one append. A single entry may exceed it. */
   readonly maxAppendBytes: number;
 };
 
-/** As promised: a larger one would hold up what else its connection carries. */
+/** The guaranteed limit of a snapshot chunk. A larger one would delay other messages on its connection. */
 const MAX_CHUNK_BYTES = 256 * 1024;
 
-/** What a leader sends keeps to its limits. Source: FAILURE-MODES 24, 49, 50. */
+/**
+ * A leader respects the limits on appends in flight, append size and snapshot chunk size.
+ * Source: FAILURE-MODES 24, 49, 50.
+ */
 export class BoundedResources implements Invariant {
   readonly name = 'boundedResources';
 

@@ -5,16 +5,17 @@ import type { Report } from './invariant.js';
 const ALLOWED_LOOKS = 10;
 
 /**
- * After an abort, every connected instance returns to the stored settings, and so does one that has lost its session. An instance
- * counts as connected while its own linearizable reads succeed promptly, so this holds in the midst of faults too.
+ * After an abort, every connected instance returns to the stored settings, and so does one that has lost its session.
+ * An instance counts as connected while its own linearizable reads succeed promptly, so this holds in the midst of
+ * faults too.
  */
 export class CanaryReturn {
-  /** By instance and roll-out: the looks in a row at which it could have returned. */
+  /** By instance and roll-out: the consecutive checks at which the instance could have reverted, but had not. */
   private readonly looks = new Map<string, Map<LedgerEntry, number>>();
 
   constructor(private readonly report: Report) {}
 
-  /** @param ended the roll-outs that had ended before the look, and that the instance still uses; empty if it cannot know that */
+  /** @param ended the finished roll-outs that the instance still uses; empty if it cannot know that they have ended */
   looked(instance: string, ended: readonly LedgerEntry[]): void {
     const before = this.looks.get(instance);
     const looks = new Map(ended.map((entry) => [entry, (before?.get(entry) ?? 0) + 1]));

@@ -3,7 +3,7 @@ import { isDoomed, ZONES, type Proposal } from '../fleet/proposal.js';
 import type { LedgerEntry, RolloutFact, RolloutLedger } from '../fleet/rollout-ledger.js';
 import type { Report } from './invariant.js';
 
-/** One `live` of one process. */
+/** One `LiveConfig` of one instance. */
 export type CandidateUser = {
   readonly name: string;
   readonly zone: string;
@@ -13,8 +13,8 @@ export type CandidateUser = {
 };
 
 /**
- * No instance outside the current stages uses a candidate. A stage has no more canaries than the plan allows, follows a whole bake,
- * and the fleet never gets a value that every canary fails on.
+ * No instance outside the current stages uses a candidate. A stage has no more canaries than the plan allows, follows a
+ * whole bake, and the fleet never gets a value that every canary fails on.
  */
 export class CandidateExposure {
   /** By roll-out: when its present stage began to bake. */

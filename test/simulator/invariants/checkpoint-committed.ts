@@ -3,8 +3,8 @@ import type { CheckpointFact, Invariant, Report, TurnFact } from './invariant.js
 import { isSameMembership } from './quorum.js';
 
 /**
- * What takes the place of log entries is committed, stands where it says, and says who took part there; and a node that
- * counts on it has it on its disk.
+ * A checkpoint, snapshot or compaction covers only committed entries, and has the correct term and membership for its
+ * index. A checkpoint that a node reports is on its disk.
  * Source: Raft §7, FAILURE-MODES 19, 20, 25.
  */
 export class CheckpointCommitted implements Invariant {

@@ -4,25 +4,25 @@ import type { LeaseId } from '@latchkey/state-machine';
 export type SessionBelief = {
   readonly leaseId: LeaseId;
   readonly remainingMs: number;
-  /** A belief of no more than this is excused: the clocks of the run drift further apart than the client allows for. */
+  /** A `remainingMs` up to this value is tolerated, because the run's clock drift exceeds the SDK's safety margin. */
   readonly toleranceMs: number;
 };
 
 /** What a client believes of a lock that it was granted. */
 export type LockBelief = {
   readonly client: string;
-  /** With its space. */
+  /** `<space>/<name>`. */
   readonly lock: string;
   readonly fencingToken: number;
   readonly remainingMs: number;
   readonly toleranceMs: number;
-  /** Its program stands still: it can be told nothing. */
+  /** The client's process is paused, so it cannot be notified. */
   readonly isPaused: boolean;
-  /** It was told that the lock is not its own any more. */
+  /** The lock's abort signal has fired. */
   readonly isAborted: boolean;
 };
 
-/** What the clients believe, asked when the state changes under them. */
+/** The sessions and locks that clients believe they hold. Invariants compare them with each state change. */
 export interface ClientBeliefs {
   sessions(): Iterable<SessionBelief>;
   locks(): Iterable<LockBelief>;

@@ -1,10 +1,10 @@
 import type { LogIndex, Membership, NodeId, Term } from '@latchkey/raft';
 import type { DiskView } from './invariant.js';
 
-/** A membership and the entry that brought it; 0 for the cluster's first one. */
+/** A membership and the index of its log entry, which is 0 for the initial membership. */
 export type MembershipEntry = { readonly index: LogIndex; readonly membership: Membership };
 
-/** What is known of the whole cluster from outside: what several invariants judge by. */
+/** A global view of all disks and the committed log, shared by several invariants. */
 export interface ClusterView {
   readonly disks: ReadonlyMap<NodeId, DiskView>;
   /** The last index that any node has applied. */
@@ -18,7 +18,7 @@ export interface ClusterView {
   committedTermAt(index: number): Term | null;
 }
 
-/** The membership in force at that place of the log. */
+/** Returns the committed membership in effect at `index`. */
 export function membershipAt({ memberships }: ClusterView, index: number): MembershipEntry {
   const entry = memberships.findLast((candidate) => candidate.index <= index);
   if (entry === undefined) throw new RangeError(`no membership at ${index}`);

@@ -4,8 +4,9 @@ import { isOnQuorum } from './durable-quorum.js';
 import type { DiskFact, Invariant, Report } from './invariant.js';
 
 /**
- * What is committed is never taken from a disk that holds it. A slow disk may still be told, meanwhile, what a leader of an
- * earlier term than the one it was committed in had put into its place: then a quorum must have it without that disk.
+ * A committed entry is never removed from a disk. There is one exception: a slow disk may complete an overwrite by a
+ * leader whose term precedes the one in which the entry was committed. A quorum must then hold the entry without that
+ * disk.
  * Source: FAILURE-MODES 7.
  */
 export class CommittedImmutable implements Invariant {

@@ -22,7 +22,7 @@ export class CommittedLog implements ClusterView {
     return logIndex(this.chains.length - 1);
   }
 
-  /** The latest that was committed. */
+  /** The latest committed membership. */
   get membership(): Membership {
     const { memberships } = this;
     const latest = memberships[memberships.length - 1];
@@ -45,9 +45,9 @@ export class CommittedLog implements ClusterView {
   }
 
   /**
-   * A node applies what no node has applied before: it follows on the committed log, so its chain is on a disk that
-   * has both. False when there is none.
-   * @param seenInTerm the term the node is in
+   * Appends an entry that is being applied for the first time. Takes its chain hash from a disk on which it directly
+   * follows the committed log, and returns false if there is no such disk.
+   * @param seenInTerm the current term of the applying node
    */
   commit({ index, term }: { readonly index: LogIndex; readonly term: Term }, seenInTerm: Term): boolean {
     const before = this.chains.at(-1);

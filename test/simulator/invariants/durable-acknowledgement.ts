@@ -3,12 +3,12 @@ import type { ClusterView } from './cluster-view.js';
 import type { Invariant, Report, SentFact } from './invariant.js';
 
 /**
- * Who acknowledges entries to a leader has them on its disk, and just those that the leader has.
+ * A follower acknowledges only entries that are on its disk and match the leader's.
  * Source: Raft Figure 2 (AppendEntries), FAILURE-MODES 6 and its ABA case.
  */
 export class DurableAcknowledgement implements Invariant {
   readonly name = 'durableAcknowledgement';
-  /** The term of each entry of a leader's log, as its appends have told, by the leader's term. */
+  /** By leader term: the term of each entry in that leader's log, as seen in its messages. */
   private readonly told = new Map<Term, Term[]>();
 
   constructor(
@@ -30,7 +30,7 @@ export class DurableAcknowledgement implements Invariant {
     } else if (raft.type === 'appendAccepted' && raft.matchIndex > 0) {
       const expected = this.told.get(raft.term)?.[raft.matchIndex];
       const disk = this.view.disks.get(from);
-      // A disk that has gone on to a later term may have lost the entry since: as if the answer had been long on its way.
+      // In a later term the entry may have been overwritten. That is safe: it is equivalent to a delayed response.
       if (disk === undefined || disk.hardState.currentTerm > raft.term) return;
       const isDropped = raft.matchIndex < disk.base.index;
       const durable = isDropped ? this.view.committedTermAt(raft.matchIndex) : disk.termAt(raft.matchIndex);

@@ -4,8 +4,9 @@ import type { AckFact, AppliedFact, Invariant, Report } from './invariant.js';
 import { isMajority } from './quorum.js';
 
 /**
- * What is applied, and what a client is told, is on the disks of a quorum at that moment: of the membership in force at
- * that place of the log, or of a later one. Source: Raft §5.3 (committed) and §6, FAILURE-MODES 6, 26.
+ * An entry is on the disks of a quorum when it is applied or acknowledged to a client. The quorum is one of the
+ * membership in effect at that index, or of a later membership.
+ * Source: Raft §5.3 (committed) and §6, FAILURE-MODES 6, 26.
  */
 export class DurableQuorum implements Invariant {
   readonly name = 'durableQuorum';
@@ -41,7 +42,7 @@ export function isOnQuorum(view: ClusterView, index: number): boolean {
       holds(view, disk, index) || (disk.before !== null && disk.before !== undefined && holds(view, disk.before, index))
     );
   };
-  // The latest first: who has left since may have forgotten it, and whoever took over has it.
+  // Try the latest membership first: removed nodes may have been wiped, but their successors have the entry.
   for (let place = memberships.length - 1; place >= 0; place -= 1) {
     const entry = memberships[place];
     if (entry === undefined) break;

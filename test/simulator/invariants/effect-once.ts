@@ -4,8 +4,8 @@ import type { AppliedFact, Invariant, Report } from './invariant.js';
 export const UNIQUE_VALUES_PREFIX = 'kv/';
 
 /**
- * What a client sent once takes effect at most once, however often it was repeated: values are unique, so none may be
- * written twice. Source: FAILURE-MODES 38, Raft thesis §6.3.
+ * A write takes effect at most once, however often it is retried. Values are unique, so none may be written twice.
+ * Source: FAILURE-MODES 38, Raft thesis §6.3.
  */
 export class EffectOnce implements Invariant {
   readonly name = 'effectOnce';

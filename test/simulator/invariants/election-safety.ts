@@ -1,7 +1,10 @@
 import type { NodeId, Term } from '@latchkey/raft';
 import type { Invariant, Report, RoleFact, SentFact } from './invariant.js';
 
-/** At most one leader in a term, by what nodes are and by what they send. Source: Raft Figure 3, Election Safety. */
+/**
+ * At most one leader per term, judged by both role changes and sent appends.
+ * Source: Raft Figure 3, Election Safety.
+ */
 export class ElectionSafety implements Invariant {
   readonly name = 'electionSafety';
   private readonly leaderOfTerm = new Map<Term, NodeId>();

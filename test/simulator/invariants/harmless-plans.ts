@@ -8,8 +8,8 @@ const progressOf = ({ id, step, instanceCount, acceptedCount, appliedCount }: Ro
   [id, step, instanceCount, acceptedCount, appliedCount].join();
 
 /**
- * A plan changes no setting and no roll-out, and passes on what the instances say. `AtomicPromotion` and `CandidateExposure` notice
- * if its values are stored or used, and `RolloutEnds` if it does not end.
+ * A plan changes no setting and no roll-out, and passes on what the instances say. `AtomicPromotion` and
+ * `CandidateExposure` notice if its values are stored or used, and `RolloutEnds` if it does not end.
  */
 export class HarmlessPlans {
   private lastPlanId = 0;

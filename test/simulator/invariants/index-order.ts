@@ -2,8 +2,9 @@ import type { NodeId } from '@latchkey/raft';
 import type { CheckpointFact, DiskFact, DiskView, Invariant, Report, TurnFact } from './invariant.js';
 
 /**
- * `compacted <= snapshot <= lastApplied <= commitIndex <= lastLogIndex` on every node, and what of it is on a disk there
- * as well. Source: FAILURE-MODES 20.
+ * `compacted <= snapshot <= lastApplied <= commitIndex <= lastLogIndex` holds on every node. The durable ones among
+ * these indexes have the same order on disk.
+ * Source: FAILURE-MODES 20.
  */
 export class IndexOrder implements Invariant {
   readonly name = 'indexOrder';
@@ -14,7 +15,7 @@ export class IndexOrder implements Invariant {
     const { lastApplied, commitIndex, lastLogIndex, firstLogIndex, snapshotIndex, phase } = status;
     if (phase !== 'running') return;
     const compacted = firstLogIndex - 1;
-    // Until its state is restored, what a snapshot of the leader has brought is known to the log alone.
+    // The log adopts a leader's snapshot before the state machine has been restored from it.
     const isInstalling = snapshotIndex > lastApplied && compacted === snapshotIndex;
     const isInOrder =
       compacted <= snapshotIndex &&

@@ -2,20 +2,20 @@ import type { HardState, LogEntry, LogIndex, LogPosition, NodeId, Role, Snapshot
 import type { PeerMessage, ReplicaStatus } from '@latchkey/replica';
 import type { ApplyResult, ColdKeyRecord } from '@latchkey/state-machine';
 
-/** What invariants may look at on a disk. */
+/** The read-only view of a disk that invariants use. */
 export type DiskView = {
   readonly hardState: HardState;
   /** The last entry that the log no longer holds. */
   readonly base: LogPosition;
   readonly checkpoint: SnapshotMeta | null;
   readonly lastIndex: LogIndex;
-  /** A number for the log up to and including `index`; null when the disk does not reach it, or not back to it. */
+  /** Returns the hash of the log up to and including `index` (see `chained`); null before the base or past the end. */
   chainAt(index: number): number | null;
   termAt(index: number): Term | null;
   entryAt(index: number): LogEntry | null;
-  /** What was there before some of it was taken away, as long as others may count on it. */
+  /** The contents before a data loss, while the cluster may still rely on them. */
   readonly before?: DiskView | null;
-  /** Grows when the history is another one: what was promised before binds nobody. */
+  /** Incremented when the store is reset, replaced or rolled back. Invariants track votes per value of this counter. */
   readonly historyCount?: number;
   readonly damage?: { readonly type: string } | null;
   readonly identity?: { readonly lost: string | null };
@@ -31,7 +31,7 @@ export type DiskFact = {
   readonly disk: DiskView;
 };
 
-/** Checkpoint or base of a disk have changed; an installation is told as a change of the log first. */
+/** A disk's checkpoint or log base changed. A snapshot installation is reported as a `DiskFact` first. */
 export type CheckpointFact = {
   readonly node: NodeId;
   readonly kind: 'save' | 'compact' | 'install';
@@ -40,7 +40,7 @@ export type CheckpointFact = {
   readonly disk: DiskView;
 };
 
-/** A state machine was given a state in the place of entries. */
+/** A state machine was restored from a checkpoint or snapshot. */
 export type RestoredFact = { readonly node: NodeId; readonly position: LogPosition; readonly stateHash: string };
 
 export type RoleFact = {
@@ -54,9 +54,9 @@ export type AppliedFact = {
   readonly node: NodeId;
   readonly index: LogIndex;
   readonly term: Term;
-  /** Null for an entry without one. */
+  /** Null for a no-op or membership entry. */
   readonly command: Uint8Array | null;
-  /** Null: not asked. */
+  /** Null if the hash was not sampled for this apply. */
   readonly stateHash: string | null;
   /** Null for an entry without a command. */
   readonly result: ApplyResult | null;
@@ -65,12 +65,12 @@ export type AppliedFact = {
   readonly nowMs: number;
 };
 
-/** After a turn of a node's driver. `process` names the life it happened in. */
+/** A node's status after a turn of its driver. `process` identifies the incarnation. */
 export type TurnFact = { readonly node: NodeId; readonly process: number; readonly status: ReplicaStatus };
 
 export type SentFact = { readonly from: NodeId; readonly to: NodeId; readonly message: PeerMessage };
 
-/** A client was answered by a write that had been applied at `index`. */
+/** A client got a successful response from a node that had applied up to `index`. */
 export type AckFact = { readonly client: string; readonly index: LogIndex };
 
 export type ReadFact = { readonly node: NodeId; readonly readIndex: LogIndex; readonly committedWhenAsked: LogIndex };
@@ -84,7 +84,7 @@ export type SeenEvent = {
 /** A watcher was given all events of a revision. */
 export type WatchFact = { readonly watcher: string; readonly revision: number; readonly events: readonly SeenEvent[] };
 
-/** A value was looked for on the disk, and there is no row of it. */
+/** A node tried to read an evicted value from its disk, and found no row. */
 export type MissingValueFact = {
   readonly node: NodeId;
   readonly record: Pick<ColdKeyRecord, 'key' | 'modRevision'>;
@@ -94,7 +94,10 @@ export type MissingValueFact = {
   readonly disk: Pick<DiskView, 'checkpoint' | 'damage'>;
 };
 
-/** One promise of the system, checked as the run goes. It sees facts only, so a test can tell it a broken history. */
+/**
+ * An invariant that is checked during the run. Its input is facts (observed events), so a test can feed it a faulty
+ * history.
+ */
 export interface Invariant {
   readonly name: string;
   diskWritten?(fact: DiskFact): void;
@@ -110,5 +113,5 @@ export interface Invariant {
   valueMissing?(fact: MissingValueFact): void;
 }
 
-/** Tells that the promise is broken. The first report ends the run. */
+/** Reports a violation. The first one ends the run. */
 export type Report = (message: string) => void;

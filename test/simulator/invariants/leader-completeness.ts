@@ -3,12 +3,13 @@ import { holds, type ClusterView } from './cluster-view.js';
 import type { DiskFact, Invariant, Report, RoleFact } from './invariant.js';
 
 /**
- * A leader has every entry that was committed before its election. Its log is judged by its disk, at the moment when
- * its first own entry gets there. Source: Raft Figure 3, Leader Completeness.
+ * A leader has every entry that was committed before its term. This is checked on its disk, when it writes the first
+ * entry of its own term.
+ * Source: Raft Figure 3, Leader Completeness.
  */
 export class LeaderCompleteness implements Invariant {
   readonly name = 'leaderCompleteness';
-  /** What was committed when the term's leader was elected, until the leader's disk was looked at. */
+  /** By term: the leader and the committed index that it must hold. Removed once its disk has been checked. */
   private readonly elected = new Map<Term, { readonly leader: NodeId; readonly committedIndex: LogIndex }>();
 
   constructor(

@@ -3,8 +3,8 @@ import type { ClientBeliefs } from './client-beliefs.js';
 import type { AppliedFact, Invariant, Report } from './invariant.js';
 
 /**
- * A lease does not expire while its owner may still count on it, nobody counts on one that has ended, and one that has ended
- * stays so: no client here asks for an id twice, except to repeat a question that was not answered.
+ * A lease does not end while its owner still considers it valid, and an ended lease is never granted again. Simulated
+ * clients reuse a lease id only to retry a request that got no response.
  * Source: FAILURE-MODES 39–42.
  */
 export class LeaseLifetime implements Invariant {

@@ -2,8 +2,9 @@ import type { ClientBeliefs } from './client-beliefs.js';
 import type { AppliedFact, Invariant, Report } from './invariant.js';
 
 /**
- * While a client's SDK says that it holds a lock, nobody else is granted it: by its clock (`assertHeld`, `remainingMs`) at
- * every moment, and by its signal unless the client's program stands still. Source: FAILURE-MODES 44.
+ * A lock is not granted to another client while the SDK still reports it as held. This always applies to the SDK's
+ * clock-based checks (`assertHeld`, `remainingMs`), and to its abort signal unless the client is paused.
+ * Source: FAILURE-MODES 44.
  */
 export class LockBeliefs implements Invariant {
   readonly name = 'lockBelief';

@@ -25,7 +25,7 @@ const changeAt = (index: number, membership: Membership, inTerm = 1): LogEntry =
 const JOINT = members([N1], [N1, N2, N3]);
 const ALONE = members([N1]);
 
-/** The entries, on these disks and committed. */
+/** Writes the entries to these nodes' disks and commits them. */
 function committedOn(disks: Disks, nodes: readonly NodeId[], ...entries: readonly LogEntry[]): void {
   for (const node of nodes) disks.write(node, entries);
   for (const { index, term: inTerm } of entries) disks.committed.commit({ index, term: inTerm }, inTerm);

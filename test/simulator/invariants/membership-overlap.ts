@@ -6,8 +6,8 @@ import { doQuorumsOverlap, isJoint, isQuorum } from './quorum.js';
 type MembershipLogEntry = Extract<LogEntry, { readonly type: 'membership' }>;
 
 /**
- * Memberships that follow on each other in any log have no two quorums without a common voter; a change of voters goes
- * through one joint membership; and none begins before the one before it is on the disks of its quorum.
+ * In every log, the quorums of consecutive memberships overlap, and a joint membership never follows another. No change
+ * starts before the previous one is on the disks of its quorum.
  * Source: Raft §6, FAILURE-MODES 16, 17.
  */
 export class MembershipOverlap implements Invariant {

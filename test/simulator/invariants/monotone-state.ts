@@ -4,9 +4,9 @@ import type { CheckpointFact, DiskFact, Invariant, Report, TurnFact } from './in
 type Seen = { readonly process: number; readonly appliedIndex: number };
 
 /**
- * Term and vote, checkpoint and base of a disk image never go back, across restarts; the applied index never goes back in
- * a process, whether entries or snapshots move it. (Term
- * and commit index in memory may: a core that is built anew from the store knows what is durable, no more.)
+ * A disk's term, vote, checkpoint and log base never go back, even across restarts. Within a process, the applied index
+ * never decreases, whether entries or snapshots move it. The term and commit index in memory may go back, because a
+ * Raft core that is reloaded from the store knows only what was durable.
  * Source: Raft Figure 2; FAILURE-MODES 3, 32.
  */
 export class MonotoneState implements Invariant {

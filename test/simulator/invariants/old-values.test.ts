@@ -7,7 +7,7 @@ import { OldValues } from './old-values.js';
 
 const checkpointAt = (index: number) => ({ index: logIndex(index), term: term(1), membership: FIRST_MEMBERSHIP });
 
-/** A value that n1, which has applied ten entries, has found nowhere. */
+/** n1 has applied ten entries, and finds a value neither in memory nor on disk. */
 const missing: MissingValueFact = {
   node: N1,
   record: { key: key('a'), modRevision: revision(4) },

@@ -1,9 +1,9 @@
 import type { Invariant, MissingValueFact, Report } from './invariant.js';
 
 /**
- * A value that a node has taken out of its memory can be read from its disk for as long as somebody may ask for it: what left
- * was in a checkpoint, and the rows that take a checkpoint's place are those of a later state.
- * Source: the duties of `CheckpointStore.readRows` and `CheckpointedStateMachine.changesSaved`.
+ * A value that was evicted from memory stays on disk for as long as clients can read its version. This holds because
+ * only checkpointed values are evicted, and a checkpoint is replaced only by a later one.
+ * Source: the contracts of `CheckpointStore.readRows` and `CheckpointedStateMachine.changesSaved`.
  */
 export class OldValues implements Invariant {
   readonly name = 'oldValues';
@@ -12,7 +12,7 @@ export class OldValues implements Invariant {
 
   valueMissing({ node, record, isReadable, appliedIndex, disk }: MissingValueFact): void {
     if (!isReadable || disk.damage !== null) return;
-    // By a snapshot of the leader: the node is about to be restored by those rows.
+    // A leader's snapshot has replaced the checkpoint, and the node is about to restore its state from it.
     const isOfLaterState = disk.checkpoint !== null && disk.checkpoint.index > appliedIndex;
     if (isOfLaterState) return;
     const at = `revision ${record.modRevision} of ${JSON.stringify(record.key)}`;

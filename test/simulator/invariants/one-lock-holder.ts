@@ -1,17 +1,20 @@
 import type { LeaseId } from '@latchkey/state-machine';
 import type { AppliedFact, Invariant, Report } from './invariant.js';
 
-/** A lock has at most one holder at each position of the log, and a lock given away was free. Source: docs/reference/consistency.md. */
+/**
+ * A lock has at most one holder at each log index, and is granted only when it is free.
+ * Source: docs/reference/consistency.md.
+ */
 export class OneLockHolder implements Invariant {
   readonly name = 'oneLockHolder';
-  /** The lease that holds, by lock. */
+  /** The holder's lease, by lock. */
   private readonly holders = new Map<string, LeaseId>();
 
   constructor(private readonly report: Report) {}
 
   applied({ isFirst, result, index }: AppliedFact): void {
     if (!isFirst || result === null) return;
-    // One entry can end several leases one after the other: who was granted the lock may lose it in the same entry.
+    // One entry can end several leases in turn, so a lease may gain and lose the lock in the same entry.
     const deleted = new Set<string>();
     for (const { events } of result.revisions) {
       for (const event of events) if (event.type === 'delete') deleted.add(event.key);

@@ -1,10 +1,10 @@
 import type { Membership, NodeId } from '@latchkey/raft';
 
 /*
- * What decides, written anew from Raft §6: the core's own arithmetic is among what is tested.
+ * Quorum arithmetic, implemented independently from Raft §6 because the version in the core is under test.
  */
 
-/** More than half of them. Nobody is no majority of nobody. */
+/** Whether `has` is true for more than half of the voters. False for an empty list. */
 export function isMajority(voters: readonly NodeId[], has: (voter: NodeId) => boolean): boolean {
   return 2 * voters.filter(has).length > voters.length;
 }
@@ -26,7 +26,7 @@ export function membersOf({ voters, votersOutgoing, learners }: Membership): Rea
   return new Set([...voters, ...votersOutgoing, ...learners]);
 }
 
-/** Whether no decision of the one can be made without somebody who takes part in any decision of the other. */
+/** Whether every quorum of one membership shares a voter with every quorum of the other. */
 export function doQuorumsOverlap(one: Membership, other: Membership): boolean {
   return voterSetsOf(one).some((left) => voterSetsOf(other).some((right) => doMajoritiesOverlap(left, right)));
 }

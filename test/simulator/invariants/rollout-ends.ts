@@ -7,8 +7,8 @@ const MAX_COUNTED_GAP_MS = 100;
 const SLACK_MS = 2_000;
 
 /**
- * Every roll-out and plan ends: a leader that commits entries ends each phase within the bake time and the timeout. The liveness check then
- * requires the end of those that are still running when the faults stop.
+ * Every roll-out and plan ends: a leader that commits entries ends each phase within the bake time and the timeout. The
+ * liveness check then requires the end of those that are still running when the faults stop.
  */
 export class RolloutEnds {
   /** By roll-out: for how long one leader has been committing during its present phase. */

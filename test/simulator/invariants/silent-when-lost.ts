@@ -4,12 +4,13 @@ import type { DiskView, Invariant, Report, SentFact } from './invariant.js';
 import { voterSetsOf } from './quorum.js';
 
 /**
- * A node whose store has lost something gives no vote and confirms no entry, nor says anything else in Raft, before it has
- * begun anew, or its vote was taken from it. Source: FAILURE-MODES 32.
+ * A node whose store has lost data sends no Raft messages, such as votes or acknowledgements, until it has reset its
+ * store or is no longer a voter.
+ * Source: FAILURE-MODES 32.
  */
 export class SilentWhenLost implements Invariant {
   readonly name = 'silentWhenLost';
-  /** Histories that go on without what they have lost. */
+  /** The stores, by node and `historyCount`, that may continue despite their data loss. */
   private readonly goingOn = new Set<string>();
 
   constructor(
@@ -26,8 +27,8 @@ export class SilentWhenLost implements Invariant {
   }
 
   /**
-   * On what a node without a vote holds nobody counts. When it is started in that state, it may come back with what it has;
-   * and it has what the others have before it is given another vote.
+   * The cluster does not rely on a non-voter's data, so a non-voter may continue with what it has left. It catches up
+   * before it is promoted again.
    */
   private mayGoOn(node: NodeId, { historyCount }: DiskView): boolean {
     const history = `${node} ${historyCount}`;

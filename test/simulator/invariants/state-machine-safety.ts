@@ -4,7 +4,8 @@ type Reference = { readonly term: number; readonly command: Uint8Array | null; r
 
 /**
  * Every node applies the same entry at an index and is in the same state after it, also when it applies it again after
- * a restart, and when a checkpoint or a snapshot brought it there. Source: Raft Figure 3, State Machine Safety; FAILURE-MODES 34, 45.
+ * a restart, and when a checkpoint or a snapshot brought it there.
+ * Source: Raft Figure 3, State Machine Safety; FAILURE-MODES 34, 45.
  */
 export class StateMachineSafety implements Invariant {
   readonly name = 'stateMachineSafety';

@@ -3,7 +3,8 @@ import type { ClusterView } from './cluster-view.js';
 import type { Invariant, Report, SentFact } from './invariant.js';
 
 /**
- * A granted vote, and any message of a term, leaves after both are on the sender's disk; one vote in a term.
+ * A node sends a message only after its term is durable, and grants a vote only after the vote is durable. It votes for
+ * at most one candidate per term.
  * Source: Raft Figure 2 (persistent state before responding), FAILURE-MODES 2.
  */
 export class VoteDurability implements Invariant {

@@ -4,8 +4,8 @@ import type { AppliedFact, Invariant, Report, SeenEvent, WatchFact } from './inv
 type Follower = { readonly prefix: string; nextRevision: number };
 
 /**
- * Every watcher sees every revision that touches what it watches once, in order, whole, and just as it was applied, on
- * whichever node it goes on. A watcher that was told COMPACTED says from where it goes on.
+ * A watcher sees every revision that affects its prefix exactly once, in order, complete and as applied, even when it
+ * moves to another node. After COMPACTED, the watcher declares where it resumes.
  * Source: FAILURE-MODES 46, 47.
  */
 export class WatchOrder implements Invariant {
@@ -21,7 +21,7 @@ export class WatchOrder implements Invariant {
     for (const events of result.revisions) this.revisions[events.revision] = events;
   }
 
-  /** `watcher` goes on from `nextRevision`. */
+  /** Declares the revision at which `watcher` starts or resumes. */
   restarted(watcher: string, follower: Follower): void {
     this.followers.set(watcher, { ...follower });
   }
@@ -42,7 +42,10 @@ export class WatchOrder implements Invariant {
     return this.revisions.length - 1;
   }
 
-  /** What watchers wait for up to there: one that falls silent breaks no order. */
+  /**
+   * Describes the watchers that still lack events up to `revision`. The order check alone cannot detect a stalled
+   * watch.
+   */
   awaited(revision: number): readonly string[] {
     return [...this.followers].flatMap(([watcher, { prefix, nextRevision }]) => {
       let next = nextRevision;

@@ -13,7 +13,7 @@ const TINY = 6;
 const TINY_RUNS = 4_000;
 const LONG = 60;
 const LONG_RUNS = 300;
-/** Of either verdict at least so many, or the comparison shows nothing. */
+/** Each verdict must occur at least this often for the comparison to be meaningful. */
 const EITHER_VERDICT_MIN = 300;
 const BAD_OF_EACH_FAULT_MIN = 20;
 

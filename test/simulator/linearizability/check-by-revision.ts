@@ -4,12 +4,15 @@ import { placeWrites } from './place-writes.js';
 import { checkRealTime, placed, type PlacedOperation } from './real-time-order.js';
 
 /**
- * Checks a history against the order that the store itself claims: every answer carries a revision, so the order need
- * not be searched for, only verified. O(n log n), whatever the concurrency.
+ * Checks a history against the order that the store reports. Every response carries a revision, so the order only needs
+ * verifying, which takes O(n log n) at any concurrency.
  *
- * Linearizable means here: the applied writes are exactly the acknowledged ones plus some of the unknown ones, each
- * once; the order by revision agrees with real time; every read gives the value that the prefix up to its revision has.
- * A delete of a key that is not there applies nothing and states the revision that it found.
+ * A history passes if:
+ * - the applied writes are exactly the acknowledged ones plus some with an unknown outcome, each applied once;
+ * - the order by revision agrees with real time;
+ * - every read returns the key's value at the read's revision.
+ *
+ * Deleting a missing key applies nothing, and returns the current revision.
  */
 export function checkByRevision(history: History): readonly Violation[] {
   const violations: Violation[] = [];

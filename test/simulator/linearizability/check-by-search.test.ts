@@ -11,7 +11,7 @@ const CLIENTS = 6;
 const ROUNDS = 8;
 /** Few enough that the search above cannot end. */
 const STEPS_FEW = 50;
-/** Pending for ever; without symmetry and memory they alone would make 2^40 subsets. */
+/** These never return. Without symmetry reduction and memoisation, they alone would give 2^40 subsets. */
 const UNANSWERED_DELETES = 40;
 
 describe('check by search: histories that are linearizable', () => {

@@ -3,7 +3,7 @@ import { LinearizationSearch, type SearchedOperation } from './linearization-sea
 import { explain, type Explanation } from './search-explanation.js';
 import type { SequentialModel, TimedOperation } from './sequential-model.js';
 
-/** Tries of an operation in a state, for each object: some seconds and some hundred MiB at most. */
+/** The step limit per object; a step tries one operation in one state. Allows a few seconds and a few hundred MiB. */
 export const SEARCH_STEPS_MAX = 5_000_000;
 
 export type SearchLimits = {
@@ -33,9 +33,9 @@ export type SearchReport = {
 };
 
 /**
- * Checks a history by searching for an order that explains it. It trusts nothing but what clients saw: not the revisions that
- * answers carry, and no watch. The price is time exponential in how many operations of one object overlap: keep it
- * to about five clients on a key, and a few thousand operations.
+ * Checks a history by searching for a valid linearization. It uses only what clients observed, and trusts neither
+ * revisions nor watches. The time is exponential in the number of concurrent operations on one object, so keep to about
+ * five clients per key and a few thousand operations.
  * @throws HistoryInvariantViolation when an operation ends before it begins
  */
 export function checkBySearch<State extends object, Input, Output>(
@@ -81,7 +81,7 @@ function partitions<State extends object, Input, Output>(
   return byPartition;
 }
 
-/** Without the failed ones, which did nothing, and the unanswered ones that the model knows not to matter. */
+/** Returns the operations to search, without failed ones and the unanswered ones that the model finds irrelevant. */
 function toSearch<State extends object, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   operations: readonly TimedOperation<Input, Output>[],

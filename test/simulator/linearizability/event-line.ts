@@ -1,12 +1,12 @@
 type Placed = {
   readonly operation: { readonly invokedAtMs: number };
-  /** Infinity: no end, it need not take effect. */
+  /** The time by which the operation must have taken effect; Infinity if it need not take effect at all. */
   readonly endsAtMs: number;
 };
 
 /**
- * The invocations and ends in the order of time, as a doubly linked list from which an operation can be lifted and put back.
- * An invocation has the number of its operation, an end that number plus the count.
+ * The invocation and end events of all operations in time order, as a doubly linked list from which an operation can be
+ * lifted (unlinked) and put back. Of n operations, number i has the invocation event i and the end event i + n.
  */
 export class EventLine {
   readonly #count: number;
@@ -25,7 +25,7 @@ export class EventLine {
       { atMs: operation.invokedAtMs, event: position },
       ...(endsAtMs === Infinity ? [] : [{ atMs: endsAtMs, event: position + this.#count }]),
     ]);
-    // At one and the same time invocations stand before ends: without a proof of the opposite, operations overlap.
+    // At equal times, invocations sort before ends, so that the operations count as concurrent.
     events.sort((one, other) => one.atMs - other.atMs || one.event - other.event);
     let last = this.#head;
     for (const { event } of events) {
@@ -43,19 +43,19 @@ export class EventLine {
     return this.#next[event] ?? this.#head;
   }
 
-  /** Whether nothing after this event may come next: an operation ends here, or the line does. */
+  /** Whether this is the end of an operation or of the list. No operation invoked later can be linearized next. */
   isEnd(event: number): boolean {
     return event >= this.#count;
   }
 
-  /** The lifted invocation goes on leading to what comes after it, so that a walk along the line may lift as it goes. */
+  /** Unlinks an operation. Its invocation keeps its `next` pointer, so the caller can lift while iterating. */
   lift(position: number): void {
-    // The end first: otherwise the invocation could be left leading to its own lifted end.
+    // Unlink the end first, or the invocation could be left pointing to its own unlinked end.
     if (this.#hasEnd[position] === true) this.#remove(position + this.#count);
     this.#remove(position);
   }
 
-  /** Only in the opposite order of lifting. */
+  /** Undoes `lift`. Operations must be put back in reverse order. */
   putBack(position: number): void {
     this.#insert(position);
     if (this.#hasEnd[position] === true) this.#insert(position + this.#count);

@@ -4,7 +4,10 @@ export type Ending<Result> =
   | { readonly type: 'failed'; readonly returnedAtMs: number }
   | { readonly type: 'unknown' };
 
-/** A put (value) or delete (null) of one key. Values must be unique over the whole history, so that each can be recognised. */
+/**
+ * A put (value) or delete (null) of one key. Values must be unique over the whole history, so that each can be
+ * recognised.
+ */
 export type WriteOperation = {
   readonly type: 'write';
   readonly client: string;
@@ -31,7 +34,7 @@ export type AppliedWrite = { readonly revision: number; readonly key: string; re
 /** What clients saw, and what the store says happened. Times are of one monotonic clock. */
 export type History = { readonly operations: readonly Operation[]; readonly applied: readonly AppliedWrite[] };
 
-/** A way in which a history is not linearizable, told for a person. */
+/** A linearizability violation, with a readable message. */
 export type Violation = { readonly rule: ViolationRule; readonly message: string };
 
 export type ViolationRule =

@@ -1,4 +1,4 @@
-/** A history that cannot be: a fault of whoever recorded it, not of the store under test. */
+/** A malformed history: a bug in the recorder, not in the store under test. */
 export class HistoryInvariantViolation extends Error {
   override readonly name = 'HistoryInvariantViolation';
 }

@@ -6,7 +6,7 @@ import { TakenSet } from './taken-set.js';
 /** One operation of the object that is searched. */
 export type SearchedOperation<Input, Output> = {
   readonly operation: TimedOperation<Input, Output>;
-  /** When it must have taken effect; Infinity: it may also never have. */
+  /** The time by which the operation must have taken effect; Infinity if it need not take effect at all. */
   readonly endsAtMs: number;
 };
 
@@ -20,10 +20,12 @@ export type SearchOutcome = {
 type Frame<State> = { readonly position: number; readonly stateBefore: State; readonly isForced: boolean };
 
 /**
- * Searches for an order of the operations of one object that agrees with real time and that the model explains:
- * Wing and Gong's search with Lowe's memoisation ("Testing for linearizability", 2017), as Porcupine does it. Three things
- * are added, none of which changes the verdict: an observation is taken as soon as it fits, for it stands in nobody's way; an
- * unanswered operation is not taken where it changes nothing; of interchangeable unanswered ones the oldest is taken first.
+ * Searches for an order of one object's operations that agrees with real time and with the model. This is Wing and
+ * Gong's search with Lowe's memoisation ("Testing for linearizability", 2017), as in Porcupine. Three optimisations
+ * leave the verdict unchanged:
+ * - An observation (a read-only operation) is taken as soon as it matches the state, since it affects no other.
+ * - An unanswered operation is not taken where it would change nothing.
+ * - Interchangeable unanswered operations are taken oldest first.
  */
 export class LinearizationSearch<State extends object, Input, Output> {
   readonly #model: SequentialModel<State, Input, Output>;
@@ -34,7 +36,7 @@ export class LinearizationSearch<State extends object, Input, Output> {
   readonly #seen = new Set<string>();
   readonly #frames: Frame<State>[] = [];
   readonly #longest: number[] = [];
-  /** So many first frames are the same as in the longest order. */
+  /** The length of the common prefix of `#frames` and `#longest`. */
   #commonLength = 0;
   #state: State;
   #endsLeft: number;
@@ -51,7 +53,7 @@ export class LinearizationSearch<State extends object, Input, Output> {
     this.#endsLeft = operations.filter(mustTakeEffect).length;
   }
 
-  /** @param stepsMax tries of an operation in a state; the search gives up with `unknown` after so many */
+  /** @param stepsMax the number of steps after which the search stops with `unknown` */
   run(stepsMax: number): SearchOutcome {
     this.#takeObservations();
     let event = this.#line.first();
@@ -92,7 +94,7 @@ export class LinearizationSearch<State extends object, Input, Output> {
     return true;
   }
 
-  /** Everything before the first end may come next; what fits and changes nothing comes now. */
+  /** Takes every observation that matches the state and was invoked before the earliest remaining end. */
   #takeObservations(): void {
     for (let event = this.#line.first(); !this.#line.isEnd(event); event = this.#line.after(event)) {
       const { operation } = this.#at(event);
@@ -112,7 +114,7 @@ export class LinearizationSearch<State extends object, Input, Output> {
     if (mustTakeEffect(this.#at(position))) this.#endsLeft -= 1;
   }
 
-  /** Gives up the last choice; its position, or null when there was none left. */
+  /** Undoes the last choice and returns its position; null if there is none left. */
   #backtrack(): number | null {
     this.#keepIfLongest();
     for (let frame = this.#frames.pop(); frame !== undefined; frame = this.#frames.pop()) {
@@ -148,7 +150,7 @@ export class LinearizationSearch<State extends object, Input, Output> {
 export const outputOf = <Input, Output>({ operation }: SearchedOperation<Input, Output>): Output | undefined =>
   operation.ending.type === 'ok' ? operation.ending.result : undefined;
 
-/** For each operation that may never have taken effect: the one before it with the same effect, or −1. */
+/** For each operation that need not take effect, returns the previous such operation with the same effect, or −1. */
 function elderTwins<State extends object, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   operations: readonly SearchedOperation<Input, Output>[],

@@ -142,7 +142,7 @@ describe('locks by search, against all orders tried', () => {
 
 type Grant = { readonly holder: string | null; readonly token: number };
 
-/** The lock once more, by hand: all states that it can be in, with every token that an unseen grant can have had. */
+/** An independent lock model. Tracks all possible states, with every token that an unanswered grant could have had. */
 function isExplained(order: readonly LockOperation[]): boolean {
   let grants: Grant[] = [{ holder: null, token: 0 }];
   for (const operation of order) grants = grants.flatMap((grant) => after(grant, operation));

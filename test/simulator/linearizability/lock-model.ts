@@ -2,10 +2,10 @@ import { checkBySearch, type SearchLimits, type SearchReport } from './check-by-
 import type { SequentialModel, TimedOperation } from './sequential-model.js';
 
 /**
- * `holder` is who the lock is granted to: a lease, or a client that has only one. A release names the grant by its fencing token;
- * null, for who never learned the token, releases whatever grant the holder has.
+ * `holder` identifies a lease, or a client that has only one. A release identifies its grant by the fencing token. A
+ * client that never learned the token passes null, which releases any grant of that holder.
  *
- * A lease that may run out is recorded as an unanswered release with the grant's token, invoked when it may first run out.
+ * Record a possible lease expiry as an unanswered release with the grant's token, invoked at the earliest expiry time.
  */
 export type LockInput =
   | { readonly type: 'acquire'; readonly lock: string; readonly holder: string }
@@ -22,14 +22,14 @@ export type LockOperation = TimedOperation<LockInput, LockOutput>;
 
 type LockState = {
   readonly holder: string | null;
-  /** Of the last grant; when that was never answered, the least that it can be. */
+  /** The token of the last grant, or its lower bound if that acquire got no response. */
   readonly fencingToken: number;
   readonly isTokenKnown: boolean;
 };
 
 /**
- * An exclusive lock: one holder at a time, each grant with a greater fencing token than all before. Who holds it and asks again gets
- * the same grant again.
+ * An exclusive lock: one holder at a time, and strictly increasing fencing tokens. If the holder acquires again, it
+ * gets the same grant.
  */
 export const lockModel: SequentialModel<LockState, LockInput, LockOutput> = {
   init: () => ({ holder: null, fencingToken: 0, isTokenKnown: true }),

@@ -10,9 +10,9 @@ type Deletes = {
 };
 
 /**
- * Deletes carry no value to know them by. An acknowledged one is known by its revision, unless it found nothing to delete; the
- * applied ones that are left over must be unanswered ones. Which of those is not known: giving the oldest the first place is
- * right whenever any choice is.
+ * Matches applied deletes to client operations. Deletes have no unique value, so an acknowledged one is matched by its
+ * revision, unless it found nothing to delete. The remaining applied deletes must come from unanswered operations.
+ * These are matched oldest first, which is valid whenever any matching is.
  */
 export function placeDeletes(history: History, timeline: KeyTimeline, violations: Violation[]): PlacedOperation[] {
   const byKey = deletesByKey(history.operations);
@@ -42,7 +42,7 @@ function takeFor(deletes: Deletes, revision: number, readEndsMs: number): WriteO
   const claimants = deletes.acknowledged.get(revision) ?? [];
   const [claimant] = claimants;
   const [unanswered] = deletes.unanswered;
-  // Who began after the delete had been read came second and found nothing: an unanswered one was first.
+  // A delete invoked after a read saw this revision cannot have created it. An unanswered delete must have.
   const cameLate = claimant !== undefined && claimant.invokedAtMs > readEndsMs;
   const isUnanswered = claimant === undefined || (cameLate && (unanswered?.invokedAtMs ?? Infinity) <= readEndsMs);
   return (isUnanswered ? deletes.unanswered.shift() : claimants.shift()) ?? null;
@@ -85,7 +85,7 @@ function file(write: WriteOperation, deletes: Deletes): void {
   else claimants.push(write);
 }
 
-/** By revision: when the first read that found it had ended. */
+/** Returns, for each revision, the earliest time at which a read of that revision returned. */
 function firstReadEnds(operations: readonly Operation[]): Map<number, number> {
   const ends = new Map<number, number>();
   for (const { type, ending } of operations) {

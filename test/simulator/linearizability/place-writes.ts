@@ -4,8 +4,8 @@ import type { KeyTimeline } from './key-timeline.js';
 import { placed, type PlacedOperation } from './real-time-order.js';
 
 /**
- * Finds the place of every write that took effect, also of those whose client saw no answer, and what is wrong with the
- * match: acknowledged ones that are missing, applied ones that nobody made, or that stand twice.
+ * Assigns a revision to every write that took effect, including unanswered ones. Reports acknowledged writes that are
+ * missing, and applied writes that failed, were never sent, or were applied twice.
  */
 export function placeWrites(history: History, timeline: KeyTimeline, violations: Violation[]): PlacedOperation[] {
   const appliedPuts = new Map<string, number[]>();

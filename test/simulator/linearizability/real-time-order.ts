@@ -4,9 +4,9 @@ import type { Operation, Violation } from './history.js';
 export type PlacedOperation = {
   readonly operation: Operation;
   readonly revision: number;
-  /** Of one revision, the write that made it stands before everything that found it. */
+  /** Within a revision, the write that created it is ordered before the operations that observed it. */
   readonly changesKey: boolean;
-  /** Infinity when nobody saw it end. */
+  /** Infinity if the client got no response. */
   readonly returnedAtMs: number;
 };
 
@@ -19,8 +19,8 @@ export function placed(
 }
 
 /**
- * No operation may have begun after another one ended that stands later in the order. Walking from the last place down, the
- * earliest end among all later places decides.
+ * Checks that no operation was invoked after one that is ordered later had returned. Scans the order backwards,
+ * tracking the earliest return among the later operations.
  */
 export function checkRealTime(operations: readonly PlacedOperation[], violations: Violation[]): void {
   const ordered = operations.toSorted(byPlace);
@@ -29,7 +29,7 @@ export function checkRealTime(operations: readonly PlacedOperation[], violations
   for (let position = ordered.length - 1; position >= 0; position -= 1) {
     const operation = ordered[position];
     if (operation === undefined) continue;
-    // Operations of one place have no order among themselves: they count only for those of places before.
+    // Operations at the same position are unordered among themselves, and constrain only earlier positions.
     if (earliestHere !== null && byPlace(operation, earliestHere) !== 0) {
       earliestLater = earlier(earliestLater, earliestHere);
       earliestHere = null;

@@ -6,13 +6,13 @@ export type RegisterInput =
   | { readonly type: 'write'; readonly key: string; readonly value: string | null }
   | { readonly type: 'read'; readonly key: string };
 
-/** What a read saw; null for a write and for a read of nothing. */
+/** The value that a read returned; null for a write or a missing key. */
 export type RegisterOutput = string | null;
 
 type RegisterState = { readonly value: string | null };
 type RegisterOperation = TimedOperation<RegisterInput, RegisterOutput>;
 
-/** A key that holds the value last written. A delete writes nothing, whether or not there was a value. */
+/** A key that holds the value last written. A delete writes null, whether or not the key existed. */
 export const registerModel: SequentialModel<RegisterState, RegisterInput, RegisterOutput> = {
   init: () => ({ value: null }),
   step: (state, input, output) => {
@@ -32,7 +32,7 @@ export const registerModel: SequentialModel<RegisterState, RegisterInput, Regist
 };
 
 /**
- * Checks each key's history by search; revisions are not looked at.
+ * Checks each key's history by search, ignoring revisions.
  * @throws HistoryInvariantViolation when an operation ends before it begins
  */
 export function checkRegistersBySearch(operations: readonly Operation[], limits: SearchLimits = {}): SearchReport {
@@ -52,8 +52,8 @@ function toRegisterOperation(operation: Operation): RegisterOperation {
 }
 
 /**
- * A value that nobody read need not have been there: whatever order there is stays one without its write. A value that somebody
- * read and only one operation wrote must have been there by the end of the first such read.
+ * An unanswered write whose value was never read can be dropped: any valid order stays valid without it. If the value
+ * was read and has only one writer, that write must have taken effect before the first such read returned.
  */
 function settleUnanswered(operations: readonly RegisterOperation[]): Settlement<RegisterInput, RegisterOutput> {
   const firstSeenByMs = new Map<string | null, number>();

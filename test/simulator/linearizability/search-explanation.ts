@@ -3,14 +3,14 @@ import { invariant } from './invariant.js';
 import { outputOf, type SearchedOperation } from './linearization-search.js';
 import type { SequentialModel } from './sequential-model.js';
 
-/** So many lines of each kind are told; the rest is counted. */
+/** The most lines to print per list. The rest are only counted. */
 const LINES_MAX = 20;
 
-/** Why an object's history has no order, for a person. */
+/** A readable explanation of why an object's history is not linearizable. */
 export type Explanation = {
   /** The last operations of the longest order that was found to be possible. */
   readonly longestOrder: readonly string[];
-  /** The operations one of which had to come next, and none could. The first is the one that could wait least. */
+  /** The candidates for the next operation, none of which fits. Sorted by end time. */
   readonly unplaced: readonly string[];
   readonly text: string;
 };

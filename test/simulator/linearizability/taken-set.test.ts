@@ -16,7 +16,7 @@ describe('the set of taken operations', () => {
         for (const number of numbers) {
           toggle(truth, number);
           toggle(toggled, number);
-          toggled.key(); // what it skips as full or empty must come back when that changes
+          toggled.key(); // moves the cached bounds, which later changes must move back
         }
         const added = new TakenSet(SIZE);
         for (const number of [...truth].toSorted((one, another) => another - one)) added.add(number);

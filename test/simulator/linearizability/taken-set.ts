@@ -2,8 +2,8 @@ const BITS_PER_WORD = 16;
 const FULL_WORD = 0xffff;
 
 /**
- * The numbers from 0 to size − 1 that are taken. Numbers are mostly taken in order, so that only a short stretch of words is
- * neither full nor empty, and the exact content fits in a few characters.
+ * A bit set of the operations, numbered 0 to size − 1, that the search has linearized. They are mostly added in order,
+ * so only a short range of words is neither full nor empty, and `key` needs only a few characters.
  */
 export class TakenSet {
   readonly #words: Uint16Array;
@@ -32,7 +32,7 @@ export class TakenSet {
     if (word < this.#low) this.#low = word;
   }
 
-  /** Equal for equal content; states its own length, so that other text may follow it. */
+  /** Returns a string that identifies the set's content. It is length-prefixed, so other text can be appended. */
   key(): string {
     while (this.#low < this.#words.length && this.#word(this.#low) === FULL_WORD) this.#low += 1;
     while (this.#high > this.#low && this.#word(this.#high) === 0) this.#high -= 1;

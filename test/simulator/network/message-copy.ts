@@ -1,8 +1,8 @@
 import type { PeerMessage } from '@latchkey/replica';
 
 /**
- * Nodes share no memory that anybody writes to: lists and byte arrays are copied, save those of log entries, which nobody may
- * change any more; that they did not is checked at the end of a run (`DiskImage.firstChanged`).
+ * Copies a message's lists and byte arrays, so that nodes share no mutable memory. Log entries are immutable and stay
+ * shared; `DiskImage.firstChanged` checks at the end of a run that none was modified.
  */
 export function copyOfMessage(message: PeerMessage): PeerMessage {
   switch (message.type) {

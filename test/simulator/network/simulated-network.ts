@@ -7,7 +7,7 @@ import { Link, type LinkBehaviour } from './link.js';
 import { copyOfMessage } from './message-copy.js';
 
 export type NetworkBehaviour = LinkBehaviour & {
-  /** Until both ends of a new connection know of it. */
+  /** The time to establish a connection. */
   readonly connectDelayMs: () => number;
   /** How long a silent connection lives before its ends give it up. */
   readonly silenceTimeoutMs: number;
@@ -25,15 +25,15 @@ export type NetworkWorld = {
   readonly onDelivered: (fact: MessageFact) => void;
 };
 
-/** `never`: messages vanish while the connection stays, as when something between eats them. */
+/** When the two ends notice a blocked link. With `never`, messages are dropped while the connection stays open. */
 export type LossNotice = 'atOnce' | 'whenSilent' | 'never';
 
 /** A connection between two nodes; a new one after each loss. */
 type Connection = { isUp: boolean };
-/** What lies between two nodes, whichever of them is asked. */
+/** The state that both directions between two nodes share. */
 type Pair = { connection: Connection | null };
 
-/** The wires between all nodes. Every pair has one connection, like the real transport, and two directed links. */
+/** The network between nodes. Every pair has one connection, like the real transport, and two directed links. */
 export class SimulatedNetwork {
   private readonly endpoints = new Map<NodeId, Endpoint>();
   private readonly links = new Map<NodeId, Map<NodeId, Link>>();
@@ -100,7 +100,7 @@ export class SimulatedNetwork {
     for (const other of this.nodes) if (other !== endpoint.node) this.connectLater(endpoint.node, other);
   }
 
-  /** A process is gone; whether its peers learn it at once depends on how it went. */
+  /** Disconnects a process that has ended. Its peers notice at once if `peersLearn`, and otherwise after a timeout. */
   leave(node: NodeId, process: SimulatedProcess, peersLearn: boolean): void {
     const endpoint = this.endpoints.get(node);
     if (endpoint?.process !== process) return;
@@ -114,7 +114,7 @@ export class SimulatedNetwork {
     }
   }
 
-  /** Leaves whom the endpoint does not want any more, and tries to reach whom it does. */
+  /** Opens and closes connections to match the endpoint's new list of peers. */
   peersChanged(endpoint: Endpoint): void {
     for (const other of this.nodes) {
       if (other === endpoint.node) continue;
@@ -125,7 +125,7 @@ export class SimulatedNetwork {
     }
   }
 
-  /** Another machine in the place of `node`: what was sent to the old one reaches nobody. */
+  /** Replaces the node's machine. Messages in flight to or from the old one are dropped. */
   replaceMachine(node: NodeId): void {
     this.machines.set(node, this.machineOf(node) + 1);
   }
@@ -158,7 +158,7 @@ export class SimulatedNetwork {
         receiver.handlers?.onMessage(from, fact.message);
       });
     };
-    // A replica only takes note of a message; what it leads to happens in its next turn.
+    // A quiet event: the replica only queues the message, and handles it in its next turn.
     queue.schedule(link.arrivalMs(queue.nowMs, behaviour()), deliver, true);
   }
 
@@ -233,7 +233,7 @@ class Endpoint implements PeerTransport {
   /** Messages are on their way as soon as they are sent. */
   flush(): void {}
 
-  /** Null before the first time: whoever it was configured with, which is everybody. */
+  /** The peers given to `setPeers`. Null before the first call, which means all nodes. */
   private wanted: ReadonlySet<NodeId> | null = null;
 
   wants(peer: NodeId): boolean {

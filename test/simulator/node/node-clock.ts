@@ -6,9 +6,9 @@ const WALL_TIME_AT_START_MS = 1_700_000_000_000;
 
 /** How a machine keeps time; changed by faults, shared by all processes that run on it. */
 export type MachineTime = {
-  /** Milliseconds of its monotonic clock per true millisecond. */
+  /** The clock's speed relative to simulation time; 1 means no drift. */
   readonly rate: number;
-  /** True time that its monotonic clock has missed, as in a suspended virtual machine. */
+  /** The simulation time that the monotonic clock has missed, as in a suspended virtual machine. */
   lostMs: number;
   wallOffsetMs: number;
   /** How long a turn waits for the CPU. */

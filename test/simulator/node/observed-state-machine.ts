@@ -11,12 +11,12 @@ import type { ApplyResult } from '@latchkey/state-machine';
 export type AppliedEntry = {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Null for an entry without one. */
+  /** Null for a no-op or membership entry. */
   readonly command: Uint8Array | null;
   readonly result: ApplyResult | null;
 };
 
-/** Virtual time stands still in a turn, which then ends after 128 calls. So it has two steps. */
+/** Virtual time does not advance during a turn, so a turn ends only after 128 calls. This gives two steps per turn. */
 const CALLS_PER_STEP = 64;
 
 /** Wraps the node service's state machine and reports every applied entry and restored checkpoint. */

@@ -26,21 +26,21 @@ import { ObservedCheckpointStore, type VersionId } from './observed-checkpoint-s
 import { ObservedStateMachine, type AppliedEntry } from './observed-state-machine.js';
 import { nodeOptions, randomSourceOf, traceLoggers, variedOptions } from './service-parts.js';
 
-/** What the world must be told of a node. */
+/** Receives a node's events, for the trace and the invariants. */
 export interface NodeWatcher {
   diskWritten(node: SimulatedNode, write: DiskWrite): void;
   checkpointWritten(node: SimulatedNode, write: CheckpointWrite): void;
   applied(node: SimulatedNode, entry: AppliedEntry, state: StateReader): void;
-  /** Its state machine holds a state that it was given, in the place of entries. */
+  /** The state machine was restored from a checkpoint or snapshot. */
   restored(node: SimulatedNode, position: LogPosition, state: Pick<StateReader, 'stateHash'>): void;
   roleChanged(node: SimulatedNode, role: Role, term: Term): void;
   turnEnded(node: SimulatedNode): void;
-  /** It gives up the history on its disk; told before it is gone. */
+  /** The node is about to empty its store to rejoin. */
   begunAnew(node: SimulatedNode): void;
   failed(node: SimulatedNode, error: Error): void;
   /** A client got a response from the state at `index`. */
   acknowledged(client: string, index: LogIndex): void;
-  /** A value that is not in memory is in no row of its disk. */
+  /** An evicted value was not found on the node's disk. */
   valueMissing(node: SimulatedNode, record: VersionId, state: StateReader): void;
   note(node: SimulatedNode, what: string, detail?: string): void;
 }
@@ -58,7 +58,7 @@ export type NodeWorld = {
   readonly queue: EventQueue;
   readonly network: SimulatedNetwork;
   readonly random: Random;
-  /** Of a claim of a disk. */
+  /** Generates the random mark of a store claim. */
   readonly newMark: () => number;
   readonly entryChains: EntryChains;
   readonly settings: NodeSettings;
@@ -76,12 +76,12 @@ export type Life = {
   readonly reader: StateReader;
   readonly access: DiskAccess;
   readonly clients: Set<ConnectedClient>;
-  /** As last told. */
+  /** The term of the latest role change. */
   term: Term | 0;
   isLeader: boolean;
-  /** How often something has happened since the end of a turn was looked at. */
+  /** A weighted count of events since the node's status was last checked; see `World.turnEnded`. */
   touchCount: number;
-  /** It tells another hash of its state than it has. */
+  /** Makes the node report a wrong state hash. */
   isAstray: boolean;
   /** It got a signal, and may still be handing its leadership over. */
   isStopping: boolean;
@@ -91,14 +91,14 @@ export type Life = {
 export class SimulatedNode {
   readonly disk: SimulatedDisk;
   life: Life | null = null;
-  /** Whether somebody starts its process again when that has ended. */
+  /** Whether the process is restarted after it exits. */
   isSupervised: boolean;
-  /** Its machine came to a cluster that was there: with an empty disk it is one that joins. */
+  /** The node's `join` setting: with an empty disk, it joins the existing cluster instead of bootstrapping one. */
   joins: boolean;
-  /** Whom its settings name; read when a process starts. */
+  /** The peers in the node's settings, read when a process starts. */
   configuredPeers: readonly NodeId[];
 
-  /** @param isFounder a member from the beginning */
+  /** @param isFounder whether the node belongs to the cluster's first membership */
   constructor(
     readonly id: NodeId,
     readonly time: MachineTime,
@@ -136,7 +136,7 @@ export class SimulatedNode {
     });
   }
 
-  /** As a supervisor does with a process that asks for it, also when nobody makes trouble any more. */
+  /** Restarts a process that exited in order to rejoin, as a supervisor would. Works after the fault phase too. */
   private startSoon(): void {
     const { queue, random } = this.world;
     queue.schedule(queue.nowMs + random.between(SOON_MS.min, SOON_MS.max), () => this.start());
@@ -154,7 +154,7 @@ export class SimulatedNode {
     this.world.network.leave(this.id, life.process, peersLearn);
   }
 
-  /** Stops as on a signal; `onStopped` when the process has ended. */
+  /** Shuts down gracefully, as on a signal. Calls `onStopped` when the process has ended. */
   stop(onStopped: () => void): void {
     const life = this.life;
     if (life === null) return;
@@ -168,7 +168,7 @@ export class SimulatedNode {
     life.service.stop().then(ended, ended);
   }
 
-  /** A new machine under the old name. Only while no process runs. */
+  /** Replaces the machine with an empty one that has the same node id. The node must be down. */
   replaceMachine(): void {
     this.exchangeDisk();
     this.joins = true;
@@ -176,7 +176,7 @@ export class SimulatedNode {
     this.world.watcher.note(this, 'wiped');
   }
 
-  /** Another disk, with nothing on it. Only while no process runs. */
+  /** Replaces the disk with an empty one. The node must be down. */
   exchangeDisk(): void {
     const { image } = this.disk;
     image.wipe();
@@ -184,7 +184,7 @@ export class SimulatedNode {
     image.identity = { ...NOBODY, storeId: `${this.id}#${image.historyCount}` };
   }
 
-  /** All that its disk may make it act by. @param first the cluster's first membership */
+  /** Returns every membership that the node could use, given its disk. @param first the cluster's initial membership */
   knownMemberships(first: Membership | undefined): readonly Membership[] {
     const { checkpoint } = this.disk.image;
     const base = checkpoint?.membership ?? (this.joins ? undefined : first);
@@ -289,7 +289,7 @@ export class SimulatedNode {
     events.onRemoved(() => {
       if (!process.isAlive) return;
       watcher.note(this, 'removed');
-      // A process that ends for good is started again by some supervisors, and not by others.
+      // Some supervisors restart a removed node, and others do not.
       this.isSupervised = this.world.random.chance(0.5);
       this.crash({ peersLearn: true });
     });
@@ -312,7 +312,7 @@ export class SimulatedNode {
     this.crash({ peersLearn: true });
   }
 
-  /** Applied by the present process. */
+  /** The applied index of the current process; 0 if the node is down. */
   get appliedIndex(): LogIndex | 0 {
     return this.life?.replica.status().appliedIndex ?? 0;
   }

@@ -6,7 +6,10 @@ const MEAN_HOLD_MS = 20;
 const WAIT_MS = 150;
 const LOCK_DELAY_MS = 300;
 
-/** Callers of two leases contend with every kind of lock. Some never release, so that delays occur. `LockKinds` checks the grants. */
+/**
+ * Callers of two leases contend with every kind of lock. Some never release, so that delays occur. `LockKinds` checks
+ * the grants.
+ */
 export async function mixLockKinds(run: ScenarioRun): Promise<void> {
   const { random } = run;
   const leases = [await run.lease(), await run.lease()];

@@ -9,7 +9,10 @@ const BAKE_MS = 3_600_000;
 
 type Started = { readonly namespace: string; readonly lease: string; readonly id: number };
 
-/** One reader takes a roll-out as far as its bake, where the operator promotes or aborts it. The `fleet` profile has real instances. */
+/**
+ * One reader takes a roll-out as far as its bake, where the operator promotes or aborts it. The `fleet` profile has
+ * real instances.
+ */
 export async function rollOut(run: ScenarioRun): Promise<void> {
   const [namespace, lease] = [run.name, await run.lease()];
   await run.call({ op: 'configReport', lease, reader: 0, namespaces: [namespace], path: '', revision: 1 });

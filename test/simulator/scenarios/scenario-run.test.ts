@@ -6,7 +6,9 @@ import type { WireClient } from './wire-client.js';
 
 const LEASE = '0000000000000001';
 
-/** Starts a run and returns a function that gives it the refusal. Judging a response needs no world and no connection. */
+/**
+ * Starts a run and returns a function that gives it the refusal. Judging a response needs no world and no connection.
+ */
 function refusal(state: CommittedState, code: ErrorCode): () => unknown {
   const run = new ScenarioRun({ state, counts: {} } as ScenarioWorld, {} as WireClient, 's1-1');
   return () => run.resultOf({ op: 'leaseKeepAlive', id: LEASE }, { error: errorBody(code, 'refused') });

@@ -25,7 +25,7 @@ type ResultFor<Request extends ClientRequest> = ResultOf<Request['op']>;
 /** Any request may fail with these while there are faults. */
 const TRANSIENT: readonly ErrorCode[] = ['UNAVAILABLE', 'OVERLOADED', 'OUTCOME_UNKNOWN'];
 
-/** What a scenario works with. */
+/** The context of one execution of a scenario: its connection, and methods to send requests and check responses. */
 export class ScenarioRun {
   readonly world: World;
   readonly random: Random;
@@ -57,7 +57,10 @@ export class ScenarioRun {
     return isRefusal(response, code) ? null : this.resultOf(request, response);
   }
 
-  /** Sends the request to several nodes, at once or in turn, under one key. Returns the results that arrived: at least one. */
+  /**
+   * Sends the request to several nodes, at once or in turn, under one key. Returns the results that arrived: at least
+   * one.
+   */
   async repeat<Request extends ClientRequest>(request: Request, key: string): Promise<ResultFor<Request>[]> {
     const send = (): Promise<Response> => this.wire.sendWithKey(request, key);
     const responses = [...(await Promise.all([send(), send()])), await send()];

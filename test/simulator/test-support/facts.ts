@@ -13,7 +13,7 @@ import type {
   TurnFact,
 } from '../invariants/invariant.js';
 
-/** Facts in the fewest words, for telling an invariant a history that never was. */
+/** Builders for facts, which tests use to feed made-up histories to an invariant. */
 export const N1 = nodeId('n1');
 export const N2 = nodeId('n2');
 export const N3 = nodeId('n3');
@@ -33,7 +33,7 @@ export const entry = (index: number, inTerm: number, text = `${index}/${inTerm}`
 
 export const FIRST_MEMBERSHIP: Membership = { voters: [N1, N2, N3], votersOutgoing: [], learners: [] };
 
-/** Three disks with the committed log over them. */
+/** Three disks and their committed log. */
 export class Disks {
   readonly images = new Map([N1, N2, N3].map((node) => [node, new DiskImage()]));
   readonly committed = new CommittedLog(this.images, FIRST_MEMBERSHIP);
@@ -49,7 +49,7 @@ export class Disks {
     return this.write(node, [], { currentTerm: term(inTerm), votedFor });
   }
 
-  /** Its own state at `index`; the term is that of its log there unless `inTerm` says otherwise. */
+  /** Saves a checkpoint at `index`. Its term is that of the node's log entry, unless `inTerm` is given. */
   save(
     node: NodeId,
     index: number,
@@ -71,7 +71,7 @@ export class Disks {
     return { node, disk: this.image(node), ...this.installation(node, index, false).checkpoint };
   }
 
-  /** As a change of the log. */
+  /** Like `install`, but returns the change of the log. */
   installedLog(node: NodeId, index: number, { keepsTail = false } = {}): DiskFact {
     return { node, disk: this.image(node), ...this.installation(node, index, keepsTail).write };
   }

@@ -17,7 +17,7 @@ export type SimulatedStores = {
   readonly identity: IdentityStore;
 };
 
-/** One simulated disk in a time of its own, which passes as long as somebody may be waiting: a place for conformance checks. */
+/** A standalone simulated disk for conformance checks. Its virtual time advances automatically until it is disposed. */
 export class SimulatedPlace {
   readonly health: DiskHealth = {
     latencyMs: () => 1,
@@ -34,7 +34,7 @@ export class SimulatedPlace {
   private readonly random: Random;
   private isDisposed = false;
 
-  /** @param seed decides what becomes of what is interrupted */
+  /** @param seed decides whether interrupted writes take effect */
   constructor(seed = 1) {
     places += 1;
     this.disk.image.identity = { ...this.disk.image.identity, storeId: `place ${places}` };
@@ -70,7 +70,7 @@ export class SimulatedPlace {
     this.isDisposed = true;
   }
 
-  /** The next write ends without an answer. */
+  /** Makes the next write fail with an unknown outcome. */
   async interruptNext(): Promise<void> {
     this.health.unknownRate = 1;
     const restore = this.health.latencyMs;

@@ -1,9 +1,9 @@
-/** What happens at one instant; `run` is null once it was cancelled. */
+/** An event at one instant of virtual time. Set `run` to null to cancel it. */
 export type ScheduledEvent = {
   readonly atMs: number;
   readonly sequence: number;
   run: (() => void) | null;
-  /** It settles no promise: nobody else needs a turn after it. */
+  /** The event settles no promise, so the next one can run without draining the microtask queue. */
   readonly isQuiet: boolean;
 };
 

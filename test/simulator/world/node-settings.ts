@@ -23,7 +23,7 @@ export type NodeSettings = {
 const BOOTSTRAP_TOKEN = 'the-bootstrap-token-of-a-simulation';
 export const WORKLOAD_PRINCIPAL: Principal = principalOf({ token: BOOTSTRAP_TOKEN });
 
-/** Who the clients of a run are, unless a scenario issues its own token. */
+/** Returns the principal that clients use, unless a scenario issues its own token. */
 export const principalIn = (plan: SimulationPlan): Principal =>
   hasAuthentication(plan) ? WORKLOAD_PRINCIPAL : ANONYMOUS;
 
@@ -38,10 +38,12 @@ const USUAL = {
   maxUncommittedBytes: 64 * 1024 * 1024,
 };
 
-/** A batch of the lessor: a command that no limit ever lets pass would be tried for ever. */
+/** The size of the lessor's largest batch. With a lower limit, that batch would be refused and retried forever. */
 const LARGEST_COMMAND_BYTES = 6_000;
 
-/** What every node of the run is set to; `tinyBatches` makes the rare paths of flow control the usual ones. */
+/**
+ * Returns the settings of all nodes in a run. `tinyBatches` lowers the limits, so that flow control is exercised often.
+ */
 export function nodeSettings(plan: SimulationPlan, ids: readonly NodeId[]): NodeSettings {
   const random = new Random(plan.seed, 'settings');
   const limits =

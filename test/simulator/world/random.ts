@@ -2,8 +2,8 @@ const WARM_UP_ROUNDS = 12;
 const TWO_POW_32 = 2 ** 32;
 
 /**
- * Chance in the simulated world: sfc32. Each part of the world has a stream of its own (`label`), so that one more draw
- * in one part does not change what happens in the others.
+ * A seeded random number generator (sfc32). Each part of the simulation has its own stream, named by `label`, so that
+ * an extra draw in one part does not affect the others.
  */
 export class Random {
   private a: number;

@@ -1,4 +1,4 @@
-/** One life of a process: it can be paused (keeps its memory, loses time) and crashed (nothing it does counts any more). */
+/** A simulated process. A pause defers its callbacks; after a crash, nothing that it does has any effect. */
 export class SimulatedProcess {
   isAlive = true;
   /** Called before anything else when a pause ends. */
@@ -7,7 +7,7 @@ export class SimulatedProcess {
   private held: (() => void)[] = [];
   private callsUntilCrash = Infinity;
 
-  /** @param onCrash what must happen outside when an armed crash strikes */
+  /** @param onCrash performs the crash that `crashAfterPortCalls` has scheduled */
   constructor(
     private readonly schedule: (run: () => void) => void,
     private readonly onCrash: () => void,
@@ -17,7 +17,7 @@ export class SimulatedProcess {
     return this.isPaused;
   }
 
-  /** Everything that reaches the process comes through here: at once, after the pause, or never. */
+  /** Runs a callback in the process: immediately, after the current pause, or never if the process has crashed. */
   run(callback: () => void): void {
     if (!this.isAlive) return;
     if (this.isPaused) this.held.push(callback);
@@ -28,7 +28,7 @@ export class SimulatedProcess {
     this.isPaused = true;
   }
 
-  /** What had come meanwhile is taken in order, as from the buffers of sockets. */
+  /** Ends a pause. Deferred callbacks run in order, like input that waited in socket buffers. */
   resume(): void {
     this.isPaused = false;
     this.onResume();
@@ -48,8 +48,8 @@ export class SimulatedProcess {
   }
 
   /**
-   * Every port asks this first. False when the process is dead: its code may still run to the end of the turn, but
-   * nothing of it reaches the world, which is the same as having stopped here.
+   * Every port (disk, network, clock) calls this first, and does nothing if it returns false. A crashed process's code
+   * may run to the end of its turn, but without any effect, which is equivalent to stopping here.
    */
   portCalled(): boolean {
     if (!this.isAlive) return false;

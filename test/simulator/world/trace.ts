@@ -15,19 +15,16 @@ type Line = { -readonly [Field in keyof TraceLine]: TraceLine[Field] };
 /** Lines kept for the report of a failure. */
 export const KEPT_LINES = 600;
 
-/**
- * Everything that happened, as one hash over all lines and the last of them as text. Two runs with the same hash were
- * the same run.
- */
+/** The event log of a run. Keeps a hash of all lines, and the last lines in full. Equal hashes mean identical runs. */
 export class Trace {
-  /** Written again and again: millions of lines must not become work for the garbage collector. */
+  /** A ring buffer of reused objects, so that millions of lines create no garbage. */
   private readonly lines: Line[] = [];
   private even = 0x243f6a88;
   private odd = 0x85a308d3;
   private readonly hashes = new Map<string, number>();
   lineCount = 0;
 
-  /** @param listener is given every line, for printing it at once: the object is used again */
+  /** @param listener called with every line; it must not keep the object, which is reused */
   constructor(private readonly listener: ((line: TraceLine) => void) | null = null) {}
 
   note(
@@ -73,7 +70,7 @@ export class Trace {
     this.odd = Math.imul(this.odd + low, 0x85ebca6b) ^ this.even;
   }
 
-  /** The names of nodes and of what happens are few. */
+  /** Node ids and event names are few, so their hashes are cached. */
   private cachedHash(text: string): number {
     let hash = this.hashes.get(text);
     if (hash === undefined) this.hashes.set(text, (hash = hashOf(text)));

@@ -16,24 +16,27 @@ import { nodeSettings } from './node-settings.js';
 import { Random } from './random.js';
 import { Trace, type TraceLine } from './trace.js';
 
-/** A reaction of this runs after all that an event has led to by then. */
+/** Used to queue a microtask after those that an event has already queued. */
 const SETTLED = Promise.resolve();
 
-/** Calm until faults change it. */
+/** Latencies in the absence of faults. */
 const CALM_LATENCY_MS = { min: 0.2, max: 1.5 };
 const CALM_DISK_MS = { min: 0.3, max: 3 };
 const CALM_TURN_MS = { min: 0.02, max: 0.1 };
-/** What is asked of a follower's status could not be undone before the next look: one in so many writes is enough. */
+/** A follower's status is checked once per this many writes. That is enough, because a violation would still show. */
 const FOLLOWER_TOUCHES = 4;
-/** States go apart for good, as each hash contains all before it: of repeated applies one in so many is compared. */
+/**
+ * Repeated applies compare the state hash only at every nth index. Each hash covers all earlier ones, so a divergence
+ * is still detected.
+ */
 const HASH_EVERY = 4;
 const CONNECT_MS = { min: 5, max: 50 };
 const SILENCE_TIMEOUT_MS = 3_000;
-/** No two clocks are alike; clients allow for one percent. */
+/** Clocks drift a little even without faults. Clients tolerate one percent. */
 const USUAL_CLOCK_DRIFT = 0.002;
 const MAX_CLOCK_DRIFT = 0.1;
 
-/** Nodes, wires and disks of one cluster in virtual time, and all invariants watching them. */
+/** One simulated cluster in virtual time: its nodes, network and disks, and the invariants that observe them. */
 export class World implements NodeWatcher {
   readonly queue = new EventQueue();
   readonly trace: Trace;
@@ -41,14 +44,14 @@ export class World implements NodeWatcher {
   readonly network: SimulatedNetwork;
   readonly invariants: AllInvariants;
   readonly committed: CommittedLog;
-  /** The first broken promise; the run ends with it. */
+  /** The first violation, which ends the run. */
   violation: Violation | null = null;
   behaviour: NetworkBehaviour;
-  /** Told of what each entry did, when the first node applies it. */
+  /** Called with each command's result when the first node applies it. */
   onCommitted: (result: ApplyResult, state: StateReader, term: Term) => void = () => undefined;
-  /** What clients believe, for the invariants that hold them to the state. */
+  /** The sessions and locks that clients believe they hold, for the invariants to check. */
   beliefs: ClientBeliefs = NO_BELIEFS;
-  /** By how much clocks run fast or slow at the most, as a part of one. */
+  /** The maximum clock drift in either direction, as a fraction. */
   readonly clockDrift: number;
   /** The phase with faults has ended. */
   areFaultsOver = false;
@@ -80,11 +83,13 @@ export class World implements NodeWatcher {
     return this.queue.nowMs;
   }
 
-  /** Runs until `untilMs`, until `isDone` holds (asked after each event) or a promise is broken. */
+  /**
+   * Runs until `untilMs`, a violation, or `isDone`, which is checked after each event. Returns whether `isDone` held.
+   */
   runUntil(untilMs: number, isDone: () => boolean = () => false): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      // Node takes the callbacks of `nextTick` when no promise reaction is left, also none that others led to; much
-      // cheaper than going through its event loop.
+      // A `nextTick` callback queued from a microtask runs once all microtasks, including nested ones, are done. That
+      // is much cheaper than a turn of Node's event loop.
       const goOnLater = (): void => process.nextTick(goOn);
       const goOn = (): void => {
         try {
@@ -95,12 +100,12 @@ export class World implements NodeWatcher {
           reject(error);
         }
       };
-      // Nothing of what runs here may be under way before the first reaction.
+      // Drain pending microtasks before the first event too.
       void SETTLED.then(goOnLater);
     });
   }
 
-  /** Resolves when `ms` of true time have passed. */
+  /** Resolves after `ms` of simulation time, which no clock fault affects. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.queue.schedule(this.nowMs + ms, resolve));
   }
@@ -154,7 +159,7 @@ export class World implements NodeWatcher {
   applied(node: SimulatedNode, { index, term, command, result }: AppliedEntry, state: StateReader): void {
     const isFirst = index === this.committed.committedIndex + 1;
     const stateHash = isFirst || index % HASH_EVERY === 0 ? state.stateHash : null;
-    // Whoever applies it later comes to the same hash, or breaks a promise.
+    // Only the first apply traces the hash. `StateMachineSafety` checks that later ones match it.
     const detail = isFirst && stateHash !== null ? stateHash : '';
     this.trace.note(this.nowMs, node.id, 'apply', { first: index, second: term, detail });
     const fact = { node: node.id, index, term, command, result, stateHash, isFirst, nowMs: this.nowMs };
@@ -190,13 +195,13 @@ export class World implements NodeWatcher {
 
   turnEnded(node: SimulatedNode): void {
     const { life } = node;
-    // Nothing that is looked at changes without a write or a role, or it shows at the next of them.
+    // Check only after writes and role changes. Any other change of the status shows at the next check.
     if (life === null || life.touchCount < (life.isLeader ? 1 : FOLLOWER_TOUCHES)) return;
     life.touchCount = 0;
     this.invariants.turnEnded({ node: node.id, process: life.incarnation, status: life.replica.status() });
   }
 
-  /** Nobody counts on a store any more that is given up (FAILURE-MODES 32). */
+  /** A node may reset its store only after it has stopped being a voter (FAILURE-MODES 32). */
   begunAnew(node: SimulatedNode): void {
     this.note(node, 'begun anew');
     if (!voterSetsOf(this.committed.membership).some((voters) => voters.includes(node.id))) return;
@@ -212,7 +217,7 @@ export class World implements NodeWatcher {
     this.trace.note(this.nowMs, node.id, what, { detail });
   }
 
-  /** Once for all nodes: who got or lost a lease or a lock. */
+  /** Traces an entry's lease changes and lock grants, once for the whole cluster. */
   private noteEffects({ leaseChanges, grants }: ApplyResult): void {
     for (const change of leaseChanges) {
       const detail = change.type === 'ended' ? `${change.leaseId} ${change.reason}` : change.leaseId;
@@ -223,7 +228,9 @@ export class World implements NodeWatcher {
     }
   }
 
-  /** Null when promise reactions must run before the next event; else as `runUntil`. */
+  /**
+   * Runs events until microtasks must be drained, and then returns null. Otherwise returns the result of `runUntil`.
+   */
   private runUntilReactions(untilMs: number, isDone: () => boolean): boolean | null {
     while (this.violation === null) {
       if (isDone()) return true;

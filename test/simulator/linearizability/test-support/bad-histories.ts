@@ -3,13 +3,13 @@ import { applied, elsewhere, put, read, refused, remove, unanswered, writerElsew
 
 export type BadHistory = History & {
   readonly title: string;
-  /** What the check by revision says. */
+  /** The rules that `checkByRevision` must report. */
   readonly rules: readonly ViolationRule[];
-  /** What the search cannot place, by key: the operation that could wait least. */
+  /** By key: the earliest-ending operation that the search cannot linearize. */
   readonly unplaced: Readonly<Record<string, string>>;
 };
 
-/** Histories that no order explains, as the clients can tell: both checkers must reject them. */
+/** Histories that are visibly not linearizable to clients. Both checkers must reject them. */
 export const badHistories: readonly BadHistory[] = [
   {
     title: 'a stale read: of nothing, after a write had ended',

@@ -3,8 +3,8 @@ import type { Operation } from '../history.js';
 type Interval = { readonly invokedAtMs: number; readonly ending: Operation['ending'] | { readonly type: string } };
 
 /**
- * Whether some order of the answered operations and any of the unanswered ones agrees with real time and `explains` them.
- * The truth by the definition, found by trying everything: for a handful of operations only.
+ * Whether some order of the answered operations and a subset of the unanswered ones agrees with real time and satisfies
+ * `explains`. Tries every order, so it suits only a handful of operations.
  */
 export function hasOrder<Item extends Interval>(
   operations: readonly Item[],
@@ -17,7 +17,7 @@ export function hasOrder<Item extends Interval>(
   );
 }
 
-/** The same for keys that are written and read, all at once and with no care for who wrote what. */
+/** Applies `hasOrder` to the reads and writes of all keys together. */
 export function areRegistersLinearizable(operations: readonly Operation[]): boolean {
   return hasOrder(operations, (order) => {
     const values = new Map<string, string | null>();

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import type { AppliedWrite, Ending, History, Operation } from '../history.js';
 
-/** One operation of a real execution: the steps take effect one after the other, what clients see overlaps. */
+/** One operation of a generated execution. Steps take effect sequentially, but their calls overlap in time. */
 export type Step = {
   readonly type: 'put' | 'delete' | 'read';
   readonly key: string;
-  /** How long before its effect it began, and how long after it it ended. */
+  /** How long before taking effect the call starts. `afterMs` is how long afterwards it returns. */
   readonly beforeMs: number;
   readonly afterMs: number;
   /** `answerLost` took effect, `requestLost` and `refused` did not. */
@@ -15,7 +15,7 @@ export type Step = {
 /** What a broken store does to one step. */
 export type Fault =
   | { readonly type: 'none' }
-  /** The answer says done; nothing was. */
+  /** A write is acknowledged but not applied. */
   | { readonly type: 'lostWrite'; readonly step: number }
   /** A put is applied once more, just before a later step. */
   | { readonly type: 'repeatedWrite'; readonly step: number; readonly before: number }
@@ -53,7 +53,7 @@ export const steps = (minLength: number, maxLength: number): fc.Arbitrary<Step[]
     { minLength, maxLength, size: 'max' },
   );
 
-/** A fault that hits a step which it can hit, if there is one. */
+/** Generates a fault for a step that it applies to, if there is one. */
 const faultsOf = (program: readonly Step[]): fc.Arbitrary<Fault> => {
   const answeredReads = positions(program, ({ type, fate }) => type === 'read' && fate === 'answered');
   const answeredWrites = positions(program, ({ type, fate }) => type !== 'read' && fate === 'answered');
@@ -75,13 +75,13 @@ const faultsOf = (program: readonly Step[]): fc.Arbitrary<Fault> => {
   );
 };
 
-/** At least one position, so that there is something to choose from: −1 hits nothing. */
+/** Returns the positions of matching steps. If there are none, returns [−1], since fast-check needs a value to pick. */
 const positions = (program: readonly Step[], isHit: (step: Step) => boolean): readonly number[] => {
   const found = program.flatMap((step, position) => (isHit(step) ? [position] : []));
   return found.length === 0 ? [-1] : found;
 };
 
-/** Puts that are repeated after another write and just before a read, which tells. */
+/** Returns faults that repeat a put after it was overwritten, just before a read that reveals it. */
 const repeats = (program: readonly Step[]): readonly Fault[] => {
   const found = positions(program, (step) => step.type === 'put' && tookEffect(step)).flatMap((step) => {
     const key = program[step]?.key;
@@ -106,7 +106,7 @@ export const faultyRuns = (minLength: number, maxLength: number): fc.Arbitrary<R
 
 type Snapshot = { readonly revision: number; readonly values: ReadonlyMap<string, string | null> };
 
-/** Runs the steps on a store with that fault; what clients saw, and what a watch would tell. */
+/** Runs the steps on a store with the fault, and returns the history. */
 export function execute(program: readonly Step[], fault: Fault): History {
   const store = new SmallStore();
   const snapshots: Snapshot[] = [];

@@ -3,7 +3,7 @@ import { applied, put, read, refused, remove, unanswered } from './history-build
 
 export type GoodHistory = History & { readonly title: string };
 
-/** Histories that some order explains: no checker may reject them. */
+/** Linearizable histories. Both checkers must accept them. */
 export const goodHistories: readonly GoodHistory[] = [
   { title: 'an empty history', operations: [], applied: [] },
   {

@@ -36,10 +36,10 @@ export const refused = (operation: WriteOperation): WriteOperation => {
 export const applied = (...values: (string | null)[]): AppliedWrite[] =>
   values.map((value, position) => ({ revision: position + 2, key: 'k', value }));
 
-/** So that a revision is there, but not for the key under test. */
+/** A write to another key, which makes the revision exist without changing the key under test. */
 export const elsewhere = (revision: number): AppliedWrite => ({ revision, key: 'another', value: `at ${revision}` });
 
-/** Who wrote what stands elsewhere, long before. */
+/** The client operation that accounts for `elsewhere(revision)`. */
 export const writerElsewhere = (revision: number): Operation =>
   unanswered(put(`at ${revision}`, [0, 0], revision, { client: 'z', key: 'another' }));
 
