@@ -4,7 +4,7 @@ import { enter, evict, grant, lease } from '../../state-machine/src/test-support
 import { expire, lockEnter, lockLeave } from '../../state-machine/src/test-support/lock-commands.js';
 import { TestMachine } from '../../state-machine/src/test-support/test-machine.js';
 import { AddLockViews1766500000000 } from './migrations/1766500000000-add-lock-views.js';
-import { takeBack } from './test-support/older-database.js';
+import { revertMigrations } from './test-support/older-database.js';
 import { StateDatabase } from './test-support/state-database.js';
 
 it('shows the holders, waiters and history of every lock kind in SQL, and their instances', async () => {
@@ -74,6 +74,6 @@ it('shows the holders, waiters and history of every lock kind in SQL, and their 
     ),
   ).toEqual([`${lease(2)} 200 hôte 70000 0.3.0 {"zone": ""} false`, `${lease(3)} 200 hôte 70000 0.3.0 {} true`]);
 
-  await takeBack(database.url, AddLockViews1766500000000);
+  await revertMigrations(database.url, AddLockViews1766500000000);
   expect(await rows('SELECT fencing_token FROM latchkey.lock_history')).toEqual(['4']);
 });

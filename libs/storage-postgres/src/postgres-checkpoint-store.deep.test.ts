@@ -10,7 +10,7 @@ import { PostgresLogStore } from './postgres-log-store.js';
 import { createPostgresStores, type PostgresStores } from './postgres-stores.js';
 import { STORE_FORMAT } from './schema-names.js';
 import { failureOf, command, meta, row } from './test-support/log-stores.js';
-import { takeBack } from './test-support/older-database.js';
+import { revertMigrations } from './test-support/older-database.js';
 
 const IDENTITY = { nodeId: nodeId('n1'), clusterId: 'orders' };
 const ENTRIES = 9;
@@ -246,7 +246,7 @@ describe('views', () => {
     const url = await createDatabase();
     const logStore = new PostgresLogStore({ ...IDENTITY, url });
     const checkpoints = new PostgresCheckpointStore(logStore, SHORT_IDLE_MS);
-    logStore.joinedBy(checkpoints);
+    logStore.setCompanions(checkpoints);
     opened.push(logStore);
     await logStore.load();
     await append({ logStore }, 1);
@@ -324,7 +324,7 @@ describe('database of a Latchkey without checkpoints', () => {
     const url = await createDatabase();
     const { logStore } = await filledStores(url);
     await logStore.close();
-    await takeBack(url, CreateCheckpoint1764500000000);
+    await revertMigrations(url, CreateCheckpoint1764500000000);
     const stores = createPostgresStores({ ...IDENTITY, url });
     opened.push(stores.logStore);
     const durable = await stores.logStore.load();

@@ -35,7 +35,7 @@ const MAX_WAITING_CALLS = 64;
  */
 export class PostgresCheckpointStore implements CheckpointStore {
   private connection: StoreConnection | null = null;
-  private turn: Promise<unknown> = Promise.resolve();
+  private queueTail: Promise<unknown> = Promise.resolve();
   private waitingCount = 0;
   private isClosed = false;
   private staging: PostgresStaging | null = null;
@@ -58,13 +58,13 @@ export class PostgresCheckpointStore implements CheckpointStore {
    */
   async connect(): Promise<void> {
     if (this.connection?.lostReason === null) return;
-    await this.inTurn(() => this.connected());
+    await this.enqueue(() => this.connected());
   }
 
   save(checkpoint: Checkpoint): Promise<void> {
     return this.onConnection(async (client, writer, willWrite) => {
       // On a rolled-back database, these changes would produce a wrong checkpoint with valid checksums.
-      await this.logStore.confirmed.assertKept(client);
+      await this.logStore.confirmed.assertNotRolledBack(client);
       await client.query(BEGIN_SAVE);
       const sweptCount = await writeCheckpoint(client, checkpoint, writer);
       willWrite();
@@ -101,7 +101,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     await this.onConnection(async (client, writer, willWrite) => {
       willWrite();
       const through = await moveBase(client, base, writer);
-      await this.logStore.segments.dropWaste(client, through, writer);
+      await this.logStore.segments.dropGarbage(client, through, writer);
       await this.dropRows(client, signal);
     });
     // What a view might still see cannot be reclaimed.
@@ -124,7 +124,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
   }
 
   installSnapshot({ staging, hardState, keepsTail }: SnapshotInstallation): Promise<void> {
-    return this.inTurn(async () => {
+    return this.enqueue(async () => {
       const { staging: own } = this;
       invariant(own !== null && own === staging, 'a snapshot was installed that is not staged');
       own.close();
@@ -138,11 +138,11 @@ export class PostgresCheckpointStore implements CheckpointStore {
    * Queues `work`, which resets the database. First abandons any staged snapshot, and aborts open views, which would
    * keep the tables from being truncated.
    */
-  giveUp(work: () => Promise<void>): Promise<void> {
-    return this.inTurn(async () => {
+  reset(work: () => Promise<void>): Promise<void> {
+    return this.enqueue(async () => {
       this.staging?.abandon();
       this.staging = null;
-      for (const view of this.views) view.lose();
+      for (const view of this.views) view.abort();
       await work();
     });
   }
@@ -152,7 +152,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     this.isClosed = true;
     const views = [...this.views].map((view) => view.close());
     await Promise.all([this.connection?.end(), this.lookups.close(), this.vacuum.close(), ...views]);
-    await this.turn;
+    await this.queueTail;
     await this.connection?.end();
     this.connection = null;
   }
@@ -208,7 +208,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     work: (client: ClientBase, writer: Writer, willWrite: () => void) => Promise<void>,
   ): Promise<void> {
     const writer = this.writer();
-    return this.inTurn(async () => {
+    return this.enqueue(async () => {
       let stage: FailureStage = 'reading';
       try {
         const { client } = await this.connected();
@@ -235,15 +235,15 @@ export class PostgresCheckpointStore implements CheckpointStore {
     return this.connection;
   }
 
-  private async inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+  private async enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
     invariant(this.waitingCount < MAX_WAITING_CALLS, 'too many pending calls to the checkpoint store');
     this.waitingCount += 1;
-    const before = this.turn;
-    const mine = before.then(work).finally(() => {
+    const before = this.queueTail;
+    const queued = before.then(work).finally(() => {
       this.waitingCount -= 1;
     });
-    this.turn = mine.catch(() => undefined);
-    return mine;
+    this.queueTail = queued.catch(() => undefined);
+    return queued;
   }
 }
 

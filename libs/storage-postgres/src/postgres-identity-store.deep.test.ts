@@ -11,7 +11,7 @@ import { AddKnownIndex1765900000000 } from './migrations/1765900000000-add-known
 import { createPostgresStores, type PostgresStores } from './postgres-stores.js';
 import { STORE_FORMAT } from './schema-names.js';
 import { failureOf, command, meta, row } from './test-support/log-stores.js';
-import { takeBack } from './test-support/older-database.js';
+import { revertMigrations } from './test-support/older-database.js';
 import { PEER } from './test-support/peer-record.js';
 
 const IDENTITY = { nodeId: nodeId('n1'), clusterId: 'orders' };
@@ -21,7 +21,7 @@ const PAGE_BYTES = 1_000;
 /** More than the number of statements in `startAnew`. */
 const MANY_ANSWERS = 40;
 const HEAP_PAGE_BYTES = 8_192;
-const ANEW = { storeId: 'anew', wantsVoteBack: true, joinedIndex: logIndex(0) };
+const NEW_HISTORY = { storeId: 'anew', wantsVoteBack: true, joinedIndex: logIndex(0) };
 
 const opened: LogStore[] = [];
 
@@ -59,7 +59,7 @@ describe('database of a Latchkey without identity', () => {
     const older = await filledStores(url);
     const before = await older.identity.identify();
     await older.logStore.close();
-    await takeBack(url, CreateIdentity1765300000000);
+    await revertMigrations(url, CreateIdentity1765300000000);
     expect(await queryOnce(url, 'SELECT format FROM latchkey.store')).toEqual([{ format: 2 }]);
     const { logStore, checkpoints, identity } = storesAt(url);
     const durable = await logStore.load();
@@ -82,7 +82,7 @@ describe('database of a Latchkey without marks', () => {
     await older.identity.rememberPeers([unmarked]);
     const before = await older.identity.identify();
     await older.logStore.close();
-    await takeBack(url, AddClaims1765800000000);
+    await revertMigrations(url, AddClaims1765800000000);
     expect(await queryOnce(url, 'SELECT format FROM latchkey.store')).toEqual([{ format: 6 }]);
     const { logStore, identity, verifier } = storesAt(url);
     await logStore.load();
@@ -103,7 +103,7 @@ describe('database of a Latchkey that did not remember of which memberships it k
     const unplaced = { ...PEER, knownIndex: logIndex(0) };
     await older.identity.rememberPeers([unplaced]);
     await older.logStore.close();
-    await takeBack(url, AddKnownIndex1765900000000);
+    await revertMigrations(url, AddKnownIndex1765900000000);
     expect(await queryOnce(url, 'SELECT format FROM latchkey.store')).toEqual([{ format: 7 }]);
     const { logStore, identity } = storesAt(url);
     await logStore.load();
@@ -123,7 +123,7 @@ describe('who the store is cannot be read, FAILURE-MODES 29', () => {
     const lost = { code: 'corrupt', message: expect.stringMatching(/latchkey\.store is missing its row/) };
     expect(await failureOf(logStore.load())).toMatchObject(lost);
     expect(await failureOf(identity.identify())).toMatchObject(lost);
-    expect(await failureOf(identity.startAnew(ANEW))).toMatchObject(lost);
+    expect(await failureOf(identity.startAnew(NEW_HISTORY))).toMatchObject(lost);
     expect(await rowCount(url, 'store')).toBe(0);
   });
 
@@ -182,7 +182,7 @@ describe('who the store is cannot be read, FAILURE-MODES 29', () => {
     const { logStore, identity } = await filledStores(url);
     await queryOnce(url, 'UPDATE latchkey.claim SET mark = mark + 1');
     expect(await failureOf(identity.keepClaim(1))).toMatchObject({ code: 'corrupt' });
-    await identity.startAnew(ANEW);
+    await identity.startAnew(NEW_HISTORY);
     await logStore.load();
     const { claims, epoch } = await identity.identify();
     expect(claims.map((claim) => claim.epoch)).toEqual([epoch - 1, epoch]);
@@ -200,7 +200,7 @@ describe('giving up a history', () => {
   it('leaves no row of it, and its owner must load before it writes', async () => {
     const url = await createDatabase();
     const stores = await filledStores(url);
-    await stores.identity.startAnew(ANEW);
+    await stores.identity.startAnew(NEW_HISTORY);
     expect([await rowCount(url, 'log_batch'), await rowCount(url, 'state_row')]).toEqual([0, 0]);
     expect(stores.logStore.claim).toBeNull();
     await expect(append(stores, ENTRIES + 1)).rejects.toThrow(InvariantViolation);
@@ -217,15 +217,15 @@ describe('giving up a history', () => {
     for (let lostAnswer = 1; lostAnswer < MANY_ANSWERS; lostAnswer += 1) {
       let answers = 0;
       proxy.loseReplies(() => ++answers === lostAnswer);
-      const outcome = await identity.startAnew(ANEW).then(
+      const outcome = await identity.startAnew(NEW_HISTORY).then(
         () => null,
         (error: unknown) => error,
       );
       proxy.pass();
       const { entries } = await logStore.load();
-      const isAnew = outcome === null || (outcome instanceof LogStoreError && outcome.code === 'outcomeUnknown');
-      expect([(await identity.identify()).storeId, entries.length]).toEqual(isAnew ? ['anew', 0] : [storeId, ENTRIES]);
-      if (isAnew) break;
+      const isReset = outcome === null || (outcome instanceof LogStoreError && outcome.code === 'outcomeUnknown');
+      expect([(await identity.identify()).storeId, entries.length]).toEqual(isReset ? ['anew', 0] : [storeId, ENTRIES]);
+      if (isReset) break;
       expect(outcome).toBeInstanceOf(LogStoreError);
       codes.push(outcome instanceof LogStoreError ? outcome.code : '');
     }
@@ -237,7 +237,7 @@ describe('giving up a history', () => {
     const url = await createDatabase();
     const { checkpoints, identity } = await filledStores(url);
     const view = await checkpoints.openView();
-    await identity.startAnew(ANEW);
+    await identity.startAnew(NEW_HISTORY);
     expect(await rowCount(url, 'state_row')).toBe(0);
     expect(view === null ? null : await failureOf(view.nextPage(PAGE_BYTES))).toMatchObject({ code: 'unavailable' });
     await view?.close();
@@ -249,7 +249,7 @@ describe('giving up a history', () => {
     const person = new Client({ connectionString: url });
     await person.connect();
     await person.query('BEGIN; SELECT FROM latchkey.state_row; SELECT FROM latchkey.log_batch');
-    await identity.startAnew(ANEW);
+    await identity.startAnew(NEW_HISTORY);
     expect((await logStore.load()).entries).toEqual([]);
     expect([await rowCount(url, 'log_batch'), await rowCount(url, 'state_row')]).toEqual([0, 2]);
     expect(await checkpoints.openView()).toBeNull();
@@ -265,12 +265,12 @@ describe('giving up a history', () => {
     const first = await filledStores(url);
     const { storeId } = await first.identity.identify();
     await first.logStore.close();
-    for (const table of ['log_segment_1', 'state_row']) await spoil(url, table);
+    for (const table of ['log_segment_1', 'state_row']) await corruptTableFile(url, table);
     await restartPostgres();
     const { logStore, checkpoints, identity } = storesAt(url);
     expect(await failureOf(logStore.load())).toMatchObject({ code: 'corrupt' });
     expect(await identity.identify()).toMatchObject({ storeId, isNew: false });
-    await identity.startAnew(ANEW);
+    await identity.startAnew(NEW_HISTORY);
     expect((await logStore.load()).entries).toEqual([]);
     await append({ logStore }, 1);
     await checkpoints.save({ meta: meta(1), changes: [[row('c', 3)]] });
@@ -280,7 +280,7 @@ describe('giving up a history', () => {
 });
 
 /** Makes the server overwrite the table's file. It notices the damage once the page is no longer cached. */
-async function spoil(url: string, table: string): Promise<void> {
+async function corruptTableFile(url: string, table: string): Promise<void> {
   await queryOnce(url, 'CHECKPOINT');
   const garbage = [Buffer.alloc(HEAP_PAGE_BYTES, 0xa5)];
   const [made] = await queryOnce(url, 'SELECT lo_from_bytea(0, $1) AS id', garbage);

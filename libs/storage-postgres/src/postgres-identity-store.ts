@@ -35,7 +35,7 @@ type Work<Result> = (connection: StoreConnection) => Promise<Result>;
  */
 export class PostgresIdentityStore implements IdentityStore {
   private connection: StoreConnection | null = null;
-  private turn: Promise<unknown> = Promise.resolve();
+  private queueTail: Promise<unknown> = Promise.resolve();
   private waitingCount = 0;
   private isClosed = false;
 
@@ -85,7 +85,7 @@ export class PostgresIdentityStore implements IdentityStore {
   }
 
   startAnew(history: NewHistory): Promise<void> {
-    return this.checkpoints.giveUp(() => this.logStore.giveUp(history));
+    return this.checkpoints.reset(() => this.logStore.reset(history));
   }
 
   testWrite(): Promise<void> {
@@ -96,17 +96,17 @@ export class PostgresIdentityStore implements IdentityStore {
   async close(): Promise<void> {
     this.isClosed = true;
     this.connection?.destroy();
-    await this.turn;
+    await this.queueTail;
   }
 
   private async onConnection<Result>(stage: FailureStage, work: Work<Result>): Promise<Result> {
     invariant(!this.isClosed, 'a closed store was used');
     invariant(this.waitingCount < MAX_WAITING_CALLS, 'too many pending calls to the identity store');
     this.waitingCount += 1;
-    const mine = this.turn.then(() => this.run(stage, work));
-    this.turn = mine.catch(() => undefined);
+    const queued = this.queueTail.then(() => this.run(stage, work));
+    this.queueTail = queued.catch(() => undefined);
     try {
-      return await mine;
+      return await queued;
     } finally {
       this.waitingCount -= 1;
     }

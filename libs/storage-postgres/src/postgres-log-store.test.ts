@@ -13,7 +13,7 @@ import {
   N1,
   storeAt,
 } from './test-support/log-stores.js';
-import { takeBack } from './test-support/older-database.js';
+import { revertMigrations } from './test-support/older-database.js';
 
 const LONG_LOG_ROWS = 700;
 const LONG_LOG_BATCH = 30;
@@ -126,7 +126,7 @@ describe('database of a Latchkey that had Postgres check each row of the log', (
     const older = await loadedStoreAt(url);
     await older.persist(append(command(1)));
     await older.close();
-    await takeBack(url, DropLogChecks1766000000000);
+    await revertMigrations(url, DropLogChecks1766000000000);
     expect(await checksIn(url)).toEqual(['log_batch_check', 'store_id_check']);
     const store = storeAt(url);
     expect(indicesOf((await store.load()).entries)).toEqual([1]);

@@ -6,7 +6,7 @@ import { shownAddress } from './connection/database-address.js';
 import { rowsOf, type LogTail } from './log/log-row.js';
 import { readState } from './log/log-reader.js';
 import { LogSegments } from './log/log-segments.js';
-import { placeOfStore, writeLog, type LogSegment, type RowPlace } from './log/log-writer.js';
+import { locateStoreRow, writeLog, type LogSegment, type RowLocation } from './log/log-writer.js';
 import { ConfirmedState } from './identity/confirmed-state.js';
 import { writeNewHistory } from './identity/new-history.js';
 import { storeFailure, type FailureStage } from './connection/postgres-failure.js';
@@ -44,7 +44,7 @@ type Owned = {
   readonly claim: StoreClaim;
   readonly hardState: HardState;
   readonly tail: LogTail;
-  readonly place: RowPlace;
+  readonly place: RowLocation;
 };
 
 /** A write operation. It may read first, and must call `willWrite` before its one modifying statement. */
@@ -82,12 +82,12 @@ export class PostgresLogStore implements LogStore {
   }
 
   /** Sets the components to connect and close together with this store. */
-  joinedBy(...companions: readonly Companion[]): void {
+  setCompanions(...companions: readonly Companion[]): void {
     this.companions = companions;
   }
 
   load(): Promise<DurableState> {
-    return this.alone('reading', async () => {
+    return this.runExclusive('reading', async () => {
       const { url, nodeId } = this.options;
       this.discard();
       for (const companion of this.companions) await companion.connect?.();
@@ -142,8 +142,8 @@ export class PostgresLogStore implements LogStore {
    * Implements `IdentityStore.startAnew`. Needs only the claim that a load starts with, even if that load then failed.
    * Discards the cached state of the log, so another load must follow.
    */
-  giveUp(history: NewHistory): Promise<void> {
-    return this.alone('writing', async (database) => {
+  reset(history: NewHistory): Promise<void> {
+    return this.runExclusive('writing', async (database) => {
       const { url, nodeId } = this.options;
       let stage: FailureStage = 'reading';
       let connection: StoreConnection | null = null;
@@ -184,7 +184,7 @@ export class PostgresLogStore implements LogStore {
     let connection: StoreConnection | null = null;
     try {
       connection = await StoreConnection.open(url, `latchkey ${nodeId} identity`);
-      await this.confirmed.assertKept(connection.client);
+      await this.confirmed.assertNotRolledBack(connection.client);
       return failure;
     } catch (error) {
       return storeFailure(error, { stage: 'reading', database: shownAddress(url) });
@@ -202,14 +202,14 @@ export class PostgresLogStore implements LogStore {
 
   private async loadFrom(connection: StoreConnection): Promise<DurableState> {
     // Check for a rollback first. Any other error could end this process, the only one that can detect it.
-    await this.confirmed.assertKept(connection.client);
+    await this.confirmed.assertNotRolledBack(connection.client);
     await checkServer(connection.client, this.options.url);
     await migrate(connection);
     const isReclaim = this.confirmed.claim !== null;
     const claim = await claimStore(connection, this.options, { owner: this.owner, isReclaim });
     this.confirmed.claim = claim;
     const { hardState, entries, tail, checkpoint } = await readState(connection.client, claim.epoch);
-    const place = await placeOfStore(connection.client, claim.epoch);
+    const place = await locateStoreRow(connection.client, claim.epoch);
     if (place === null) throw new LogStoreError('fenced', 'another process has claimed the database');
     await this.segments.findCurrent(connection.client);
     this.owned = { connection, claim, hardState, tail, place };
@@ -219,7 +219,7 @@ export class PostgresLogStore implements LogStore {
   }
 
   private write(write: Write): Promise<void> {
-    return this.alone('writing', async (database) => {
+    return this.runExclusive('writing', async (database) => {
       const { owned } = this;
       invariant(owned !== null, 'the store was written before it was loaded, or after a failure');
       let stage: FailureStage = 'reading';
@@ -242,7 +242,10 @@ export class PostgresLogStore implements LogStore {
   }
 
   /** Runs `work`, and asserts that no other call is in flight: two writes would both append to the same tail. */
-  private async alone<Result>(stage: FailureStage, work: (database: string) => Promise<Result>): Promise<Result> {
+  private async runExclusive<Result>(
+    stage: FailureStage,
+    work: (database: string) => Promise<Result>,
+  ): Promise<Result> {
     invariant(!this.isClosed, 'a closed store was used');
     invariant(!this.isBusy, 'concurrent calls to the log store');
     this.database ??= shownAddress(this.options.url);

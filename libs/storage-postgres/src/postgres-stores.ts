@@ -19,6 +19,6 @@ export function createPostgresStores(options: PostgresLogStoreOptions): Postgres
   const checkpoints = new PostgresCheckpointStore(logStore);
   const identity = new PostgresIdentityStore(logStore, checkpoints);
   const verifier = new PostgresVerifier(logStore);
-  logStore.joinedBy(checkpoints, identity, verifier);
+  logStore.setCompanions(checkpoints, identity, verifier);
   return { logStore, checkpoints, identity, verifier, durabilityWaivers: durabilityWaivers(options.url) };
 }

@@ -7,7 +7,7 @@ import { readRecord } from './checkpoint/checkpoint-record.js';
 import { refusalOf } from './checkpoint/checkpoint-save.js';
 import { shownAddress } from './connection/database-address.js';
 import { readPeers, readSelf } from './identity/identity-record.js';
-import { verifyLogPage, type LogPage, type LogPlace } from './log/log-verifier.js';
+import { verifyLogPage, type LogPage, type VerifiedRow } from './log/log-verifier.js';
 import { storeFailure } from './connection/postgres-failure.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
 import { BATCH_TABLE, IDENTITY_TABLE, PAGE_TABLE, ROW_TABLE } from './schema-names.js';
@@ -58,7 +58,7 @@ export class PostgresVerifier implements StoreVerifier {
   }
 
   private async *log(client: ClientBase, maxBytes: number): AsyncIterable<VerifiedPage> {
-    let after: LogPlace | null = null;
+    let after: VerifiedRow | null = null;
     do {
       const page: LogPage = await this.guarded(BATCH_TABLE, () => this.logPage(client, after, maxBytes));
       yield { table: BATCH_TABLE, rowCount: page.rowCount, byteCount: page.byteCount };
@@ -66,7 +66,7 @@ export class PostgresVerifier implements StoreVerifier {
     } while (after !== null);
   }
 
-  private async logPage(client: ClientBase, after: LogPlace | null, maxBytes: number): Promise<LogPage> {
+  private async logPage(client: ClientBase, after: VerifiedRow | null, maxBytes: number): Promise<LogPage> {
     const claim = this.logStore.lastClaim;
     invariant(claim !== null, 'the store was verified before it was loaded');
     try {

@@ -7,7 +7,7 @@ import { StateRowReader } from './state-row-reader.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 import { PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 
-export type Viewed = {
+export type ViewedCheckpoint = {
   readonly meta: SnapshotMeta;
   readonly generation: number;
   readonly totals: RowTotals;
@@ -37,7 +37,7 @@ export class PostgresCheckpointView implements CheckpointView {
 
   constructor(
     private readonly connection: StoreConnection,
-    private readonly viewed: Viewed,
+    private readonly viewed: ViewedCheckpoint,
     private readonly database: string,
   ) {
     this.reader = new StateRowReader(connection.client, viewed.generation, PAGES_PER_FETCH);
@@ -70,7 +70,7 @@ export class PostgresCheckpointView implements CheckpointView {
   }
 
   /** Destroys the connection. The view's reader gets an `unavailable` error. */
-  lose(): void {
+  abort(): void {
     this.connection.destroy();
   }
 

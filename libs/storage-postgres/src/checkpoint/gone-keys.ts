@@ -23,9 +23,9 @@ export class GoneKeys {
     const [first] = sorted;
     if (first === undefined) return;
     // Keys that were overwritten in the order in which they were written need no merging.
-    const goesOn = this.lastKey !== null && Buffer.compare(this.lastKey, first) < 0;
+    const extendsLastRun = this.lastKey !== null && Buffer.compare(this.lastKey, first) < 0;
     const part = byteaElements(sorted);
-    if (goesOn) this.runs.at(-1)?.push(part);
+    if (extendsLastRun) this.runs.at(-1)?.push(part);
     else this.runs.push([part]);
     this.lastKey = sorted.at(-1) ?? null;
     this.size += part.length;
@@ -50,14 +50,14 @@ export const inOrder = (keys: readonly Uint8Array[]): Uint8Array[] =>
 function merged(runs: readonly Run[]): Generator<Uint8Array> {
   if (runs.length <= 1) return keysOf(runs[0] ?? []);
   const middle = runs.length >> 1;
-  return inTurn(merged(runs.slice(0, middle)), merged(runs.slice(middle)));
+  return mergeTwo(merged(runs.slice(0, middle)), merged(runs.slice(middle)));
 }
 
 function* keysOf(run: Run): Generator<Uint8Array> {
   for (const part of run) yield* elementsIn(part);
 }
 
-function* inTurn(lefts: Generator<Uint8Array>, rights: Generator<Uint8Array>): Generator<Uint8Array> {
+function* mergeTwo(lefts: Generator<Uint8Array>, rights: Generator<Uint8Array>): Generator<Uint8Array> {
   let left = lefts.next();
   let right = rights.next();
   while (left.done !== true || right.done !== true) {

@@ -89,7 +89,7 @@ export class RowLookups {
   private async run(): Promise<void> {
     if (this.idle !== null) clearTimeout(this.idle);
     this.idle = null;
-    for (let calls = takeTogether(this.waiting); calls.length > 0; calls = takeTogether(this.waiting)) {
+    for (let calls = takeBatch(this.waiting); calls.length > 0; calls = takeBatch(this.waiting)) {
       await this.answer(calls);
     }
     this.running = null;
@@ -145,7 +145,7 @@ export class RowLookups {
 }
 
 /** Dequeues the first lookup, and those after it that have the same epoch and fit within `MAX_SHARED_ROWS`. */
-function takeTogether(waiting: Lookup[]): readonly Lookup[] {
+function takeBatch(waiting: Lookup[]): readonly Lookup[] {
   let rowCount = 0;
   let count = 0;
   for (const { keys, writer } of waiting) {

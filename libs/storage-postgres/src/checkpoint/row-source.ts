@@ -49,7 +49,7 @@ export class RowSource {
   ) {}
 
   /** Makes the next row available. Returns false if `fetch` must be called first; true also at the end of the table. */
-  goOn(): boolean {
+  advance(): boolean {
     return this.position < this.rows.length || this.isAtEnd || this.takeTuple();
   }
 
@@ -67,7 +67,7 @@ export class RowSource {
 
   /** Fetches until a row is available or the table ends. @throws LogStoreError corrupt, naming the row */
   async fetch(maxBytes: number): Promise<void> {
-    while (!this.goOn()) await this.fetchSome(maxBytes);
+    while (!this.advance()) await this.fetchSome(maxBytes);
   }
 
   private async fetchSome(maxBytes: number): Promise<void> {

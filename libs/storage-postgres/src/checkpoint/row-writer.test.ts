@@ -16,7 +16,7 @@ const LONG_KEY_BYTES = 500;
 const SEED = 20_261_222;
 const MANY = 3_000;
 /** About 1,200 pages, so a plan that compares every pair makes over a million comparisons. */
-const VERSIONS_TAKEN_FOR_NONE = 60_000;
+const UNANALYZED_VERSIONS = 60_000;
 
 let database: RowDatabase;
 
@@ -110,18 +110,18 @@ describe('versions that go in no order, from all over the pages', () => {
 
 describe('the statement that takes versions out of their pages', () => {
   it('does not compare every page with every other, though the server takes the table for empty', async () => {
-    await database.save(3, versions(0, VERSIONS_TAKEN_FOR_NONE));
+    await database.save(3, versions(0, UNANALYZED_VERSIONS));
     await database.save(
       4,
-      Array.from({ length: VERSIONS_TAKEN_FOR_NONE }, (_, number) => gone(number)),
+      Array.from({ length: UNANALYZED_VERSIONS }, (_, number) => gone(number)),
     );
     await queryOnce(database.url, 'VACUUM (TRUNCATE FALSE) latchkey.state_page');
-    const second = Array.from({ length: VERSIONS_TAKEN_FOR_NONE }, (_, at) => VERSIONS_TAKEN_FOR_NONE + at);
-    await database.save(5, versions(VERSIONS_TAKEN_FOR_NONE, 2 * VERSIONS_TAKEN_FOR_NONE));
+    const second = Array.from({ length: UNANALYZED_VERSIONS }, (_, at) => UNANALYZED_VERSIONS + at);
+    await database.save(5, versions(UNANALYZED_VERSIONS, 2 * UNANALYZED_VERSIONS));
     const lookedAt = await rowsLookedAtFor(second);
     // The statement was run, and not only planned.
     expect(await count('latchkey.state_page')).toBe(0);
-    expect(lookedAt).toBeLessThan(10 * VERSIONS_TAKEN_FOR_NONE);
+    expect(lookedAt).toBeLessThan(10 * UNANALYZED_VERSIONS);
   });
 
   it('does not take all pages apart for a few versions that lie far from each other', async () => {

@@ -10,7 +10,7 @@ import { CHECKPOINT_TABLE, ROW_TABLE } from '../schema-names.js';
 import { appendPages, isPaged, readPagesEnd, removeFromPages, type PagesEnd } from './state-pages.js';
 
 /** The generation to write to, and the epoch of the writer's claim. */
-export type RowPlace = { readonly generation: number; readonly epoch: number };
+export type WriteTarget = { readonly generation: number; readonly epoch: number };
 
 /** The generation's new totals, and the number of rows removed from pages. */
 export type WrittenRows = { readonly totals: RowTotals; readonly sweptCount: number };
@@ -72,7 +72,7 @@ export class RowWriter {
   /** @param totals the generation's totals before the changes */
   constructor(
     private readonly client: ClientBase,
-    private readonly place: RowPlace,
+    private readonly target: WriteTarget,
     private totals: RowTotals,
   ) {}
 
@@ -83,11 +83,11 @@ export class RowWriter {
     const appended: StateRow[] = [];
     const repeated: Uint8Array[] = [];
     const goneFromPages: Uint8Array[] = [];
-    this.pagesEnd ??= await readPagesEnd(this.client, this.place.generation);
+    this.pagesEnd ??= await readPagesEnd(this.client, this.target.generation);
     for (const change of changes) {
       const { key } = change;
       if (!isRow(change)) (isPaged(key) ? goneFromPages : removed).push(key);
-      else if (this.pagesEnd.takes(key)) appended.push(change);
+      else if (this.pagesEnd.tryAdvance(key)) appended.push(change);
       else {
         if (isPaged(key)) repeated.push(key);
         upserted.push(change);
@@ -102,7 +102,7 @@ export class RowWriter {
     // A batch that only collects keys awaits no query. Yield, so that many such batches do not block the event loop.
     if (upserted.length + removed.length + appended.length === 0) await nextTurn();
     if (appended.length === 0) return true;
-    const added = await appendPages(this.client, this.place, appended, this.rowBytes);
+    const added = await appendPages(this.client, this.target, appended, this.rowBytes);
     this.totals = plus(this.totals, added ?? NO_ROWS);
     return added !== null;
   }
@@ -116,7 +116,7 @@ export class RowWriter {
     const { goneFromPages } = this;
     this.goneFromPages = new GoneKeys();
     for (const keys of goneFromPages.slices(MAX_PAGE_REMOVALS)) {
-      const gone = await removeFromPages(this.client, this.place.generation, keys);
+      const gone = await removeFromPages(this.client, this.target.generation, keys);
       this.subtract(gone);
       this.sweptCount += gone.count;
       if (gone.count < keys.length) await this.remove(keys);
@@ -124,18 +124,18 @@ export class RowWriter {
   }
 
   private async removeRepeated(keys: readonly Uint8Array[]): Promise<void> {
-    this.subtract(await removeFromPages(this.client, this.place.generation, inOrder(keys)));
+    this.subtract(await removeFromPages(this.client, this.target.generation, inOrder(keys)));
   }
 
   private async remove(keys: readonly Uint8Array[]): Promise<void> {
     if (keys.length === 0) return;
-    const values = [this.place.generation, byteaArray(keys)];
+    const values = [this.target.generation, byteaArray(keys)];
     this.subtract(goneOf((await this.client.query<GoneColumns>({ ...REMOVE, values })).rows[0]));
   }
 
   private async upsert(rows: readonly StateRow[]): Promise<void> {
     if (rows.length === 0) return;
-    const { values, added } = rowValues(this.place.generation, rows);
+    const { values, added } = rowValues(this.target.generation, rows);
     this.subtract(goneOf((await this.client.query<GoneColumns>({ ...UPSERT, values })).rows[0]));
     this.totals = plus(this.totals, added);
   }
@@ -154,7 +154,7 @@ const isRow = (change: StateRowChange): change is StateRow => change.value !== n
  */
 export async function stageRows(
   client: ClientBase,
-  place: RowPlace,
+  target: WriteTarget,
   {
     rows,
     pagesEnd,
@@ -163,11 +163,11 @@ export async function stageRows(
 ): Promise<RowTotals | null> {
   const appended: StateRow[] = [];
   const others: StateRow[] = [];
-  for (const row of rows) (pagesEnd.takes(row.key) ? appended : others).push(row);
-  const paged = appended.length === 0 ? NO_ROWS : await appendPages(client, place, appended, rowBytes);
+  for (const row of rows) (pagesEnd.tryAdvance(row.key) ? appended : others).push(row);
+  const paged = appended.length === 0 ? NO_ROWS : await appendPages(client, target, appended, rowBytes);
   if (paged === null || others.length === 0) return paged;
-  const { values, added } = rowValues(place.generation, others);
-  const { rowCount } = await client.query({ ...STAGE, values: [...values, place.epoch] });
+  const { values, added } = rowValues(target.generation, others);
+  const { rowCount } = await client.query({ ...STAGE, values: [...values, target.epoch] });
   return rowCount === others.length ? plus(paged, added) : null;
 }
 

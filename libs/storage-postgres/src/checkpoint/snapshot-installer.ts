@@ -5,7 +5,7 @@ import { assignments, readRecord, recordValues, type CheckpointRecord } from './
 import type { DurableRow } from '../log/durable-row.js';
 import { cutAt } from '../log/log-compaction.js';
 import type { LogTail } from '../log/log-row.js';
-import { fenced, OWNER, stateValues, type LogWrite, type RowPlace } from '../log/log-writer.js';
+import { fenced, OWNER, stateValues, type LogWrite, type RowLocation } from '../log/log-writer.js';
 import type { RowTotals } from './row-totals.js';
 import { BATCH_TABLE, CHECKPOINT_TABLE } from '../schema-names.js';
 
@@ -69,11 +69,11 @@ export async function writeInstallation(
   client: ClientBase,
   { state, record, keepsTail }: InstallationPlan,
   claim: Pick<LogWrite, 'epoch' | 'place' | 'confirmed'>,
-): Promise<RowPlace> {
+): Promise<RowLocation> {
   return fenced(client, claim, async (place) => {
     const owner = stateValues({ epoch: claim.epoch, state }, place);
     const values = [...owner, keepsTail, record.base.index, ...recordValues(record)];
-    const { rows } = await client.query<{ readonly place: RowPlace }>({ ...INSTALL, values });
+    const { rows } = await client.query<{ readonly place: RowLocation }>({ ...INSTALL, values });
     return rows[0]?.place ?? null;
   });
 }

@@ -6,7 +6,7 @@ import { queryOnce } from '../../../../test/support/postgres.js';
 import { CreatePages1765600000000 } from '../migrations/1765600000000-create-pages.js';
 import { failureOf } from '../test-support/log-stores.js';
 import { MAX_STATEMENT_ROWS } from './row-batches.js';
-import { takeBack } from '../test-support/older-database.js';
+import { revertMigrations } from '../test-support/older-database.js';
 import { gone, META, metaOf, OUTCOMES, RowDatabase, rowOf, version } from '../test-support/row-database.js';
 import { randomFrom } from '../test-support/seeded-random.js';
 
@@ -22,7 +22,7 @@ const SHORT_VALUE_BYTES = 20;
 const SWEPT_ROUNDS = 6;
 const WAIT = { timeout: 20_000, interval: 20 };
 /** About 1,200 pages, so a plan that compares every pair makes over a million comparisons. */
-const VERSIONS_TAKEN_FOR_NONE = 60_000;
+const UNANALYZED_VERSIONS = 60_000;
 /** Longer than a page may be. */
 const LONG_VALUE_BYTES = 100_000;
 
@@ -207,12 +207,12 @@ describe('versions of keys', () => {
     await queryOnce(database.url, 'ALTER TABLE latchkey.state_page SET (autovacuum_enabled = off)');
     await database.save(
       3,
-      numbers(0, VERSIONS_TAKEN_FOR_NONE).map((number) => version(number)),
+      numbers(0, UNANALYZED_VERSIONS).map((number) => version(number)),
     );
     // Vacuum without ANALYZE, as the node does: the planner learns the page count, but nothing about the keys.
     await queryOnce(database.url, 'VACUUM (TRUNCATE FALSE) latchkey.state_page');
     const seenBefore = await pagesSeen();
-    expect(await readRows()).toHaveLength(VERSIONS_TAKEN_FOR_NONE);
+    expect(await readRows()).toHaveLength(UNANALYZED_VERSIONS);
     const pages = await pagesCount();
     // The server updates the statistics when the session ends.
     const seen = await vi.waitFor(async () => {
@@ -354,7 +354,7 @@ describe('a database of a Latchkey that knew no pages', () => {
     const rows = [rowOf(META, 0), ...numbers(1, MANY).map((number) => version(number))];
     await database.save(3, rows);
     await database.close();
-    await takeBack(database.url, CreatePages1765600000000);
+    await revertMigrations(database.url, CreatePages1765600000000);
     expect(await rowsCount()).toBe(rows.length);
     await database.reopen();
     expect(await readRows()).toEqual(rows);

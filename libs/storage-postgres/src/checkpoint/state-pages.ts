@@ -17,7 +17,7 @@ import { ANSWER_TIMEOUT_MS } from '../connection/store-connection.js';
  */
 const PAGED_SECTION = 4;
 const FIRST_PAGED_KEY = Buffer.of(PAGED_SECTION);
-const FIRST_KEY_BEHIND = Buffer.of(PAGED_SECTION + 1);
+const FIRST_KEY_AFTER_PAGED = Buffer.of(PAGED_SECTION + 1);
 
 /** Lets a page, with its key and array headers, fit into the 8,160 bytes of one Postgres heap page. */
 const MAX_PAGE_BYTES = 7_800;
@@ -96,7 +96,7 @@ export class PagesEnd {
   constructor(private lastKey: Uint8Array = FIRST_PAGED_KEY) {}
 
   /** If the key can be appended to the pages, advances to it and returns true. Other rows belong in `state_row`. */
-  takes(key: Uint8Array): boolean {
+  tryAdvance(key: Uint8Array): boolean {
     if (!isPaged(key) || Buffer.compare(key, this.lastKey) <= 0) return false;
     this.lastKey = key;
     return true;
@@ -104,7 +104,7 @@ export class PagesEnd {
 }
 
 export async function readPagesEnd(client: ClientBase, generation: number): Promise<PagesEnd> {
-  const values = [generation, FIRST_PAGED_KEY, FIRST_KEY_BEHIND];
+  const values = [generation, FIRST_PAGED_KEY, FIRST_KEY_AFTER_PAGED];
   const { rows } = await client.query<{ readonly last_key: Buffer }>(LAST_KEYS, values);
   return new PagesEnd(greatest([FIRST_PAGED_KEY, ...rows.map((row) => row.last_key)]));
 }

@@ -9,7 +9,7 @@ import { PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
  * Counts the copies of a key, in one statement so that both tables are read from one snapshot. Duplicates in pages are
  * in the same page or in two consecutive ones.
  */
-const PLACES_OF_KEY = `
+const COUNT_KEY_COPIES = `
   SELECT count(*)::integer AS count
   FROM (
     SELECT FROM ${ROW_TABLE} WHERE generation = $1 AND key = $2
@@ -55,8 +55,8 @@ export class StateRowReader {
     const checksums: number[] = [];
     let byteCount = 0;
     while (byteCount < maxBytes) {
-      if (!this.paged.goOn()) await this.paged.fetch(this.pagesPerFetch * maxBytes);
-      if (!this.single.goOn()) await this.single.fetch(this.pagesPerFetch * maxBytes);
+      if (!this.paged.advance()) await this.paged.fetch(this.pagesPerFetch * maxBytes);
+      if (!this.single.advance()) await this.single.fetch(this.pagesPerFetch * maxBytes);
       const source = this.sourceOfNext();
       if (source === null) break;
       const { row, checksum } = source.take();
@@ -87,7 +87,7 @@ export class StateRowReader {
    */
   private async assertMoved(key: Uint8Array, lastKey: Uint8Array): Promise<void> {
     if (Buffer.compare(key, lastKey) === 0) {
-      const { rows } = await this.client.query<{ readonly count: number }>(PLACES_OF_KEY, [this.generation, key]);
+      const { rows } = await this.client.query<{ readonly count: number }>(COUNT_KEY_COPIES, [this.generation, key]);
       if (rows[0] !== undefined && rows[0].count <= 1) return;
     }
     throw new LogStoreError('corrupt', 'the checkpoint is damaged: rows out of order, or one of them twice');

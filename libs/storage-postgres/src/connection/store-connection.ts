@@ -39,7 +39,7 @@ export const ANSWER_TIMEOUT_MS = 20_000;
  * a claim whose host has died. Otherwise a dead host's connection would keep its locks for two hours.
  */
 const MAX_IDLE_IN_TRANSACTION_MS = 60_000;
-const GOODBYE_TIMEOUT_MS = 2_000;
+const CLOSE_TIMEOUT_MS = 2_000;
 /** One connection for the store, and one that TypeORM needs during migrations. */
 const POOL_SIZE = 2;
 
@@ -162,14 +162,14 @@ export class StoreConnection {
 
   /** Closes the connection gracefully, or forcibly if the server hangs. Never throws. */
   async end(): Promise<void> {
-    const impatience = setTimeout(() => this.closeSockets(), GOODBYE_TIMEOUT_MS);
+    const closeTimer = setTimeout(() => this.closeSockets(), CLOSE_TIMEOUT_MS);
     try {
       await this.runner.release();
       if (this.dataSource.isInitialized) await this.dataSource.destroy();
     } catch {
       // The connection is already broken.
     } finally {
-      clearTimeout(impatience);
+      clearTimeout(closeTimer);
     }
   }
 

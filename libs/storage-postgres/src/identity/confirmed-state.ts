@@ -64,7 +64,7 @@ export class ConfirmedState {
   }
 
   /** @throws LogStoreError `corrupt` with `isRollback`; any error of the client */
-  async assertKept(client: ClientBase): Promise<void> {
+  async assertNotRolledBack(client: ClientBase): Promise<void> {
     const loss = await this.findLoss(client);
     if (loss === null) return;
     const message = `the database was replaced or rolled back: ${loss}`;

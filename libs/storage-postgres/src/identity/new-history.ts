@@ -28,19 +28,19 @@ const EMPTY_LOCK_TIMEOUT_MS = 500;
 const LOCK_NOT_AVAILABLE = '55P03';
 
 /** Also increments the epoch, which fences any write still in flight from this process or an earlier one. */
-const BEGIN_ANEW = `
+const RESET_STORE = `
   UPDATE ${STORE_TABLE}
   SET store_id = $2, epoch = epoch + 1, current_term = 0, voted_for = NULL,
       last_index = ${EMPTY_LOG.lastIndex}, last_checksum = ${EMPTY_LOG.checksum}, state_checksum = $3
   WHERE id = 1 AND owner = $1
   RETURNING epoch`;
 
-const NO_CHECKPOINT = `
+const RESET_CHECKPOINT = `
   INSERT INTO ${CHECKPOINT_TABLE} (id, epoch, ${recordColumns()})
   VALUES (1, $1, ${recordColumns((position) => `$${position + 2}`)})
   ON CONFLICT (id) DO UPDATE SET epoch = $1, ${assignments(2)}`;
 
-const NO_FOUNDER = `
+const RESET_IDENTITY = `
   INSERT INTO ${IDENTITY_TABLE} (id, owner, wants_vote_back, founders, joined_index, lost, checksum)
   VALUES (1, $1, $2, '{}', $3, NULL, $4)
   ON CONFLICT (id) DO UPDATE
@@ -61,28 +61,28 @@ export async function writeNewHistory(
   const { storeId, wantsVoteBack, joinedIndex } = history;
   const stateChecksum = checksumOfState({ currentTerm: 0, votedFor: null, tail: EMPTY_LOG });
   // Lock the rows in the same order as a claim: store, checkpoint, identity.
-  const { rows } = await client.query<{ readonly epoch: string }>(BEGIN_ANEW, [owner, storeId, stateChecksum]);
+  const { rows } = await client.query<{ readonly epoch: string }>(RESET_STORE, [owner, storeId, stateChecksum]);
   if (rows[0] === undefined) throw await refusal(client);
   const epoch = safeIntegerFrom(rows[0].epoch, 'the epoch');
   const origin = { index: logIndex(0), term: term(0) };
   const generation = await nextGeneration(client);
   const record = { meta: null, generation, totals: NO_ROWS, base: origin, cut: EMPTY_LOG };
-  await client.query(NO_CHECKPOINT, [epoch, ...recordValues(record)]);
+  await client.query(RESET_CHECKPOINT, [epoch, ...recordValues(record)]);
   const checksum = checksumOfSelf({ wantsVoteBack, founders: [], joinedIndex, lost: null });
-  await client.query(NO_FOUNDER, [owner, wantsVoteBack, joinedIndex, checksum]);
+  await client.query(RESET_IDENTITY, [owner, wantsVoteBack, joinedIndex, checksum]);
   await writeFirstClaim(runner.manager, epoch);
   // The new log reuses the indexes of the old one, so the old rows must be deleted now.
-  if (!(await isEmptied(client, BATCH_TABLE))) await client.query(`DELETE FROM ${BATCH_TABLE}`);
+  if (!(await tryTruncate(client, BATCH_TABLE))) await client.query(`DELETE FROM ${BATCH_TABLE}`);
   // These may fail: the old generation is garbage, which compaction deletes in slices.
-  await isEmptied(client, ROW_TABLE);
-  await isEmptied(client, PAGE_TABLE);
+  await tryTruncate(client, ROW_TABLE);
+  await tryTruncate(client, PAGE_TABLE);
   return epoch;
 }
 
 /**
  * Truncates the table, which is fast at any size and works on unreadable pages. Returns false if a reader blocks it.
  */
-async function isEmptied(client: ClientBase, table: string): Promise<boolean> {
+async function tryTruncate(client: ClientBase, table: string): Promise<boolean> {
   await client.query(`SAVEPOINT emptying; SET LOCAL lock_timeout = ${EMPTY_LOCK_TIMEOUT_MS}`);
   try {
     await client.query(`TRUNCATE ${table}`);

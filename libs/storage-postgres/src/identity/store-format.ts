@@ -1,7 +1,7 @@
 import { invariant } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
-import type { RowPlace } from '../log/log-writer.js';
+import type { RowLocation } from '../log/log-writer.js';
 import { STORE_TABLE } from '../schema-names.js';
 
 /** The tables of `STORE_FORMAT`, with log entries and state rows of cluster version 7. */
@@ -16,10 +16,10 @@ const FORMAT_OF_CLUSTER_VERSION: Readonly<Record<number, number>> = { 5: 11, 6: 
 export async function raiseStoreFormat(
   client: ClientBase,
   { epoch, clusterVersion }: { readonly epoch: number; readonly clusterVersion: number },
-): Promise<RowPlace> {
+): Promise<RowLocation> {
   const format = FORMAT_OF_CLUSTER_VERSION[clusterVersion];
   invariant(format !== undefined, `cluster version ${clusterVersion} needs a newer Latchkey`);
-  const { rows } = await client.query<{ readonly place: RowPlace }>(
+  const { rows } = await client.query<{ readonly place: RowLocation }>(
     `UPDATE ${STORE_TABLE} SET format = GREATEST(format, $1) WHERE id = 1 AND epoch = $2 RETURNING ctid AS place`,
     [format, epoch],
   );

@@ -64,7 +64,7 @@ export async function readState(client: ClientBase, epoch: number): Promise<Stor
   const end = await readLog(client, checkpoint, entries);
   await client.query('COMMIT');
   assertEnds(end, tail);
-  assertHolds(checkpoint, tail);
+  assertCheckpointInLog(checkpoint, tail);
   const hardState = { currentTerm: term(currentTerm), votedFor: votedFor === null ? null : nodeId(votedFor) };
   return { hardState, entries, tail, checkpoint };
 }
@@ -77,7 +77,7 @@ export function assertEnds(end: LogTail, tail: LogTail): void {
 }
 
 /** @throws LogStoreError corrupt when there is a gap between what is applied and what can be replayed */
-export function assertHolds({ meta, base }: CheckpointRecord, tail: LogTail): void {
+export function assertCheckpointInLog({ meta, base }: CheckpointRecord, tail: LogTail): void {
   const checkpointIndex = meta?.index ?? 0;
   if (checkpointIndex < base.index) {
     throw new LogStoreError(

@@ -9,7 +9,7 @@ import { BEGIN_READING } from './log-reader.js';
 import { LogSegments } from './log-segments.js';
 import { CreateLogSegments1766200000000 } from '../migrations/1766200000000-create-log-segments.js';
 import { createPostgresStores, type PostgresStores } from '../postgres-stores.js';
-import { takeBack } from '../test-support/older-database.js';
+import { revertMigrations } from '../test-support/older-database.js';
 import { randomFrom } from '../test-support/seeded-random.js';
 
 const N1 = nodeId('n1');
@@ -207,7 +207,7 @@ describe('a segment that is waste', () => {
       if (text.startsWith('LOCK')) await queryOnce(url, copyOfLastRow(4));
       return query(text, values);
     };
-    await new LogSegments().dropWaste(Object.assign(client, { query: lateQuery }), 3, own);
+    await new LogSegments().dropGarbage(Object.assign(client, { query: lateQuery }), 3, own);
     await client.end();
     expect(await rowsByTable()).toEqual({ log_segment_1: numbers(1, 4) });
   });
@@ -224,7 +224,7 @@ describe('a segment that is waste', () => {
     const client = new Client({ connectionString: url });
     await client.connect();
     // The new log's rows are all before the previous owner's cut, so they look like garbage to it.
-    const dropping = new LogSegments().dropWaste(client, 5, own);
+    const dropping = new LogSegments().dropGarbage(client, 5, own);
     await expect(dropping).rejects.toThrow(LogStoreError);
     await expect(dropping).rejects.toMatchObject({ code: 'fenced' });
     await client.end();
@@ -259,7 +259,7 @@ describe('database of a Latchkey that knew no segments', () => {
   it('has its rows read where they are, and emptied when they are waste; new ones go into a segment', async () => {
     await append(1, 3);
     await stores.logStore.close();
-    await takeBack(url, CreateLogSegments1766200000000);
+    await revertMigrations(url, CreateLogSegments1766200000000);
     expect(await rowsByTable()).toEqual({ log_batch: numbers(1, 3) });
     expect(await loadedIndices()).toEqual(numbers(1, 3));
     await append(4, 5);

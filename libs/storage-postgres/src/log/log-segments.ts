@@ -24,7 +24,7 @@ const UNUSED = TABLES.map((table) => `SELECT '${table}' AS name WHERE pg_relatio
 );
 
 /** SQL that tests whether no row starts after the cut, $1. `max` uses the index; a search for such a row might scan. */
-const isWaste = (table: string): string => `coalesce((SELECT max(first_index) FROM ONLY ${table}) <= $1, true)`;
+const isGarbage = (table: string): string => `coalesce((SELECT max(first_index) FROM ONLY ${table}) <= $1, true)`;
 
 /**
  * Rotates the log across several tables, its segments. A segment is truncated once all its rows are garbage, because
@@ -52,24 +52,24 @@ export class LogSegments {
    * cut.
    * @throws LogStoreError fenced; any error of the client
    */
-  async dropWaste(client: ClientBase, through: number, writer: Writer): Promise<void> {
+  async dropGarbage(client: ClientBase, through: number, writer: Writer): Promise<void> {
     const { rows } = await client.query<{ readonly name: string }>(UNUSED);
     const unused = new Set(rows.map(({ name }) => name));
     const next = LOG_SEGMENTS.find(({ table }) => unused.has(table));
     if (next !== undefined && !unused.has(this.inUse.table)) this.inUse = next;
     for (const table of TABLES) {
       if (table === this.inUse.table || unused.has(table)) continue;
-      await emptyIfWaste(client, { table, through }, writer);
+      await truncateIfGarbage(client, { table, through }, writer);
     }
   }
 }
 
-async function emptyIfWaste(
+async function truncateIfGarbage(
   client: ClientBase,
   { table, through }: { readonly table: string; readonly through: number },
   writer: Writer,
 ): Promise<void> {
-  const seen = await client.query<{ readonly is_waste: boolean }>(`SELECT ${isWaste(table)} AS is_waste`, [through]);
+  const seen = await client.query<{ readonly is_waste: boolean }>(`SELECT ${isGarbage(table)} AS is_waste`, [through]);
   if (seen.rows[0]?.is_waste !== true) return;
   await client.query(`BEGIN; SET LOCAL lock_timeout = ${EMPTY_LOCK_TIMEOUT_MS}`);
   try {
@@ -82,7 +82,7 @@ async function emptyIfWaste(
   // Check again under the lock. A write may have been in flight, or another process may have claimed the database and
   // started a new log with the same indexes.
   const { rows } = await client.query<{ readonly is_waste: boolean; readonly epoch: string }>(
-    `SELECT ${isWaste(table)} AS is_waste, epoch FROM ${CHECKPOINT_TABLE}`,
+    `SELECT ${isGarbage(table)} AS is_waste, epoch FROM ${CHECKPOINT_TABLE}`,
     [through],
   );
   if (safeIntegerFrom(rows[0]?.epoch, 'the epoch') !== writer.epoch) throw await refusalOf(client, writer);

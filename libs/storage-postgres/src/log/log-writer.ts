@@ -10,9 +10,9 @@ import type { StatementValue } from '../connection/statement-bytes.js';
 export type LogWrite = {
   readonly epoch: number;
   /** The location of the store row after the previous write. */
-  readonly place: RowPlace;
+  readonly place: RowLocation;
   /** See `ConfirmedState`. */
-  readonly confirmed: { assertKept(client: ClientBase): Promise<void> };
+  readonly confirmed: { assertNotRolledBack(client: ClientBase): Promise<void> };
   /** The contents of the store row after this write. */
   readonly state: DurableRow;
   /** Rows that begin here or later are dropped first. Null: none. */
@@ -25,7 +25,7 @@ export type LogWrite = {
 };
 
 /** A row's physical location: Postgres' `ctid`, as text. Every update changes it. */
-export type RowPlace = string;
+export type RowLocation = string;
 
 /**
  * A table that holds part of the log, and the statements that write to it
@@ -85,7 +85,7 @@ export const LOG_SEGMENTS: readonly LogSegment[] = SEGMENT_TABLES.map((table, at
  * @returns the new location of the store row
  * @throws LogStoreError fenced; any error of the client
  */
-export async function writeLog(client: ClientBase, write: LogWrite): Promise<RowPlace> {
+export async function writeLog(client: ClientBase, write: LogWrite): Promise<RowLocation> {
   return fenced(client, write, async (place) => {
     const [row] = write.rows;
     const { answerTimeoutMs, segment } = write;
@@ -95,7 +95,7 @@ export async function writeLog(client: ClientBase, write: LogWrite): Promise<Row
     }
     const values = [...stateValues(write, place), ...replaceValues(write)];
     const timed = withTimeout({ ...segment.replace, values }, answerTimeoutMs);
-    const { rows } = await client.query<{ readonly place: RowPlace }>(timed);
+    const { rows } = await client.query<{ readonly place: RowLocation }>(timed);
     return rows[0]?.place ?? null;
   });
 }
@@ -108,27 +108,27 @@ export async function writeLog(client: ClientBase, write: LogWrite): Promise<Row
 export async function fenced(
   client: ClientBase,
   { epoch, place, confirmed }: Pick<LogWrite, 'epoch' | 'place' | 'confirmed'>,
-  statement: (place: RowPlace) => Promise<RowPlace | null>,
-): Promise<RowPlace> {
+  statement: (place: RowLocation) => Promise<RowLocation | null>,
+): Promise<RowLocation> {
   const written = await statement(place);
   if (written !== null) return written;
   // Restoring a dump moves the row too.
-  await confirmed.assertKept(client);
-  const moved = await placeOfStore(client, epoch);
+  await confirmed.assertNotRolledBack(client);
+  const moved = await locateStoreRow(client, epoch);
   const writtenThere = moved === null || moved === place ? null : await statement(moved);
   if (writtenThere === null) throw new LogStoreError('fenced', 'another process has claimed the database');
   return writtenThere;
 }
 
 /** Returns the location of the store row, or null if the store has been claimed again. */
-export async function placeOfStore(client: ClientBase, epoch: number): Promise<RowPlace | null> {
+export async function locateStoreRow(client: ClientBase, epoch: number): Promise<RowLocation | null> {
   const text = `SELECT ctid AS place FROM ${STORE_ROW} AND epoch = $1`;
-  const { rows } = await client.query<{ readonly place: RowPlace }>(text, [epoch]);
+  const { rows } = await client.query<{ readonly place: RowLocation }>(text, [epoch]);
   return rows[0]?.place ?? null;
 }
 
 /** Returns the parameters of `OWNER`, in text format. */
-export function stateValues({ epoch, state }: Pick<LogWrite, 'epoch' | 'state'>, place: RowPlace): StatementValue[] {
+export function stateValues({ epoch, state }: Pick<LogWrite, 'epoch' | 'state'>, place: RowLocation): StatementValue[] {
   const { currentTerm, votedFor, tail } = state;
   return [
     `${epoch}`,

@@ -36,7 +36,7 @@ const MIGRATIONS = [
 ];
 
 /** Reverts `oldest` and all later migrations, to produce the database of an older release. */
-export async function takeBack(url: string, oldest: new () => MigrationInterface): Promise<void> {
+export async function revertMigrations(url: string, oldest: new () => MigrationInterface): Promise<void> {
   // Only `query` of a query runner is used.
   const runner = { query: (text: string) => queryOnce(url, text) } as unknown as QueryRunner;
   for (const Migration of MIGRATIONS) {
