@@ -1,6 +1,6 @@
 import type { Membership, NodeId } from '@latchkey/raft';
-import { cutForGood, deafen } from './faults/network-faults.js';
-import { canDoWithout, damagedNodes, possibleMemberships } from './faults/possible-memberships.js';
+import { cutUntilHealed, deafen } from './faults/network-faults.js';
+import { hasQuorumWithout, damagedNodes, possibleMemberships } from './faults/possible-memberships.js';
 import { isSameMembership, membersOf, voterSetsOf } from './invariants/quorum.js';
 import type { SimulatedNode } from './node/simulated-node.js';
 import { Random } from './world/random.js';
@@ -86,7 +86,7 @@ function leaveQuorum(world: World, random: Random, memberships: readonly Members
   const lost = new Set(damaged);
   const wanted = random.integer(0, voters.size);
   for (const id of random.shuffled([...voters]).slice(0, wanted)) {
-    if (canDoWithout(memberships, new Set([...lost, id]))) lost.add(id);
+    if (hasQuorumWithout(memberships, new Set([...lost, id]))) lost.add(id);
   }
   const serving = world.nodes.filter(({ id }) => voters.has(id) && !lost.has(id));
   const unaware = world.nodes
@@ -110,7 +110,7 @@ function cutVoters(
   const members = membersOf(world.committed.membership);
   for (const node of world.nodes) if (members.has(node.id) || voters.includes(node)) node.start();
   if (topology !== 'deafLeader') {
-    cutForGood(
+    cutUntilHealed(
       world,
       random,
       topology,

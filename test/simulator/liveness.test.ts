@@ -113,7 +113,7 @@ describe('the final probe', () => {
 });
 
 describe('settings that name no member any more', () => {
-  it('are written anew for a member, which starts again to read them, and those of the others are left alone', async () => {
+  it('are rewritten for a member, which starts again to read them, and those of the others are left alone', async () => {
     const world = chain([1, 1, 1]);
     await world.runUntil(A_MOMENT_MS);
     const [lost, ...others] = world.nodes;

@@ -5,7 +5,7 @@ import type { Operator } from './faults/operator.js';
 import { isJoint, isQuorum, isSameMembership, membersOf, voterSetsOf } from './invariants/quorum.js';
 import { freezeFaults, rewriteSettings, type Serving } from './liveness-topology.js';
 import type { SimulatedNode } from './node/simulated-node.js';
-import { hasAuthentication, nodesBeginAnew } from './plan.js';
+import { hasAuthentication, checksStoreIdentity } from './plan.js';
 import type { World } from './world/world.js';
 
 /** See docs/internals/simulation.md. */
@@ -18,7 +18,7 @@ const CONVERGENCE_MS = 60_000;
 const SERVE_AGAIN_MS = 1_000;
 /** Clients give up after ten seconds. */
 const DRAIN_MS = 15_000;
-const CONVERGENCE_LOOK_MS = 100;
+const CONVERGENCE_POLL_MS = 100;
 /** The time allowed after a lease's TTL for it to expire (FAILURE-MODES 40), and for every node to apply that. */
 const LEASE_LATE_MS = 3_000;
 /** How long to check that restarted, removed nodes do not disrupt the cluster. */
@@ -34,7 +34,7 @@ export async function checkLiveness(world: World, workload: Workload, operator: 
   if (world.violation === null) await checkConvergence(world, workload);
   if (world.violation === null) await checkRemovedAreQuiet(world);
   const [unanswered] = operator.unanswered;
-  if (unanswered !== undefined) late(world, `${unanswered} was never answered`);
+  if (unanswered !== undefined) reportViolation(world, `${unanswered} was never answered`);
 }
 
 async function checkQuorumServes(world: World, workload: Workload, { nodes: quorum, isCut }: Serving): Promise<void> {
@@ -47,12 +47,13 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
     // Raft cannot elect a leader here: every node that reaches a majority is behind a voter that it needs.
     return world.trace.note(world.nowMs, null, 'liveness excused');
   }
-  if (!hasLeader) return late(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
+  if (!hasLeader)
+    return reportViolation(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
   // A bootstrap token waits for the cluster version, which is raised only while the leader reaches every member.
   if (hasAuthentication(world.plan) && !(await world.runUntil(deadlineMs, () => canInstallTokens(leaders())))) {
     const isExcused = leaders().some((leader) => missesMember(world, leader));
     if (isExcused) return world.trace.note(world.nowMs, null, 'liveness excused');
-    return late(world, `the cluster version was not raised within ${allowedMs} ms`);
+    return reportViolation(world, `the cluster version was not raised within ${allowedMs} ms`);
   }
   // With cut links, not every node reaches the leader, so clients connect to the leader itself. Otherwise they avoid
   // removed nodes: each one that does not know of its removal would delay them by half a second.
@@ -60,9 +61,10 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
     isCut && leaders().length > 0 ? leaders() : membersAmong(quorum, world);
   const prober = workload.prober(() => serving().map(({ id }) => id));
   const probed = await settled(world, deadlineMs, prober.writeAndRead());
-  if (probed !== true) return late(world, `no fresh write and read by the quorum within ${allowedMs} ms`);
+  if (probed !== true) return reportViolation(world, `no fresh write and read by the quorum within ${allowedMs} ms`);
   const granted = await settled(world, deadlineMs, prober.takesLocksInOrder());
-  if (granted !== true) late(world, `three who waited for a lock were not granted it in turn within ${allowedMs} ms`);
+  if (granted !== true)
+    reportViolation(world, `three who waited for a lock were not granted it in turn within ${allowedMs} ms`);
   void prober.close();
 }
 
@@ -87,7 +89,7 @@ export function isSomebodyElectable({ nodes, network, committed, plan }: World):
   const up = nodes.filter(({ id, isUp }) => isUp && voters.has(id));
   // The first start of a cluster needs all its members, not only a majority.
   const isFirstStart =
-    nodesBeginAnew(plan) &&
+    checksStoreIdentity(plan) &&
     committed.committedIndex === 0 &&
     up.every(({ disk }) => disk.image.identity.founders === null);
   const reachesAll = ({ id }: SimulatedNode): boolean =>
@@ -120,7 +122,7 @@ async function checkConvergence(world: World, workload: Workload): Promise<void>
   for (const node of membersOfCluster(world)) node.start();
   world.trace.note(world.nowMs, null, 'healAll');
   await world.runUntil(world.nowMs + SERVE_AGAIN_MS);
-  await checkWatchersGoOn(world);
+  await checkWatchersProgress(world);
   await withinConvergence(world, 'the fleet did not settle', () => workload.fleet?.whatIsUnsettled() ?? null);
   if (world.violation !== null) return;
   workload.end();
@@ -133,7 +135,7 @@ async function checkConvergence(world: World, workload: Workload): Promise<void>
 }
 
 /** Checks that every watcher that is behind makes progress, however slowly. */
-async function checkWatchersGoOn(world: World): Promise<void> {
+async function checkWatchersProgress(world: World): Promise<void> {
   const { watchOrder } = world.invariants;
   const { lastRevision } = watchOrder;
   const before = watchOrder.awaited(lastRevision);
@@ -143,26 +145,27 @@ async function checkWatchersGoOn(world: World): Promise<void> {
   };
   const deadlineMs = world.nowMs + CONVERGENCE_MS;
   while (world.violation === null && world.nowMs < deadlineMs && silent().length > 0) {
-    await world.runUntil(world.nowMs + CONVERGENCE_LOOK_MS);
+    await world.runUntil(world.nowMs + CONVERGENCE_POLL_MS);
   }
   const [first] = silent();
-  if (first !== undefined) late(world, `${first}, and was given nothing for ${CONVERGENCE_MS} ms`);
+  if (first !== undefined) reportViolation(world, `${first}, and was given nothing for ${CONVERGENCE_MS} ms`);
 }
 
 /** Restarts removed nodes, which may not know of their removal. They must not change the members' terms, or lead. */
 async function checkRemovedAreQuiet(world: World): Promise<void> {
   const members = membersOfCluster(world);
   const removed = world.nodes.filter(({ disk }) => disk.image.damage === null && disk.image.lastIndex > 0);
-  const strangers = removed.filter((node) => !members.includes(node));
-  if (strangers.length === 0) return;
+  const nonMembers = removed.filter((node) => !members.includes(node));
+  if (nonMembers.length === 0) return;
   const termsBefore = termsOf(members);
-  for (const node of strangers) node.start();
-  world.trace.note(world.nowMs, null, 'removed start', { detail: strangers.map(({ id }) => id).join(' ') });
+  for (const node of nonMembers) node.start();
+  world.trace.note(world.nowMs, null, 'removed start', { detail: nonMembers.map(({ id }) => id).join(' ') });
   await world.runUntil(world.nowMs + QUIET_ELECTION_TIMEOUTS * world.plan.electionTimeoutMs);
   const terms = termsOf(members);
-  if (terms !== termsBefore) late(world, `those who were removed disturb: terms ${termsBefore} became ${terms}`);
-  const leader = strangers.find(({ life }) => life?.replica.status().role === 'leader');
-  if (leader !== undefined) late(world, `${leader.id} was removed, and leads`);
+  if (terms !== termsBefore)
+    reportViolation(world, `those who were removed disturb: terms ${termsBefore} became ${terms}`);
+  const leader = nonMembers.find(({ life }) => life?.replica.status().role === 'leader');
+  if (leader !== undefined) reportViolation(world, `${leader.id} was removed, and leads`);
 }
 
 const termsOf = (nodes: readonly SimulatedNode[]): string =>
@@ -206,20 +209,21 @@ async function withinConvergence(
   while (world.violation === null) {
     const difference = differs(world);
     if (difference === null) return;
-    if (world.nowMs >= deadlineMs) return late(world, `${otherwise} within ${CONVERGENCE_MS} ms: ${difference}`);
-    await world.runUntil(world.nowMs + CONVERGENCE_LOOK_MS);
+    if (world.nowMs >= deadlineMs)
+      return reportViolation(world, `${otherwise} within ${CONVERGENCE_MS} ms: ${difference}`);
+    await world.runUntil(world.nowMs + CONVERGENCE_POLL_MS);
   }
 }
 
-async function within(world: World, allowedMs: number, isSo: () => boolean, otherwise: string): Promise<void> {
+async function within(world: World, allowedMs: number, condition: () => boolean, otherwise: string): Promise<void> {
   const deadlineMs = world.nowMs + allowedMs;
-  while (world.violation === null && !isSo()) {
-    if (world.nowMs >= deadlineMs) return late(world, `${otherwise} within ${allowedMs} ms`);
-    await world.runUntil(world.nowMs + CONVERGENCE_LOOK_MS);
+  while (world.violation === null && !condition()) {
+    if (world.nowMs >= deadlineMs) return reportViolation(world, `${otherwise} within ${allowedMs} ms`);
+    await world.runUntil(world.nowMs + CONVERGENCE_POLL_MS);
   }
 }
 
-function late(world: World, message: string): void {
+function reportViolation(world: World, message: string): void {
   if (world.violation === null) world.violate({ invariant: 'liveness', message });
 }
 

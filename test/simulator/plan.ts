@@ -44,7 +44,7 @@ export const FAULT_CLASSES = [
   'wipeRejoin',
   'amnesia',
   'bitRot',
-  'astray',
+  'divergedState',
   'tinySteps',
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];
@@ -53,13 +53,11 @@ export type FaultClass = (typeof FAULT_CLASSES)[number];
 const DRAWN_CLASSES = FAULT_CLASSES.filter((name) => name !== 'tinySteps');
 
 /** A node recovers from these faults by rejoining with an empty store. */
-const OF_NODES_THAT_BEGIN_ANEW: readonly FaultClass[] = ['amnesia', 'bitRot', 'astray'];
+const REJOIN_CLASSES: readonly FaultClass[] = ['amnesia', 'bitRot', 'divergedState'];
 
 /** Whether nodes check the identity of each other's stores, and rejoin with an empty store after a data loss. */
-export function nodesBeginAnew({ profile, faults }: Pick<SimulationPlan, 'profile' | 'faults'>): boolean {
-  return (
-    profile === 'stores' || profile === 'secure' || OF_NODES_THAT_BEGIN_ANEW.some((name) => faults[name] !== undefined)
-  );
+export function checksStoreIdentity({ profile, faults }: Pick<SimulationPlan, 'profile' | 'faults'>): boolean {
+  return profile === 'stores' || profile === 'secure' || REJOIN_CLASSES.some((name) => faults[name] !== undefined);
 }
 
 /** Whether the nodes have a bootstrap token, which turns authentication on. */
@@ -80,7 +78,7 @@ export const PROFILES = [
 export type Profile = (typeof PROFILES)[number];
 
 /** The faults that nodes tolerate without checking store identities. */
-const SWARM_CLASSES = DRAWN_CLASSES.filter((name) => !OF_NODES_THAT_BEGIN_ANEW.includes(name));
+const SWARM_CLASSES = DRAWN_CLASSES.filter((name) => !REJOIN_CLASSES.includes(name));
 
 /** Classes that a profile draws from; `stores` draws from all. */
 const CLASSES_OF: Readonly<Record<Profile, readonly FaultClass[]>> = {
@@ -194,6 +192,9 @@ export type PlanOptions = {
   readonly hasLyingDisks?: boolean | 'checkpoints';
 };
 
+/** Random stream labels that differ from their class's name. Changing a label changes the runs of existing seeds. */
+const STREAM_LABELS: Readonly<Partial<Record<FaultClass, string>>> = { divergedState: 'astray' };
+
 export const DEFAULT_SECONDS = 30;
 const MAX_TRAILING_ENTRIES = 100;
 /** A run rarely gets this far: it has only the periodic checkpoints, and keeps its whole log. */
@@ -215,11 +216,11 @@ export function planFor({
   const random = new Random(seed, 'plan');
   const faults: Partial<Record<FaultClass, number>> = {};
   // Some runs have very frequent faults, but most let clients make progress between them.
-  const wildness = random.pick([0.1, 0.3, 1]);
+  const intensityScale = random.pick([0.1, 0.3, 1]);
   for (const name of FAULT_CLASSES) {
     // Each class has its own random stream, so that adding a class does not change the runs without it.
-    const own = new Random(seed, `fault ${name}`);
-    const [isOn, intensity] = [own.chance(0.5), wildness * own.between(0.05, 1)];
+    const own = new Random(seed, `fault ${STREAM_LABELS[name] ?? name}`);
+    const [isOn, intensity] = [own.chance(0.5), intensityScale * own.between(0.05, 1)];
     const isDrawn = isOn && CLASSES_OF[profile].includes(name);
     if ((isDrawn || including.includes(name)) && !without.includes(name)) faults[name] = intensity;
   }

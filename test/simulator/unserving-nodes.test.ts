@@ -62,7 +62,7 @@ class Cluster {
     const times = { sessionTtlMs: 10_000, requestTimeoutMs: REQUEST_TIMEOUT_MS, clockRate: 1, nodeClockRateMax: 1 };
     const client = new SdkClient(this.context, { name: `c${number}`, number, ...times });
     const core = await client.opened(nodes.map(({ id }) => id));
-    return core === null ? expect.fail(`client ${number} could not connect`) : SdkClient.faceOf(core);
+    return core === null ? expect.fail(`client ${number} could not connect`) : SdkClient.publicApiOf(core);
   }
 
   /** Nothing is tried twice: the client must find a serving node within the time-out of each call. */

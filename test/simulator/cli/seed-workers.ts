@@ -22,7 +22,7 @@ export class SeedWorkers {
   private readonly outcomes = new Map<number, SeedOutcome>();
   private readonly runningSeeds = new Map<ChildProcess, number>();
   private nextSeed: number;
-  private nextToTell: number;
+  private nextToReport: number;
   private isEnded = false;
 
   constructor(
@@ -30,7 +30,7 @@ export class SeedWorkers {
     private readonly options: SeedWorkersOptions,
   ) {
     this.nextSeed = seeds.first;
-    this.nextToTell = seeds.first;
+    this.nextToReport = seeds.first;
   }
 
   /** @throws Error if a worker exits abnormally */
@@ -69,11 +69,11 @@ export class SeedWorkers {
 
   private take(outcome: SeedOutcome): void {
     this.outcomes.set(outcome.seed, outcome);
-    for (let next = this.outcomes.get(this.nextToTell); next !== undefined && !this.isEnded;) {
-      this.outcomes.delete(this.nextToTell);
-      this.nextToTell += 1;
+    for (let next = this.outcomes.get(this.nextToReport); next !== undefined && !this.isEnded;) {
+      this.outcomes.delete(this.nextToReport);
+      this.nextToReport += 1;
       this.isEnded = !this.options.onOutcome(next);
-      next = this.outcomes.get(this.nextToTell);
+      next = this.outcomes.get(this.nextToReport);
     }
   }
 }

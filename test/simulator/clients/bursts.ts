@@ -1,6 +1,6 @@
 import { ReplicaError } from '@latchkey/replica';
 import { encodeCommandBatch, key, type PutOperation } from '@latchkey/state-machine';
-import type { Life } from '../node/simulated-node.js';
+import type { Incarnation } from '../node/simulated-node.js';
 import type { HistoryRecorder } from './history-recorder.js';
 import type { ClientWorld } from './sdk-client.js';
 import { bytesOf } from './text-bytes.js';
@@ -30,7 +30,7 @@ export class Bursts {
     }
   }
 
-  private put(life: Life): void {
+  private put(life: Incarnation): void {
     const { world } = this.context;
     const value = this.history.nextValue();
     const { history } = this;

@@ -1,7 +1,7 @@
 import { parseFrame, type NodeAnnouncement, type RequestFrame, type ResponseFrame } from '@latchkey/contracts';
 import type { ClientConnection, ClientLink, Principal, SharedMessage } from '@latchkey/node-service';
 import type { Connection, ConnectionListener, Connector } from '@latchkey/sdk-core';
-import type { ConnectedClient, Life, SimulatedNode } from '../node/simulated-node.js';
+import type { ConnectedClient, Incarnation, SimulatedNode } from '../node/simulated-node.js';
 import type { EventQueue } from '../world/event-queue.js';
 import type { Random } from '../world/random.js';
 import type { ClientMachine } from './client-machine.js';
@@ -64,7 +64,7 @@ type Ends = {
 class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
   /** The simulated wire has no send buffer. */
   readonly unsentBytes = 0;
-  private life: Life | null = null;
+  private life: Incarnation | null = null;
   private server: ClientConnection | null = null;
   private isClosedByClient = false;
   /** Nothing gets through any more, in either direction. */

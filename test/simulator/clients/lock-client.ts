@@ -3,7 +3,7 @@ import type { LockBelief } from '../invariants/client-beliefs.js';
 import { SdkClient, type ClientWorld } from './sdk-client.js';
 
 const HOLD_MS = { min: 5, max: 1_500 };
-const LOOK_MS = 150;
+const POLL_MS = 150;
 const PATIENCE_MS = { min: 200, max: 6_000 };
 const MEAN_THINK_MS = 200;
 /** With the `clientPause` fault, the probability that a holder is paused for longer than its lease's TTL. */
@@ -55,7 +55,7 @@ export class LockClient {
       if (this.held === null) continue;
       this.options.onGranted();
       await this.hold(this.held, isOver);
-      await this.giveBack(this.held);
+      await this.release(this.held);
       this.held = null;
     }
     await this.sdk.close();
@@ -69,14 +69,14 @@ export class LockClient {
     if (abort !== null) {
       const { machine } = this.sdk;
       world.queue.schedule(world.nowMs + random.between(0, waitMs), () =>
-        machine.process.run(() => abort.abort(CALLED_BACK)),
+        machine.process.run(() => abort.abort(WAIT_ABORTED)),
       );
     }
     try {
       const options = abort === null ? { waitMs } : { waitMs, signal: abort.signal };
-      return await SdkClient.faceOf(core).lock(name).acquire(options);
+      return await SdkClient.publicApiOf(core).lock(name).acquire(options);
     } catch (error) {
-      if (error !== CALLED_BACK) {
+      if (error !== WAIT_ABORTED) {
         this.sdk.expect(error, ['LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'UNAVAILABLE', 'OVERLOADED', 'CLIENT_CLOSED']);
       }
       return null;
@@ -94,11 +94,11 @@ export class LockClient {
       world.queue.schedule(untilMs, () => machine.process.resume());
     }
     // A paused client notices a lost lock only after it resumes.
-    while (world.nowMs <= untilMs && !isOver() && !lock.signal.aborted) await world.sleep(LOOK_MS);
+    while (world.nowMs <= untilMs && !isOver() && !lock.signal.aborted) await world.sleep(POLL_MS);
     if (machine.process.paused) await world.sleep(untilMs - world.nowMs);
   }
 
-  private async giveBack(lock: Lock): Promise<void> {
+  private async release(lock: Lock): Promise<void> {
     try {
       await lock.release();
     } catch (error) {
@@ -107,4 +107,4 @@ export class LockClient {
   }
 }
 
-const CALLED_BACK = new Error('called back');
+const WAIT_ABORTED = new Error('called back');

@@ -5,7 +5,7 @@ import type { HistoryRecorder } from './history-recorder.js';
 import { SdkClient, type ClientWorld } from './sdk-client.js';
 
 const WAITERS = 3;
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 type Opened = { readonly sdk: SdkClient; readonly core: ClientCore };
 
@@ -30,14 +30,14 @@ export class Prober {
     const { sdk, core } = await this.opened();
     const client = new DataClient(this.context, sdk, { keyCount: 1, thinkMs: 0, history: this.history });
     const key = `${UNIQUE_VALUES_PREFIX}liveness`;
-    while (!(await client.write(core, key, this.history.nextValue()))) await this.context.world.sleep(LOOK_MS);
-    while (!(await client.read(core, key))) await this.context.world.sleep(LOOK_MS);
+    while (!(await client.write(core, key, this.history.nextValue()))) await this.context.world.sleep(POLL_MS);
+    while (!(await client.read(core, key))) await this.context.world.sleep(POLL_MS);
     return true;
   }
 
   /** Checks that several waiters get a lock in order, each after the previous release. Retries until that succeeds. */
   async takesLocksInOrder(): Promise<boolean> {
-    while (!(await this.takeTurns())) await this.context.world.sleep(LOOK_MS);
+    while (!(await this.takeTurns())) await this.context.world.sleep(POLL_MS);
     return true;
   }
 
@@ -58,7 +58,7 @@ export class Prober {
       turns.push(turn);
       const leaseId = core.session?.id ?? '';
       // Wait for this queue entry before starting the next waiter.
-      if (!(await this.isThere(core, `locks/${name}/${leaseId}`))) return false;
+      if (!(await this.waitForKey(core, `locks/${name}/${leaseId}`))) return false;
     }
     for (const [place, { lock }] of turns.entries()) {
       const granted = await lock;
@@ -74,7 +74,7 @@ export class Prober {
 
   private async acquire(sdk: SdkClient, core: ClientCore, name: string): Promise<Lock | null> {
     try {
-      return await SdkClient.faceOf(core).lock(name).acquire();
+      return await SdkClient.publicApiOf(core).lock(name).acquire();
     } catch (error) {
       sdk.expect(error, ['UNAVAILABLE', 'OVERLOADED', 'CLIENT_CLOSED']);
       return null;
@@ -82,7 +82,7 @@ export class Prober {
   }
 
   /** Waits until the key exists. Returns false if the session is lost first. */
-  private async isThere(core: ClientCore, key: string): Promise<boolean> {
+  private async waitForKey(core: ClientCore, key: string): Promise<boolean> {
     const { session } = core;
     while (core.session === session) {
       try {
@@ -90,7 +90,7 @@ export class Prober {
       } catch {
         // Retry.
       }
-      await this.context.world.sleep(LOOK_MS);
+      await this.context.world.sleep(POLL_MS);
     }
     return false;
   }
@@ -102,7 +102,7 @@ export class Prober {
       this.clients.push(sdk);
       const core = await sdk.opened(this.parts.nodeIds());
       if (core !== null) return { sdk, core };
-      await this.context.world.sleep(LOOK_MS);
+      await this.context.world.sleep(POLL_MS);
     }
   }
 }

@@ -65,7 +65,7 @@ export class SdkClient {
   }
 
   /** Wraps an open client in the SDK's public API. */
-  static faceOf(core: ClientCore): Latchkey {
+  static publicApiOf(core: ClientCore): Latchkey {
     return new Latchkey(core);
   }
 

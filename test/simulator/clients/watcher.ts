@@ -31,13 +31,13 @@ export class Watcher {
 
   private async follow(core: ClientCore, isOver: () => boolean): Promise<void> {
     const { world, random } = this.context;
-    const { kv } = SdkClient.faceOf(core);
+    const { kv } = SdkClient.publicApiOf(core);
     const stopped = new AbortController();
-    const look = (): void => {
+    const pollForEnd = (): void => {
       if (isOver()) stopped.abort();
-      else world.queue.schedule(world.nowMs + LOOK_MS, look);
+      else world.queue.schedule(world.nowMs + POLL_MS, pollForEnd);
     };
-    look();
+    pollForEnd();
     try {
       const events = kv.watch({ prefix: this.prefix }, { fromRevision: this.nextRevision, signal: stopped.signal });
       for await (const { key, revision, entry } of events) {
@@ -51,12 +51,12 @@ export class Watcher {
 
   /** Buffers an event. A revision is known to be complete only when the next one starts. */
   private take(revision: number, event: SeenEvent): void {
-    if (revision !== this.gatheredRevision) this.hand();
+    if (revision !== this.gatheredRevision) this.reportRevision();
     this.gatheredRevision = revision;
     this.gathered.push(event);
   }
 
-  private hand(): void {
+  private reportRevision(): void {
     if (this.gathered.length === 0) return;
     const { invariants } = this.context.world;
     invariants.watched({ watcher: this.sdk.options.name, revision: this.gatheredRevision, events: this.gathered });
@@ -66,7 +66,7 @@ export class Watcher {
 
   private ended(error: unknown): void {
     if (!hasCode(error, 'COMPACTED')) return void this.sdk.expect(error, ['UNAVAILABLE', 'CLIENT_CLOSED']);
-    this.hand();
+    this.reportRevision();
     const compactRevision = Number(error.details['compactRevision']);
     // If only delivered revisions were compacted, the watch should not have ended.
     if (!(compactRevision >= this.nextRevision)) {
@@ -83,4 +83,4 @@ export class Watcher {
   }
 }
 
-const LOOK_MS = 500;
+const POLL_MS = 500;

@@ -40,12 +40,12 @@ export type DiskWorld = {
   readonly onWritten: (write: DiskWrite) => void;
   readonly onCheckpoint: (write: CheckpointWrite) => void;
   /** Called just before the process empties its store to rejoin. */
-  readonly onBegunAnew: () => void;
+  readonly onStoreReset: () => void;
   /** Returns the chain hash of the committed log up to `index`; null if `index` is not committed. */
   readonly committedChainAt: (index: number) => number | null;
 };
 
-const STALL_LOOK_MS = 200;
+const STALL_POLL_MS = 200;
 
 /** A pending write. `run` applies it to the disk atomically. */
 type Write = { readonly kind: WriteKind; readonly run: () => void };
@@ -157,7 +157,7 @@ export class DiskAccess {
     const finish = (): void => {
       const { stalledUntilMs } = this.disk.health;
       // Poll, because a stall is cut short when the fault phase ends.
-      if (queue.nowMs < stalledUntilMs) queue.schedule(Math.min(stalledUntilMs, queue.nowMs + STALL_LOOK_MS), finish);
+      if (queue.nowMs < stalledUntilMs) queue.schedule(Math.min(stalledUntilMs, queue.nowMs + STALL_POLL_MS), finish);
       else callback();
     };
     queue.schedule(queue.nowMs + this.disk.health.latencyMs(), finish);

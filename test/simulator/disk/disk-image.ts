@@ -81,7 +81,7 @@ export type DiskCopy = Pick<DiskImage, 'hardState' | 'base' | 'checkpoint' | 'id
 const NO_CHAIN = -1;
 const NOTHING_REMOVED: readonly number[] = [];
 const EMPTY: LogPosition = { index: logIndex(0), term: term(0) };
-export const NOBODY: ImageIdentity = {
+export const EMPTY_IDENTITY: ImageIdentity = {
   storeId: '',
   epoch: 0,
   claims: [],
@@ -104,7 +104,7 @@ export class DiskImage {
   damage: Damage | null = null;
   /** The contents before a data loss. Kept until the store is reset, because the cluster may still rely on them. */
   before: DiskImage | null = null;
-  identity: ImageIdentity = NOBODY;
+  identity: ImageIdentity = EMPTY_IDENTITY;
   /** Incremented when the store is reset, replaced or rolled back. Invariants track votes per value of this counter. */
   historyCount = 0;
   private entries: LogEntry[] = [];

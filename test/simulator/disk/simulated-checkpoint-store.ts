@@ -37,7 +37,7 @@ export class SimulatedCheckpointStore implements CheckpointStore {
     return this.access.read(() =>
       keys.map((key) => {
         const name = rowKeyOf(key);
-        assertWhole(this.image, name);
+        assertUndamaged(this.image, name);
         return this.image.rowAt(name)?.value.slice() ?? null;
       }),
     );
@@ -99,7 +99,7 @@ export class SimulatedCheckpointStore implements CheckpointStore {
 }
 
 /** @throws LogStoreError corrupt */
-function assertWhole({ damage }: DiskImage, name: string): void {
+function assertUndamaged({ damage }: DiskImage, name: string): void {
   if (damage?.type !== 'row' || damage.key !== name) return;
   throw new LogStoreError('corrupt', 'a row of the checkpoint is not what was written');
 }
@@ -122,7 +122,7 @@ class View implements CheckpointView {
       for (let byteCount = 0; byteCount < maxBytes;) {
         const [name, row] = this.rows[this.position] ?? [];
         if (row === undefined || name === undefined) break;
-        assertWhole(this.access.disk.image, name);
+        assertUndamaged(this.access.disk.image, name);
         this.position += 1;
         byteCount += row.key.byteLength + row.value.byteLength;
         page.push({ key: row.key.slice(), value: row.value.slice() });

@@ -53,7 +53,7 @@ export class SimulatedIdentityStore implements IdentityStore {
   startAnew(history: NewHistory): Promise<void> {
     return this.access.write('identity', () => {
       const { image } = this;
-      this.access.world.onBegunAnew();
+      this.access.world.onStoreReset();
       image.wipe();
       image.historyCount += 1;
       const { epoch } = image.identity;

@@ -42,7 +42,7 @@ describe('a damaged entry', () => {
     await expect(logStore.load()).resolves.toMatchObject({ base: { index: 2 }, entries: [{ index: 3 }] });
   });
 
-  it('is gone when the log is written anew from there on', async () => {
+  it('is gone when the log is rewritten from there on', async () => {
     const { logStore } = await withThreeEntries();
     place.disk.image.damage = { type: 'entry', index: logIndex(3) };
     await logStore.persist({ hardState: null, truncateFrom: logIndex(3), entries: [entry(3, 2)] });

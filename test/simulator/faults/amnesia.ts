@@ -5,7 +5,7 @@ import type { SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
-import { canDoWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
+import { hasQuorumWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
 
 const ROLL_BACK_CHANCE = 0.8;
 const BACK_UP_INTERVAL_MS = 2_000;
@@ -39,7 +39,7 @@ export class Amnesia {
     const memberships = possibleMemberships(world, operator.possibleTargets);
     // A node that has never participated has nothing to lose.
     const isUsed = image.identity.founders !== null && image.hardState.currentTerm > 0;
-    if (operator.isBusy || image.damage !== null || !isUsed || !canDoWithout(memberships, lost)) return;
+    if (operator.isBusy || image.damage !== null || !isUsed || !hasQuorumWithout(memberships, lost)) return;
     node.crash({ peersLearn: random.chance(0.5) });
     if (copy !== undefined && random.chance(ROLL_BACK_CHANCE) && this.isNoticed(node, copy)) {
       world.note(node, 'rolled back', `to ${copy.base.index + copy.entries.length}`);

@@ -4,7 +4,7 @@ import type { SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
-import { canDoWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
+import { hasQuorumWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
 
 /** The mean time between two scrubs of a disk. */
 const SCRUB_MEAN_MS = 1_500;
@@ -19,16 +19,16 @@ export class BitRot {
   scrub(): void {
     const { world, random } = this.context;
     for (const node of world.nodes) {
-      const look = (): void => {
+      const scrubOnce = (): void => {
         const { damage } = node.disk.image;
         if (node.life !== null && damage !== null && damage.type !== 'lost') {
           const { replica, process } = node.life;
           const error = new LogStoreError('corrupt', `${damage.type} found by a look through the disk`);
           process.run(() => replica.storeFoundCorrupt(error));
         }
-        world.queue.schedule(world.nowMs + random.exponential(SCRUB_MEAN_MS), look);
+        world.queue.schedule(world.nowMs + random.exponential(SCRUB_MEAN_MS), scrubOnce);
       };
-      world.queue.schedule(world.nowMs + random.exponential(SCRUB_MEAN_MS), look);
+      world.queue.schedule(world.nowMs + random.exponential(SCRUB_MEAN_MS), scrubOnce);
     }
   }
 
@@ -54,7 +54,7 @@ export class BitRot {
   strikeState(): void {
     const node = this.victim();
     if (node?.life === null || node === null) return;
-    node.life.isAstray = true;
+    node.life.hasDiverged = true;
     this.context.world.note(node, 'astray');
   }
 
@@ -66,7 +66,7 @@ export class BitRot {
     const lost = new Set([...damagedNodes(world), node.id]);
     const memberships = possibleMemberships(world, operator.possibleTargets);
     const isUsed = node.disk.image.identity.founders !== null && node.disk.image.hardState.currentTerm > 0;
-    return operator.isBusy || !isUsed || damagedNodes(world).has(node.id) || !canDoWithout(memberships, lost)
+    return operator.isBusy || !isUsed || damagedNodes(world).has(node.id) || !hasQuorumWithout(memberships, lost)
       ? null
       : node;
   }

@@ -4,7 +4,7 @@ import type { SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
-import { canDoWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
+import { hasQuorumWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
 
 /** A cluster with this many voters or fewer is rarely shrunk. */
 const USUAL_VOTERS_MIN = 3;
@@ -42,7 +42,7 @@ export function damageDisk({ world, random, operator }: MembershipFaultWorld): v
   const { image } = node.disk;
   const lost = new Set([...damagedNodes(world), node.id]);
   const memberships = possibleMemberships(world, operator.possibleTargets);
-  if (operator.isBusy || image.damage !== null || !canDoWithout(memberships, lost)) return;
+  if (operator.isBusy || image.damage !== null || !hasQuorumWithout(memberships, lost)) return;
   const rows = image.rowKeys;
   if (rows.length > 0 && random.chance(0.5)) image.damage = { type: 'row', key: random.pick(rows) };
   else if (image.lastIndex > image.base.index) {
@@ -63,7 +63,7 @@ export function repairDamaged({ world, operator }: MembershipFaultWorld): void {
 
 async function grow({ world, random, operator }: MembershipFaultWorld): Promise<void> {
   const { voters } = world.committed.membership;
-  const [newcomer] = random.shuffled(strangers(world));
+  const [newcomer] = random.shuffled(nonMembers(world));
   if (newcomer !== undefined && voters.length < MAX_VOTERS) await operator.admit(newcomer);
 }
 
@@ -97,7 +97,7 @@ async function removeAndBack(context: MembershipFaultWorld): Promise<void> {
 
 /** Adds up to two learners, and then replaces the set of voters in one change. */
 async function setVoters({ world, random, operator }: MembershipFaultWorld): Promise<void> {
-  for (const newcomer of random.shuffled(strangers(world)).slice(0, random.integer(0, 2))) {
+  for (const newcomer of random.shuffled(nonMembers(world)).slice(0, random.integer(0, 2))) {
     operator.boot(newcomer);
     await operator.change({ type: 'addLearner', node: newcomer.id, address: null });
     if (operator.isOver) return;
@@ -114,7 +114,7 @@ function someMember({ world, random, operator }: MembershipFaultWorld): NodeId {
 }
 
 /** Returns the undamaged nodes that are not members. */
-function strangers(world: World): readonly SimulatedNode[] {
+function nonMembers(world: World): readonly SimulatedNode[] {
   const members = membersOf(world.committed.membership);
   return world.nodes.filter(({ id, disk }) => !members.has(id) && disk.image.damage === null);
 }

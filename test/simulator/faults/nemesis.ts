@@ -27,13 +27,17 @@ import { Operator } from './operator.js';
 /** Mean time between two faults of one class at full intensity. */
 const MEAN_INTERVAL_MS = 4_000;
 /** Shorter mean intervals for faults that disrupt the cluster only briefly. */
-const OFTEN: Readonly<Partial<Record<FaultClass, number>>> = { transfer: 1_000, membership: 1_000, wipeRejoin: 2_000 };
-const SUPERVISOR_LOOK_MS = 50;
+const SHORT_INTERVALS_MS: Readonly<Partial<Record<FaultClass, number>>> = {
+  transfer: 1_000,
+  membership: 1_000,
+  wipeRejoin: 2_000,
+};
+const SUPERVISOR_POLL_MS = 50;
 const RESTART_MS = { min: 10, max: 3_000 };
 const SLOW_DISK_MS_MAX = 80;
 
 /** Fault classes that are injected repeatedly, each on its own schedule. */
-const STRIKING: readonly FaultClass[] = [
+const RECURRING_CLASSES: readonly FaultClass[] = [
   'clog',
   'isolate',
   'split',
@@ -59,7 +63,7 @@ const STRIKING: readonly FaultClass[] = [
   'wipeRejoin',
   'amnesia',
   'bitRot',
-  'astray',
+  'divergedState',
 ];
 
 /** Injects the plan's faults and restarts crashed nodes, until it is stopped. */
@@ -94,7 +98,7 @@ export class Nemesis {
         disk.health.latencyMs = () => this.random.exponential(meanMs);
       }
     }
-    for (const name of STRIKING) {
+    for (const name of RECURRING_CLASSES) {
       const intensity = faults[name];
       if (intensity !== undefined) this.strikeLater(name, intensity);
     }
@@ -110,7 +114,7 @@ export class Nemesis {
 
   private strikeLater(name: FaultClass, intensity: number): void {
     const { world, random } = this;
-    const meanMs = (OFTEN[name] ?? MEAN_INTERVAL_MS) / intensity;
+    const meanMs = (SHORT_INTERVALS_MS[name] ?? MEAN_INTERVAL_MS) / intensity;
     world.queue.schedule(world.nowMs + random.exponential(meanMs), () => {
       if (this.isStopped) return;
       this.strike(name);
@@ -156,7 +160,7 @@ export class Nemesis {
         return this.amnesia.strike();
       case 'bitRot':
         return this.bitRot.strikeDisk();
-      case 'astray':
+      case 'divergedState':
         return this.bitRot.strikeState();
       case 'clog':
         return world.network.clog({ from: node.id, to: random.pick(world.nodes).id }, world.nowMs + durationMs);
@@ -178,7 +182,7 @@ export class Nemesis {
         if (!this.isStopped && node.isSupervised) node.start();
       });
     }
-    world.queue.schedule(world.nowMs + SUPERVISOR_LOOK_MS, () => {
+    world.queue.schedule(world.nowMs + SUPERVISOR_POLL_MS, () => {
       if (!this.isStopped) this.supervise();
     });
   }

@@ -93,7 +93,7 @@ export function partition(world: World, random: Random, kind: FaultClass, durati
 }
 
 /** Partitions these nodes until `healAll` is called. */
-export function cutForGood(world: World, random: Random, kind: FaultClass, nodes: readonly NodeId[]): void {
+export function cutUntilHealed(world: World, random: Random, kind: FaultClass, nodes: readonly NodeId[]): void {
   setAll(world, cutDirections(kind, nodes, random), true, random.pick(['atOnce', 'whenSilent', 'never']));
 }
 

@@ -1,21 +1,21 @@
 import type { Membership, MembershipChange, NodeId } from '@latchkey/raft';
 import { ReplicaError, type ReplicaErrorCode } from '@latchkey/replica';
 import { isJoint, isSameMembership, membersOf } from '../invariants/quorum.js';
-import type { Life, SimulatedNode } from '../node/simulated-node.js';
+import type { Incarnation, SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
-import { canDoWithout, damagedNodes, mayForget } from './possible-memberships.js';
+import { hasQuorumWithout, damagedNodes, isSafeToWipe } from './possible-memberships.js';
 
 const MAX_ATTEMPTS = 100;
 const RETRY_MS = { min: 10, max: 150 };
-const LOOK_MS = 20;
+const POLL_MS = 20;
 /** How long a change with an unknown outcome may still take effect, via messages in flight. */
 const LATE_MS = 15_000;
 const FORGET_WAIT_MS = 10_000;
 
 /** The errors that these replica calls may fail with. Any other is a violation. */
-const TRANSFER_ENDINGS: readonly ReplicaErrorCode[] = ['NOT_LEADER', 'TRANSFER_FAILED', 'SHUTTING_DOWN', 'NO_LEADER'];
-const CHANGE_ENDINGS: readonly ReplicaErrorCode[] = [
+const TRANSFER_ERRORS: readonly ReplicaErrorCode[] = ['NOT_LEADER', 'TRANSFER_FAILED', 'SHUTTING_DOWN', 'NO_LEADER'];
+const CHANGE_ERRORS: readonly ReplicaErrorCode[] = [
   'NOT_LEADER',
   'MEMBERSHIP_REFUSED',
   'OUTCOME_UNKNOWN',
@@ -26,7 +26,7 @@ const CHANGE_ENDINGS: readonly ReplicaErrorCode[] = [
 
 /** A requested change, which may take effect until `untilMs`. */
 type Asked = { readonly target: Membership; untilMs: number };
-type Call = { readonly what: string; readonly life: Life; isSettled: boolean; code: ReplicaErrorCode | null };
+type Call = { readonly what: string; readonly life: Incarnation; isSettled: boolean; code: ReplicaErrorCode | null };
 
 /** Simulates an administrator who transfers leadership and changes the membership, checking the result and retrying. */
 export class Operator {
@@ -74,7 +74,7 @@ export class Operator {
       if (target === null) return false;
       if (isSameMembership(target, membership)) return true;
       const { possibleTargets } = this;
-      if (!canDoWithout([...possibleTargets, target], damagedNodes(this.world))) return false;
+      if (!hasQuorumWithout([...possibleTargets, target], damagedNodes(this.world))) return false;
       await this.ask(leader, life, change, target);
     }
     return false;
@@ -87,7 +87,7 @@ export class Operator {
     this.world.note(node, 'transfer', `to ${to ?? 'anybody'}`);
     const ended = this.call(
       { node, life, what: `transfer from ${node.id}` },
-      TRANSFER_ENDINGS,
+      TRANSFER_ERRORS,
       life.replica.transferLeadership(to),
     );
     void ended.then(({ code }) => this.world.note(node, 'transfer ended', code ?? ''));
@@ -115,12 +115,12 @@ export class Operator {
     const { world } = this;
     if (!(await this.change({ type: 'remove', node: node.id }))) return;
     const giveUpMs = world.nowMs + FORGET_WAIT_MS;
-    while (!mayForget(world, node, this.possibleTargets)) {
+    while (!isSafeToWipe(world, node, this.possibleTargets)) {
       if (this.isOver || world.nowMs >= giveUpMs) break;
-      await world.sleep(LOOK_MS);
+      await world.sleep(POLL_MS);
     }
     if (this.isOver) return;
-    if (mayForget(world, node, this.possibleTargets)) {
+    if (isSafeToWipe(world, node, this.possibleTargets)) {
       node.crash({ peersLearn: this.random.chance(0.5) });
       node.replaceMachine();
     } else if (node.disk.image.damage !== null) return;
@@ -133,12 +133,17 @@ export class Operator {
     return leaders.length === 0 ? null : this.random.pick(leaders);
   }
 
-  private async ask(node: SimulatedNode, life: Life, change: MembershipChange, target: Membership): Promise<void> {
+  private async ask(
+    node: SimulatedNode,
+    life: Incarnation,
+    change: MembershipChange,
+    target: Membership,
+  ): Promise<void> {
     const asked = { target, untilMs: Infinity };
     this.asked.push(asked);
     const what = `${change.type} ${'node' in change ? change.node : change.voters.join(' ')}`;
     this.world.note(node, 'change', what);
-    const call = await this.call({ node, life, what }, CHANGE_ENDINGS, life.replica.changeMembership(change));
+    const call = await this.call({ node, life, what }, CHANGE_ERRORS, life.replica.changeMembership(change));
     this.world.note(node, 'change ended', call.isSettled ? (call.code ?? 'done') : 'died');
     const isKnown = call.isSettled && call.code !== 'OUTCOME_UNKNOWN';
     asked.untilMs = isKnown ? this.world.nowMs : this.world.nowMs + LATE_MS;
@@ -146,7 +151,7 @@ export class Operator {
 
   /** Resolves when the call is answered or its process has died. */
   private async call(
-    { node, life, what }: { readonly node: SimulatedNode; readonly life: Life; readonly what: string },
+    { node, life, what }: { readonly node: SimulatedNode; readonly life: Incarnation; readonly what: string },
     endings: readonly ReplicaErrorCode[],
     promise: Promise<unknown>,
   ): Promise<Call> {
@@ -167,7 +172,7 @@ export class Operator {
         });
       },
     );
-    while (!call.isSettled && life.process.isAlive) await this.world.sleep(LOOK_MS);
+    while (!call.isSettled && life.process.isAlive) await this.world.sleep(POLL_MS);
     return call;
   }
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { planFor } from '../plan.js';
 import { entry } from '../test-support/facts.js';
 import { World } from '../world/world.js';
-import { canDoWithout, mayForget, possibleMemberships } from './possible-memberships.js';
+import { hasQuorumWithout, isSafeToWipe, possibleMemberships } from './possible-memberships.js';
 
 const SEED = 1;
 const [N1, N2, N3, N4, N5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId, NodeId];
@@ -32,7 +32,7 @@ function worldWith(entries: readonly (readonly [Membership, readonly NodeId[]])[
 
 function mayBeWiped(world: World, id: NodeId): boolean {
   const node = world.nodes.find((candidate) => candidate.id === id);
-  return node !== undefined && mayForget(world, node, []);
+  return node !== undefined && isSafeToWipe(world, node, []);
 }
 
 describe('what a cluster can lose', () => {
@@ -40,9 +40,9 @@ describe('what a cluster can lose', () => {
     const shrinking = of([N1, N2], ALL);
     const world = worldWith([[shrinking, [N3]]], 0);
     const possible = possibleMemberships(world, []);
-    expect(canDoWithout(possible, new Set([N4, N5]))).toBe(true);
-    expect(canDoWithout(possible, new Set([N1]))).toBe(false);
-    expect(canDoWithout(possibleMemberships(world, [of([N4])]), new Set([N4, N5]))).toBe(false);
+    expect(hasQuorumWithout(possible, new Set([N4, N5]))).toBe(true);
+    expect(hasQuorumWithout(possible, new Set([N1]))).toBe(false);
+    expect(hasQuorumWithout(possibleMemberships(world, [of([N4])]), new Set([N4, N5]))).toBe(false);
   });
 });
 

@@ -26,12 +26,12 @@ export function possibleMemberships(world: World, asked: readonly Membership[]):
 /** Returns the nodes whose data is unusable: damaged, lost or diverged. */
 export function damagedNodes(world: World): ReadonlySet<NodeId> {
   const isWrong = ({ disk: { image }, life }: SimulatedNode): boolean =>
-    image.damage !== null || image.identity.lost !== null || life?.isAstray === true;
+    image.damage !== null || image.identity.lost !== null || life?.hasDiverged === true;
   return new Set(world.nodes.filter(isWrong).map(({ id }) => id));
 }
 
 /** Whether every membership still has a quorum without the `lost` nodes. */
-export function canDoWithout(memberships: readonly Membership[], lost: ReadonlySet<NodeId>): boolean {
+export function hasQuorumWithout(memberships: readonly Membership[], lost: ReadonlySet<NodeId>): boolean {
   return memberships.every((membership) =>
     voterSetsOf(membership).every((voters) => isMajority(voters, (voter) => !lost.has(voter))),
   );
@@ -41,26 +41,26 @@ export function canDoWithout(memberships: readonly Membership[], lost: ReadonlyS
  * Whether the removed `node` can safely be wiped and return under the same id. That requires that the nodes which have
  * not learned of the removal cannot elect a leader among themselves (FAILURE-MODES 32).
  */
-export function mayForget(world: World, node: SimulatedNode, asked: readonly Membership[]): boolean {
+export function isSafeToWipe(world: World, node: SimulatedNode, asked: readonly Membership[]): boolean {
   const { committed } = world;
   const votesIn = (membership: Membership): boolean =>
     voterSetsOf(membership).some((voters) => voters.includes(node.id));
   if (possibleMemberships(world, asked).some(votesIn)) return false;
   const at = committed.memberships.at(-1)?.index ?? 0;
-  const ignorant = new Set(
+  const unaware = new Set(
     world.nodes.filter((each) => each === node || !holds(committed, each.disk.image, at)).map(({ id }) => id),
   );
   return world.nodes
-    .filter((each) => each !== node && ignorant.has(each.id))
+    .filter((each) => each !== node && unaware.has(each.id))
     .every((each) =>
-      mayActBy(world, each).every(
-        (membership) => !voterSetsOf(membership).every((voters) => isMajority(voters, (id) => ignorant.has(id))),
+      usableMemberships(world, each).every(
+        (membership) => !voterSetsOf(membership).every((voters) => isMajority(voters, (id) => unaware.has(id))),
       ),
     );
 }
 
 /** Returns the memberships that the node may use. One that joined replays the old log, so it may use any past one. */
-function mayActBy({ committed }: World, node: SimulatedNode): readonly Membership[] {
+function usableMemberships({ committed }: World, node: SimulatedNode): readonly Membership[] {
   const known = node.knownMemberships(committed.memberships[0]?.membership);
   return node.joins ? [...known, ...committed.memberships.map(({ membership }) => membership)] : known;
 }

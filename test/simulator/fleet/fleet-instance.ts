@@ -6,7 +6,7 @@ import { OUTAGES, type FleetWorld } from './fleet-world.js';
 import { NAMESPACES, type Poison, type Proposal } from './proposal.js';
 import type { LedgerEntry } from './rollout-ledger.js';
 
-const LOOK_MS = 150;
+const POLL_MS = 150;
 /** A slower read does not show that the instance is connected. */
 const PROMPT_READ_MS = 300;
 const MEAN_HOOK_MS = 10;
@@ -47,11 +47,11 @@ export class FleetInstance {
     const { world, random } = this.context;
     const core = await this.sdk.opened();
     if (core === null || this.isEnded) return this.close();
-    this.latchkey = SdkClient.faceOf(core);
+    this.latchkey = SdkClient.publicApiOf(core);
     for (let count = random.integer(1, 2); count > 0; count -= 1) void this.openReader();
     while (!this.isEnded) {
-      await world.sleep(LOOK_MS);
-      await this.look();
+      await world.sleep(POLL_MS);
+      await this.checkCanaryReturn();
     }
   }
 
@@ -173,11 +173,11 @@ export class FleetInstance {
     promotion.shown({ ...reader, value, revision, rolloutIds });
   }
 
-  private async look(): Promise<void> {
+  private async checkCanaryReturn(): Promise<void> {
     const ended = this.endedInUse();
     const canKnow = ended.length > 0 && (await this.canKnowOfEnd());
     const still = canKnow && this.stallCount === 0 ? this.endedInUse().filter((entry) => ended.includes(entry)) : [];
-    this.context.canaryReturn.looked(this.sdk.options.name, still);
+    this.context.canaryReturn.checked(this.sdk.options.name, still);
   }
 
   private endedInUse(): readonly LedgerEntry[] {

@@ -7,7 +7,7 @@ const MEAN_THINK_MS = 300;
 /** An occasional long pause, so that canaries must notice the end of a roll-out without being woken by the next one. */
 const LONG_THINK_MS = 2_500;
 const MEAN_PATIENCE_MS = 500;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const INTERFERENCES = ['promote', 'abort', 'overwrite', 'schema', 'unlock', 'writeNearby', 'revoke'] as const;
 
 type Interference = (typeof INTERFERENCES)[number];
@@ -30,7 +30,7 @@ export class FleetOperator {
       await world.sleep(random.chance(0.2) ? LONG_THINK_MS : random.exponential(MEAN_THINK_MS));
       const core = await this.sdk.opened();
       if (core === null) continue;
-      const latchkey = SdkClient.faceOf(core);
+      const latchkey = SdkClient.publicApiOf(core);
       await this.tolerating(random.chance(0.15) ? this.write(latchkey, CONTESTED_KEYS) : this.rollOut(latchkey));
     }
     await this.sdk.close();
@@ -57,7 +57,7 @@ export class FleetOperator {
       await world.sleep(random.exponential(MEAN_PATIENCE_MS));
       await this.tolerating(this.interfere(interference, { latchkey, proposal, rollout, lock }));
     }
-    while (ledger.withToken(token)?.endRevision === null && !world.areFaultsOver) await world.sleep(LOOK_MS);
+    while (ledger.withToken(token)?.endRevision === null && !world.areFaultsOver) await world.sleep(POLL_MS);
   }
 
   private interfere(

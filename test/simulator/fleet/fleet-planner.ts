@@ -14,7 +14,7 @@ export async function planChanges({ world, random, ledger, plans }: FleetWorld, 
     ledger.proposals.set(proposal.token, proposal);
     world.trace.note(world.nowMs, null, 'plan', { detail: `${proposal.token} ${proposal.poison}` });
     try {
-      const config = SdkClient.faceOf(core).config(proposal.namespace);
+      const config = SdkClient.publicApiOf(core).config(proposal.namespace);
       const plan = await config.plan(writesOf(proposal), { timeoutMs: proposal.plan.timeoutMs });
       ledger.count(plan.accepted ? 'planAccepted' : 'planRejected');
       plans.answered(proposal, plan.instances);

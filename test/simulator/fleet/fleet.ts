@@ -23,7 +23,7 @@ const PLANNER = 800;
 const NUMBERS_PER_BLOCK = 10_000;
 const MEAN_RESTART_MS = 400;
 const MEAN_OUTAGE_MS = 1_500;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const MISHAPS = ['crash', 'close', 'pause', 'partition', 'replaceReader'] as const;
 
 /** The workload of the profile `fleet`: instances that come and go, an operator for each namespace, and a planner. */
@@ -65,7 +65,7 @@ export class Fleet {
       void work.then(() => (this.operatorCount -= 1));
     }
     void this.strikeUntilFaultsEnd();
-    while (!isOver()) await world.sleep(LOOK_MS);
+    while (!isOver()) await world.sleep(POLL_MS);
     await Promise.all([...this.instances].map((instance) => instance.close()));
   }
 

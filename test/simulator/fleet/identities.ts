@@ -35,17 +35,17 @@ export class Identities {
   }
 
   async revoke(identity: string): Promise<void> {
-    await this.insist((auth) => auth.setRole(WORKLOAD_PRINCIPAL, identity, []));
+    await this.retry((auth) => auth.setRole(WORKLOAD_PRINCIPAL, identity, []));
   }
 
   private async issue(identity: string, grants: readonly Grant[]): Promise<Principal> {
-    await this.insist((auth) => auth.setRole(WORKLOAD_PRINCIPAL, identity, grants));
+    await this.retry((auth) => auth.setRole(WORKLOAD_PRINCIPAL, identity, grants));
     return principalOf(
-      await this.insist((auth) => auth.createToken(WORKLOAD_PRINCIPAL, { identity, roles: [identity] })),
+      await this.retry((auth) => auth.createToken(WORKLOAD_PRINCIPAL, { identity, roles: [identity] })),
     );
   }
 
-  private async insist<Result>(call: (auth: AuthAdministration) => Promise<Result>): Promise<Result> {
+  private async retry<Result>(call: (auth: AuthAdministration) => Promise<Result>): Promise<Result> {
     for (;;) {
       try {
         return await manage(this.context, call);

@@ -53,7 +53,7 @@ type FactKind = Exclude<keyof Invariant, 'name'>;
 export class AllInvariants implements Required<Omit<Invariant, 'name'>> {
   readonly watchOrder: WatchOrder;
   /** The invariants that handle each kind of fact. */
-  private readonly wanting: Readonly<Record<FactKind, readonly Invariant[]>>;
+  private readonly handlers: Readonly<Record<FactKind, readonly Invariant[]>>;
   private readonly stateMachineSafety: StateMachineSafety;
 
   /** @param report called for every violation */
@@ -95,65 +95,65 @@ export class AllInvariants implements Required<Omit<Invariant, 'name'>> {
       new OldValues(as('oldValues')),
       this.watchOrder,
     ];
-    const wanting = (kind: FactKind): readonly Invariant[] => all.filter((invariant) => invariant[kind] !== undefined);
-    this.wanting = {
-      diskWritten: wanting('diskWritten'),
-      checkpointWritten: wanting('checkpointWritten'),
-      restored: wanting('restored'),
-      roleChanged: wanting('roleChanged'),
-      sent: wanting('sent'),
-      applied: wanting('applied'),
-      turnEnded: wanting('turnEnded'),
-      acknowledged: wanting('acknowledged'),
-      readServed: wanting('readServed'),
-      watched: wanting('watched'),
-      valueMissing: wanting('valueMissing'),
+    const handlers = (kind: FactKind): readonly Invariant[] => all.filter((invariant) => invariant[kind] !== undefined);
+    this.handlers = {
+      diskWritten: handlers('diskWritten'),
+      checkpointWritten: handlers('checkpointWritten'),
+      restored: handlers('restored'),
+      roleChanged: handlers('roleChanged'),
+      sent: handlers('sent'),
+      applied: handlers('applied'),
+      turnEnded: handlers('turnEnded'),
+      acknowledged: handlers('acknowledged'),
+      readServed: handlers('readServed'),
+      watched: handlers('watched'),
+      valueMissing: handlers('valueMissing'),
     };
   }
 
   diskWritten(fact: DiskFact): void {
-    for (const invariant of this.wanting.diskWritten) invariant.diskWritten?.(fact);
+    for (const invariant of this.handlers.diskWritten) invariant.diskWritten?.(fact);
   }
 
   checkpointWritten(fact: CheckpointFact): void {
-    for (const invariant of this.wanting.checkpointWritten) invariant.checkpointWritten?.(fact);
+    for (const invariant of this.handlers.checkpointWritten) invariant.checkpointWritten?.(fact);
   }
 
   restored(fact: RestoredFact): void {
-    for (const invariant of this.wanting.restored) invariant.restored?.(fact);
+    for (const invariant of this.handlers.restored) invariant.restored?.(fact);
   }
 
   roleChanged(fact: RoleFact): void {
-    for (const invariant of this.wanting.roleChanged) invariant.roleChanged?.(fact);
+    for (const invariant of this.handlers.roleChanged) invariant.roleChanged?.(fact);
   }
 
   sent(fact: SentFact): void {
-    for (const invariant of this.wanting.sent) invariant.sent?.(fact);
+    for (const invariant of this.handlers.sent) invariant.sent?.(fact);
   }
 
   applied(fact: AppliedFact): void {
     // `StateMachineSafety` checks that all nodes get the same result, so the others need only the first apply.
-    if (fact.isFirst) for (const invariant of this.wanting.applied) invariant.applied?.(fact);
+    if (fact.isFirst) for (const invariant of this.handlers.applied) invariant.applied?.(fact);
     else this.stateMachineSafety.applied(fact);
   }
 
   turnEnded(fact: TurnFact): void {
-    for (const invariant of this.wanting.turnEnded) invariant.turnEnded?.(fact);
+    for (const invariant of this.handlers.turnEnded) invariant.turnEnded?.(fact);
   }
 
   acknowledged(fact: AckFact): void {
-    for (const invariant of this.wanting.acknowledged) invariant.acknowledged?.(fact);
+    for (const invariant of this.handlers.acknowledged) invariant.acknowledged?.(fact);
   }
 
   readServed(fact: ReadFact): void {
-    for (const invariant of this.wanting.readServed) invariant.readServed?.(fact);
+    for (const invariant of this.handlers.readServed) invariant.readServed?.(fact);
   }
 
   watched(fact: WatchFact): void {
-    for (const invariant of this.wanting.watched) invariant.watched?.(fact);
+    for (const invariant of this.handlers.watched) invariant.watched?.(fact);
   }
 
   valueMissing(fact: MissingValueFact): void {
-    for (const invariant of this.wanting.valueMissing) invariant.valueMissing?.(fact);
+    for (const invariant of this.handlers.valueMissing) invariant.valueMissing?.(fact);
   }
 }

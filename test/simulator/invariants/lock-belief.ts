@@ -22,8 +22,8 @@ export class LockBeliefs implements Invariant {
         if (lock !== `${space}/${name}` || fencingToken <= belief.fencingToken) continue;
         const isTold = belief.isAborted || belief.isPaused || toleranceMs > 0;
         if (remainingMs <= toleranceMs && isTold) continue;
-        const belies = `${client} relies on it with token ${belief.fencingToken} for another ${remainingMs} ms`;
-        this.report(`${lock} was granted with token ${fencingToken} at ${nowMs} ms while ${belies}`);
+        const reliance = `${client} relies on it with token ${belief.fencingToken} for another ${remainingMs} ms`;
+        this.report(`${lock} was granted with token ${fencingToken} at ${nowMs} ms while ${reliance}`);
       }
     }
   }

@@ -11,7 +11,7 @@ import { voterSetsOf } from './quorum.js';
 export class SilentWhenLost implements Invariant {
   readonly name = 'silentWhenLost';
   /** The stores, by node and `historyCount`, that may continue despite their data loss. */
-  private readonly goingOn = new Set<string>();
+  private readonly exemptStores = new Set<string>();
 
   constructor(
     private readonly report: Report,
@@ -21,7 +21,7 @@ export class SilentWhenLost implements Invariant {
   sent({ from, message }: SentFact): void {
     const disk = this.view.disks.get(from);
     if (message.type !== 'raft' || disk === undefined) return;
-    const isLost = disk.damage?.type === 'lost' && !this.mayGoOn(from, disk);
+    const isLost = disk.damage?.type === 'lost' && !this.mayContinue(from, disk);
     if (!isLost && (disk.identity?.lost ?? null) === null) return;
     this.report(`${from} sent a ${message.message.type}, and its disk has lost what it held`);
   }
@@ -30,11 +30,11 @@ export class SilentWhenLost implements Invariant {
    * The cluster does not rely on a non-voter's data, so a non-voter may continue with what it has left. It catches up
    * before it is promoted again.
    */
-  private mayGoOn(node: NodeId, { historyCount }: DiskView): boolean {
+  private mayContinue(node: NodeId, { historyCount }: DiskView): boolean {
     const history = `${node} ${historyCount}`;
     const latest = this.view.memberships.at(-1)?.membership;
     const hasVote = latest !== undefined && voterSetsOf(latest).some((voters) => voters.includes(node));
-    if (!hasVote) this.goingOn.add(history);
-    return this.goingOn.has(history);
+    if (!hasVote) this.exemptStores.add(history);
+    return this.exemptStores.has(history);
   }
 }

@@ -34,7 +34,8 @@ export class WatchOrder implements Invariant {
     if (revision !== expected) this.report(`${watcher} was given revision ${revision} where ${expected} follows`);
     follower.nextRevision = revision + 1;
     const applied = this.matching(revision, follower.prefix);
-    const isSame = applied.length === events.length && applied.every((event, place) => isAs(event, events[place]));
+    const isSame =
+      applied.length === events.length && applied.every((event, place) => isSameEvent(event, events[place]));
     if (!isSame) this.report(`${watcher} was given other events of revision ${revision} than were applied`);
   }
 
@@ -62,7 +63,7 @@ export class WatchOrder implements Invariant {
 
 const keyOf = (event: KeyEvent): string => (event.type === 'put' ? event.record.key : event.key);
 
-function isAs(event: KeyEvent, seen: SeenEvent | undefined): boolean {
+function isSameEvent(event: KeyEvent, seen: SeenEvent | undefined): boolean {
   if (seen === undefined || keyOf(event) !== seen.key) return false;
   if (event.type === 'delete' || seen.put === null) return event.type === 'delete' && seen.put === null;
   const { value, version } = event.record;

@@ -32,7 +32,7 @@ export class LinearizationSearch<State extends object, Input, Output> {
   readonly #operations: readonly SearchedOperation<Input, Output>[];
   readonly #line: EventLine;
   readonly #taken: TakenSet;
-  readonly #elderTwins: Int32Array;
+  readonly #previousEquivalents: Int32Array;
   readonly #seen = new Set<string>();
   readonly #frames: Frame<State>[] = [];
   readonly #longest: number[] = [];
@@ -48,7 +48,7 @@ export class LinearizationSearch<State extends object, Input, Output> {
     this.#operations = operations;
     this.#line = new EventLine(operations);
     this.#taken = new TakenSet(operations.length);
-    this.#elderTwins = elderTwins(model, operations);
+    this.#previousEquivalents = previousEquivalents(model, operations);
     this.#state = model.init();
     this.#endsLeft = operations.filter(mustTakeEffect).length;
   }
@@ -74,8 +74,8 @@ export class LinearizationSearch<State extends object, Input, Output> {
     const searched = this.#at(position);
     const { input, ending } = searched.operation;
     if (ending.type === 'ok' && this.#model.isObservation(input, ending.result)) return false; // taken already if it fitted
-    const elder = this.#elderTwins[position] ?? -1;
-    if (elder >= 0 && !this.#taken.has(elder)) return false;
+    const previous = this.#previousEquivalents[position] ?? -1;
+    if (previous >= 0 && !this.#taken.has(previous)) return false;
 
     this.#steps += 1;
     const state = this.#model.step(this.#state, input, outputOf(searched));
@@ -151,7 +151,7 @@ export const outputOf = <Input, Output>({ operation }: SearchedOperation<Input, 
   operation.ending.type === 'ok' ? operation.ending.result : undefined;
 
 /** For each operation that need not take effect, returns the previous such operation with the same effect, or −1. */
-function elderTwins<State extends object, Input, Output>(
+function previousEquivalents<State extends object, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   operations: readonly SearchedOperation<Input, Output>[],
 ): Int32Array {

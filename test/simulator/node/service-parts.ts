@@ -56,7 +56,7 @@ export function variedOptions(
     ...production,
     ...settings.limits,
     raft: { ...raft, ...settings.raft, initialMembership },
-    identity: settings.knowsStores ? (production.identity ?? null) : null,
+    identity: settings.hasIdentityChecks ? (production.identity ?? null) : null,
     stateMachine,
     checkpoints:
       checkpoints === null

@@ -12,7 +12,7 @@ import { createNodeService, type NodeService } from '@latchkey/node-service';
 import { createReplica, HistoryLostError, LogStoreError, type Replica, type ReplicaOptions } from '@latchkey/replica';
 import type { ApplyResult, StateReader } from '@latchkey/state-machine';
 import { DiskAccess, type SimulatedDisk } from '../disk/disk-access.js';
-import { DiskImage, NOBODY, type CheckpointWrite, type DiskWrite } from '../disk/disk-image.js';
+import { DiskImage, EMPTY_IDENTITY, type CheckpointWrite, type DiskWrite } from '../disk/disk-image.js';
 import type { EntryChains } from '../disk/entry-chain.js';
 import { SimulatedIdentityStore } from '../disk/simulated-identity-store.js';
 import { SimulatedLogStore } from '../disk/simulated-log-store.js';
@@ -36,7 +36,7 @@ export interface NodeWatcher {
   roleChanged(node: SimulatedNode, role: Role, term: Term): void;
   turnEnded(node: SimulatedNode): void;
   /** The node is about to empty its store to rejoin. */
-  begunAnew(node: SimulatedNode): void;
+  storeReset(node: SimulatedNode): void;
   failed(node: SimulatedNode, error: Error): void;
   /** A client got a response from the state at `index`. */
   acknowledged(client: string, index: LogIndex): void;
@@ -63,13 +63,13 @@ export type NodeWorld = {
   readonly entryChains: EntryChains;
   readonly settings: NodeSettings;
   readonly watcher: NodeWatcher;
-  readonly nextIncarnation: () => number;
+  readonly nextIncarnationId: () => number;
   readonly committedChainAt: (index: number) => number | null;
 };
 
 /** One process of a node: the production node service on simulated ports. */
-export type Life = {
-  readonly incarnation: number;
+export type Incarnation = {
+  readonly incarnationId: number;
   readonly process: SimulatedProcess;
   readonly service: NodeService;
   readonly replica: Replica<ApplyResult>;
@@ -82,7 +82,7 @@ export type Life = {
   /** A weighted count of events since the node's status was last checked; see `World.turnEnded`. */
   touchCount: number;
   /** Makes the node report a wrong state hash. */
-  isAstray: boolean;
+  hasDiverged: boolean;
   /** It got a signal, and may still be handing its leadership over. */
   isStopping: boolean;
 };
@@ -90,7 +90,7 @@ export type Life = {
 /** A machine with its disk; processes come and go on it. */
 export class SimulatedNode {
   readonly disk: SimulatedDisk;
-  life: Life | null = null;
+  life: Incarnation | null = null;
   /** Whether the process is restarted after it exits. */
   isSupervised: boolean;
   /** The node's `join` setting: with an empty disk, it joins the existing cluster instead of bootstrapping one. */
@@ -98,15 +98,15 @@ export class SimulatedNode {
   /** The peers in the node's settings, read when a process starts. */
   configuredPeers: readonly NodeId[];
 
-  /** @param isFounder whether the node belongs to the cluster's first membership */
+  /** @param isInitialMember whether the node belongs to the cluster's first membership */
   constructor(
     readonly id: NodeId,
     readonly time: MachineTime,
     private readonly world: NodeWorld,
-    isFounder: boolean,
+    isInitialMember: boolean,
   ) {
-    this.isSupervised = isFounder;
-    this.joins = !isFounder;
+    this.isSupervised = isInitialMember;
+    this.joins = !isInitialMember;
     this.configuredPeers = world.settings.raft.initialMembership.voters;
     const image = new DiskImage(world.entryChains);
     image.identity = { ...image.identity, storeId: `${id}#0` };
@@ -125,7 +125,7 @@ export class SimulatedNode {
 
   start(): void {
     if (this.isUp) return;
-    const life = this.newLife();
+    const life = this.newIncarnation();
     this.life = life;
     this.world.watcher.note(this, 'start');
     life.service.start().catch((error: unknown) => {
@@ -181,7 +181,7 @@ export class SimulatedNode {
     const { image } = this.disk;
     image.wipe();
     image.historyCount += 1;
-    image.identity = { ...NOBODY, storeId: `${this.id}#${image.historyCount}` };
+    image.identity = { ...EMPTY_IDENTITY, storeId: `${this.id}#${image.historyCount}` };
   }
 
   /** Returns every membership that the node could use, given its disk. @param first the cluster's initial membership */
@@ -197,9 +197,9 @@ export class SimulatedNode {
     if (index > 0) this.world.watcher.acknowledged(client, logIndex(index));
   }
 
-  private newLife(): Life {
+  private newIncarnation(): Incarnation {
     const { queue, network, settings, watcher } = this.world;
-    const incarnation = this.world.nextIncarnation();
+    const incarnationId = this.world.nextIncarnationId();
     const schedule = (run: () => void): unknown => queue.schedule(queue.nowMs, run);
     const process = new SimulatedProcess(
       (run) => void schedule(run),
@@ -221,7 +221,7 @@ export class SimulatedNode {
       },
       transport: network.transport(this.id, process),
       clock,
-      random: randomSourceOf(new Random(incarnation, 'node service')),
+      random: randomSourceOf(new Random(incarnationId, 'node service')),
       loggers: traceLoggers((level, message) => {
         if (process.isAlive) watcher.note(this, level, message);
       }),
@@ -229,8 +229,17 @@ export class SimulatedNode {
     });
     const { replica } = service.node;
     const reader: StateReader = service.node.state.reader;
-    const initial = { term: 0, isLeader: false, touchCount: 0, isAstray: false, isStopping: false } as const;
-    const life: Life = { incarnation, process, service, replica, reader, access, clients: new Set(), ...initial };
+    const initial = { term: 0, isLeader: false, touchCount: 0, hasDiverged: false, isStopping: false } as const;
+    const life: Incarnation = {
+      incarnationId,
+      process,
+      service,
+      replica,
+      reader,
+      access,
+      clients: new Set(),
+      ...initial,
+    };
     this.observe(life);
     return life;
   }
@@ -254,7 +263,7 @@ export class SimulatedNode {
     );
     return createReplica({
       ...variedOptions(options, settings, stateMachine),
-      stateHash: () => (this.life?.isAstray === true ? `${this.id} is astray` : reader().stateHash),
+      stateHash: () => (this.life?.hasDiverged === true ? `${this.id} is astray` : reader().stateHash),
     });
   }
 
@@ -265,13 +274,13 @@ export class SimulatedNode {
       random,
       newMark,
       committedChainAt,
-      onBegunAnew: () => watcher.begunAnew(this),
+      onStoreReset: () => watcher.storeReset(this),
       onWritten: (write) => watcher.diskWritten(this, write),
       onCheckpoint: (write) => watcher.checkpointWritten(this, write),
     });
   }
 
-  private observe(life: Life): void {
+  private observe(life: Incarnation): void {
     const { watcher } = this.world;
     const { process } = life;
     const { events } = life.service;

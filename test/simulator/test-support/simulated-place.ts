@@ -55,7 +55,7 @@ export class SimulatedPlace {
       newMark: () => random.bits48(),
       onWritten: ignore,
       onCheckpoint: ignore,
-      onBegunAnew: ignore,
+      onStoreReset: ignore,
       committedChainAt: () => null,
     };
     const access = new DiskAccess(disk, process, world);

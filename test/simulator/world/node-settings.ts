@@ -1,7 +1,7 @@
 import { ANONYMOUS, principalOf, type NodeOptions, type Principal } from '@latchkey/node-service';
 import type { NodeId, RaftConfig } from '@latchkey/raft';
 import type { ReplicaOptions } from '@latchkey/replica';
-import { hasAuthentication, nodesBeginAnew, type SimulationPlan } from '../plan.js';
+import { hasAuthentication, checksStoreIdentity, type SimulationPlan } from '../plan.js';
 import { Random } from './random.js';
 import type { CommandOrigin } from '@latchkey/state-machine';
 
@@ -14,7 +14,7 @@ export type NodeSettings = {
   readonly history: Pick<NodeOptions, 'historyRevisions' | 'historyMaxAgeMs'>;
   readonly checkpointEveryEntries: number;
   /** Whether nodes check the identity of each other's stores. */
-  readonly knowsStores: boolean;
+  readonly hasIdentityChecks: boolean;
   readonly bootstrapToken: string;
   /** Whether every entry is applied over several turns. */
   readonly hasTinySteps: boolean;
@@ -66,7 +66,7 @@ export function nodeSettings(plan: SimulationPlan, ids: readonly NodeId[]): Node
     },
     bootstrapToken: hasAuthentication(plan) ? BOOTSTRAP_TOKEN : '',
     hasTinySteps: plan.faults.tinySteps !== undefined,
-    knowsStores: nodesBeginAnew(plan),
+    hasIdentityChecks: checksStoreIdentity(plan),
     checkpointEveryEntries: plan.checkpoints.everyEntries,
     limits: {
       maxQueuedInputs: plan.faults.tinyBatches === undefined ? 65_536 : random.integer(16, 64),

@@ -65,10 +65,10 @@ export class World implements NodeWatcher {
     this.clockDrift = Math.max(USUAL_CLOCK_DRIFT, MAX_CLOCK_DRIFT * (plan.faults.clockDrift ?? 0));
     const { nodeCount, spareCount } = plan;
     const ids = Array.from({ length: nodeCount + spareCount }, (_, position) => nodeId(`n${position + 1}`));
-    const founders = ids.slice(0, nodeCount);
+    const initialMembers = ids.slice(0, nodeCount);
     this.behaviour = this.calmNetwork();
     this.network = this.createNetwork(ids);
-    const settings = nodeSettings(plan, founders);
+    const settings = nodeSettings(plan, initialMembers);
     this.nodes = this.createNodes(ids, settings);
     const disks = new Map(this.nodes.map(({ id, disk }) => [id, disk.image]));
     this.committed = new CommittedLog(disks, settings.raft.initialMembership);
@@ -198,11 +198,11 @@ export class World implements NodeWatcher {
     // Check only after writes and role changes. Any other change of the status shows at the next check.
     if (life === null || life.touchCount < (life.isLeader ? 1 : FOLLOWER_TOUCHES)) return;
     life.touchCount = 0;
-    this.invariants.turnEnded({ node: node.id, process: life.incarnation, status: life.replica.status() });
+    this.invariants.turnEnded({ node: node.id, process: life.incarnationId, status: life.replica.status() });
   }
 
   /** A node may reset its store only after it has stopped being a voter (FAILURE-MODES 32). */
-  begunAnew(node: SimulatedNode): void {
+  storeReset(node: SimulatedNode): void {
     this.note(node, 'begun anew');
     if (!voterSetsOf(this.committed.membership).some((voters) => voters.includes(node.id))) return;
     this.violate({ invariant: 'silentWhenLost', message: `${node.id} gives up its history, and has a vote` });
@@ -269,7 +269,7 @@ export class World implements NodeWatcher {
       settings,
       watcher: this,
       committedChainAt: (index: number) => this.committed.committedChainAt(index),
-      nextIncarnation: () => incarnations.integer(0, 2 ** 31) * 2 ** 16 + incarnations.integer(0, 2 ** 16 - 1),
+      nextIncarnationId: () => incarnations.integer(0, 2 ** 31) * 2 ** 16 + incarnations.integer(0, 2 ** 16 - 1),
     };
     const drift = this.clockDrift;
     return ids.map((id, position) => {
