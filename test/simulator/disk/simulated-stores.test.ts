@@ -5,8 +5,8 @@ import { entry, FIRST_MEMBERSHIP } from '../test-support/facts.js';
 import { SimulatedPlace, type SimulatedStores } from '../test-support/simulated-place.js';
 
 /*
- * That the simulated disk keeps the promises of a store: test/contracts/conformance/simulated-stores.test.ts. Here: what it does
- * when it is damaged, and when its caller breaks a promise.
+ * Tests how the simulated stores handle damage, and callers that violate their preconditions. The store contracts
+ * are checked in test/contracts/conformance/simulated-stores.test.ts.
  */
 const ENTRIES = [entry(1, 1), entry(2, 1), entry(3, 1)];
 const metaAt = (index: number): SnapshotMeta => ({
