@@ -1,5 +1,5 @@
 import { chromium, type Browser } from 'playwright-core';
-import { requireProgram } from '../peers/installed-program.js';
+import { requireProgram } from '../../tools/bench/src/peers/installed-program.js';
 
 const LOOPBACK_ONLY = [
   '--disable-quic',
