@@ -106,7 +106,8 @@ function cutVoters(
   topology: Exclude<Topology, 'othersDead'>,
   voters: readonly SimulatedNode[],
 ): readonly SimulatedNode[] {
-  const leader = voters.find(({ life }) => life?.replica.status().role === 'leader') ?? random.pick(voters);
+  const leader =
+    voters.find(({ incarnation }) => incarnation?.replica.status().role === 'leader') ?? random.pick(voters);
   const members = membersOf(world.committed.membership);
   for (const node of world.nodes) if (members.has(node.id) || voters.includes(node)) node.start();
   if (topology !== 'deafLeader') {
@@ -127,7 +128,7 @@ function calmDown(world: World): void {
   world.behaviour = world.calmNetwork();
   world.network.healAll();
   const { latencyMs } = world.behaviour;
-  for (const { disk, time, life } of world.nodes) {
+  for (const { disk, time, incarnation } of world.nodes) {
     Object.assign(disk.health, {
       stalledUntilMs: 0,
       fullUntilMs: 0,
@@ -137,8 +138,8 @@ function calmDown(world: World): void {
       latencyMs,
     });
     time.turnDelayMs = () => CALM_TURN_MS;
-    life?.process.crashAfterPortCalls(Infinity);
-    if (life?.process.paused === true) life.process.resume();
+    incarnation?.process.crashAfterPortCalls(Infinity);
+    if (incarnation?.process.paused === true) incarnation.process.resume();
   }
 }
 

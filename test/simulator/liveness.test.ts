@@ -62,7 +62,7 @@ describe('the first start of a cluster', () => {
 async function firstLeader(seed: number, profile: 'calm' | 'secure') {
   const world = new World({ ...planFor({ seed, profile }), nodeCount: 3, spareCount: 0 });
   for (const node of world.nodes) node.start();
-  const leads = ({ life }: World['nodes'][number]) => life?.isLeader === true;
+  const leads = ({ incarnation }: World['nodes'][number]) => incarnation?.isLeader === true;
   await world.runUntil(SETTLE_MS, () => world.nodes.some(leads));
   const leader = world.nodes.find(leads) ?? expect.fail('nobody leads');
   const follower = world.nodes.find((node) => node !== leader) ?? expect.fail('nobody follows');
@@ -119,10 +119,10 @@ describe('settings that name no member any more', () => {
     const [lost, ...others] = world.nodes;
     if (lost === undefined) throw new Error('there is no node');
     lost.configuredPeers = [lost.id, nodeId('gone')];
-    const before = others.map(({ configuredPeers, life }) => ({ configuredPeers, life }));
+    const before = others.map(({ configuredPeers, incarnation }) => ({ configuredPeers, incarnation }));
     rewriteSettings(world);
     expect(lost.isUp).toBe(false);
     expect(lost.configuredPeers).toEqual(world.committed.membership.voters);
-    expect(others.map(({ configuredPeers, life }) => ({ configuredPeers, life }))).toEqual(before);
+    expect(others.map(({ configuredPeers, incarnation }) => ({ configuredPeers, incarnation }))).toEqual(before);
   });
 });

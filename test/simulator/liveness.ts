@@ -41,7 +41,9 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   const allowedMs = world.plan.electionTimeoutMs * ELECTION_TIMEOUTS_ALLOWED + STORE_RELOAD_PAUSE_MS + RECONNECT_MS;
   const deadlineMs = world.nowMs + allowedMs;
   const leaders = (): readonly SimulatedNode[] =>
-    quorum.filter(({ life }) => life?.isLeader === true && life.replica.status().role === 'leader');
+    quorum.filter(
+      ({ incarnation }) => incarnation?.isLeader === true && incarnation.replica.status().role === 'leader',
+    );
   const hasLeader = await world.runUntil(deadlineMs, () => leaders().length > 0);
   if (!hasLeader && !isSomebodyElectable(world)) {
     // Raft cannot elect a leader here: every node that reaches a majority is behind a voter that it needs.
@@ -69,12 +71,14 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
 }
 
 export function canInstallTokens(leaders: readonly SimulatedNode[]): boolean {
-  return leaders.some(({ life }) => life !== null && life.reader.clusterVersion >= BEHAVIOURS.clusterVersion);
+  return leaders.some(
+    ({ incarnation }) => incarnation !== null && incarnation.reader.clusterVersion >= BEHAVIOURS.clusterVersion,
+  );
 }
 
 export function missesMember({ nodes, network }: World, leader: SimulatedNode): boolean {
-  if (leader.life === null) return false;
-  const members = membersOf(leader.life.replica.status().membership);
+  if (leader.incarnation === null) return false;
+  const members = membersOf(leader.incarnation.replica.status().membership);
   return nodes.some(
     ({ id, isUp }) => id !== leader.id && members.has(id) && !(isUp && network.areLinked(leader.id, id)),
   );
@@ -99,7 +103,7 @@ export function isSomebodyElectable({ nodes, network, committed, plan }: World):
     const reached = up.filter((voter) => voter === node || network.areLinked(node.id, voter.id)).map(({ id }) => id);
     return isQuorum(committed.membership, (voter) => reached.includes(voter));
   };
-  const running = up.filter((node) => node.life?.replica.status().phase === 'running' || isAdmissible(node));
+  const running = up.filter((node) => node.incarnation?.replica.status().phase === 'running' || isAdmissible(node));
   const isElectable = (candidate: SimulatedNode): boolean => {
     const grants = running.filter(
       (voter) => voter === candidate || (network.areLinked(candidate.id, voter.id) && isUpToDate(candidate, voter)),
@@ -129,7 +133,7 @@ async function checkConvergence(world: World, workload: Workload): Promise<void>
   await world.runUntil(world.nowMs + DRAIN_MS, () => workload.runningCount === 0);
   await withinConvergence(world, 'the nodes did not come to one state');
   const isResolved = (): boolean =>
-    membersOfCluster(world).every(({ life }) => life !== null && life.reader.leases().next().done);
+    membersOfCluster(world).every(({ incarnation }) => incarnation !== null && incarnation.reader.leases().next().done);
   await within(world, world.plan.leaseTtlMs + LEASE_LATE_MS, isResolved, 'leases outlive their clients');
   await withinConvergence(world, 'the nodes did not come to one state in the end');
 }
@@ -164,12 +168,12 @@ async function checkRemovedAreQuiet(world: World): Promise<void> {
   const terms = termsOf(members);
   if (terms !== termsBefore)
     reportViolation(world, `those who were removed disturb: terms ${termsBefore} became ${terms}`);
-  const leader = nonMembers.find(({ life }) => life?.replica.status().role === 'leader');
+  const leader = nonMembers.find(({ incarnation }) => incarnation?.replica.status().role === 'leader');
   if (leader !== undefined) reportViolation(world, `${leader.id} was removed, and leads`);
 }
 
 const termsOf = (nodes: readonly SimulatedNode[]): string =>
-  nodes.map(({ life }) => life?.replica.status().currentTerm ?? 'none').join(' ');
+  nodes.map(({ incarnation }) => incarnation?.replica.status().currentTerm ?? 'none').join(' ');
 
 /** Returns the committed members, except those that cannot recover from a damaged disk. */
 function membersOfCluster(world: World): readonly SimulatedNode[] {
@@ -190,12 +194,12 @@ function whatDiffers(world: World): string | null {
   const { membership } = world.committed;
   if (isJoint(membership)) return 'the membership is joint';
   const states = new Map<string, NodeId>();
-  for (const { id, life } of membersOfCluster(world)) {
-    if (life === null) return `${id} is down`;
-    const { rejoining, phase, appliedIndex, membership: known } = life.replica.status();
+  for (const { id, incarnation } of membersOfCluster(world)) {
+    if (incarnation === null) return `${id} is down`;
+    const { rejoining, phase, appliedIndex, membership: known } = incarnation.replica.status();
     if (rejoining !== null) return `${id} is not back (${rejoining}), and ${phase}`;
     if (!isSameMembership(known, membership)) return `${id} knows another membership`;
-    states.set(`${appliedIndex} ${life.reader.stateHash}`, id);
+    states.set(`${appliedIndex} ${incarnation.reader.stateHash}`, id);
   }
   return states.size === 1 ? null : [...states].map(([state, id]) => `${id}: ${state}`).join(', ');
 }

@@ -32,7 +32,7 @@ describe('a store that is rolled back under a running node, FAILURE-MODES 32', (
     const { committedIndex } = world.committed;
     // As in a failover: the database is unreachable, and then an older copy answers.
     health.errorRate = 1;
-    await runUntil(() => n2.life?.replica.status().phase === 'recovering');
+    await runUntil(() => n2.incarnation?.replica.status().phase === 'recovering');
     image.lose(() => image.rollBackTo(copy));
     health.errorRate = 0;
     await runUntil(() => !n2.isUp);

@@ -41,7 +41,7 @@ class Cluster {
   }
 
   get leader(): SimulatedNode {
-    return this.world.nodes.find(({ life }) => life?.isLeader === true) ?? expect.fail('nobody leads');
+    return this.world.nodes.find(({ incarnation }) => incarnation?.isLeader === true) ?? expect.fail('nobody leads');
   }
 
   async pass(ms: number): Promise<void> {
@@ -91,7 +91,7 @@ async function needSnapshot(cluster: Cluster, node: SimulatedNode): Promise<void
   node.start();
   await cluster.world.runUntil(
     cluster.world.nowMs + SETTLE_MS,
-    () => (node.life?.service.node.leaderId ?? null) !== null,
+    () => (node.incarnation?.service.node.leaderId ?? null) !== null,
   );
   fillDisk(cluster.world, node, FOR_GOOD_MS);
 }
@@ -142,7 +142,7 @@ describe('a follower that hears its leader and cannot catch up', () => {
     const { cluster, minority } = await started(1, 3);
     const follower = minority[0] ?? expect.fail('no follower');
     await needSnapshot(cluster, follower);
-    const { node } = follower.life?.service ?? expect.fail('it is down');
+    const { node } = follower.incarnation?.service ?? expect.fail('it is down');
     await cluster.world.runUntil(cluster.world.nowMs + 60_000, () => node.isBehind && node.leaderId !== null);
     expect([node.leaderId, node.servingLeaderId, node.isReady]).toEqual([cluster.leader.id, null, false]);
     await expect(node.serving.readBarrier()).rejects.toThrow('cannot keep up with the leader');

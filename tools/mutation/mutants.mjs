@@ -1068,7 +1068,7 @@ export const MUTANTS = [
     breaks: 'the liveness check raises a false alarm',
     file: 'test/simulator/node/simulated-node.ts',
     tests: ['test/simulator/liveness.test.ts'],
-    find: 'this.life.isStopping || ',
+    find: 'this.incarnation.isStopping || ',
     replace: '',
   },
   {

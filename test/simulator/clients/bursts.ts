@@ -23,26 +23,26 @@ export class Bursts {
     const { nodes } = world;
     while (!isOver()) {
       await world.sleep(random.exponential(MEAN_INTERVAL_MS / this.intensity));
-      const leader = nodes.find(({ life }) => life?.replica.status().role === 'leader');
-      const { life } = random.chance(0.5) && leader !== undefined ? leader : random.pick(nodes);
-      if (life === null) continue;
-      for (let left = random.integer(1, PUTS_MAX); left > 0; left -= 1) this.put(life);
+      const leader = nodes.find(({ incarnation }) => incarnation?.replica.status().role === 'leader');
+      const { incarnation } = random.chance(0.5) && leader !== undefined ? leader : random.pick(nodes);
+      if (incarnation === null) continue;
+      for (let left = random.integer(1, PUTS_MAX); left > 0; left -= 1) this.put(incarnation);
     }
   }
 
-  private put(life: Incarnation): void {
+  private put(incarnation: Incarnation): void {
     const { world } = this.context;
     const value = this.history.nextValue();
     const { history } = this;
     const end = history.begin({ type: 'write', client: 'burst', key: KEY, value, invokedAtMs: world.nowMs });
-    life.replica.propose(encodeCommandBatch({ origin: originIn(world.plan), commands: [putOf(value)] })).then(
+    incarnation.replica.propose(encodeCommandBatch({ origin: originIn(world.plan), commands: [putOf(value)] })).then(
       ({ outcomes }) => {
         const [outcome] = outcomes;
-        if (!life.process.isAlive || outcome?.type !== 'put') return;
+        if (!incarnation.process.isAlive || outcome?.type !== 'put') return;
         end({ type: 'ok', returnedAtMs: world.nowMs, result: { revision: outcome.revision } });
       },
       (error: unknown) => {
-        if (!life.process.isAlive || !(error instanceof ReplicaError)) return;
+        if (!incarnation.process.isAlive || !(error instanceof ReplicaError)) return;
         // Every other code guarantees that the write had no effect, which the history check verifies.
         if (error.code !== 'OUTCOME_UNKNOWN') end({ type: 'failed', returnedAtMs: world.nowMs });
       },

@@ -71,7 +71,7 @@ describe('a client’s connection', () => {
 
   it('still brings to the node what was under way when its client closed it, and nothing to the client', async () => {
     const { world, connection, heard, pass } = await connected({ late: 1 });
-    const leases = () => [...(world.nodes[0]?.life?.reader.leases() ?? [])].length;
+    const leases = () => [...(world.nodes[0]?.incarnation?.reader.leases() ?? [])].length;
     connection.send([0, null, [[1, { op: 'leaseGrant', id: '00000000000000aa', ttlMs: 60_000 }]]]);
     connection.close();
     await pass();

@@ -64,7 +64,7 @@ type Ends = {
 class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
   /** The simulated wire has no send buffer. */
   readonly unsentBytes = 0;
-  private life: Incarnation | null = null;
+  private incarnation: Incarnation | null = null;
   private server: ClientConnection | null = null;
   private isClosedByClient = false;
   /** Nothing gets through any more, in either direction. */
@@ -105,7 +105,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
   }
 
   scheduleFlush(flush: () => void): void {
-    this.world.queue.schedule(this.world.queue.nowMs, () => this.life?.process.run(flush));
+    this.world.queue.schedule(this.world.queue.nowMs, () => this.incarnation?.process.run(flush));
   }
 
   sizeOf({ content }: SharedMessage): number {
@@ -119,7 +119,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
 
   sendWatch(entries: Parameters<ClientLink['sendWatch']>[0]): void {
     this.toClient(() => this.ends.listener.watch(entries.map(([watchId, { content }]) => [watchId, content])));
-    this.life?.service.watchHub.writable();
+    this.incarnation?.service.watchHub.writable();
   }
 
   nodeGone(peersLearn: boolean): void {
@@ -130,30 +130,30 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
 
   private reachNode(): void {
     const { node } = this.ends;
-    const { life } = node;
-    if (life === null || !this.ends.machine.isReachable) return this.tellClosed('connection refused');
-    life.process.run(() => {
+    const { incarnation } = node;
+    if (incarnation === null || !this.ends.machine.isReachable) return this.tellClosed('connection refused');
+    incarnation.process.run(() => {
       if (this.isClosedByClient) return;
-      this.life = life;
+      this.incarnation = incarnation;
       this.toClient(() => this.ends.listener.opened());
-      this.server = life.service.connect(this, this.ends.principal);
-      life.clients.add(this);
-      this.announce([node.id, life.service.node.servingLeaderId]);
+      this.server = incarnation.service.connect(this, this.ends.principal);
+      incarnation.clients.add(this);
+      this.announce([node.id, incarnation.service.node.servingLeaderId]);
     });
   }
 
   private toNode(frame: RequestFrame): void {
-    const { life } = this;
-    if (this.isDead || life === null) return;
-    if (!life.process.isAlive) return this.tellClosed('reset by the node');
+    const { incarnation } = this;
+    if (this.isDead || incarnation === null) return;
+    if (!incarnation.process.isAlive) return this.tellClosed('reset by the node');
     const parsed = parseFrame(frame);
     if (typeof parsed === 'string') throw new TypeError(`the SDK sent a malformed frame: ${parsed}`);
-    life.process.run(() => this.server?.receive(parsed));
+    incarnation.process.run(() => this.server?.receive(parsed));
   }
 
   private toClient(deliver: () => void): void {
     const { random, rates } = this.world;
-    if (this.isDead || this.life?.process.isAlive !== true) return;
+    if (this.isDead || this.incarnation?.process.isAlive !== true) return;
     if (!this.ends.machine.isReachable || random.chance(rates().loss)) return this.die();
     this.arrive('atClient', () => this.atClient(deliver));
   }
@@ -184,11 +184,11 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
   }
 
   private closeAtNode(): void {
-    const { life, server } = this;
-    if (server === null || life === null) return;
-    life.process.run(() => {
+    const { incarnation, server } = this;
+    if (server === null || incarnation === null) return;
+    incarnation.process.run(() => {
       this.server = null;
-      life.clients.delete(this);
+      incarnation.clients.delete(this);
       server.close();
     });
   }

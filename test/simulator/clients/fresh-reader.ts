@@ -12,13 +12,14 @@ export class FreshReader {
     while (!isOver()) {
       await world.sleep(random.between(INTERVAL_MS.min, INTERVAL_MS.max));
       const node = random.pick(world.nodes);
-      const { life } = node;
+      const { incarnation } = node;
       // A pause delays this like any request. The read starts only when the process receives it.
-      life?.process.run(() => {
+      incarnation?.process.run(() => {
         const committedWhenAsked = world.committed.committedIndex;
-        life.replica.readBarrier().then(
+        incarnation.replica.readBarrier().then(
           (readIndex) => {
-            if (life.process.isAlive) world.invariants.readServed({ node: node.id, readIndex, committedWhenAsked });
+            if (incarnation.process.isAlive)
+              world.invariants.readServed({ node: node.id, readIndex, committedWhenAsked });
           },
           (error: unknown) => {
             if (!(error instanceof ReplicaError)) throw error;

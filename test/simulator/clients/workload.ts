@@ -175,13 +175,15 @@ export class Workload implements ClientBeliefs {
     const { world, random } = this.context;
     while (!this.isOver) {
       await world.sleep(random.exponential(COMPACT_EVERY_MS));
-      const life = random.pick(world.nodes).life;
-      if (life === null) continue;
-      const target = Math.max(0, life.reader.revision - random.integer(0, COMPACT_BEHIND_MAX));
-      if (target <= life.reader.compactRevision) continue;
+      const incarnation = random.pick(world.nodes).incarnation;
+      if (incarnation === null) continue;
+      const target = Math.max(0, incarnation.reader.revision - random.integer(0, COMPACT_BEHIND_MAX));
+      if (target <= incarnation.reader.compactRevision) continue;
       const commands = [{ type: 'compact', revision: revision(target) } as const];
       // Whether it works does not matter.
-      life.replica.propose(encodeCommandBatch({ origin: originIn(world.plan), commands })).catch(() => undefined);
+      incarnation.replica
+        .propose(encodeCommandBatch({ origin: originIn(world.plan), commands }))
+        .catch(() => undefined);
     }
   }
 }

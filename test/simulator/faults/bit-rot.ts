@@ -21,8 +21,8 @@ export class BitRot {
     for (const node of world.nodes) {
       const scrubOnce = (): void => {
         const { damage } = node.disk.image;
-        if (node.life !== null && damage !== null && damage.type !== 'lost') {
-          const { replica, process } = node.life;
+        if (node.incarnation !== null && damage !== null && damage.type !== 'lost') {
+          const { replica, process } = node.incarnation;
           const error = new LogStoreError('corrupt', `${damage.type} found by a look through the disk`);
           process.run(() => replica.storeFoundCorrupt(error));
         }
@@ -53,9 +53,9 @@ export class BitRot {
    */
   strikeState(): void {
     const node = this.victim();
-    if (node?.life === null || node === null) return;
-    node.life.hasDiverged = true;
-    this.context.world.note(node, 'astray');
+    if (node?.incarnation === null || node === null) return;
+    node.incarnation.hasDiverged = true;
+    this.context.world.note(node, 'diverged');
   }
 
   /** Picks a random member. Returns null if it cannot be damaged now, such as when no healthy majority would remain. */

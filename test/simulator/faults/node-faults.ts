@@ -28,7 +28,7 @@ export function crash(node: SimulatedNode, random: Random): void {
 
 /** Crashes the node in the middle of a turn, after a random number of port calls. */
 export function crashInTurn(node: SimulatedNode, random: Random): void {
-  node.life?.process.crashAfterPortCalls(random.integer(1, PORT_CALLS_MAX));
+  node.incarnation?.process.crashAfterPortCalls(random.integer(1, PORT_CALLS_MAX));
 }
 
 /** @param freezesClock also stops the monotonic clock, as in a suspended virtual machine */
@@ -37,7 +37,7 @@ export function pause(
   node: SimulatedNode,
   { durationMs, freezesClock }: { readonly durationMs: number; readonly freezesClock: boolean },
 ): void {
-  const process = node.life?.process;
+  const process = node.incarnation?.process;
   if (process === undefined || process.paused) return;
   const pausedAtMs = world.nowMs;
   process.onResume = () => {
@@ -47,7 +47,7 @@ export function pause(
   process.pause();
   world.queue.schedule(world.nowMs + durationMs, () => {
     // If the node has restarted meanwhile, the new process's clock must not be changed.
-    if (process.paused && node.life?.process === process) process.resume();
+    if (process.paused && node.incarnation?.process === process) process.resume();
   });
 }
 

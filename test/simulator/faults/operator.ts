@@ -26,7 +26,12 @@ const CHANGE_ERRORS: readonly ReplicaErrorCode[] = [
 
 /** A requested change, which may take effect until `untilMs`. */
 type Asked = { readonly target: Membership; untilMs: number };
-type Call = { readonly what: string; readonly life: Incarnation; isSettled: boolean; code: ReplicaErrorCode | null };
+type Call = {
+  readonly what: string;
+  readonly incarnation: Incarnation;
+  isSettled: boolean;
+  code: ReplicaErrorCode | null;
+};
 
 /** Simulates an administrator who transfers leadership and changes the membership, checking the result and retrying. */
 export class Operator {
@@ -58,7 +63,9 @@ export class Operator {
 
   /** Describes the calls that are still pending on live processes. */
   get unanswered(): readonly string[] {
-    return this.calls.filter(({ isSettled, life }) => !isSettled && life.process.isAlive).map(({ what }) => what);
+    return this.calls
+      .filter(({ isSettled, incarnation }) => !isSettled && incarnation.process.isAlive)
+      .map(({ what }) => what);
   }
 
   /** Requests the change, with retries. Returns true once the leader's membership reflects it. */
@@ -66,29 +73,29 @@ export class Operator {
     for (let attempt = 0; attempt < MAX_ATTEMPTS && !this.isOver; attempt += 1) {
       if (attempt > 0) await this.world.sleep(this.random.between(RETRY_MS.min, RETRY_MS.max));
       const leader = this.leader();
-      const life = leader?.life ?? null;
-      if (leader === null || life === null || this.isOver) continue;
-      const { membership } = life.replica.status();
+      const incarnation = leader?.incarnation ?? null;
+      if (leader === null || incarnation === null || this.isOver) continue;
+      const { membership } = incarnation.replica.status();
       if (isJoint(membership)) continue;
       const target = targetOf(membership, change);
       if (target === null) return false;
       if (isSameMembership(target, membership)) return true;
       const { possibleTargets } = this;
       if (!hasQuorumWithout([...possibleTargets, target], damagedNodes(this.world))) return false;
-      await this.ask(leader, life, change, target);
+      await this.ask(leader, incarnation, change, target);
     }
     return false;
   }
 
   /** @param to null selects the most up-to-date voter */
   transfer(node: SimulatedNode, to: NodeId | null): void {
-    const { life } = node;
-    if (life === null) return;
+    const { incarnation } = node;
+    if (incarnation === null) return;
     this.world.note(node, 'transfer', `to ${to ?? 'anybody'}`);
     const ended = this.call(
-      { node, life, what: `transfer from ${node.id}` },
+      { node, incarnation, what: `transfer from ${node.id}` },
       TRANSFER_ERRORS,
-      life.replica.transferLeadership(to),
+      incarnation.replica.transferLeadership(to),
     );
     void ended.then(({ code }) => this.world.note(node, 'transfer ended', code ?? ''));
   }
@@ -129,13 +136,13 @@ export class Operator {
 
   /** Picks one of the nodes that consider themselves leader. There can briefly be several. */
   leader(): SimulatedNode | null {
-    const leaders = this.world.nodes.filter(({ life }) => life?.replica.status().role === 'leader');
+    const leaders = this.world.nodes.filter(({ incarnation }) => incarnation?.replica.status().role === 'leader');
     return leaders.length === 0 ? null : this.random.pick(leaders);
   }
 
   private async ask(
     node: SimulatedNode,
-    life: Incarnation,
+    incarnation: Incarnation,
     change: MembershipChange,
     target: Membership,
   ): Promise<void> {
@@ -143,7 +150,11 @@ export class Operator {
     this.asked.push(asked);
     const what = `${change.type} ${'node' in change ? change.node : change.voters.join(' ')}`;
     this.world.note(node, 'change', what);
-    const call = await this.call({ node, life, what }, CHANGE_ERRORS, life.replica.changeMembership(change));
+    const call = await this.call(
+      { node, incarnation, what },
+      CHANGE_ERRORS,
+      incarnation.replica.changeMembership(change),
+    );
     this.world.note(node, 'change ended', call.isSettled ? (call.code ?? 'done') : 'died');
     const isKnown = call.isSettled && call.code !== 'OUTCOME_UNKNOWN';
     asked.untilMs = isKnown ? this.world.nowMs : this.world.nowMs + LATE_MS;
@@ -151,12 +162,16 @@ export class Operator {
 
   /** Resolves when the call is answered or its process has died. */
   private async call(
-    { node, life, what }: { readonly node: SimulatedNode; readonly life: Incarnation; readonly what: string },
+    {
+      node,
+      incarnation,
+      what,
+    }: { readonly node: SimulatedNode; readonly incarnation: Incarnation; readonly what: string },
     endings: readonly ReplicaErrorCode[],
     promise: Promise<unknown>,
   ): Promise<Call> {
-    const call: Call = { what, life, isSettled: false, code: null };
-    this.calls = this.calls.filter(({ isSettled, life: { process } }) => !isSettled && process.isAlive);
+    const call: Call = { what, incarnation, isSettled: false, code: null };
+    this.calls = this.calls.filter(({ isSettled, incarnation: { process } }) => !isSettled && process.isAlive);
     this.calls.push(call);
     promise.then(
       () => {
@@ -172,7 +187,7 @@ export class Operator {
         });
       },
     );
-    while (!call.isSettled && life.process.isAlive) await this.world.sleep(POLL_MS);
+    while (!call.isSettled && incarnation.process.isAlive) await this.world.sleep(POLL_MS);
     return call;
   }
 }

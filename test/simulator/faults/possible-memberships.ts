@@ -14,10 +14,10 @@ export function possibleMemberships(world: World, asked: readonly Membership[]):
   const { committed } = world;
   const at = committed.memberships.at(-1)?.index ?? 0;
   const possible = [committed.membership, ...asked];
-  for (const { disk, life } of world.nodes) {
+  for (const { disk, incarnation } of world.nodes) {
     if (disk.image.damage === null) possible.push(...disk.image.membershipsAfter(at));
     // A leader uses a membership before it is on its disk.
-    const status = life?.replica.status();
+    const status = incarnation?.replica.status();
     if (status?.role === 'leader') possible.push(status.membership);
   }
   return possible;
@@ -25,8 +25,8 @@ export function possibleMemberships(world: World, asked: readonly Membership[]):
 
 /** Returns the nodes whose data is unusable: damaged, lost or diverged. */
 export function damagedNodes(world: World): ReadonlySet<NodeId> {
-  const isWrong = ({ disk: { image }, life }: SimulatedNode): boolean =>
-    image.damage !== null || image.identity.lost !== null || life?.hasDiverged === true;
+  const isWrong = ({ disk: { image }, incarnation }: SimulatedNode): boolean =>
+    image.damage !== null || image.identity.lost !== null || incarnation?.hasDiverged === true;
   return new Set(world.nodes.filter(isWrong).map(({ id }) => id));
 }
 

@@ -90,7 +90,7 @@ export type Incarnation = {
 /** A machine with its disk; processes come and go on it. */
 export class SimulatedNode {
   readonly disk: SimulatedDisk;
-  life: Incarnation | null = null;
+  incarnation: Incarnation | null = null;
   /** Whether the process is restarted after it exits. */
   isSupervised: boolean;
   /** The node's `join` setting: with an empty disk, it joins the existing cluster instead of bootstrapping one. */
@@ -116,20 +116,23 @@ export class SimulatedNode {
   }
 
   get isUp(): boolean {
-    return this.life?.process.isAlive === true;
+    return this.incarnation?.process.isAlive === true;
   }
 
   get isEnding(): boolean {
-    return this.life !== null && (this.life.isStopping || this.life.replica.status().phase === 'stopped');
+    return (
+      this.incarnation !== null &&
+      (this.incarnation.isStopping || this.incarnation.replica.status().phase === 'stopped')
+    );
   }
 
   start(): void {
     if (this.isUp) return;
-    const life = this.newIncarnation();
-    this.life = life;
+    const incarnation = this.newIncarnation();
+    this.incarnation = incarnation;
     this.world.watcher.note(this, 'start');
-    life.service.start().catch((error: unknown) => {
-      if (!life.process.isAlive || this.life !== life) return;
+    incarnation.service.start().catch((error: unknown) => {
+      if (!incarnation.process.isAlive || this.incarnation !== incarnation) return;
       // A store that cannot be read at the start ends the process; its supervisor starts it again.
       this.world.watcher.note(this, 'startFailed', String(error));
       this.crash({ peersLearn: true });
@@ -144,28 +147,28 @@ export class SimulatedNode {
 
   /** Nothing that is not on the disk survives. */
   crash({ peersLearn }: { readonly peersLearn: boolean }): void {
-    const life = this.life;
-    if (life === null || !life.process.isAlive) return;
+    const incarnation = this.incarnation;
+    if (incarnation === null || !incarnation.process.isAlive) return;
     this.world.watcher.note(this, 'crash');
-    life.process.crash();
-    life.access.crashed();
-    this.life = null;
-    for (const client of life.clients) client.nodeGone(peersLearn);
-    this.world.network.leave(this.id, life.process, peersLearn);
+    incarnation.process.crash();
+    incarnation.access.crashed();
+    this.incarnation = null;
+    for (const client of incarnation.clients) client.nodeGone(peersLearn);
+    this.world.network.leave(this.id, incarnation.process, peersLearn);
   }
 
   /** Shuts down gracefully, as on a signal. Calls `onStopped` when the process has ended. */
   stop(onStopped: () => void): void {
-    const life = this.life;
-    if (life === null) return;
+    const incarnation = this.incarnation;
+    if (incarnation === null) return;
     this.world.watcher.note(this, 'stop');
-    life.isStopping = true;
+    incarnation.isStopping = true;
     const ended = (): void => {
-      if (this.life !== life) return;
+      if (this.incarnation !== incarnation) return;
       this.crash({ peersLearn: true });
       onStopped();
     };
-    life.service.stop().then(ended, ended);
+    incarnation.service.stop().then(ended, ended);
   }
 
   /** Replaces the machine with an empty one that has the same node id. The node must be down. */
@@ -193,7 +196,7 @@ export class SimulatedNode {
 
   /** To be called when a successful response leaves: the state that it reveals must be durable. */
   responded(client: string): void {
-    const index = this.life?.reader.lastApplied ?? 0;
+    const index = this.incarnation?.reader.lastApplied ?? 0;
     if (index > 0) this.world.watcher.acknowledged(client, logIndex(index));
   }
 
@@ -230,7 +233,7 @@ export class SimulatedNode {
     const { replica } = service.node;
     const reader: StateReader = service.node.state.reader;
     const initial = { term: 0, isLeader: false, touchCount: 0, hasDiverged: false, isStopping: false } as const;
-    const life: Incarnation = {
+    const incarnation: Incarnation = {
       incarnationId,
       process,
       service,
@@ -240,8 +243,8 @@ export class SimulatedNode {
       clients: new Set(),
       ...initial,
     };
-    this.observe(life);
-    return life;
+    this.observe(incarnation);
+    return incarnation;
   }
 
   private newReplica(
@@ -263,7 +266,7 @@ export class SimulatedNode {
     );
     return createReplica({
       ...variedOptions(options, settings, stateMachine),
-      stateHash: () => (this.life?.hasDiverged === true ? `${this.id} is astray` : reader().stateHash),
+      stateHash: () => (this.incarnation?.hasDiverged === true ? `${this.id} has diverged` : reader().stateHash),
     });
   }
 
@@ -280,17 +283,17 @@ export class SimulatedNode {
     });
   }
 
-  private observe(life: Incarnation): void {
+  private observe(incarnation: Incarnation): void {
     const { watcher } = this.world;
-    const { process } = life;
-    const { events } = life.service;
+    const { process } = incarnation;
+    const { events } = incarnation.service;
     events.onRoleChanged(({ role, term }) => {
       if (!process.isAlive) return;
-      Object.assign(life, { term, isLeader: role === 'leader' });
+      Object.assign(incarnation, { term, isLeader: role === 'leader' });
       watcher.roleChanged(this, role, term);
     });
-    life.service.node.onServingLeaderChanged((leaderId) => {
-      if (process.isAlive) for (const client of life.clients) client.announce([this.id, leaderId]);
+    incarnation.service.node.onServingLeaderChanged((leaderId) => {
+      if (process.isAlive) for (const client of incarnation.clients) client.announce([this.id, leaderId]);
     });
     events.onSnapshotTransfer(({ peer, direction, state }) => {
       if (process.isAlive) watcher.note(this, `snapshot ${direction} ${state}`, peer);
@@ -323,6 +326,6 @@ export class SimulatedNode {
 
   /** The applied index of the current process; 0 if the node is down. */
   get appliedIndex(): LogIndex | 0 {
-    return this.life?.replica.status().appliedIndex ?? 0;
+    return this.incarnation?.replica.status().appliedIndex ?? 0;
   }
 }

@@ -54,8 +54,8 @@ export function manage<Result>(
   { world, random }: Pick<ScenarioRun, 'world' | 'random'>,
   call: (auth: AuthAdministration) => Promise<Result>,
 ): Promise<Result> {
-  const { life } = random.pick(world.nodes);
-  if (life === null) return Promise.reject(new Interrupted());
+  const { incarnation } = random.pick(world.nodes);
+  if (incarnation === null) return Promise.reject(new Interrupted());
   return new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
       const isTransient =
@@ -63,8 +63,8 @@ export function manage<Result>(
       reject(isTransient ? new Interrupted() : new WrongResult(String(error)));
     };
     void world.sleep(TIMEOUT_MS).then(() => reject(new Interrupted()));
-    life.process.run(
-      () => void call(life.service.auth).then((result) => life.process.run(() => resolve(result)), fail),
+    incarnation.process.run(
+      () => void call(incarnation.service.auth).then((result) => incarnation.process.run(() => resolve(result)), fail),
     );
   });
 }

@@ -58,17 +58,19 @@ export class WireClient {
   sendAs(principal: Principal, request: ClientRequest, origin: RequestOrigin = { type: 'none' }): Promise<Response> {
     const { world, random } = this.context;
     const node = random.pick(world.nodes);
-    const { life } = node;
-    if (life === null) return Promise.resolve(NO_RESPONSE);
+    const { incarnation } = node;
+    if (incarnation === null) return Promise.resolve(NO_RESPONSE);
     return this.withTimeout((respond) => {
       const succeed = (_id: number, result: ClientResult): void =>
-        life.process.run(() => {
+        incarnation.process.run(() => {
           node.responded(origin.type === 'idempotencyKey' ? origin.idempotencyKey : request.op);
           respond({ result });
         });
-      const fail = (_id: number, error: ErrorBody): void => life.process.run(() => respond({ error }));
+      const fail = (_id: number, error: ErrorBody): void => incarnation.process.run(() => respond({ error }));
       const sink = { succeed, fail, waits: (): void => undefined };
-      life.process.run(() => life.service.executor.execute([{ id: 1, request }], origin, sink, principal));
+      incarnation.process.run(() =>
+        incarnation.service.executor.execute([{ id: 1, request }], origin, sink, principal),
+      );
     });
   }
 

@@ -131,7 +131,7 @@ export class World implements NodeWatcher {
 
   diskWritten(node: SimulatedNode, write: DiskWrite): void {
     const { image } = node.disk;
-    if (node.life !== null) node.life.touchCount += 1;
+    if (node.incarnation !== null) node.incarnation.touchCount += 1;
     this.trace.note(this.nowMs, node.id, 'disk', {
       first: image.lastIndex,
       second: image.hardState.currentTerm,
@@ -142,7 +142,7 @@ export class World implements NodeWatcher {
 
   checkpointWritten(node: SimulatedNode, write: CheckpointWrite): void {
     const { image } = node.disk;
-    if (node.life !== null) node.life.touchCount += 1;
+    if (node.incarnation !== null) node.incarnation.touchCount += 1;
     const { kind } = write;
     this.trace.note(this.nowMs, node.id, kind, {
       first: kind === 'compact' ? image.base.index : image.checkpointIndex,
@@ -151,7 +151,7 @@ export class World implements NodeWatcher {
   }
 
   restored(node: SimulatedNode, position: LogPosition, { stateHash }: Pick<StateReader, 'stateHash'>): void {
-    if (node.life !== null) node.life.touchCount += FOLLOWER_TOUCHES;
+    if (node.incarnation !== null) node.incarnation.touchCount += FOLLOWER_TOUCHES;
     this.trace.note(this.nowMs, node.id, 'restored', { first: position.index, second: position.term });
     this.invariants.restored({ node: node.id, position, stateHash });
   }
@@ -165,7 +165,7 @@ export class World implements NodeWatcher {
     const fact = { node: node.id, index, term, command, result, stateHash, isFirst, nowMs: this.nowMs };
     if (!isFirst) return this.invariants.applied(fact);
     if (result !== null) this.noteEffects(result);
-    if (!this.committed.commit({ index, term }, node.life?.term || term)) {
+    if (!this.committed.commit({ index, term }, node.incarnation?.term || term)) {
       const message = `${node.id} applied entry ${index}/${term}, which no disk holds after the committed log`;
       this.violate({ invariant: 'durableQuorum', message });
       return;
@@ -187,23 +187,27 @@ export class World implements NodeWatcher {
 
   roleChanged(node: SimulatedNode, role: Role, term: Term): void {
     this.trace.note(this.nowMs, node.id, role, { first: term });
-    const { life } = node;
-    if (life === null) return;
-    life.touchCount += FOLLOWER_TOUCHES;
-    this.invariants.roleChanged({ node: node.id, role, term, status: life.replica.status() });
+    const { incarnation } = node;
+    if (incarnation === null) return;
+    incarnation.touchCount += FOLLOWER_TOUCHES;
+    this.invariants.roleChanged({ node: node.id, role, term, status: incarnation.replica.status() });
   }
 
   turnEnded(node: SimulatedNode): void {
-    const { life } = node;
+    const { incarnation } = node;
     // Check only after writes and role changes. Any other change of the status shows at the next check.
-    if (life === null || life.touchCount < (life.isLeader ? 1 : FOLLOWER_TOUCHES)) return;
-    life.touchCount = 0;
-    this.invariants.turnEnded({ node: node.id, process: life.incarnationId, status: life.replica.status() });
+    if (incarnation === null || incarnation.touchCount < (incarnation.isLeader ? 1 : FOLLOWER_TOUCHES)) return;
+    incarnation.touchCount = 0;
+    this.invariants.turnEnded({
+      node: node.id,
+      process: incarnation.incarnationId,
+      status: incarnation.replica.status(),
+    });
   }
 
   /** A node may reset its store only after it has stopped being a voter (FAILURE-MODES 32). */
   storeReset(node: SimulatedNode): void {
-    this.note(node, 'begun anew');
+    this.note(node, 'store reset');
     if (!voterSetsOf(this.committed.membership).some((voters) => voters.includes(node.id))) return;
     this.violate({ invariant: 'silentWhenLost', message: `${node.id} gives up its history, and has a vote` });
   }
