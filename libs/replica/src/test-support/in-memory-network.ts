@@ -12,6 +12,8 @@ export type Fate = 'deliver' | 'drop' | 'duplicate';
 export class InMemoryNetwork {
   /** Decides about each message that has a way to go; by default all are delivered. */
   fateOf: (from: NodeId, to: NodeId, message: PeerMessage) => Fate = () => 'deliver';
+  /** How long a message waits at its sender, before its fate is decided. Unequal delays reorder messages. */
+  delayMsOf: (message: PeerMessage) => number = () => 0;
   private readonly endpoints = new Map<NodeId, Endpoint>();
   /** Pairs that are cut, by `pairOf`. */
   private readonly cut = new Set<string>();
@@ -92,7 +94,8 @@ export class InMemoryNetwork {
     });
   }
 
-  private setCut(node: NodeId, other: NodeId, isCut: boolean): void {
+  /** Cuts or heals one link, and tells both ends. */
+  setCut(node: NodeId, other: NodeId, isCut: boolean): void {
     if (node === other || this.cut.has(pairOf(node, other)) === isCut) return;
     if (isCut) this.cut.add(pairOf(node, other));
     else this.cut.delete(pairOf(node, other));
@@ -129,7 +132,9 @@ class Endpoint implements PeerTransport {
   }
 
   send(to: NodeId, message: PeerMessage): void {
-    this.network.carry(this, to, message);
+    const delayMs = this.network.delayMsOf(message);
+    if (delayMs === 0) this.network.carry(this, to, message);
+    else this.network.clock.setTimer(delayMs, () => this.network.carry(this, to, message));
   }
 
   /** Messages are on their way as soon as they are sent. */

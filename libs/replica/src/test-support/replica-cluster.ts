@@ -1,12 +1,10 @@
 import { crc32 } from 'node:zlib';
-import { nodeId, type NodeId } from '@latchkey/raft';
+import { nodeId, type NodeId, type RaftConfig } from '@latchkey/raft';
 import {
-  FaultyCheckpointStore,
-  FaultyLogStore,
-  MemoryCheckpointStore,
+  type FaultyCheckpointStore,
+  type FaultyLogStore,
   MemoryDisk,
   MemoryIdentityStore,
-  MemoryLogStore,
 } from '@latchkey/storage-memory';
 import { createReplica } from '../create-replica.js';
 import { HistoryLostError } from '../identity/history-lost-error.js';
@@ -16,6 +14,7 @@ import type { LogStoreError } from '../ports/log-store.js';
 import type { ReplicaObserver } from '../ports/observer.js';
 import type { Replica, ReplicaOptions } from '../replica-api.js';
 import { InMemoryNetwork } from './in-memory-network.js';
+import { NodeProcess } from './node-process.js';
 import { RecordingStateMachine, textCommand, type RecordedOutcome } from './recording-state-machine.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 
@@ -34,11 +33,21 @@ export type ClusterCheckpoints = {
   readonly trailingEntries: number;
 };
 
+/** Overrides of a cluster's defaults. */
+export type ClusterOptions = {
+  readonly raft?: Partial<RaftConfig>;
+  /** Incarnations count from here, and seed the election timeouts. */
+  readonly seed?: number;
+  readonly latencyMs?: number;
+  /** How long the next write takes; no time by default. */
+  readonly writeMs?: () => number;
+  readonly newMachine?: (node: NodeId) => RecordingStateMachine;
+  readonly onLeader?: (node: NodeId, term: number) => void;
+};
+
 export class TestNode {
   replica: Replica<RecordedOutcome>;
-  machine = new RecordingStateMachine();
-  store: FaultyLogStore;
-  checkpointStore: FaultyCheckpointStore;
+  private process: NodeProcess;
   readonly events: string[] = [];
   /** Each makes one attempt of its kind fail. */
   readonly foundingFaults: LogStoreError[] = [];
@@ -63,16 +72,37 @@ export class TestNode {
     /** For a joining node, the peers in its settings. Null for an initial member, which connects to every node. */
     private readonly configuredPeers: readonly NodeId[] | null = null,
   ) {
-    this.store = new FaultyLogStore(new MemoryLogStore(disk));
-    this.checkpointStore = new FaultyCheckpointStore(new MemoryCheckpointStore(disk));
+    this.process = this.newProcess();
     this.replica = this.newReplica();
+  }
+
+  get machine(): RecordingStateMachine {
+    return this.process.machine;
+  }
+
+  get store(): FaultyLogStore {
+    return this.process.store;
+  }
+
+  get checkpointStore(): FaultyCheckpointStore {
+    return this.process.checkpointStore;
+  }
+
+  get hasCrashed(): boolean {
+    return this.process.hasCrashed;
+  }
+
+  /** Kills the process: it sends nothing more, and its writes in flight are lost. */
+  crash(): void {
+    if (this.hasCrashed) return;
+    this.process.hasCrashed = true;
+    void this.cluster.network.endpointOf(this.id).close();
+    void this.replica.stop();
   }
 
   /** A new process on the same disk. */
   async restart(): Promise<void> {
-    this.machine = new RecordingStateMachine();
-    this.store = new FaultyLogStore(new MemoryLogStore(this.disk));
-    this.checkpointStore = new FaultyCheckpointStore(new MemoryCheckpointStore(this.disk));
+    this.process = this.newProcess();
     this.replica = this.newReplica();
     await this.start();
   }
@@ -102,6 +132,12 @@ export class TestNode {
     });
   }
 
+  private newProcess(): NodeProcess {
+    const { clock, options } = this.cluster;
+    const machine = options.newMachine?.(this.id) ?? new RecordingStateMachine();
+    return new NodeProcess(this.disk, machine, clock, options.writeMs);
+  }
+
   private newReplica(): Replica<RecordedOutcome> {
     const { clock, network } = this.cluster;
     const number = this.cluster.nextIncarnation();
@@ -123,6 +159,7 @@ export class TestNode {
         trailingEntries: this.cluster.checkpoints?.trailingEntries ?? 10,
         diskStallTimeoutMs: 10 * ELECTION_TIMEOUT_MS,
         seed: number,
+        ...this.cluster.options.raft,
       },
       maxQueuedInputs: 10_000,
       maxPendingProposals: 10_000,
@@ -157,14 +194,19 @@ export class TestNode {
   }
 
   private observer(): ReplicaObserver {
+    const { process } = this;
     return {
       snapshotInstalled: ({ index }) => this.events.push(`snapshot at ${index}`),
-      roleChanged: ({ role, term, leaderId }) => this.events.push(`${role} in term ${term}, leader ${leaderId}`),
+      roleChanged: ({ role, term, leaderId }) => {
+        this.events.push(`${role} in term ${term}, leader ${leaderId}`);
+        if (role === 'leader') this.cluster.options.onLeader?.(this.id, term);
+      },
       leadershipReady: (term) => this.events.push(`ready in term ${term}`),
       rejoining: (reason) => this.events.push(`rejoining: ${reason}`),
       stateHashDiffers: ({ peer }) => this.differing.add(peer),
       warning: (message) => this.events.push(`warning: ${message}`),
       failed: (error) => {
+        if (process.hasCrashed) return;
         if (error instanceof HistoryLostError) return this.historyLost(error);
         this.failure = error;
       },
@@ -217,10 +259,10 @@ class FaultyIdentityStore extends MemoryIdentityStore {
 /** Replicas of one cluster in one process: virtual time, a network and disks that tests can break. */
 export class ReplicaCluster {
   readonly clock = new VirtualClock();
-  readonly network = new InMemoryNetwork(this.clock, LATENCY_MS);
+  readonly network: InMemoryNetwork;
   readonly ids: readonly NodeId[];
   readonly nodes: readonly TestNode[];
-  private incarnations = 0;
+  private incarnations: number;
 
   constructor(
     size = 3,
@@ -228,7 +270,10 @@ export class ReplicaCluster {
     readonly checkpoints: ClusterCheckpoints | null = null,
     /** Whether store identity checks are enabled. */
     readonly knowsStores = false,
+    readonly options: ClusterOptions = {},
   ) {
+    this.network = new InMemoryNetwork(this.clock, options.latencyMs ?? LATENCY_MS);
+    this.incarnations = options.seed ?? 0;
     this.ids = Array.from({ length: size }, (_, position) => nodeId(`n${position + 1}`));
     this.nodes = this.ids.map((id) => new TestNode(id, this));
   }
