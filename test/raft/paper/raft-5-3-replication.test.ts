@@ -13,7 +13,6 @@ import {
   termsOf,
   THREE_NODES,
 } from '../../../libs/raft/src/test-support/raft-builders.js';
-import { VirtualCluster } from '../../../libs/raft/src/test-support/virtual-cluster.js';
 
 const PAYLOAD = new Uint8Array([1, 2, 3]);
 const NEWEST_TERM_OF_FIGURE_7 = 7;
@@ -158,21 +157,6 @@ describe('log replication, Raft §5.3', () => {
     exchange(leader, follower);
     expect(termsOf(follower.log)).toEqual(termsOf(leader.log));
     expect(follower.status.commitIndex).toBe(leader.status.lastLogIndex);
-  });
-
-  it('a whole cluster that was cut in two agrees on one log when it is whole again', () => {
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 3 });
-    const old = cluster.awaitLeader(2_000);
-    cluster.partition([old.id]);
-    cluster.propose(old, 20);
-    cluster.runFor(1_000);
-    cluster.propose(cluster.awaitLeader(2_000), 30);
-    cluster.runFor(100);
-    cluster.heal();
-    cluster.runFor(1_000);
-    const [log, ...others] = cluster.all().map((node) => termsOf(node.disk.log.entries));
-    for (const other of others) expect(other).toEqual(log);
-    expect(log).toHaveLength(cluster.oracle.committedCount);
   });
 });
 

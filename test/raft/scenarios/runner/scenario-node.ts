@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { logIndex } from '@latchkey/raft';
 import type {
   Effect,
@@ -226,6 +227,9 @@ export class ScenarioNode {
   private sendSnapshot(to: NodeId, snapshot: SnapshotMeta): void {
     const image = this.disk.checkpoint;
     if (image === null || image.meta.index < snapshot.index) throw new Error(`${this.id} has no such snapshot`);
+    if (image.meta.index === snapshot.index && !isDeepStrictEqual(image.meta.membership, snapshot.membership)) {
+      throw new Error(`${this.id} names another membership than its checkpoint at ${snapshot.index} has`);
+    }
     this.options.beginSnapshot(this.id, to, image);
   }
 
