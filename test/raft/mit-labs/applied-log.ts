@@ -1,3 +1,4 @@
+import type { NodeId } from '@latchkey/raft';
 import type { AppliedCommand } from '../../../libs/replica/src/test-support/recording-state-machine.js';
 
 /**
@@ -20,7 +21,7 @@ export class AppliedLog {
     return this.places.get(text) ?? null;
   }
 
-  applied(server: number, place: number, command: AppliedCommand): void {
+  applied(server: NodeId, place: number, command: AppliedCommand): void {
     const first = this.chosen[place - 1];
     if (first === undefined) this.choose(server, place, command);
     else if (first.text !== command.text || first.index !== command.index || first.term !== command.term) {
@@ -28,7 +29,7 @@ export class AppliedLog {
     }
   }
 
-  private choose(server: number, place: number, command: AppliedCommand): void {
+  private choose(server: NodeId, place: number, command: AppliedCommand): void {
     if (place !== this.chosen.length + 1) {
       this.report(`server ${server} applied place ${place}, but nobody the place before it`);
       return;

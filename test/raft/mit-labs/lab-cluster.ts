@@ -1,7 +1,8 @@
-import { nodeId, type NodeId } from '@latchkey/raft';
+import type { LogEntry, NodeId } from '@latchkey/raft';
 import { ReplicaError } from '@latchkey/replica';
 import { seededRandom } from '../../../libs/raft/src/random-source.js';
 import { textCommand } from '../../../libs/replica/src/test-support/recording-state-machine.js';
+import { ReplicaCluster, type TestNode } from '../../../libs/replica/src/test-support/replica-cluster.js';
 import { AppliedLog } from './applied-log.js';
 import {
   AGREEMENT_LIMIT_MS,
@@ -12,15 +13,13 @@ import {
   LEADER_LIMIT_MS,
   TEST_LIMIT_MS,
 } from './lab-constants.js';
-import type { LabPlatform, LabRounds } from './lab-platform.js';
-import { LabServer } from './lab-server.js';
-import type { LabWeather } from './lab-transport.js';
+import { LabNetwork } from './lab-network.js';
+import { LabStateMachine } from './lab-state-machine.js';
 
 /** A command that a leader has taken: it may be committed, or not, and never twice. */
 export type Started = { readonly term: number; readonly text: string };
 
 export type LabClusterOptions = {
-  readonly platform: LabPlatform;
   readonly size: number;
   readonly isReliable: boolean;
   readonly checkpointEvery: number | null;
@@ -28,53 +27,55 @@ export type LabClusterOptions = {
 };
 
 const POLL_MS = 5;
+const WRITE_MS = 1;
+const RAFT = {
+  heartbeatIntervalMs: HEARTBEAT_MS,
+  electionTimeoutMs: ELECTION_TIMEOUT_MS,
+  fastElectionReAGREEMENT_TRY_MS: 30,
+};
 
 /**
- * The harness of the lab, in its words. Servers are numbers from 0. Whatever a server does wrong (another command at a
- * place than somebody else, out of order, a second leader of a term, a command that was refused and committed after all)
- * fails the story at its next step.
+ * The lab's test API over a `ReplicaCluster`. Servers are numbered from 0. A story fails at its next step if a server fails,
+ * servers apply different commands at one place, a term has two leaders, or a refused command is committed.
  */
 export class LabCluster {
-  readonly weather: LabWeather;
-  readonly log = new AppliedLog((problem) => this.problems.push(problem));
-  /** Snapshots that a server got from its leader. */
-  snapshotsInstalled = 0;
-  private readonly platform: LabPlatform;
-  private readonly servers: readonly LabServer[];
+  readonly network: LabNetwork;
+  private readonly log = new AppliedLog((problem) => this.problems.push(problem));
+  private readonly cluster: ReplicaCluster;
+  private readonly servers: readonly TestNode[];
   private readonly random: () => number;
-  private readonly connected: boolean[];
-  private readonly leaders = new Map<number, number>();
+  private readonly leaders = new Map<number, NodeId>();
   private readonly refused = new Set<string>();
   private readonly problems: string[] = [];
-  private incarnations = 0;
   private lastSerial = 0;
 
-  constructor(options: LabClusterOptions) {
-    const { platform, size, isReliable, checkpointEvery, seed } = options;
-    this.platform = platform;
+  constructor({ size, isReliable, checkpointEvery, seed }: LabClusterOptions) {
+    // As in the lab, the log keeps no entry that the snapshot covers.
+    const checkpoints = checkpointEvery === null ? null : { everyEntries: checkpointEvery, trailingEntries: 0 };
+    this.cluster = new ReplicaCluster(size, checkpoints, false, {
+      raft: RAFT,
+      seed,
+      writeMs: () => WRITE_MS,
+      newMachine: (id) =>
+        new LabStateMachine(
+          (place, command) => this.log.applied(id, place, command),
+          (problem) => this.problems.push(`server ${id}: ${problem}`),
+        ),
+      onLeader: (id, term) => this.leads(id, term),
+    });
+    this.servers = this.cluster.nodes;
     this.random = seededRandom(seed, 'story');
-    this.incarnations = seed;
-    this.weather = {
-      isUnreliable: !isReliable,
-      isLongReordering: false,
-      random: seededRandom(seed, 'weather'),
-      requestCount: 0,
-    };
-    this.connected = Array.from({ length: size }, () => true);
-    const members = Array.from({ length: size }, (_, number) => nodeId(`s${number}`));
-    this.servers = members.map((id, number) => this.newServer(number, { id, members, checkpointEvery }));
+    this.network = new LabNetwork(this.cluster.network, seededRandom(seed, 'network'));
+    this.network.isUnreliable = !isReliable;
   }
 
   get size(): number {
     return this.servers.length;
   }
 
-  get rounds(): LabRounds {
-    return this.platform.rounds;
-  }
-
-  get isTimeExact(): boolean {
-    return this.platform.isTimeExact;
+  /** Snapshots that servers received from a leader. */
+  get snapshotsInstalled(): number {
+    return this.servers.flatMap(({ events }) => events).filter((event) => event.startsWith('snapshot at')).length;
   }
 
   /** Who is not heard of for so long counts as away. */
@@ -82,14 +83,14 @@ export class LabCluster {
     return ELECTION_TIMEOUT_MS + HEARTBEAT_MS;
   }
 
-  async boot(): Promise<void> {
-    await Promise.all(this.servers.map((server) => server.boot()));
-  }
-
-  /** All processes end; and nothing was wrong up to here. */
-  async end(): Promise<void> {
-    for (const server of this.servers) server.crash();
-    await Promise.all(this.servers.map((server) => server.ended()));
+  /** Starts the servers, and advances time until `story` ends. @throws if it exceeds the lab's limit for a test */
+  async run(story: () => Promise<void>): Promise<void> {
+    await Promise.all(this.servers.map((server) => server.start()));
+    let hasEnded = false;
+    const told = story().finally(() => {
+      hasEnded = true;
+    });
+    await Promise.all([told, this.cluster.clock.until(() => hasEnded, TEST_LIMIT_MS)]);
     this.throwIfWrong();
   }
 
@@ -112,31 +113,26 @@ export class LabCluster {
   }
 
   isUp(server: number): boolean {
-    return this.at(server).isUp;
+    return !this.at(server).hasCrashed;
   }
 
   isConnected(server: number): boolean {
-    return this.connected[server] === true;
+    return !this.network.disconnected.has(this.at(server).id);
   }
 
   /** Time goes by. @throws when something was wrong meanwhile */
   async pass(ms: number): Promise<void> {
-    await new Promise<void>((resolve) => this.platform.clock.setTimer(ms, resolve));
+    await new Promise<void>((resolve) => this.cluster.clock.setTimer(ms, resolve));
     this.throwIfWrong();
-  }
-
-  /** The lab's limit for something that must happen. In real time it would judge the machine, so only the test's limit applies. */
-  limit(labLimitMs: number): number {
-    return this.platform.isTimeExact ? labLimitMs : TEST_LIMIT_MS;
   }
 
   /** @returns whether `condition` came true within `limitMs` */
   async within(limitMs: number, condition: () => boolean): Promise<boolean> {
-    const deadlineMs = this.platform.clock.nowMs() + limitMs;
+    const deadlineMs = this.cluster.clock.nowMs() + limitMs;
     for (;;) {
       this.throwIfWrong();
       if (condition()) return true;
-      if (this.platform.clock.nowMs() >= deadlineMs) return false;
+      if (this.cluster.clock.nowMs() >= deadlineMs) return false;
       await this.pass(POLL_MS);
     }
   }
@@ -163,11 +159,11 @@ export class LabCluster {
   }
 
   termOf(server: number): number {
-    return this.at(server).replica?.status().currentTerm ?? 0;
+    return this.replicaOf(server)?.status().currentTerm ?? 0;
   }
 
   isLeader(server: number): boolean {
-    return this.at(server).isLeader;
+    return this.replicaOf(server)?.status().role === 'leader';
   }
 
   /** How many servers have applied the command at `place`; see `AppliedLog`. */
@@ -188,12 +184,12 @@ export class LabCluster {
 
   /** The lab's `Start`: gives a command to one server. Null when that does not lead. */
   start(server: number, command: string): Started | null {
-    const replica = this.at(server).replica;
+    const replica = this.replicaOf(server);
     const status = replica?.status();
     if (replica === null || status?.role !== 'leader') return null;
     this.lastSerial += 1;
     const text = `${this.lastSerial} ${command}`;
-    const isAlive = () => this.at(server).replica === replica;
+    const isAlive = () => this.replicaOf(server) === replica;
     replica.propose(textCommand(text)).catch((error: unknown) => {
       if (isAlive() && isNothingDone(error)) this.refused.add(text);
     });
@@ -206,15 +202,14 @@ export class LabCluster {
    * @throws when they have not within the lab's limits
    */
   async one(command: string, expectedServers: number, retry: boolean): Promise<number> {
-    const deadlineMs = this.platform.clock.nowMs() + this.limit(AGREEMENT_LIMIT_MS);
-    while (this.platform.clock.nowMs() < deadlineMs) {
+    const deadlineMs = this.cluster.clock.nowMs() + AGREEMENT_LIMIT_MS;
+    while (this.cluster.clock.nowMs() < deadlineMs) {
       const started = this.startAnywhere(command);
       if (started === null) {
         await this.pass(POLL_MS);
         continue;
       }
-      const tryMs = retry ? AGREEMENT_TRY_MS : this.limit(AGREEMENT_TRY_MS);
-      await this.within(tryMs, () => this.placeAppliedBy(started, expectedServers) !== null);
+      await this.within(AGREEMENT_TRY_MS, () => this.placeAppliedBy(started, expectedServers) !== null);
       const place = this.placeAppliedBy(started, expectedServers);
       if (place !== null) return place;
       if (!retry) break;
@@ -233,14 +228,12 @@ export class LabCluster {
   }
 
   /** No message leaves or reaches `server`; it is not told, and nobody else is. */
-  async disconnect(server: number): Promise<void> {
-    this.connected[server] = false;
-    await this.setLinks(server);
+  disconnect(server: number): void {
+    this.network.disconnected.add(this.at(server).id);
   }
 
-  async connect(server: number): Promise<void> {
-    this.connected[server] = true;
-    await this.setLinks(server);
+  connect(server: number): void {
+    this.network.disconnected.delete(this.at(server).id);
   }
 
   /** Ends the process of `server`. Only what was durable is left. */
@@ -251,26 +244,21 @@ export class LabCluster {
   /** A new process of `server`; one that still runs crashes first. It is connected. */
   async restart(server: number): Promise<void> {
     this.crash(server);
-    if (!this.isConnected(server)) await this.connect(server);
-    await this.at(server).boot();
-  }
-
-  /** Requests that arrived at any server so far. */
-  get rpcCount(): number {
-    return this.weather.requestCount;
-  }
-
-  get byteCount(): number {
-    return this.platform.sentBytes();
+    this.connect(server);
+    await this.at(server).restart();
   }
 
   /** Bytes of the longest log in any server's store. */
-  async logSize(): Promise<number> {
-    return Math.max(...(await Promise.all(this.servers.map(({ id }) => this.platform.logBytes(id)))));
+  logSize(): number {
+    return Math.max(
+      ...this.servers.map(({ disk }) => disk.entries.reduce((sum, entry) => sum + storedBytes(entry), 0)),
+    );
   }
 
   /** @throws the first thing that was wrong */
-  throwIfWrong(): void {
+  private throwIfWrong(): void {
+    for (const { id, failure } of this.servers)
+      if (failure !== null) throw new Error(`server ${id} failed`, { cause: failure });
     const twice = [...this.refused].find((text) => this.log.placeOf(text) !== null);
     if (twice !== undefined) this.problems.push(`"${twice}" was refused and committed`);
     const [first] = this.problems;
@@ -294,24 +282,11 @@ export class LabCluster {
     return leaders.sort((one, two) => this.termOf(two) - this.termOf(one))[0] ?? null;
   }
 
-  private async setLinks(server: number): Promise<void> {
-    const { id } = this.at(server);
-    const others = this.servers.filter((other) => other.id !== id);
-    await Promise.all(
-      others.map((other, position) => {
-        const number = position < server ? position : position + 1;
-        const isLinked = this.isConnected(server) && this.isConnected(number);
-        return this.platform.setLinked(id, other.id, isLinked);
-      }),
-    );
-  }
-
   private async must(what: string, limitMs: number, condition: () => boolean): Promise<void> {
-    if (!(await this.within(this.limit(limitMs), condition)))
-      throw new Error(`no ${what} within ${limitMs} ms; ${this.shown()}`);
+    if (!(await this.within(limitMs, condition))) throw new Error(`no ${what} within ${limitMs} ms; ${this.shown()}`);
   }
 
-  private leads(server: number, term: number): void {
+  private leads(server: NodeId, term: number): void {
     const other = this.leaders.get(term);
     if (other !== undefined && other !== server) {
       this.problems.push(`servers ${other} and ${server} both led in term ${term}`);
@@ -319,31 +294,13 @@ export class LabCluster {
     this.leaders.set(term, server);
   }
 
-  private newServer(
-    number: number,
-    options: { readonly id: NodeId; readonly members: readonly NodeId[]; readonly checkpointEvery: number | null },
-  ): LabServer {
-    return new LabServer({
-      ...options,
-      number,
-      platform: this.platform,
-      weather: this.weather,
-      events: {
-        applied: (place, command) => this.log.applied(number, place, command),
-        leads: (term) => this.leads(number, term),
-        snapshotInstalled: () => {
-          this.snapshotsInstalled += 1;
-        },
-        problem: (problem) => this.problems.push(problem),
-      },
-      nextIncarnation: () => {
-        this.incarnations += 1;
-        return this.incarnations;
-      },
-    });
+  /** Null while the server is down, or has not read its store yet. */
+  private replicaOf(server: number): TestNode['replica'] | null {
+    const { replica, hasCrashed } = this.at(server);
+    return !hasCrashed && replica.status().phase === 'running' ? replica : null;
   }
 
-  private at(server: number): LabServer {
+  private at(server: number): TestNode {
     const found = this.servers[server];
     if (found === undefined) throw new Error(`there is no server ${server}`);
     return found;
@@ -352,12 +309,12 @@ export class LabCluster {
   /** For the message of a failure. */
   private shown(): string {
     return this.servers
-      .map((server, number) => {
-        const status = server.replica?.status();
-        if (status === undefined) return `${number}: down`;
+      .map(({ id }, number) => {
+        const status = this.replicaOf(number)?.status();
+        if (status === undefined) return `${id}: down`;
         const { role, currentTerm, commitIndex, lastLogIndex, appliedIndex } = status;
         const link = this.isConnected(number) ? '' : ' cut off';
-        return `${number}${link}: ${role} of term ${currentTerm}, log ${lastLogIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
+        return `${id}${link}: ${role} of term ${currentTerm}, log ${lastLogIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
       })
       .join('; ');
   }
@@ -368,6 +325,12 @@ const LETTERS = 26;
 const SHOWN_CHARACTERS = 40;
 /** The lab polls thirty times, 10 ms to 1 s apart; nothing that goes well takes so long. */
 const WAIT_LIMIT_MS = 2 * LAB_ELECTION_TIMEOUT_MS;
+
+/** Index, term, length and kind of an entry in a store. */
+const ENTRY_HEAD_BYTES = 16;
+
+const storedBytes = (entry: LogEntry): number =>
+  ENTRY_HEAD_BYTES + (entry.type === 'command' ? entry.data.byteLength : 0);
 
 /** The replica has said that this proposal is in no log and never will be. */
 const isNothingDone = (error: unknown): boolean => error instanceof ReplicaError && error.code !== 'OUTCOME_UNKNOWN';

@@ -26,14 +26,14 @@ export const agreementStories: readonly LabStory[] = [
     tell: async (cluster) => {
       await cluster.one('101', cluster.size, false);
       const leader = await cluster.checkOneLeader();
-      await cluster.disconnect(cluster.after(leader));
+      cluster.disconnect(cluster.after(leader));
       await cluster.one('102', cluster.size - 1, false);
       await cluster.pass(LAB_ELECTION_TIMEOUT_MS);
       await cluster.one('103', cluster.size - 1, false);
 
       const leaderNow = await cluster.checkOneLeader();
-      await cluster.disconnect(cluster.after(leaderNow, 1));
-      await cluster.disconnect(cluster.after(leaderNow, 2));
+      cluster.disconnect(cluster.after(leaderNow, 1));
+      cluster.disconnect(cluster.after(leaderNow, 2));
       mustStart(cluster, leaderNow, '104');
       await cluster.pass(2 * LAB_ELECTION_TIMEOUT_MS);
       expect(cluster.nCommitted(4)).toBe(0);
@@ -45,13 +45,13 @@ export const agreementStories: readonly LabStory[] = [
     tell: async (cluster) => {
       await cluster.one('101', cluster.size, false);
       const first = await cluster.checkOneLeader();
-      await cluster.disconnect(first);
+      cluster.disconnect(first);
       await cluster.one('102', cluster.size - 1, false);
       await cluster.pass(LAB_ELECTION_TIMEOUT_MS);
       await cluster.one('103', cluster.size - 1, false);
 
       const second = await cluster.checkOneLeader();
-      await cluster.disconnect(second);
+      cluster.disconnect(second);
       for (const server of cluster.everyone) cluster.start(server, '104');
       await cluster.pass(2 * LAB_ELECTION_TIMEOUT_MS);
       expect(cluster.nCommitted(4)).toBe(0);
@@ -63,14 +63,14 @@ export const agreementStories: readonly LabStory[] = [
     tell: async (cluster) => {
       await cluster.one('101', cluster.size, false);
       const away = cluster.after(await cluster.checkOneLeader());
-      await cluster.disconnect(away);
+      cluster.disconnect(away);
       await cluster.one('102', cluster.size - 1, false);
       await cluster.one('103', cluster.size - 1, false);
       await cluster.pass(LAB_ELECTION_TIMEOUT_MS);
       await cluster.one('104', cluster.size - 1, false);
       await cluster.one('105', cluster.size - 1, false);
 
-      await cluster.connect(away);
+      cluster.connect(away);
       await cluster.one('106', cluster.size, true);
       await cluster.pass(LAB_ELECTION_TIMEOUT_MS);
       await cluster.one('107', cluster.size, true);
@@ -83,12 +83,12 @@ export const agreementStories: readonly LabStory[] = [
       await cluster.one('10', cluster.size, false);
       const leader = await cluster.checkOneLeader();
       const away = [1, 2, 3].map((distance) => cluster.after(leader, distance));
-      for (const server of away) await cluster.disconnect(server);
+      for (const server of away) cluster.disconnect(server);
       mustStart(cluster, leader, '20');
       await cluster.pass(2 * LAB_ELECTION_TIMEOUT_MS);
       expect(cluster.nCommitted(2)).toBe(0);
 
-      for (const server of away) await cluster.connect(server);
+      for (const server of away) cluster.connect(server);
       const started = mustStart(cluster, await cluster.checkOneLeader(), '30');
       await cluster.one('1000', cluster.size, true);
       // The new leader may have had 20 in its log, or not.
@@ -109,15 +109,15 @@ export const agreementStories: readonly LabStory[] = [
     tell: async (cluster) => {
       await cluster.one('101', cluster.size, true);
       const first = await cluster.checkOneLeader();
-      await cluster.disconnect(first);
+      cluster.disconnect(first);
       for (const command of ['102', '103', '104']) mustStart(cluster, first, command);
       await cluster.one('103', 2, true);
 
       const second = await cluster.checkOneLeader();
-      await cluster.disconnect(second);
-      await cluster.connect(first);
+      cluster.disconnect(second);
+      cluster.connect(first);
       await cluster.one('104', 2, true);
-      await cluster.connect(second);
+      cluster.connect(second);
       await cluster.one('105', cluster.size, true);
     },
   },
@@ -131,29 +131,29 @@ async function backup(cluster: LabCluster): Promise<void> {
   if (partner === undefined) throw new Error('five servers have a second one');
 
   // Fifty that cannot be committed, at a leader with one follower.
-  for (const server of majority) await cluster.disconnect(server);
+  for (const server of majority) cluster.disconnect(server);
   startMany(cluster, first, 'minority');
   await cluster.pass(LAB_ELECTION_TIMEOUT_MS / 2);
-  await cluster.disconnect(first);
-  await cluster.disconnect(partner);
+  cluster.disconnect(first);
+  cluster.disconnect(partner);
 
   // Fifty that are, without these two.
-  for (const server of majority) await cluster.connect(server);
+  for (const server of majority) cluster.connect(server);
   await agreeMany(cluster, 'majority');
 
   // Then one of the three is lost, and fifty more cannot be committed.
   const second = await cluster.checkOneLeader();
   const lost = majority.find((server) => server !== second);
   if (lost === undefined) throw new Error('one of three leads');
-  await cluster.disconnect(lost);
+  cluster.disconnect(lost);
   startMany(cluster, second, 'second minority');
   await cluster.pass(LAB_ELECTION_TIMEOUT_MS / 2);
 
   // The first leader and its follower come back, with the one that was lost.
-  for (const server of cluster.everyone) await cluster.disconnect(server);
-  for (const server of [first, partner, lost]) await cluster.connect(server);
+  for (const server of cluster.everyone) cluster.disconnect(server);
+  for (const server of [first, partner, lost]) cluster.connect(server);
   await agreeMany(cluster, 'second majority');
-  for (const server of cluster.everyone) await cluster.connect(server);
+  for (const server of cluster.everyone) cluster.connect(server);
   await cluster.one('last', cluster.size, true);
 }
 

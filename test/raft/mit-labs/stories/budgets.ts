@@ -24,13 +24,13 @@ export const budgetStories: readonly LabStory[] = [
     servers: 3,
     tell: async (cluster, measured) => {
       await cluster.one('99', cluster.size, false);
-      const before = cluster.byteCount;
+      const before = cluster.network.byteCount;
       const commandBytes = LARGE_COMMANDS * LARGE_COMMAND_BYTES;
       for (let number = 1; number <= LARGE_COMMANDS; number += 1) {
         const place = await cluster.one(cluster.randomText(LARGE_COMMAND_BYTES), cluster.size, false);
         expect(place).toBe(number + 1);
       }
-      const sent = cluster.byteCount - before;
+      const sent = cluster.network.byteCount - before;
       const limit = cluster.size * commandBytes + BYTES_SLACK;
       const ownLimit = Math.floor((cluster.size - 1) * commandBytes * (1 + ENVELOPE_OVERHEAD));
       measured(`B2: ${sent} bytes; the lab allows ${limit}, we ${ownLimit}`);
@@ -46,7 +46,7 @@ export const budgetStories: readonly LabStory[] = [
     tell: async (cluster, measured) => {
       await cluster.pass(LOOK_EVERY_MS);
       await cluster.checkOneLeader();
-      const forElection = cluster.rpcCount;
+      const forElection = cluster.network.rpcCount;
       measured(`B10: ${forElection} requests for the first election, of ${MAX_ELECTION_RPCS}`);
       expect(forElection).toBeGreaterThanOrEqual(1);
       expect(forElection).toBeLessThanOrEqual(MAX_ELECTION_RPCS);
@@ -55,9 +55,9 @@ export const budgetStories: readonly LabStory[] = [
       measured(`B10: ${forCommands} requests for ten commands, of ${maxAgreementRpcs(COUNTED_COMMANDS)}`);
       expect(forCommands).toBeLessThanOrEqual(maxAgreementRpcs(COUNTED_COMMANDS));
 
-      const before = cluster.rpcCount;
+      const before = cluster.network.rpcCount;
       await cluster.pass(LAB_ELECTION_TIMEOUT_MS);
-      const whileIdle = cluster.rpcCount - before;
+      const whileIdle = cluster.network.rpcCount - before;
       measured(`B10: ${whileIdle} requests in an idle second, of ${MAX_IDLE_RPCS}`);
       expect(whileIdle).toBeLessThanOrEqual(MAX_IDLE_RPCS);
     },
@@ -67,7 +67,7 @@ export const budgetStories: readonly LabStory[] = [
 /** Null when another term began meanwhile. */
 async function rpcsOfTenCommands(cluster: LabCluster): Promise<number | null> {
   const leader = await cluster.checkOneLeader();
-  const before = cluster.rpcCount;
+  const before = cluster.network.rpcCount;
   const started = [cluster.start(leader, '1')];
   for (let number = 1; number <= COUNTED_COMMANDS; number += 1)
     started.push(cluster.start(leader, `counted ${number}`));
@@ -79,5 +79,5 @@ async function rpcsOfTenCommands(cluster: LabCluster): Promise<number | null> {
   }
   const [first = 0] = places;
   expect(places).toEqual(places.map((_, distance) => first + distance));
-  return cluster.rpcCount - before;
+  return cluster.network.rpcCount - before;
 }

@@ -1,6 +1,5 @@
 import { expect } from 'vitest';
 import { LAB_ELECTION_TIMEOUT_MS } from '../lab-constants.js';
-import type { LabCluster } from '../lab-cluster.js';
 import type { LabStory } from '../lab-story.js';
 
 const A_MOMENT_MS = 50;
@@ -18,9 +17,7 @@ export const electionStories: readonly LabStory[] = [
       const term = await cluster.checkTerms();
       expect(term).toBeGreaterThanOrEqual(1);
       await cluster.pass(2 * LAB_ELECTION_TIMEOUT_MS);
-      const termLater = await cluster.checkTerms();
-      // The lab only warns: on a busy machine a heartbeat may come late.
-      if (cluster.isTimeExact) expect(termLater).toBe(term);
+      expect(await cluster.checkTerms()).toBe(term);
       await cluster.checkOneLeader();
     },
   },
@@ -29,21 +26,21 @@ export const electionStories: readonly LabStory[] = [
     servers: 3,
     tell: async (cluster) => {
       const first = await cluster.checkOneLeader();
-      await cluster.disconnect(first);
+      cluster.disconnect(first);
       await cluster.checkOneLeader();
-      await cluster.connect(first);
+      cluster.connect(first);
       const second = await cluster.checkOneLeader();
 
-      await cluster.disconnect(second);
-      await cluster.disconnect(cluster.after(second));
+      cluster.disconnect(second);
+      cluster.disconnect(cluster.after(second));
       await cluster.pass(2 * LAB_ELECTION_TIMEOUT_MS);
       cluster.checkNoLeader();
       // Not the lab's: here a leader that hears of no majority steps down itself.
       expect(cluster.everyone.filter((server) => cluster.isLeader(server))).toEqual([]);
 
-      await cluster.connect(cluster.after(second));
+      cluster.connect(cluster.after(second));
       await cluster.checkOneLeader();
-      await cluster.connect(second);
+      cluster.connect(second);
       await cluster.checkOneLeader();
     },
   },
@@ -54,15 +51,11 @@ export const electionStories: readonly LabStory[] = [
       await cluster.checkOneLeader();
       for (let round = 0; round < ELECTION_ROUNDS; round += 1) {
         const cut = Array.from({ length: CUT_PER_ROUND }, () => cluster.randomBelow(cluster.size));
-        await connectAll(cluster, cut, false);
+        for (const server of cut) cluster.disconnect(server);
         await cluster.checkOneLeader();
-        await connectAll(cluster, cut, true);
+        for (const server of cut) cluster.connect(server);
       }
       await cluster.checkOneLeader();
     },
   },
 ];
-
-async function connectAll(cluster: LabCluster, servers: readonly number[], isConnected: boolean): Promise<void> {
-  for (const server of servers) await (isConnected ? cluster.connect(server) : cluster.disconnect(server));
-}

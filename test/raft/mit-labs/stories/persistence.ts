@@ -4,6 +4,9 @@ import type { LabCluster, Started } from '../lab-cluster.js';
 import type { LabStory } from '../lab-story.js';
 
 const PERSIST2_ROUNDS = 5;
+const FIGURE8_ROUNDS = 1_000;
+const UNRELIABLE_ROUNDS = 49;
+const CHURN_ROUNDS = 20;
 const PARALLEL_AGREEMENTS = 4;
 const LONG_REORDERING_FROM_ROUND = 200;
 const LONG_PAUSE_CHANCE = 0.1;
@@ -67,11 +70,11 @@ export const persistenceStories: readonly LabStory[] = [
     tell: async (cluster) => {
       await cluster.one('101', cluster.size, true);
       const leader = await cluster.checkOneLeader();
-      await cluster.disconnect(cluster.after(leader, 2));
+      cluster.disconnect(cluster.after(leader, 2));
       await cluster.one('102', 2, true);
       cluster.crash(leader);
       cluster.crash(cluster.after(leader, 1));
-      await cluster.connect(cluster.after(leader, 2));
+      cluster.connect(cluster.after(leader, 2));
       await cluster.restart(leader);
       await cluster.one('103', 2, true);
       await cluster.restart(cluster.after(leader, 1));
@@ -89,13 +92,13 @@ export const persistenceStories: readonly LabStory[] = [
     isUnreliable: true,
     tell: async (cluster) => {
       const agreements: Promise<number>[] = [];
-      for (let round = 1; round <= cluster.rounds.unreliableAgreements; round += 1) {
+      for (let round = 1; round <= UNRELIABLE_ROUNDS; round += 1) {
         for (let number = 0; number < PARALLEL_AGREEMENTS; number += 1) {
           agreements.push(cluster.one(`${100 * round + number}`, 1, true));
         }
         await cluster.one(String(round), 1, true);
       }
-      cluster.weather.isUnreliable = false;
+      cluster.network.isUnreliable = false;
       await Promise.all(agreements);
       await cluster.one('last', cluster.size, true);
     },
@@ -111,16 +114,13 @@ export const persistenceStories: readonly LabStory[] = [
 ];
 
 async function waitForAll(cluster: LabCluster, place: number): Promise<void> {
-  const isThere = await cluster.within(
-    cluster.limit(2 * LAB_ELECTION_TIMEOUT_MS),
-    () => cluster.nCommitted(place) === cluster.size,
-  );
+  const isThere = await cluster.within(2 * LAB_ELECTION_TIMEOUT_MS, () => cluster.nCommitted(place) === cluster.size);
   expect(isThere, 'the server that crashed has what it missed').toBe(true);
 }
 
 async function figure8(cluster: LabCluster): Promise<void> {
   await cluster.one('first', 1, true);
-  for (let round = 0; round < cluster.rounds.figure8; round += 1) {
+  for (let round = 0; round < FIGURE8_ROUNDS; round += 1) {
     const leader = startEverywhere(cluster, String(round));
     await shortOrLongPause(cluster);
     if (leader !== null) cluster.crash(leader);
@@ -134,23 +134,18 @@ async function figure8(cluster: LabCluster): Promise<void> {
 
 async function figure8Unreliable(cluster: LabCluster): Promise<void> {
   await cluster.one('first', 1, true);
-  for (let round = 0; round < cluster.rounds.figure8; round += 1) {
-    // In a run of fewer rounds, at the same part of it.
-    if (round === Math.floor((LONG_REORDERING_FROM_ROUND * cluster.rounds.figure8) / LAB_FIGURE8_ROUNDS)) {
-      cluster.weather.isLongReordering = true;
-    }
+  for (let round = 0; round < FIGURE8_ROUNDS; round += 1) {
+    if (round === LONG_REORDERING_FROM_ROUND) cluster.network.isLongReordering = true;
     const leader = startEverywhere(cluster, String(round));
     await shortOrLongPause(cluster);
-    if (leader !== null && chance(cluster, CUT_LEADER_CHANCE)) await cluster.disconnect(leader);
+    if (leader !== null && chance(cluster, CUT_LEADER_CHANCE)) cluster.disconnect(leader);
     if (cluster.everyone.filter((server) => cluster.isConnected(server)).length >= MIN_SERVERS_UP) continue;
     const another = cluster.randomBelow(cluster.size);
-    if (!cluster.isConnected(another)) await cluster.connect(another);
+    if (!cluster.isConnected(another)) cluster.connect(another);
   }
-  for (const server of cluster.everyone) if (!cluster.isConnected(server)) await cluster.connect(server);
+  for (const server of cluster.everyone) if (!cluster.isConnected(server)) cluster.connect(server);
   await cluster.one('last', cluster.size, true);
 }
-
-const LAB_FIGURE8_ROUNDS = 1_000;
 
 /** @returns the last of the connected servers that takes it as its leader */
 function startEverywhere(cluster: LabCluster, command: string): number | null {
@@ -171,16 +166,16 @@ async function churn(cluster: LabCluster): Promise<void> {
   const running = Array.from({ length: CHURN_CLIENTS }, (_, number) => clients.run(number));
   try {
     // Else a majority might be gone before there was anything that could be lost.
-    await cluster.within(cluster.limit(AGREEMENT_LIMIT_MS), () => clients.seenCommitted.length > 0);
-    for (let round = 0; round < cluster.rounds.churn; round += 1) {
-      if (chance(cluster, 0.2)) await cluster.disconnect(cluster.randomBelow(cluster.size));
+    await cluster.within(AGREEMENT_LIMIT_MS, () => clients.seenCommitted.length > 0);
+    for (let round = 0; round < CHURN_ROUNDS; round += 1) {
+      if (chance(cluster, 0.2)) cluster.disconnect(cluster.randomBelow(cluster.size));
       if (chance(cluster, 0.5)) await bringBack(cluster, cluster.randomBelow(cluster.size));
       if (chance(cluster, 0.2)) cluster.crash(cluster.randomBelow(cluster.size));
       // Long enough to elect a leader, too short for everybody to catch up.
       await cluster.pass(CHURN_PAUSE_MS);
     }
     await cluster.pass(LAB_ELECTION_TIMEOUT_MS);
-    cluster.weather.isUnreliable = false;
+    cluster.network.isUnreliable = false;
     for (const server of cluster.everyone) await bringBack(cluster, server);
   } finally {
     clients.stop();
@@ -197,7 +192,7 @@ async function churn(cluster: LabCluster): Promise<void> {
 }
 
 async function bringBack(cluster: LabCluster, server: number): Promise<void> {
-  if (!cluster.isConnected(server)) await cluster.connect(server);
+  if (!cluster.isConnected(server)) cluster.connect(server);
   if (!cluster.isUp(server)) await cluster.restart(server);
 }
 
