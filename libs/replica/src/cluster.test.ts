@@ -1,16 +1,29 @@
+// What a cluster of replicas does beyond the stories of test/raft/mit-labs: forwarding, reads, errors and store faults.
 import { afterEach, describe, expect, it } from 'vitest';
 import { isolateFor, proposeOnBadNetwork, type Chance } from './test-support/bad-network.js';
-import { ReplicaCluster, type TestNode } from './test-support/replica-cluster.js';
+import { ReplicaCluster, type ClusterCheckpoints, type TestNode } from './test-support/replica-cluster.js';
 
 const MANY = 500;
+const EVERY = 5;
+const TRAILING = 3;
+/** A checkpoint under way, the entries that stay behind it, and elections in between. */
+const MOST_ENTRIES_KEPT = 4 * EVERY + TRAILING;
+const WRITES = 60;
+const CHECKPOINTS = { everyEntries: EVERY, trailingEntries: TRAILING };
 
 let cluster: ReplicaCluster;
 
-async function startCluster(size = 3): Promise<TestNode> {
-  cluster = new ReplicaCluster(size);
+async function startCluster(size = 3, checkpoints: ClusterCheckpoints | null = null): Promise<TestNode> {
+  cluster = new ReplicaCluster(size, checkpoints);
   await cluster.start();
   return cluster.agreedLeader();
 }
+
+async function write(node: TestNode, from: number, to: number): Promise<void> {
+  for (let number = from; number <= to; number += 1) await cluster.outcome(node.propose(`p${number}`));
+}
+
+const written = (count: number): string[] => Array.from({ length: count }, (_, position) => `p${position + 1}`);
 
 afterEach(async () => {
   const failures = cluster.nodes.map(({ failure }) => failure).filter((failure) => failure !== null);
@@ -21,15 +34,6 @@ afterEach(async () => {
 const codeOf = (error: unknown): unknown => (error as { code?: unknown }).code;
 
 describe('a cluster of three', () => {
-  it('elects one leader and takes proposals at every node', async () => {
-    const leader = await startCluster();
-    const [one, two] = cluster.followersOf(leader);
-    const outcomes = await cluster.outcome(Promise.all([leader.propose('a'), one.propose('b'), two.propose('c')]));
-    expect(outcomes.map(({ text }) => text)).toEqual(['a', 'b', 'c']);
-    expect(new Set(outcomes.map(({ index }) => index)).size).toBe(3);
-    expect([...(await cluster.converged(3))].sort()).toEqual(['a', 'b', 'c']);
-  });
-
   it('stamps every command with the wall clock of its leader, the same on all nodes', async () => {
     const leader = await startCluster();
     const [follower] = cluster.followersOf(leader);
@@ -48,27 +52,6 @@ describe('a cluster of three', () => {
     expect(await cluster.converged(MANY)).toEqual(texts);
   });
 
-  it('puts proposals that come together into few messages and few writes', async () => {
-    const leader = await startCluster();
-    const [follower] = cluster.followersOf(leader);
-    let forwards = 0;
-    cluster.network.fateOf = (_from, _to, message) => {
-      if (message.type === 'forwardProposals') forwards += 1;
-      return 'deliver';
-    };
-    const writesBefore = leader.store.writtenBatches.length;
-    leader.store.stall();
-    const first = Array.from({ length: MANY }, (_, number) => follower.propose(`a${number}`));
-    await cluster.clock.settle();
-    await cluster.clock.advance(5);
-    const second = Array.from({ length: MANY }, (_, number) => leader.propose(`b${number}`));
-    await cluster.clock.advance(5);
-    leader.store.release();
-    await cluster.outcome(Promise.all([...first, ...second]));
-    expect(forwards).toBe(1);
-    expect(leader.store.writtenBatches.length - writesBefore).toBe(2);
-  });
-
   it('works alone, too', async () => {
     const leader = await startCluster(1);
     expect(await cluster.outcome(leader.propose('a'))).toMatchObject({ text: 'a' });
@@ -78,21 +61,6 @@ describe('a cluster of three', () => {
 });
 
 describe('a leader that dies', () => {
-  it('is replaced, and nothing that was acknowledged is lost', async () => {
-    const leader = await startCluster();
-    const [one, two] = cluster.followersOf(leader);
-    for (const text of ['a', 'b', 'c']) await cluster.outcome(one.propose(text));
-    const onTheWay = one.propose('on the way');
-    await cluster.clock.settle();
-    cluster.network.isolate(leader.id);
-    expect(codeOf(await cluster.failure(onTheWay))).toBe('OUTCOME_UNKNOWN');
-    const survivor = await cluster.agreedLeader([one, two]);
-    expect(survivor).not.toBe(leader);
-    await cluster.outcome(two.propose('d'));
-    const texts = await cluster.converged(4, [one, two]);
-    expect(texts.filter((text) => text !== 'on the way')).toEqual(['a', 'b', 'c', 'd']);
-  });
-
   it('commits nothing in a minority, and follows when it is back', async () => {
     const leader = await startCluster();
     const [one, two] = cluster.followersOf(leader);
@@ -108,16 +76,6 @@ describe('a leader that dies', () => {
     cluster.network.heal(leader.id);
     expect(await cluster.converged(2)).toEqual(['before', 'after']);
   });
-
-  it('leaves a proposal that waits for a leader to the next one', async () => {
-    const leader = await startCluster();
-    const [one, two] = cluster.followersOf(leader);
-    cluster.network.isolate(leader.id);
-    await cluster.clock.advance(2);
-    const waiting = one.propose('patient');
-    await cluster.agreedLeader([one, two]);
-    expect(await cluster.outcome(waiting)).toMatchObject({ text: 'patient' });
-  });
 });
 
 describe('linearizable reads', () => {
@@ -129,18 +87,6 @@ describe('linearizable reads', () => {
       await cluster.outcome(node.replica.readBarrier());
       expect(node.machine.texts).toContain(text);
     }
-  });
-
-  it('share one round when they come together', async () => {
-    const leader = await startCluster();
-    const [follower] = cluster.followersOf(leader);
-    let requests = 0;
-    cluster.network.fateOf = (_from, _to, message) => {
-      if (message.type === 'raft' && message.message.type === 'readIndexRequest') requests += 1;
-      return 'deliver';
-    };
-    await cluster.outcome(Promise.all(Array.from({ length: MANY }, () => follower.replica.readBarrier())));
-    expect(requests).toBe(1);
   });
 });
 
@@ -172,27 +118,6 @@ describe('a store that fails', () => {
 });
 
 describe('restarts', () => {
-  it('of all nodes keep the data', async () => {
-    const leader = await startCluster();
-    const texts = Array.from({ length: MANY }, (_, number) => `p${number}`);
-    await cluster.outcome(Promise.all(texts.map((text) => leader.propose(text))));
-    await cluster.converged(MANY);
-    await cluster.stop();
-    await Promise.all(cluster.nodes.map((node) => node.restart()));
-    await cluster.agreedLeader();
-    expect(await cluster.converged(MANY)).toEqual(texts);
-  });
-
-  it('of one node bring it back to what the others have', async () => {
-    const leader = await startCluster();
-    const [victim, other] = cluster.followersOf(leader);
-    await cluster.outcome(leader.propose('a'));
-    await cluster.outcome(victim.replica.stop());
-    await cluster.outcome(other.propose('b'));
-    await victim.restart();
-    expect(await cluster.converged(2)).toEqual(['a', 'b']);
-  });
-
   it('do not mistake the proposals of the run before for own ones', async () => {
     const leader = await startCluster();
     const [victim] = cluster.followersOf(leader);
@@ -218,30 +143,123 @@ describe('questions to the leader', () => {
 });
 
 describe('a bad network and bad disks', () => {
-  async function story(seed: number) {
+  it.each([1, 2, 3, 4])('applies each proposal at most once, and everything acknowledged (seed %i)', async (seed) => {
     await startCluster();
     const disturb = (round: number, chance: Chance): void => {
       if (round % 20 === 10) isolateFor(cluster, chance(3), 150);
       if (round % 15 === 5)
         cluster.nodes[chance(3)]?.store.failNextPersist({ code: 'outcomeUnknown', isWritten: chance(2) === 0 });
     };
-    const { acknowledged, applied } = await proposeOnBadNetwork(cluster, {
+    await proposeOnBadNetwork(cluster, {
       seed,
       rounds: 60,
       droppedOf100: 10,
       repeatedOf100: 25,
       disturb,
     });
+  });
+});
+
+describe('a cluster with checkpoints', () => {
+  it('keeps its logs short, in memory and on disk, and needs no snapshot in a rolling restart', async () => {
+    const leader = await startCluster(3, CHECKPOINTS);
+    await write(leader, 1, WRITES);
+    await cluster.converged(WRITES);
+    for (const { replica, disk } of cluster.nodes) {
+      const { checkpointIndex, appliedIndex, firstLogIndex, lastLogIndex } = replica.status();
+      expect(appliedIndex - checkpointIndex).toBeLessThan(2 * EVERY);
+      expect(lastLogIndex - firstLogIndex).toBeLessThan(MOST_ENTRIES_KEPT);
+      expect(disk.entries.length).toBeLessThan(MOST_ENTRIES_KEPT);
+    }
+    for (const node of cluster.nodes) {
+      const { checkpointIndex } = node.replica.status();
+      await cluster.outcome(node.replica.stop());
+      await node.restart();
+      expect(node.machine.lastIndex).toBe(checkpointIndex);
+      await cluster.agreedLeader();
+    }
+    await write(cluster.nodes[0] ?? leader, WRITES + 1, 2 * WRITES);
+    expect(await cluster.converged(2 * WRITES)).toEqual(written(2 * WRITES));
+    expect(cluster.nodes.flatMap(({ events }) => events).filter((event) => event.startsWith('snapshot'))).toEqual([]);
+  });
+
+  it('works on one node alone', async () => {
+    cluster = new ReplicaCluster(1, { everyEntries: EVERY, trailingEntries: 0 });
+    await cluster.start();
+    await write(await cluster.agreedLeader(), 1, WRITES);
+    await cluster.stop();
+    await cluster.nodes[0]?.restart();
+    await cluster.agreedLeader();
+    expect(await cluster.converged(WRITES)).toEqual(written(WRITES));
+  });
+});
+
+describe('a follower that was away for longer than the log reaches back, FAILURE-MODES 20', () => {
+  it.each([true, false])('survives an installation of unknown outcome (written: %s)', async (isWritten) => {
+    const leader = await startCluster(3, CHECKPOINTS);
+    const [away] = cluster.followersOf(leader);
+    cluster.network.isolate(away.id);
+    await write(leader, 1, WRITES);
+    away.checkpointStore.failNext('installSnapshot', { code: 'outcomeUnknown', isWritten });
+    cluster.network.heal(away.id);
+    expect(await cluster.converged(WRITES)).toEqual(written(WRITES));
+    await write(away, WRITES + 1, 2 * WRITES);
+    expect(await cluster.converged(2 * WRITES)).toEqual(written(2 * WRITES));
+    await cluster.outcome(away.replica.readBarrier());
+    await cluster.outcome(away.replica.stop());
+    await away.restart();
+    expect(await cluster.converged(2 * WRITES)).toEqual(written(2 * WRITES));
+  });
+});
+
+describe('a bad network and bad disks, with a checkpoint every few entries', () => {
+  async function story(seed: number) {
+    await startCluster(3, CHECKPOINTS);
+    const disturb = async (round: number, chance: Chance): Promise<void> => {
+      if (round % 16 === 4) isolateFor(cluster, chance(3), 400);
+      if (round % 9 === 5) breakStoreOf(chance(3), chance);
+      if (round % 20 === 15) await restart(chance(3));
+    };
+    const { acknowledged, applied } = await proposeOnBadNetwork(cluster, {
+      seed,
+      rounds: 80,
+      droppedOf100: 5,
+      repeatedOf100: 10,
+      disturb,
+    });
+    await cluster.stop();
+    await Promise.all(cluster.nodes.map((node) => node.restart()));
+    await cluster.agreedLeader();
+    // What is on the disks is what was in memory.
+    expect(await cluster.converged(acknowledged.length)).toEqual(applied);
     return { acknowledged, applied, events: cluster.nodes.flatMap(({ events }) => events) };
   }
 
-  it.each([1, 2, 3])('applies each proposal at most once, and everything acknowledged (seed %i)', async (seed) => {
-    await story(seed);
-  });
+  function breakStoreOf(position: number, chance: (below: number) => number): void {
+    const node = cluster.nodes[position];
+    const fault = { code: 'outcomeUnknown', isWritten: chance(2) === 0 } as const;
+    const broken = (['save', 'installSnapshot', 'openView', 'compactLog', 'persist'] as const)[chance(5)] ?? 'persist';
+    if (broken === 'persist') node?.store.failNextPersist(fault);
+    else node?.checkpointStore.failNext(broken, { ...fault, isWritten: broken !== 'openView' && fault.isWritten });
+  }
+
+  async function restart(position: number): Promise<void> {
+    const node = cluster.nodes[position];
+    if (node === undefined) return;
+    await cluster.outcome(node.replica.stop());
+    await node.restart();
+  }
+
+  it.each([1, 2, 3, 4, 5, 6])(
+    'applies each proposal at most once, and everything acknowledged (seed %i)',
+    async (seed) => {
+      await story(seed);
+    },
+  );
 
   it('leads to the same story from the same seed', async () => {
-    const first = await story(4);
+    const first = await story(7);
     await cluster.stop();
-    expect(await story(4)).toEqual(first);
+    expect(await story(7)).toEqual(first);
   });
 });
