@@ -19,6 +19,7 @@ const ordinal = Number(id.split('-').at(-1));
 /** `returns`, `leaves`, or `unknown` without access to the API, which an uninstall also takes away. */
 let fate = 'unknown';
 let replicas = endpoints.length;
+let isClusterStopping = false;
 let logged;
 
 /** Into the node's log, because Kubernetes does not show the output of a hook. */
@@ -77,7 +78,8 @@ async function waitUntilSafe() {
       ...(fate === 'returns' ? ['--take-turns'] : []),
     ];
     let result;
-    const command = execFile('node', ['dist/cli/apps/cli/src/main.js', ...args], (error, _stdout, stderr) => {
+    const command = execFile('node', ['dist/cli/apps/cli/src/main.js', ...args], (error, stdout, stderr) => {
+      isClusterStopping = /are being stopped|lost its majority/.test(stdout);
       result =
         error === null || error.code === NODE_DOES_NOT_RESPOND
           ? null
@@ -113,7 +115,7 @@ async function waitForPods(needed, reason, isOver) {
 }
 
 let failure = await waitUntilSafe();
-if (failure === null) {
+if (failure === null && !isClusterStopping) {
   // Peers find a replaced pod at once, but clients depend on DNS. Until it is current, this may be the only node that they can reach.
   const deadlineMs = Date.now() + MAX_DNS_WAIT_MS;
   const reason = 'cluster DNS leads to no other ready pod yet';
