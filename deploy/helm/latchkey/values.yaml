@@ -92,7 +92,7 @@ securityContext:
     drop: [ALL]
 
 rollout:
-  # Kubernetes replaces outdated pods one at a time. With false, the chart needs no Role, and you delete the pods yourself.
+  # Kubernetes replaces outdated pods one at a time. With false, the chart needs no Role, and you delete the pods yourself, one at a time.
   automatic: true
 
 # A deleted pod keeps running while the others need it for a majority, for at most this long.

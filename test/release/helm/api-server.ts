@@ -42,8 +42,15 @@ function responsesFor(installed: readonly Manifest[]): Map<string, unknown> {
   return responses;
 }
 
-/** Renders the chart as an upgrade does, against a read-only stand-in for an API server that holds `installed`. */
-export async function renderUpgrade(installed: readonly Manifest[], values: Values = {}): Promise<Manifest[]> {
+/** Renders the chart as an upgrade of `installed` does. */
+export const renderUpgrade = (installed: readonly Manifest[], values: Values = {}): Promise<Manifest[]> =>
+  withApiServer(installed, (kubeconfig) => render(values, kubeconfig));
+
+/** Runs a read-only stand-in for an API server that holds `installed`. */
+export async function withApiServer<Result>(
+  installed: readonly Manifest[],
+  use: (kubeconfig: string) => Promise<Result>,
+): Promise<Result> {
   const responses = responsesFor(installed);
   const server = createServer(({ url = '' }, response) => {
     const body = responses.get(url.replace(/\?.*/, ''));
@@ -61,7 +68,7 @@ export async function renderUpgrade(installed: readonly Manifest[], values: Valu
       'current-context': 'test',
     };
     writeFileSync(kubeconfig, JSON.stringify(config), { mode: 0o600 });
-    return await render(values, kubeconfig);
+    return await use(kubeconfig);
   } finally {
     server.close();
     rmSync(directory, { recursive: true });

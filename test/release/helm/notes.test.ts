@@ -1,0 +1,23 @@
+// @module-tag helm
+import { expect, it } from 'vitest';
+import { withApiServer } from './api-server.js';
+import { CHART, helm, render, type Values } from './chart.js';
+
+/** The warnings of an upgrade of three pods, of which `readyReplicas` are ready. */
+async function warningsOf(readyReplicas: number, values: Values): Promise<string[]> {
+  const installed = (await render()).map((manifest) => ({ ...manifest, status: { readyReplicas } }));
+  const args = ['install', 'latchkey', CHART, '--dry-run=server', '--disable-openapi-validation'];
+  return (await withApiServer(installed, (kubeconfig) => helm(args, values, kubeconfig))).match(/^WARNING.*/gm) ?? [];
+}
+
+it.each([
+  [3, {}, []],
+  [2, {}, ['were not ready']],
+  [3, { replicas: 1 }, ['still members']],
+  [1, { replicas: 1 }, []],
+  [3, { rollout: { automatic: false } }, ['one at a time']],
+  [3, { image: { repository: 'latchkey', tag: '0.3.0' } }, ['cannot take turns']],
+  [3, { image: { repository: 'latchkey', tag: '0.30.0' } }, []],
+])('with %i ready pods and %j, the notes warn of %j', async (readyReplicas, values, warnings) => {
+  expect(await warningsOf(readyReplicas, values)).toEqual(warnings.map((text) => expect.stringContaining(text)));
+});
