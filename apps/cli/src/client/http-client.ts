@@ -52,11 +52,14 @@ export async function requestJson(
       if (!(error instanceof ServiceError)) throw error;
       if (error.retry === 'never') throw new ServiceError(error, unknown !== null);
       if (error.retry === 'onlyIfIdempotent' && request.isRepeatable === false) throw error;
-      last = error;
       if (error.code === 'OUTCOME_UNKNOWN') unknown = error;
+      else last = error;
     }
   }
-  throw unknown ?? last ?? skipped;
+  if (unknown === null || last === null) throw unknown ?? last ?? skipped;
+  throw new ServiceError(
+    errorBody(unknown.code, `${unknown.message} (another attempt: ${last.message})`, unknown.details),
+  );
 }
 
 async function retryThrottled<Result>(timeoutMs: number, attempt: () => Promise<Result>): Promise<Result> {

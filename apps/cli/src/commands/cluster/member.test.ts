@@ -51,6 +51,25 @@ describe('member remove', () => {
     expect(exitCodes).toEqual([]);
   });
 
+  it.each([0, 1])('keeps the reason of a refusal when the response of endpoint %i is lost', async (position) => {
+    const broken = await startNode(({ url, socket }, response) =>
+      url === '/healthz' ? response.end() : socket.destroy(),
+    );
+    const refusal = JSON.stringify({
+      code: 'UNAVAILABLE',
+      message: 'n2 has never connected',
+      retry: 'safe',
+      details: {},
+    });
+    const refusing = await startNode(({ url }, response) =>
+      response.writeHead(url === '/healthz' ? 200 : 503).end(refusal),
+    );
+    expect(await remove([refusing].toSpliced(position, 0, broken))).toMatchObject({
+      notes: [expect.stringMatching(/may have been applied.*n2 has never connected/)],
+      exitCodes: [7],
+    });
+  });
+
   it('fails when there was no such member', async () => {
     expect(await remove([await startNode(withoutIt)])).toEqual({
       lines: [],
