@@ -1,4 +1,4 @@
-import type { LogEntry, NodeId } from '@latchkey/raft';
+import type { LogEntry, NodeId, RaftConfig } from '@latchkey/raft';
 import { ReplicaError } from '@latchkey/replica';
 import { seededRandom } from '../../../libs/raft/src/random-source.js';
 import { textCommand } from '../../../libs/replica/src/test-support/recording-state-machine.js';
@@ -28,10 +28,10 @@ export type LabClusterOptions = {
 
 const POLL_MS = 5;
 const WRITE_MS = 1;
-const RAFT = {
+const RAFT: Partial<RaftConfig> = {
   heartbeatIntervalMs: HEARTBEAT_MS,
   electionTimeoutMs: ELECTION_TIMEOUT_MS,
-  fastElectionReAGREEMENT_TRY_MS: 30,
+  fastElectionRetryMs: 30,
 };
 
 /**
