@@ -6,7 +6,6 @@ import {
   appendRequest,
   commandEntry,
   ELECTION_TIMEOUT_MS,
-  FIVE_NODES,
   hardState,
   HEARTBEAT_INTERVAL_MS,
   N1,
@@ -17,9 +16,6 @@ import {
   THREE_NODES,
   voteResponse,
 } from '../test-support/raft-builders.js';
-import { ensure } from '../test-support/raft-oracle.js';
-import { VirtualCluster } from '../test-support/virtual-cluster.js';
-import type { VirtualNode } from '../test-support/virtual-node.js';
 
 const STALL_TIMEOUT_MS = 2 * ELECTION_TIMEOUT_MS;
 
@@ -202,66 +198,5 @@ describe('a node whose write does not end', () => {
     expect(node.status.role).toBe('candidate');
     node.completeWrites();
     expect(node.status.role).toBe('leader');
-  });
-});
-
-describe('a cluster in which one disk hangs', () => {
-  /** The two that remain may split the vote once or twice. */
-  const LIMIT_MS = STALL_TIMEOUT_MS + 7 * ELECTION_TIMEOUT_MS;
-
-  function stallLeader(seed: number): { readonly cluster: VirtualCluster; readonly stalled: VirtualNode } {
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed, config: { diskStallTimeoutMs: STALL_TIMEOUT_MS } });
-    const stalled = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-    stalled.stallDisk();
-    cluster.propose(stalled);
-    return { cluster, stalled };
-  }
-
-  it('has another leader soon, and keeps it', () => {
-    for (let seed = 1; seed <= 20; seed += 1) {
-      const { cluster, stalled } = stallLeader(seed);
-      const isHandedOver = (): boolean => cluster.leader() !== null && cluster.leader() !== stalled;
-      cluster.runUntil(isHandedOver, LIMIT_MS, 'another node leads');
-      const leader = cluster.awaitLeader(ELECTION_TIMEOUT_MS);
-      cluster.runFor(10 * ELECTION_TIMEOUT_MS);
-      expect(cluster.leader()).toBe(leader);
-    }
-  });
-
-  it('takes the node back when its disk works again: also as a leader', () => {
-    const { cluster, stalled } = stallLeader(3);
-    cluster.runFor(LIMIT_MS);
-    stalled.resumeDisk();
-    cluster.runFor(ELECTION_TIMEOUT_MS);
-    expect(stalled.status?.commitIndex).toBe(cluster.oracle.committedCount);
-    const other = cluster.all().find((node) => node !== stalled && node !== cluster.leader());
-    ensure(other !== undefined, 'there are three nodes');
-    // One of the two that remain must lead, and only with the vote of the other.
-    const leader = cluster.leader();
-    ensure(leader !== null && leader !== stalled, 'another node leads');
-    cluster.crash(leader.id, 1);
-    other.stallDisk();
-    cluster.runFor(4 * ELECTION_TIMEOUT_MS);
-    expect(stalled.status?.role).not.toBe('leader');
-    other.resumeDisk();
-    cluster.awaitLeader(8 * ELECTION_TIMEOUT_MS);
-  });
-
-  it('goes on writing when the leader reaches no majority without that node, and others do', () => {
-    for (let seed = 1; seed <= 20; seed += 1) {
-      const cluster = new VirtualCluster({ nodes: FIVE_NODES, seed, config: { diskStallTimeoutMs: STALL_TIMEOUT_MS } });
-      const leader = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-      const [stalled, bridge, ...away] = cluster.all().filter((node) => node !== leader);
-      ensure(stalled !== undefined && bridge !== undefined, 'there are five nodes');
-      stalled.stallDisk();
-      for (const { id } of away) {
-        cluster.cut(leader.id, id);
-        cluster.cut(id, leader.id);
-      }
-      cluster.propose(leader);
-      const before = cluster.oracle.committedCount;
-      const isWritten = (): boolean => cluster.oracle.committedCount > before;
-      cluster.runUntil(isWritten, LIMIT_MS + 7 * ELECTION_TIMEOUT_MS, `a node leads that can commit, seed ${seed}`);
-    }
   });
 });

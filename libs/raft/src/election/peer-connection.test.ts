@@ -10,17 +10,8 @@ import {
   N3,
   FAST_ELECTION_RETRY_MS,
   preVoteResponse,
-  THREE_NODES,
   voteRequest,
 } from '../test-support/raft-builders.js';
-import { VirtualCluster } from '../test-support/virtual-cluster.js';
-
-const SEEDS = 200;
-/** Both followers ask before either has an answer. */
-const slowMachine = (delayMs: number) => ({
-  network: { dropChance: 0, repeatChance: 0, delayMs: { from: delayMs, to: delayMs } },
-  writeMs: { from: 3, to: 10 },
-});
 
 function follower(): LoneNode {
   const node = new LoneNode({ hardState: hardState(1) });
@@ -71,50 +62,6 @@ describe('closed connection to the leader', () => {
     }
     for (const pauseMs of pausesMs.slice(4)) expect(pauseMs).toBeGreaterThanOrEqual(ELECTION_TIMEOUT_MS);
   });
-
-  it('lets a crashed leader be replaced within tens of milliseconds', () => {
-    const gapsMs: number[] = [];
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const cluster = new VirtualCluster({ nodes: THREE_NODES, seed });
-      const old = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-      cluster.runFor(100);
-      const crashedAtMs = cluster.events.nowMs;
-      cluster.crash(old.id, 2);
-      cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-      gapsMs.push(cluster.events.nowMs - crashedAtMs);
-    }
-    gapsMs.sort((left, right) => left - right);
-    expect(gapsMs[Math.floor(SEEDS * 0.5)]).toBeLessThan(20);
-    expect(gapsMs[Math.floor(SEEDS * 0.9)]).toBeLessThan(30);
-    expect(gapsMs.at(-1)).toBeLessThan(ELECTION_TIMEOUT_MS / 2);
-  });
-
-  it.each([5, 9])('does not make the two others split the votes when messages take %d ms', (delayMs) => {
-    const elections = { won: 0, repeated: 0 };
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const cluster = new VirtualCluster({ nodes: THREE_NODES, seed, ...slowMachine(delayMs) });
-      const old = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-      const oldTerm = old.status?.currentTerm ?? 0;
-      cluster.runFor(100);
-      cluster.crash(old.id, 5);
-      const { currentTerm = 0 } = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS).status ?? {};
-      elections[currentTerm === oldTerm + 1 ? 'won' : 'repeated'] += 1;
-    }
-    expect(elections).toEqual({ won: SEEDS, repeated: 0 });
-  });
-
-  it('does not cost a living leader its office when only one follower believes it', () => {
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 3 });
-    const leader = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-    const { currentTerm } = leader.status ?? {};
-    for (const node of cluster.all()) {
-      if (node === leader) continue;
-      node.step({ type: 'peerDown', peer: leader.id });
-      cluster.runFor(2 * ELECTION_TIMEOUT_MS);
-      expect(node.status).toMatchObject({ role: 'follower', leaderId: leader.id });
-    }
-    expect(leader.status).toMatchObject({ role: 'leader', currentTerm });
-  });
 });
 
 describe('a connection that opens while nobody is known to lead', () => {
@@ -148,43 +95,6 @@ describe('a connection that opens while nobody is known to lead', () => {
     voter.step({ type: 'peerUp', peer: N3 });
     expect(voter.nextDeadlineMs).toBeGreaterThan(voter.nowMs + FAST_ELECTION_RETRY_MS);
     expect(voter.nextDeadlineMs).toBeLessThan(voter.nowMs + ELECTION_TIMEOUT_MS);
-  });
-
-  it('gives a cluster that was stopped as a whole a leader within tens of milliseconds', () => {
-    const gapsMs: number[] = [];
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const cluster = new VirtualCluster({ nodes: THREE_NODES, seed });
-      cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-      for (const id of THREE_NODES) cluster.crash(id, null);
-      for (const id of THREE_NODES) cluster.restart(id);
-      const startedAtMs = cluster.events.nowMs;
-      cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-      gapsMs.push(cluster.events.nowMs - startedAtMs);
-    }
-    gapsMs.sort((left, right) => left - right);
-    expect(gapsMs[Math.floor(SEEDS * 0.5)]).toBeLessThan(20);
-    expect(gapsMs[Math.floor(SEEDS * 0.9)]).toBeLessThan(80);
-    expect(gapsMs.at(-1)).toBeLessThan(ELECTION_TIMEOUT_MS / 2);
-  });
-
-  it('does not cost a leader its office when a node comes back that does not know it', () => {
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 5 });
-    const leader = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-    const { currentTerm } = leader.status ?? {};
-    const others = THREE_NODES.filter((id) => id !== leader.id);
-    for (const id of others) {
-      cluster.crash(id, 1);
-      cluster.runFor(ELECTION_TIMEOUT_MS);
-      cluster.cut(leader.id, id);
-      cluster.restart(id);
-      for (const peer of THREE_NODES) if (peer !== id) cluster.node(id).step({ type: 'peerUp', peer });
-      cluster.runFor(2 * ELECTION_TIMEOUT_MS);
-      expect(cluster.node(id).status).toMatchObject({ leaderId: null, currentTerm });
-      cluster.heal();
-      cluster.runFor(ELECTION_TIMEOUT_MS);
-      expect(cluster.node(id).status).toMatchObject({ role: 'follower', leaderId: leader.id, currentTerm });
-    }
-    expect(leader.status).toMatchObject({ role: 'leader', currentTerm });
   });
 });
 

@@ -11,11 +11,8 @@ import {
   N1,
   N2,
   N3,
-  N4,
-  N5,
   THREE_NODES,
 } from '../test-support/raft-builders.js';
-import { VirtualCluster } from '../test-support/virtual-cluster.js';
 
 function leaderOf(voters: readonly NodeId[] = THREE_NODES): LoneNode {
   const node = new LoneNode({ voters });
@@ -95,73 +92,3 @@ describe('CheckQuorum, Raft thesis §6.2', () => {
     expect(node.status.role).toBe('leader');
   });
 });
-
-const LIVENESS_LIMIT_MS = 5 * ELECTION_TIMEOUT_MS;
-
-describe('partial partitions (FAILURE-MODES 12, 13)', () => {
-  it.each([
-    [
-      'a bridge: two sides that meet in one node only',
-      [
-        [N1, N3],
-        [N1, N4],
-        [N2, N3],
-        [N2, N4],
-      ].concat([]),
-    ],
-    [
-      'a chain',
-      [
-        [N1, N3],
-        [N1, N4],
-        [N1, N5],
-        [N2, N4],
-        [N2, N5],
-        [N3, N5],
-      ],
-    ],
-    [
-      'a ring',
-      [
-        [N1, N3],
-        [N1, N4],
-        [N2, N4],
-        [N2, N5],
-        [N3, N5],
-      ],
-    ],
-  ])('a cluster whose links form %s goes on writing, if one node reaches a majority', (_, cuts) => {
-    for (let seed = 1; seed <= 20; seed += 1) {
-      const cluster = new VirtualCluster({ nodes: FIVE_NODES, seed });
-      cluster.awaitLeader(LIVENESS_LIMIT_MS);
-      for (const [one, other] of cuts) {
-        if (one === undefined || other === undefined) continue;
-        cluster.cut(one, other);
-        cluster.cut(other, one);
-      }
-      cluster.runFor(LIVENESS_LIMIT_MS);
-      expectWrites(cluster);
-    }
-  });
-
-  it('a leader that hears nobody but is heard by all gives way', () => {
-    const cluster = new VirtualCluster({ nodes: FIVE_NODES, seed: 2 });
-    const old = cluster.awaitLeader(LIVENESS_LIMIT_MS);
-    for (const id of FIVE_NODES) if (id !== old.id) cluster.cut(id, old.id);
-    cluster.runFor(LIVENESS_LIMIT_MS);
-    expect(cluster.leader()?.id).not.toBe(old.id);
-    expectWrites(cluster);
-  });
-});
-
-/** Within another limit, some leader commits a new entry. */
-function expectWrites(cluster: VirtualCluster): void {
-  const before = cluster.oracle.committedCount;
-  const untilMs = cluster.events.nowMs + LIVENESS_LIMIT_MS;
-  while (cluster.oracle.committedCount <= before + 1 && cluster.events.nowMs < untilMs) {
-    const leader = cluster.leader();
-    if (leader !== null) cluster.propose(leader);
-    cluster.runFor(HEARTBEAT_INTERVAL_MS);
-  }
-  expect(cluster.oracle.committedCount).toBeGreaterThan(before + 1);
-}

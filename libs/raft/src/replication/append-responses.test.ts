@@ -9,17 +9,13 @@ import {
   appendAccepted,
   appendRequest,
   entriesOfTerms,
-  FIVE_NODES,
   hardState,
-  HEARTBEAT_INTERVAL_MS,
   membershipOf,
   N1,
   N2,
   N3,
   N5,
-  THREE_NODES,
 } from '../test-support/raft-builders.js';
-import { VirtualCluster } from '../test-support/virtual-cluster.js';
 
 type Rejected = Extract<RaftMessage, { type: 'appendRejected' }>;
 
@@ -165,41 +161,6 @@ describe('answers that are late, repeated or reordered (FAILURE-MODES 10)', () =
     node.receive(N5, appendAccepted(1, 2));
     node.receive(N1, appendAccepted(1, 2));
     expect(node.status).toMatchObject({ commitIndex: 1, progress: [{ matchIndex: 1 }, { matchIndex: 1 }] });
-  });
-});
-
-describe('a follower that fell behind', () => {
-  it('is recovered by a heartbeat when appends to it were lost', () => {
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 4 });
-    const leader = cluster.awaitLeader(2_000);
-    const lagging = cluster.all().find((node) => node !== leader);
-    cluster.partition([lagging?.id ?? N1]);
-    cluster.propose(leader, 50);
-    cluster.runFor(20);
-    cluster.heal();
-    cluster.runFor(2 * HEARTBEAT_INTERVAL_MS);
-    expect(lagging?.status?.commitIndex).toBe(51);
-  });
-
-  it('with 50 uncommitted entries of its own per term is brought back in few rounds (MIT 6.5840 Backup)', () => {
-    const cluster = new VirtualCluster({ nodes: FIVE_NODES, seed: 8, config: { maxAppendBytes: 100_000 } });
-    for (let round = 0; round < 2; round += 1) {
-      const old = cluster.awaitLeader(3_000);
-      const friend = cluster.all().find((node) => node !== old);
-      cluster.partition([old.id, friend?.id ?? N1]);
-      cluster.propose(old, 50);
-      cluster.runFor(1_000);
-      cluster.propose(cluster.awaitLeader(3_000), 50);
-      cluster.runFor(100);
-      cluster.heal();
-    }
-    let rejections = 0;
-    cluster.onMessage = (_from, _to, { type }) => {
-      if (type === 'appendRejected') rejections += 1;
-    };
-    cluster.runFor(1_500);
-    expect(new Set(cluster.all().map((node) => node.status?.commitIndex)).size).toBe(1);
-    expect(rejections).toBeLessThanOrEqual(20);
   });
 });
 

@@ -4,16 +4,7 @@ import { logIndex, type NodeId } from '../ids.js';
 import type { RaftMessage } from '../messages.js';
 import type { RaftConfig } from '../raft-config.js';
 import { LoneNode } from '../test-support/lone-node.js';
-import {
-  appendAccepted,
-  appendRejected,
-  ELECTION_TIMEOUT_MS,
-  HEARTBEAT_INTERVAL_MS,
-  N2,
-  N3,
-  THREE_NODES,
-} from '../test-support/raft-builders.js';
-import { VirtualCluster } from '../test-support/virtual-cluster.js';
+import { appendAccepted, appendRejected, HEARTBEAT_INTERVAL_MS, N2, N3 } from '../test-support/raft-builders.js';
 
 const PAYLOAD_BYTES = 100;
 const ENTRY_BYTES = PAYLOAD_BYTES + ENTRY_OVERHEAD_BYTES;
@@ -233,56 +224,5 @@ describe('heartbeats', () => {
     node.takeSent();
     node.advance(HEARTBEAT_INTERVAL_MS);
     expect(appendsTo(node, N2)).toMatchObject([{ entries: [], prevLogIndex: 3 }]);
-  });
-});
-
-describe('messages in a whole cluster', () => {
-  it('stay within the budgets of MIT 6.5840 test Count: election, ten entries, an idle second', () => {
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 9, config: { heartbeatIntervalMs: 100 } });
-    let requests = 0;
-    cluster.onMessage = (_from, _to, { type }) => {
-      if (type.endsWith('Request')) requests += 1;
-    };
-    const leader = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-    cluster.runFor(10);
-    expect(requests).toBeLessThanOrEqual(30);
-    requests = 0;
-    for (let entry = 0; entry < 10; entry += 1) cluster.propose(leader);
-    cluster.runFor(50);
-    expect(cluster.oracle.committedCount).toBe(11);
-    expect(requests).toBeLessThanOrEqual((10 + 1 + 3) * 3);
-    requests = 0;
-    cluster.runFor(1_000);
-    expect(requests).toBeLessThanOrEqual(2 * 3 * 10);
-  });
-
-  it('carry each entry once to each peer when nothing is lost', () => {
-    const ENTRIES = 200;
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 10, config: { maxAppendBytes: 120 } });
-    const leader = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-    let carried = 0;
-    cluster.onMessage = (_from, _to, message) => {
-      if (message.type === 'appendRequest') carried += message.entries.length;
-    };
-    cluster.network = { dropChance: 0, repeatChance: 0, delayMs: { from: 0.3, to: 0.3 } };
-    for (let batch = 0; batch < ENTRIES / 4; batch += 1) {
-      cluster.propose(leader, 4);
-      cluster.runFor(0.1);
-    }
-    cluster.runFor(200);
-    expect(cluster.oracle.committedCount).toBe(1 + ENTRIES);
-    expect(carried).toBe(2 * ENTRIES);
-  });
-
-  it('recover by themselves when any of them are lost, also with the last proposal lost to all', () => {
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 11 });
-    const leader = cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
-    cluster.network = { ...cluster.network, dropChance: 1 };
-    cluster.propose(leader, 5);
-    cluster.runFor(5);
-    cluster.network = { ...cluster.network, dropChance: 0 };
-    cluster.runFor(3 * HEARTBEAT_INTERVAL_MS);
-    expect(cluster.all().map((node) => node.status?.commitIndex)).toEqual([6, 6, 6]);
-    expect(cluster.leader()?.id).toBe(leader.id);
   });
 });

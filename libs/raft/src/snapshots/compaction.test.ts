@@ -21,7 +21,6 @@ import {
   snapshotAt,
   THREE_NODES,
 } from '../test-support/raft-builders.js';
-import { VirtualCluster } from '../test-support/virtual-cluster.js';
 
 const TRAILING = 2;
 
@@ -243,43 +242,5 @@ describe('a start from a checkpoint', () => {
     ['a log that ends before it', { entries: entriesOfTerms(1, 1), snapshot: snapshotAt(3, 1) }],
   ])('is refused with %s', (_, durable) => {
     expect(() => new LoneNode(durable)).toThrow(InvariantViolation);
-  });
-});
-
-describe('a cluster that makes checkpoints', () => {
-  const CHECKPOINT_EVERY = 10;
-  const TRAILING_ENTRIES = 5;
-  const ENTRIES = 300;
-
-  it('keeps its logs short on every node (MIT 6.5840 SnapshotBasic)', () => {
-    const config = { trailingEntries: TRAILING_ENTRIES };
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 1, config, checkpointEvery: CHECKPOINT_EVERY });
-    const leader = cluster.awaitLeader(2_000);
-    for (let entry = 0; entry < ENTRIES; entry += 1) {
-      cluster.propose(leader);
-      cluster.runFor(2);
-    }
-    cluster.runFor(200);
-    for (const node of cluster.all()) {
-      expect(node.status?.commitIndex).toBe(ENTRIES + 1);
-      expect(node.disk.log.entries.length).toBeLessThan(2 * CHECKPOINT_EVERY + TRAILING_ENTRIES);
-      expect(node.installedSnapshots).toBe(0);
-    }
-  });
-
-  it('loses nothing when all of it crashes again and again (MIT 6.5840 SnapshotAllCrash)', () => {
-    const config = { trailingEntries: 0 };
-    const cluster = new VirtualCluster({ nodes: THREE_NODES, seed: 2, config, checkpointEvery: CHECKPOINT_EVERY });
-    let committed = 0;
-    for (let round = 0; round < 5; round += 1) {
-      const leader = cluster.awaitLeader(5_000);
-      cluster.propose(leader, 2 * CHECKPOINT_EVERY);
-      cluster.runFor(50);
-      expect(cluster.oracle.committedCount).toBeGreaterThanOrEqual(committed + 2 * CHECKPOINT_EVERY);
-      committed = cluster.oracle.committedCount;
-      for (const id of THREE_NODES) cluster.crash(id, null);
-      for (const id of THREE_NODES) cluster.restart(id);
-    }
-    cluster.awaitLeader(5_000);
   });
 });

@@ -29,10 +29,3 @@ export class VirtualDisk {
     if (write.hardState !== null) this.hardState = write.hardState;
   }
 }
-
-/** The writes that one transaction may hold: an installation is one of its own. */
-export function takeTransaction(writes: VirtualWrite[]): VirtualWrite[] {
-  if (writes[0]?.type === 'installSnapshot') return writes.splice(0, 1);
-  const firstInstallation = writes.findIndex(({ type }) => type === 'installSnapshot');
-  return writes.splice(0, firstInstallation < 0 ? writes.length : firstInstallation);
-}
