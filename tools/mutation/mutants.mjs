@@ -515,6 +515,7 @@ export const MUTANTS = [
     id: 'acknowledged-answers-kept-short',
     breaks: 'an answer that its client has not seen is forgotten (FAILURE-MODES 38)',
     file: 'libs/state-machine/src/sessions/sessions.ts',
+    tests: ['libs/state-machine/src/sessions/sessions.test.ts'],
     find: 'if (each <= sequence) this.#forget(session, each);',
     replace: 'this.#forget(session, each);',
   },

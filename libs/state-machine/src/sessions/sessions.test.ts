@@ -172,3 +172,10 @@ describe('sessions that hold too much together', () => {
     expect(forgotten).toBeLessThan(FORGOTTEN_OUTCOME_BYTES + 2 * MAX_VALUE_BYTES);
   });
 });
+
+it('an acknowledgement that skips many sequence numbers keeps the outcomes after it', () => {
+  const sessions = new Sessions();
+  for (const sequence of [100, 101]) sessions.remember(ID, sequence, SMALL);
+  sessions.acknowledge(ID, 100);
+  expect(sessions.takeChanges().outcomes).toMatchObject([{ sequence: 101 }]);
+});
