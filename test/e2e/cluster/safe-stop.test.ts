@@ -59,7 +59,7 @@ describe('latchkey wait-safe-to-stop', () => {
   });
 
   it('lets one of three nodes that ask together go at a time', async () => {
-    const waits = new Map(cluster.ids.map((id) => [id, wait(id, '--take-turns')]));
+    const waits = new Map(cluster.ids.map((id) => [id, wait(id)]));
     while (waits.size > 0) {
       cluster.forgetOutput();
       const id = await Promise.race([...waits].map(async ([each, { ended }]) => (await ended, each)));
@@ -76,11 +76,19 @@ describe('latchkey wait-safe-to-stop', () => {
     const variables = inNode('n1');
     await cluster.stop('n1');
     const ended = await run(['wait-safe-to-stop'], variables);
-    expect(ended).toMatchObject({ code: 3, stderr: expect.stringContaining('n1 does not respond') });
+    expect(ended).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/^n1 does not respond.*trying again\nlatchkey: n1 does not respond/),
+    });
+  });
+
+  it('does not take a wait that has timed out for a stop', async () => {
+    for (const id of ['n2', 'n3'])
+      expect(await wait(id, '--timeout', '3s').ended).toMatchObject({ code: 1, stdout: '' });
   });
 
   it('does not hold up a stop of the whole cluster', async () => {
-    const ended = await Promise.all([wait('n2').ended, wait('n3').ended]);
+    const ended = await Promise.all([wait('n2', '--shutdown').ended, wait('n3', '--shutdown').ended]);
     expect(ended.map(({ stdout }) => stdout)).toEqual(
       ['n2', 'n3'].map((id) => `${id} may stop: all voters that run are being stopped\n`),
     );
@@ -88,7 +96,7 @@ describe('latchkey wait-safe-to-stop', () => {
 
   it('does not wait once the majority is lost', async () => {
     await cluster.stop('n2');
-    const { stdout } = await wait('n3', '--take-turns').ended;
+    const { stdout } = await wait('n3').ended;
     expect(stdout).toBe('n3 may stop: the cluster has already lost its majority\n');
   });
 });

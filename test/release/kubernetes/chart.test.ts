@@ -151,6 +151,13 @@ describe('on Postgres', () => {
     await release.settled();
     await release.expectUndisturbed();
   });
+
+  it('rolls back a bad value', async () => {
+    const upgrade = release.upgrade('--set=settings.logLevel=nonsense', '--atomic', '--timeout=60s');
+    await expect(upgrade).rejects.toThrow(/rolled back/);
+    expect(await release.areCurrent()).toBe(true);
+    await release.expectUndisturbed();
+  });
 });
 
 describe('with too few machines', () => {

@@ -31,6 +31,6 @@ export class SafeToStopBody {
   id?: string;
 
   @OptionalField()
-  @IsFlag('Also wait if all voters are being stopped, because they will start again.')
-  takeTurns?: boolean;
+  @IsFlag('The whole cluster may be stopping: agree if all other voters that run are asking too.')
+  shutdown?: boolean;
 }

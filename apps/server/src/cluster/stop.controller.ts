@@ -53,10 +53,10 @@ export class StopController {
     response: 'SafeToStopResponse',
     errors: ['NOT_FOUND'],
   })
-  async ask(@JsonBody(EMPTY_IF_ABSENT) { id, takeTurns }: SafeToStopBody): Promise<Json<'SafeToStopResponse'>> {
+  async ask(@JsonBody(EMPTY_IF_ABSENT) { id, shutdown }: SafeToStopBody): Promise<Json<'SafeToStopResponse'>> {
     const { nodeId } = this.settings;
     if (id !== undefined && id !== nodeId)
       throw wireError('NOT_FOUND', `this node is ${nodeId}, not ${id}`, { nodeId });
-    return { nodeId, ...(await this.safeStop.ask(takeTurns === true)) };
+    return { nodeId, ...(await this.safeStop.ask(shutdown !== true)) };
   }
 }

@@ -75,7 +75,7 @@ async function waitUntilSafe() {
       'wait-safe-to-stop',
       '--endpoints',
       endpoints[ordinal],
-      ...(fate === 'returns' ? ['--take-turns'] : []),
+      ...(fate === 'returns' ? [] : ['--shutdown']),
     ];
     let result;
     const command = execFile('node', ['dist/cli/apps/cli/src/main.js', ...args], (error, stdout, stderr) => {
@@ -85,6 +85,11 @@ async function waitUntilSafe() {
           ? null
           : stderr.trim().split('\n').at(-1) || error.message;
     });
+    // The node logs its own reasons, unless it hangs.
+    command.stderr.on(
+      'data',
+      (note) => note.includes('trying again') && log('waiting to stop', 'the node does not respond'),
+    );
     while (fate === assumed) {
       await Promise.race([once(command, 'close'), delay(POLL_MS)]);
       if (result !== undefined) return result;

@@ -17,7 +17,8 @@ async function progress() {
   if (status.observedGeneration !== metadata.generation) return 'waiting for the StatefulSet';
   const { replicas = 0, updatedReplicas = 0, readyReplicas = 0 } = status;
   if ([replicas, updatedReplicas, readyReplicas].every((count) => count === spec.replicas)) return DONE;
-  return `${replicas} pods of ${spec.replicas}: ${updatedReplicas} current, ${readyReplicas} ready`;
+  const hint = spec.updateStrategy.type === 'OnDelete' ? '; once all are ready, run helm upgrade again' : '';
+  return `${replicas} pods of ${spec.replicas}: ${updatedReplicas} current, ${readyReplicas} ready${hint}`;
 }
 
 let last;

@@ -12,7 +12,7 @@ export async function tourCluster(api: CheckedApi): Promise<void> {
   await api.ok('removeMember', { id: 'n2' });
   await api.fails('NOT_FOUND', 'removeMember', { id: 'n2' });
   await api.ok('transferLeadership', { body: { to: 'n1' } });
-  await api.ok('askSafeToStop', { body: { id: 'n1', takeTurns: true } });
+  await api.ok('askSafeToStop', { body: { id: 'n1', shutdown: true } });
   await api.fails('NOT_FOUND', 'askSafeToStop', { body: { id: 'n2' } });
 }
 

@@ -14,7 +14,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** One lost response must not end the wait, and a node that does not run must not prolong it. */
 const MAX_FAILURES = 3;
 
-type Flags = { readonly id?: string; readonly takeTurns?: true };
+type Flags = { readonly id?: string; readonly shutdown?: true };
 type Verdict = { readonly nodeId: string; readonly safe: boolean; readonly reason: string };
 
 export function addWaitSafeToStopCommand(program: Command, output: Output): void {
@@ -26,7 +26,7 @@ export function addWaitSafeToStopCommand(program: Command, output: Output): void
         'cannot help. It does not stop the node: do that within a minute. It waits without limit unless --timeout is given.',
     )
     .addOption(new Option('--id <id>', 'the node; needed with several endpoints').env('LATCHKEY_NODE_ID'))
-    .option('--take-turns', 'also wait if all nodes are being stopped, because they will start again')
+    .option('--shutdown', 'the whole cluster may be stopping: do not wait if all other voters are waiting too')
     .action(async (flags: Flags, command: Command) => {
       const options = globalOptions(command);
       if (!flags.id && options.endpoints.length > 1)
@@ -55,6 +55,7 @@ async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: numb
     } catch (error) {
       const isSilence = error instanceof CliError && error.exitCode === EXIT_CODE.unavailable;
       if (!isSilence || (failures += 1) === MAX_FAILURES || performance.now() >= deadlineMs) throw error;
+      if (failures === 1 && !options.json) output.note(`${error.message}; trying again`);
     }
     // The random part separates two nodes that ask together and keep refusing each other.
     await delay(POLL_MS * (0.5 + Math.random()));
@@ -63,7 +64,7 @@ async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: numb
 
 /** Only the node itself gives a verdict; the others respond with NOT_FOUND and their own id. */
 async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint: string; verdict: Verdict }> {
-  const body = { id: flags.id || undefined, takeTurns: flags.takeTurns };
+  const body = { id: flags.id || undefined, shutdown: flags.shutdown };
   const request = { method: 'POST', path: '/v1/safe-to-stop', body, headers: stopKeyHeader() } as const;
   const timeoutMs = Math.min(options.timeoutMs, REQUEST_TIMEOUT_MS);
   const errors: ServiceError[] = [];
