@@ -8,6 +8,8 @@ import { stopVerdict, type StopIntent, type StopVerdict, type VoterReport } from
 const WAITING_MS = 5_000;
 /** The time that the caller has to stop the node. Until then, the others do not count on it. */
 const STOPPING_MS = 60_000;
+/** A wait that has begun outlasts a peer's pause or restart of this length, although the majority is lost meanwhile. */
+const RECOVERY_MS = 15_000;
 
 type SafeStopParts = {
   readonly node: ClusterNode;
@@ -20,6 +22,7 @@ type SafeStopParts = {
 export class SafeStop {
   private waitingUntilMs = -Infinity;
   private stoppingUntilMs = -Infinity;
+  private neededAtMs = -Infinity;
   private confirmations = 0;
   private logged = '';
 
@@ -59,7 +62,7 @@ export class SafeStop {
   }
 
   private async judge(takeTurns: boolean): Promise<StopVerdict> {
-    const { node, health } = this.parts;
+    const { node, health, clock } = this.parts;
     const { commitIndex } = node.replica.status();
     const members = await health.probeMembers();
     const { nodeId, leaderId, membership } = node.replica.status();
@@ -67,9 +70,18 @@ export class SafeStop {
       .filter(({ role }) => role === 'voter')
       .map((member) => ({ id: member.id, isConnected: member.connected, report: reportOf(member, commitIndex) }));
     const isChangingMembers = membership.votersOutgoing.length > 0;
-    return stopVerdict({ nodeId, hasLeader: leaderId !== null, isChangingMembers, voters, takeTurns });
+    const rejoining = members.filter(mayBeRejoining).map(({ id }) => id);
+    const situation = { nodeId, hasLeader: leaderId !== null, isChangingMembers, voters, rejoining, takeTurns };
+    const { safe, reason, isFutile } = stopVerdict(situation);
+    if (isFutile && takeTurns && clock.nowMs() < this.neededAtMs + RECOVERY_MS)
+      return { safe: false, reason: `${reason}; waiting up to ${RECOVERY_MS / 1_000} s for that to change` };
+    this.neededAtMs = safe ? -Infinity : clock.nowMs();
+    return { safe, reason };
   }
 }
+
+const mayBeRejoining = ({ role, connected, report }: ProbedMember): boolean =>
+  role === 'learner' && connected && report?.status.rejoining !== null;
 
 function reportOf({ report, stopIntent }: ProbedMember, commitIndex: number): VoterReport | null {
   if (report === null) return null;

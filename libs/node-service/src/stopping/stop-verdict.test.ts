@@ -15,7 +15,7 @@ function verdict(size: number, changes: Record<string, Change> = {}, situation: 
     };
   });
   const usual = { nodeId: 'n1', hasLeader: true, isChangingMembers: false, takeTurns: false };
-  const { safe, reason } = stopVerdict({ ...usual, voters, ...situation });
+  const { safe, reason } = stopVerdict({ ...usual, voters, rejoining: [], ...situation });
   return `${safe ? 'go' : 'wait'}: ${reason}`;
 }
 

@@ -21,27 +21,35 @@ export type StopSituation = {
   readonly hasLeader: boolean;
   readonly isChangingMembers: boolean;
   readonly voters: readonly Voter[];
+  /** Learners that are resyncing a lost store, and then regain their vote by themselves. */
+  readonly rejoining: readonly string[];
   /** The nodes that stop will start again, so waiting for each other is not a deadlock. */
   readonly takeTurns: boolean;
 };
 
 export type StopVerdict = { readonly safe: boolean; readonly reason: string };
 
+/** `isFutile`: the node may stop only because waiting cannot help as things are. */
+export type Judgement = StopVerdict & { readonly isFutile?: true };
+
+const futile = (reason: string): Judgement => ({ safe: true, reason, isFutile: true });
 const safe = (reason: string): StopVerdict => ({ safe: true, reason });
 const unsafe = (reason: string): StopVerdict => ({ safe: false, reason });
 
 /** Whether the node can stop without costing the cluster a majority that waiting would have kept. */
-export function stopVerdict({ nodeId, hasLeader, isChangingMembers, voters, takeTurns }: StopSituation): StopVerdict {
+export function stopVerdict(situation: StopSituation): Judgement {
+  const { nodeId, hasLeader, isChangingMembers, voters, rejoining, takeTurns } = situation;
   const majority = Math.floor(voters.length / 2) + 1;
   const others = voters.filter(({ id }) => id !== nodeId);
   const active = voters.filter(({ report }) => report?.takesPart === true);
   if (others.length === voters.length) return safe('it is not a voter');
-  if (voters.length < 3) return safe('a cluster of fewer than three voters has no majority without it');
-  if (!active.some(({ id }) => id === nodeId)) return safe('it does not vote at the moment');
+  if (voters.length + rejoining.length < 3)
+    return futile('a cluster of fewer than three voters has no majority without it');
+  if (!active.some(({ id }) => id === nodeId)) return futile('it does not vote at the moment');
   const connected = others.filter(({ isConnected }) => isConnected);
   // While there is a leader, a voter that missed one probe may still be part of the majority.
   const available = hasLeader ? connected.length + 1 : active.length;
-  if (available < majority) return safe('the cluster has already lost its majority');
+  if (available < majority) return futile('the cluster has already lost its majority');
   const staying = connected.filter(({ report }) => report === null || report.intent === null);
   if (!takeTurns && staying.length === 0) return safe('all voters that run are being stopped');
   if (isChangingMembers) return unsafe('a change of the membership is in progress');
@@ -55,7 +63,8 @@ export function stopVerdict({ nodeId, hasLeader, isChangingMembers, voters, take
       .slice(index + 1)
       .flatMap((other) => (areConnected(one, other) ? [] : `${one.id} and ${other.id} are not connected`)),
   );
-  return unsafe([...problems, ...gaps].join('; '));
+  const missingVotes = rejoining.map((id) => `${id} has not regained its vote yet`);
+  return unsafe([...problems, ...gaps, ...missingVotes].join('; '));
 }
 
 function problemOf({ id, isConnected, report }: Voter): string | null {
