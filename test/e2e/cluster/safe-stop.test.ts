@@ -96,7 +96,17 @@ describe('latchkey wait-safe-to-stop', () => {
 
   it('does not wait once the majority is lost', async () => {
     await cluster.stop('n2');
-    const { stdout } = await wait('n3').ended;
+    const { stdout, stderr } = await wait('n3').ended;
+    expect(stderr).toContain('do not erase its store');
     expect(stdout).toBe('n3 may stop: the cluster has already lost its majority\n');
+  });
+
+  it('needs the peer secret for a node that has started without a majority, and cannot check a token', async () => {
+    await cluster.stop('n3');
+    cluster.startNode('n3');
+    await waitFor('n3', async () => (await fetch(`${cluster.url('n3')}/healthz`)).ok || null, 60_000);
+    const withToken = await run(['wait-safe-to-stop', '--endpoints', cluster.url('n3')], { LATCHKEY_TOKEN: TOKEN });
+    expect(withToken).toMatchObject({ code: 3, stderr: expect.stringContaining('cannot give a verdict: no leader') });
+    expect((await wait('n3').ended).code).toBe(0);
   });
 });

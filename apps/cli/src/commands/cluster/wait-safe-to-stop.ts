@@ -35,6 +35,10 @@ export function addWaitSafeToStopCommand(program: Command, output: Output): void
       const verdict = await waitUntilSafe(options, flags, isLimited ? options.timeoutMs : Infinity, output);
       if (options.json) output.json(verdict);
       else output.line(`${verdict.nodeId} may stop: ${verdict.reason}`);
+      if (!options.json && !/have a majority|not a voter/.test(verdict.reason))
+        output.note(
+          `warning: the cluster may have no majority until ${verdict.nodeId} is back; do not erase its store`,
+        );
     });
 }
 
@@ -88,8 +92,11 @@ function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {
   if (refusal?.code === 'NOT_FOUND') return usageError('a node is too old for this command, which needs 0.4');
   if (refusal !== undefined) return refusal;
   if (unexplained.length === 0) return usageError(`the endpoints lead to ${otherNodes.join(', ')}, but not to ${node}`);
-  const causes = unexplained.map(({ message }) => message.replace(/; the write may have.*/, '')).join('; ');
-  return new CliError(EXIT_CODE.unavailable, `${node} does not respond: ${causes}`);
+  const causes = [...new Set(unexplained.map(({ message }) => message.replace(/; the write may have.*/, '')))].join(
+    '; ',
+  );
+  const problem = causes.includes('request to ') ? 'does not respond' : 'cannot give a verdict';
+  return new CliError(EXIT_CODE.unavailable, `${node} ${problem}: ${causes}`);
 }
 
 /** In a node's own environment, such as its container, the command needs no token. */
