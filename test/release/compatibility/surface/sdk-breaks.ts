@@ -65,7 +65,7 @@ function createProgram(sides: Readonly<Record<string, Declarations>>): ts.Progra
   const files = new Map<string, string>();
   for (const [side, declarations] of Object.entries(sides)) {
     for (const [path, text] of declarations) {
-      const withoutAliases = text.replaceAll(/(?<=(?:from |import\()['"])@latchkey\/[\w-]+/g, (alias) =>
+      const withoutAliases = text.replaceAll(/(?<=(?:from |import\()['"])@latchkey\/[\w/-]+/g, (alias) =>
         `./${relative(dirname(path), resolveDeclaration(path, alias) ?? '')}`.replace(/\.d\.ts$/, '.js'),
       );
       files.set(join(VIRTUAL, side, path), withoutAliases);

@@ -75,7 +75,7 @@ export function emitDeclarations(root: string, entryPoints: EntryPoints): Declar
 /** Returns null for a module outside the repository. */
 export function resolveDeclaration(importer: string, specifier: string): string | null {
   if (specifier.startsWith('@latchkey/'))
-    return ALIASES[specifier] ?? `libs/${posix.basename(specifier)}/src/index.d.ts`;
+    return ALIASES[specifier] ?? specifier.replace(/^@latchkey\/([^/]+)(.*)/, 'libs/$1/src$2/index.d.ts');
   return specifier.startsWith('.') ? posix.join(importer, '..', specifier.replace(/\.js$/, '.d.ts')) : null;
 }
 
