@@ -95,7 +95,9 @@ function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {
   const causes = [...new Set(unexplained.map(({ message }) => message.replace(/; the write may have.*/, '')))].join(
     '; ',
   );
-  const problem = causes.includes('request to ') ? 'does not respond' : 'cannot give a verdict';
+  const problem = unexplained.every(({ message }) => message.startsWith('request to '))
+    ? 'does not respond'
+    : 'cannot give a verdict';
   return new CliError(EXIT_CODE.unavailable, `${node} ${problem}: ${causes}`);
 }
 
