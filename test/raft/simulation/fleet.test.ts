@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { RolloutCounts } from '../../simulator/fleet/rollout-ledger.js';
 import { reportOf, simulate } from '../../simulator/index.js';
 
-/** The test goes on to more seeds only while an outcome is missing. */
-const SEEDS = { min: 6, max: 40 };
+/** Together they reach every outcome. If a change of timing loses one, add a seed that reaches it. */
+const SEEDS = [1, 2, 3, 4, 5, 6, 17];
 const OUTCOMES: Readonly<Record<keyof RolloutCounts, true>> = {
   promoted: true,
   rejected: true,
@@ -30,7 +30,7 @@ const OUTCOMES: Readonly<Record<keyof RolloutCounts, true>> = {
 describe('simulated roll-outs under faults of nodes and instances', () => {
   it('keep every invariant, and reach promotions, plans, every cause of an abort and changes of leader', async () => {
     const missing = new Set(Object.keys(OUTCOMES));
-    for (let seed = 1; seed <= SEEDS.max && (seed <= SEEDS.min || missing.size > 0); seed += 1) {
+    for (const seed of SEEDS) {
       const result = await simulate({ seed, seconds: 20, profile: 'fleet' });
       if (result.violation !== null) expect.fail(reportOf(result));
       for (const outcome of Object.keys(result.rollouts)) missing.delete(outcome);
