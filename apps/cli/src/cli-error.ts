@@ -15,7 +15,7 @@ export class CliError extends Error {
   }
 }
 
-/** What the user wrote cannot be meant: wrong arguments, a wrong setting, a wrong file. */
+/** An error for an invalid argument, setting or file. */
 export function usageError(message: string): CliError {
   return new CliError(EXIT_CODE.usage, message);
 }

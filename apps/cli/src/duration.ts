@@ -14,8 +14,7 @@ function isUnit(text: string | undefined): text is Unit {
 }
 
 /**
- * `500ms`, `10s`, `1.5m` → whole milliseconds. A bare number is refused: half of its readers would mean seconds, the other
- * half milliseconds.
+ * `500ms`, `10s`, `1.5m` → whole milliseconds. A bare number is refused, because it could mean seconds or milliseconds.
  * @throws CliError (usage) naming what was written
  */
 export function parseDurationMs(text: string, maxMs: number = MAX_DURATION_MS): number {

@@ -14,17 +14,17 @@ process.stderr.on('error', () => undefined);
 await runProgram(process.argv);
 
 /**
- * A reader that went away (`latchkey … | head`) is no error of ours. A command with something to put in order first
- * (a cluster, a lock) listens for SIGTERM and does so.
+ * Exits quietly when the output pipe closes (`latchkey … | head`). A command that must clean up first, such as `up` or `lock`, gets
+ * SIGTERM instead.
  */
 function endWithoutReader(): void {
   if (process.listenerCount('SIGTERM') === 0) process.exit();
-  // Once: it goes on writing meanwhile, and a second signal would cut it short.
+  // Signals only once: the cleanup writes more output, and a second signal would abort it.
   if (!isToldToEnd) process.kill(process.pid, 'SIGTERM');
   isToldToEnd = true;
 }
 
-/** A full disk under `latchkey up > up.log` must not end the cluster; but no command that lost its output has succeeded. */
+/** Sets a failing exit code but keeps running, so that a full disk under `latchkey up > up.log` does not stop the cluster. */
 function tellOfLostOutput(error: Error): void {
   if (process.exitCode === undefined) process.stderr.write(`latchkey: cannot write the output: ${messageOf(error)}\n`);
   process.exitCode ??= EXIT_CODE.failure;

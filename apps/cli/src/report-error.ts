@@ -4,7 +4,7 @@ import { ServiceError } from './client/service-error.js';
 import { CliError, messageOf } from './cli-error.js';
 import { EXIT_CODE, type ExitCode } from './exit-code.js';
 
-/** One failure, as the person and the script see it. */
+/** A failure, with its message for the user and its codes for scripts. */
 export type FailureReport = {
   readonly exitCode: ExitCode;
   /** One line, without `latchkey:`. */

@@ -4,8 +4,7 @@ import type { BackupSummary } from './backup-format.js';
 import type { BackupHeader } from './backup-header.js';
 
 /**
- * The parts of a backup, and in the end (as the generator's result) what it was. Until then the file may still turn out
- * not to be whole.
+ * Yields the parts of a backup and returns its summary. The file is fully verified only once the generator returns.
  * @param chunks of the file, such as a read stream
  * @throws BackupDamaged, and whatever reading throws
  */
@@ -27,7 +26,7 @@ export async function verifyBackup(
       if (value.type === 'header') header = value.header;
       continue;
     }
-    // The decoder lets nothing end without a header.
+    // The decoder rejects a file without a header.
     if (header === null) throw new BackupDamaged('it has no header');
     return { ...value, header };
   }

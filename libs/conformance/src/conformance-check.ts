@@ -1,6 +1,6 @@
-/** One promise of a port, as something to run. It throws when the adapter does not keep it. */
+/** A test of one guarantee of a port. `run` throws if the adapter violates it. */
 export type ConformanceCheck<Factory> = {
-  /** Situation and consequence. */
+  /** The test's title: a situation and its expected result. */
   readonly name: string;
   run(factory: Factory): Promise<void>;
 };

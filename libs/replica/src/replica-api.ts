@@ -128,7 +128,7 @@ export interface Replica<Outcome> {
    * @throws ReplicaError NO_LEADER, OVERLOADED, SHUTTING_DOWN
    */
   checkpoint(urgency?: CheckpointUrgency): Promise<LogIndex>;
-  /** Drops the entries that trail the latest checkpoint, except those that a leader knows a peer to lack. */
+  /** Drops the retained entries up to the latest checkpoint, except those that a leader knows a peer to lack. */
   trimLog(): void;
   /** Bytes of this node's proposals that have no outcome, or of entries that wait for its disk, whichever is more. */
   backlogBytes(): number;

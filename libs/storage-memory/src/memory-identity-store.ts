@@ -11,7 +11,7 @@ import type { MemoryDisk, MemoryProcess } from './memory-disk.js';
 
 /**
  * The identity of a memory disk, of the same process as the `MemoryLogStore` that is made on it beside this one.
- * Keeps every duty of the port except that a disk is only memory.
+ * It meets the whole contract except durability.
  */
 export class MemoryIdentityStore implements IdentityStore {
   private readonly process: MemoryProcess;

@@ -2,7 +2,7 @@ import { invariant, InvariantViolation, type LogEntry } from '@latchkey/raft';
 import { LogStoreError, type DurableState, type LogStore, type PersistBatch } from '@latchkey/replica';
 import type { MemoryDisk, MemoryProcess } from './memory-disk.js';
 
-/** A log store for tests and for trying out: it keeps every duty of the port except that a disk is only memory. */
+/** A log store for tests and demos. It meets the whole contract except durability. */
 export class MemoryLogStore implements LogStore {
   private readonly process: MemoryProcess;
 
@@ -54,7 +54,7 @@ function assertFollows(lastLogIndex: number, entries: readonly LogEntry[]): void
   });
 }
 
-/** A disk shares no memory with those who write and read it. One allocation for all entries together. */
+/** Copies the data, so that callers share no buffers with the store. One allocation for all entries together. */
 function copiesOf(entries: readonly LogEntry[]): LogEntry[] {
   const byteCount = entries.reduce((sum, entry) => sum + (entry.type === 'command' ? entry.data.byteLength : 0), 0);
   const bytes = new Uint8Array(byteCount);

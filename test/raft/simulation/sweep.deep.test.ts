@@ -3,8 +3,6 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { environmentNumber } from '../../support/environment-number.js';
 
-// The simulations run in child processes at low priority, so that they do not slow down the tests of real clusters.
-
 const SIMULATE = fileURLToPath(new URL('../../../tools/simulate.mjs', import.meta.url));
 const FIRST_SEED = environmentNumber('SIMULATION_FIRST_SEED', 1);
 const SEED_COUNT = environmentNumber('SIMULATION_SEEDS', 30);

@@ -6,12 +6,12 @@ import { failure, messageOf, systemErrorCode, usageError } from '../cli-error.js
 import { ignoreFile } from '../files/git-ignore.js';
 import { percentOf, type Progress } from '../output/progress.js';
 
-/** A backup that was read from its first byte to its last, and is as it was written. */
+/** A backup whose whole content has been verified. */
 export type CheckedBackup = BackupSummary & { readonly header: BackupHeader };
 
 export type NewBackupFile = {
   readonly file: string;
-  /** Whether a file that is there may be replaced. */
+  /** Whether an existing file may be replaced. */
   readonly replaces: boolean;
   readonly signal: AbortSignal;
   readonly progress?: Progress;
@@ -59,7 +59,7 @@ async function* chunksOf(path: string, progress?: Progress): AsyncGenerator<Uint
   }
 }
 
-/** A name in a directory is durable once the directory is. Not every system lets a directory be opened. */
+/** Makes a new file name durable by syncing its directory. Best effort: not every system can open a directory. */
 async function syncDirectoryOf(path: string): Promise<void> {
   const directory = await open(dirname(path), 'r').catch(() => null);
   await directory?.sync().catch(() => undefined);

@@ -21,7 +21,7 @@ export async function backUpFromStore(location: StoreLocation, options: Options)
   return { ...checked, findings: JSON.parse(printed) as StoreFindings };
 }
 
-/** What may be missing from the backup, and what it may hold in excess. */
+/** Returns warnings: the backup may lack acknowledged writes, and may contain unacknowledged ones. */
 export function caveatsOf({ header, findings }: BackupFromStore): string[] {
   const { nodeId, revision } = header;
   const { committedRevision, lastEntryAt, lost } = findings;

@@ -98,7 +98,7 @@ async function writeFile(
   }
 }
 
-/** Its owner only: a backup holds everything that the cluster holds. */
+/** Creates the file readable only by its owner, because a backup has all of the cluster's data. */
 async function openForOwner(path: string): Promise<FileHandle> {
   try {
     return await open(path, 'w', 0o600);
@@ -109,7 +109,7 @@ async function openForOwner(path: string): Promise<FileHandle> {
 
 async function writeAll(handle: FileHandle, chunk: Uint8Array, path: string): Promise<void> {
   try {
-    // Unlike `write`, all of it; at the handle's position.
+    // Unlike `write`, this writes the whole chunk. It continues at the handle's position.
     await handle.writeFile(chunk);
   } catch (error) {
     throw failure(`cannot write ${path}: ${messageOf(error)}`);

@@ -25,7 +25,7 @@ export type DirectoryRestore = {
 
 /**
  * Makes the data directory of `latchkey up` from a backup: all its nodes, or none.
- * @throws CliError; what was there before is untouched, and nothing was added then
+ * @throws CliError, after removing the nodes that it created; existing data is untouched
  */
 export async function restoreDataDirectory(options: DirectoryRestore): Promise<readonly RestoredNode[]> {
   const data = dataDirectory(options.dataPath);
@@ -53,7 +53,7 @@ async function restoreAll(
   const restored: RestoredNode[] = [];
   try {
     for (const node of description.nodes) restored.push(await restoreInto(data, description, { node, ...options }));
-    // Last: without it, `up` would take the directory for a new one, and be refused by the databases in it.
+    // Written last. Without this file, `up` would choose a new cluster id, which the restored stores refuse.
     writeClusterFile(data, description);
     return restored;
   } catch (error) {

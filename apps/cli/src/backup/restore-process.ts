@@ -2,7 +2,7 @@ import { CliError, failure } from '../cli-error.js';
 import { EXIT_CODE } from '../exit-code.js';
 import { runServerProgram } from './server-program.js';
 
-/** Beside the server's own entry. */
+/** Relative to the server's entry point. */
 const RESTORE_ENTRY = './backup/restore-main.js';
 const WRONG_SETTING_EXIT_CODE = 2;
 /** LMDB prints its own errors around this line, not always with a line break. */
@@ -38,9 +38,9 @@ type Supervision = {
 };
 
 /**
- * Writes a backup into the database of one node. The server's code does it, in a process of its own: the adapters of the
- * database are there. The URL goes by the environment, where other users of the machine do not see its password.
- * @throws CliError with the reason; the database is as it was then
+ * Restores a backup into one node's store, in a child process of the server bundle, which has the storage adapters. The database URL is
+ * passed in the environment, where other users cannot see its password.
+ * @throws CliError with the reason; no state is installed then
  */
 export async function restoreOneNode(
   file: string,

@@ -25,9 +25,9 @@ export type HttpRequest = {
 };
 
 /**
- * Asks one responsive node after the other until one answers. A write carries an idempotency key, so that asking a second node after
- * the first broke off cannot do it twice. A request that is sent gets the whole timeout: cutting it short would leave its outcome unknown.
- * @throws ServiceError; OUTCOME_UNKNOWN when a node may have done it and nobody says so
+ * Tries the responsive nodes in turn until one responds. A write carries an idempotency key, so a retry on another node cannot apply it
+ * twice. A request that is sent gets the whole timeout: cutting it short would leave its outcome unknown.
+ * @throws ServiceError; OUTCOME_UNKNOWN if a write may have been applied but no node confirmed it
  */
 export async function requestJson(
   options: HttpOptions,

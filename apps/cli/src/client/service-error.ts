@@ -1,6 +1,6 @@
 import type { ErrorBody, ErrorCode, RetryClass } from '@latchkey/contracts';
 
-/** A failed answer of a node over HTTP. */
+/** An error response of a node's HTTP API. */
 export class ServiceError extends Error {
   override readonly name = 'ServiceError';
   readonly code: ErrorCode;
@@ -9,7 +9,7 @@ export class ServiceError extends Error {
 
   constructor(
     body: ErrorBody,
-    /** Another node may have done it before, and its answer was lost. */
+    /** True if an earlier attempt, whose response was lost, may have been applied. */
     readonly isRepeat = false,
   ) {
     super(body.message);

@@ -14,7 +14,7 @@ export type ClientOptions = {
   readonly waitForCluster?: boolean;
 };
 
-/** Connects, works, and closes whatever happens: an open client would keep the process alive and its session, too. */
+/** Runs `work` with a connected client. Always closes the client, which would otherwise keep the process and its session alive. */
 export async function withClient<Result>(
   global: GlobalOptions,
   work: (latchkey: Latchkey) => Promise<Result>,

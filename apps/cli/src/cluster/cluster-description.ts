@@ -10,7 +10,7 @@ export type StorageKind = (typeof STORAGE_KINDS)[number] | 'plugin';
 
 export type HostAndPort = { readonly host: string; readonly port: number };
 
-/** The secret that the peers show one another, in the file itself or (better) in one of its own. */
+/** The secret that authenticates peers: inline in the cluster file or, preferably, in a file of its own. */
 export type PeerSecret =
   | { readonly kind: 'file'; readonly path: string }
   | { readonly kind: 'inline'; readonly value: string }
@@ -60,12 +60,12 @@ export type ClusterDescription = ClusterSecurity & {
   readonly storageModule?: string;
   /** `socketio` (the default), a package name or an absolute path. */
   readonly transport?: string;
-  /** For every node; a node's own come on top. */
+  /** Settings for all nodes. A node's own settings override them. */
   readonly settings: NodeSettings;
   readonly nodes: readonly NodeDescription[];
 };
 
-/** Raft's own limit is softer, but beyond this a write waits for too many disks. */
+/** Raft allows more nodes, but each write would wait for too many disks. */
 export const MAX_NODES = 7;
 
 export function clientUrl(node: Pick<NodeDescription, 'client' | 'tls'>): string {

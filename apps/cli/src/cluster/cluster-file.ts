@@ -27,7 +27,7 @@ import { listenerOf, readListener, readPeerUrl } from './node-addresses.js';
 import { assertSettingNames } from './setting-names.js';
 
 const DEFAULT_CLIENT = { host: '127.0.0.1', port: 7301 };
-/** In a database URL: another server on each machine. Without a host it is a Unix socket. */
+/** Hosts in a database URL that mean the node's own machine. The empty host is a Unix socket. */
 const LOCAL_HOSTS: ReadonlySet<string> = new Set(['', 'localhost', '127.0.0.1', '[::1]', '::1']);
 const HOST_PARAMETER = /(?:^|[?&\s])host(?:addr)?\s*=\s*'?([^&\s']*)/;
 const URL_HOST = /:\/\/(?:[^/]*@)?(\[[^\]]*\]|[^:/?]*)/;
@@ -148,7 +148,7 @@ function readNodeTls({ tls }: NodeFields, place: Place, cluster: ClusterFields):
   return { tls: { certFile: absolute(certFile, place), keyFile: absolute(keyFile, place) } };
 }
 
-/** Several may all have joined: once the first members are replaced, none of the file is one. */
+/** Refuses `join` on a file's only node. Several nodes may all have it, once the initial members have been replaced. */
 function refuseJoiningNobody(file: Place, [node, ...others]: readonly NodeDescription[]): void {
   if (node?.join !== true || others.length > 0) return;
   throw fieldError(

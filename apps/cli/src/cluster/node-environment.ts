@@ -6,11 +6,11 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const SETTING = /^LATCHKEY_/;
 
-/** From Kubernetes, where a service is named `latchkey-client`: no port that somebody wants to be used instead of the file's. */
+/** Detects the `LATCHKEY_CLIENT_PORT=tcp://…` that Kubernetes sets for a service named `latchkey-client`. It is not a setting. */
 const isServiceAddress = (name: string, value: string): boolean =>
   /^LATCHKEY_\w+_PORT$/.test(name) && value.includes('://');
 
-/** As in a compose file with an unset variable. It must not turn off the authentication that the file asks for. */
+/** Detects the empty token that Compose passes for an unset variable. It must not turn off the cluster file's authentication. */
 const isEmptyToken = (name: string, value: string): boolean =>
   value === '' && name.startsWith('LATCHKEY_BOOTSTRAP_TOKEN');
 
@@ -26,7 +26,7 @@ const CLIENT_SETTINGS: ReadonlySet<string> = new Set([
   'LATCHKEY_LOCK_NAME',
 ]);
 
-/** A secret may come in two forms; the caller's replaces the file's, in whichever form it comes. */
+/** Secrets that also have a `_FILE` form. Either form in the environment overrides the cluster file. */
 const SECRETS: readonly string[] = [
   'LATCHKEY_ENCRYPTION_KEYS',
   'LATCHKEY_BOOTSTRAP_TOKEN',
@@ -37,7 +37,7 @@ const SECRETS: readonly string[] = [
   'LATCHKEY_TRANSPORT_OPTIONS',
 ];
 
-/** They tell one node from another, so one value for several nodes started from here would be wrong. */
+/** Settings that differ between nodes, so `up` does not pass them on from its environment. */
 const OF_ONE_NODE: ReadonlySet<string> = new Set([
   'LATCHKEY_NODE_ID',
   'LATCHKEY_JOIN',
@@ -50,7 +50,7 @@ const OF_ONE_NODE: ReadonlySet<string> = new Set([
   'LATCHKEY_DATA_DIR',
 ]);
 
-/** And these say what the cluster is: `up` owns them. */
+/** Settings that define the cluster, which `up` chooses itself. */
 const OF_THE_CLUSTER: ReadonlySet<string> = new Set([
   'LATCHKEY_CLUSTER_ID',
   'LATCHKEY_PEERS',
@@ -80,7 +80,7 @@ export function nodeSettings(description: ClusterDescription, node: NodeDescript
   }
   settings['LATCHKEY_NODE_ID'] = node.id;
   settings['LATCHKEY_CLUSTER_ID'] = description.clusterId;
-  // A first member knows the others apart: who founds the cluster must not change by a file.
+  // An initial member gets the joining nodes separately, so that adding one to the file does not change the initial membership.
   const isPeer = (peer: NodeDescription): boolean => node.join || !peer.join;
   const joining = description.nodes.filter((peer) => !isPeer(peer));
   settings['LATCHKEY_PEERS'] = peerList(description.nodes.filter(isPeer));
@@ -135,7 +135,7 @@ export function environmentOfOneNode(
   return environment;
 }
 
-/** The environment of a node among several that `up` starts: shared settings of the caller win, the rest is `up`'s. */
+/** The environment of a node of `up`. The caller's variables win, except those that identify a node or the cluster. */
 export function environmentOfSupervisedNode(
   description: ClusterDescription,
   node: NodeDescription,

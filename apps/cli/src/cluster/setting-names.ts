@@ -2,7 +2,7 @@ import type { CliError } from '../cli-error.js';
 
 const CAMEL_CASE = /^[a-z][a-zA-Z0-9]*$/;
 
-/** Have fields of their own in a cluster file; as a setting they could contradict it. */
+/** Names that are refused under `settings`, each with the field of the cluster file to use instead. */
 const OWN_FIELD: Readonly<Record<string, string>> = {
   nodeId: 'id',
   clusterId: 'clusterId',

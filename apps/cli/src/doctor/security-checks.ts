@@ -19,7 +19,7 @@ export function checkSecrets(evidence: Evidence): Finding[] {
     ...findingsOfWarnings(evidence, ['SECRETS_UNREADABLE'], {
       severity: 'error',
       action:
-        'Append the original key to the key file of the node, and restart it. If that key is lost, set those secrets again.',
+        'Append the original key to the key file of the node, in place of any key with its id, and restart it. If that key is lost, set those secrets again.',
     }),
     ...findingsOfWarnings(evidence, ['ENCRYPTION_KEYS_DIFFER'], {
       severity: 'error',

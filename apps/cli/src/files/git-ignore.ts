@@ -53,7 +53,7 @@ function ignoreInWorkTree(directory: string, patterns: readonly string[]): void 
     makeIgnoredDirectory(directory, PRIVATE_DIRECTORY);
     ignoreInGit(directory, patterns);
   } catch (error) {
-    // The backup or the node matters more.
+    // Only a warning: this must not fail the backup or the node's start.
     processOutput.note(`latchkey: warning: cannot keep the data in ${directory} out of git: ${messageOf(error)}`);
   }
 }

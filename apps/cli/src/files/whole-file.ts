@@ -5,7 +5,7 @@ import { systemErrorCode } from '../cli-error.js';
 
 const OWNER_ONLY = 0o600;
 
-/** The old file or the new one, also after a power loss. Owner only, since database URLs carry passwords. */
+/** Replaces a file atomically and durably. Only its owner can read it, because database URLs contain passwords. */
 export function writeFileWhole(path: string, text: string): void {
   const temporary = writeBeside(path, text);
   renameSync(temporary, path);
@@ -41,7 +41,7 @@ export function writeBeside(path: string, text: string, mode: number = OWNER_ONL
   return temporary;
 }
 
-/** Windows cannot, and need not. */
+/** Makes the directory's entries durable. Skipped on Windows, which cannot sync a directory. */
 export function syncDirectory(path: string): void {
   if (platform() === 'win32') return;
   const directory = openSync(path, 'r');

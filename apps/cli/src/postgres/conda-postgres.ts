@@ -8,23 +8,23 @@ import { EmbeddedPostgresError, fileSystemFailure } from './embedded-postgres-er
 import type { PostgresAccount } from './postgres-account.js';
 
 export type PostgresNeed = {
-  /** Who will run it. Null: we. */
+  /** The account that will run the server; null for the current user. */
   readonly account: PostgresAccount | null;
-  /** Data can only be read by the major version that wrote it. Null: there is none yet. */
+  /** The major version that wrote the data, and the only one that can read it. Null if there is no data yet. */
   readonly dataVersion: number | null;
-  /** Takes a line when something has to be installed first. */
+  /** Receives a message if Postgres has to be installed first. */
   readonly log: (line: string) => void;
 };
 
-/** For new data. */
+/** The version to install for a new data directory. */
 const NEWEST_VERSION = 18;
-/** In this order: the first needs no Python. */
+/** Installers in order of preference; micromamba needs no Python. */
 const TOOLS = ['micromamba', 'mamba', 'conda'];
-/** For servers that do not run as ourselves: nobody else can enter the home directory of root. */
+/** Used when the server runs as another user, who cannot enter root's home directory. */
 const SYSTEM_DIRECTORY = '/var/lib/latchkey';
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
 
-/** By directory: the nodes of a cluster start at the same time. */
+/** Installations in progress, by directory. Nodes that start together share one. */
 const installing = new Map<string, Promise<void>>();
 
 /**
@@ -33,7 +33,7 @@ const installing = new Map<string, Promise<void>>();
  * @throws EmbeddedPostgresError noBinaries, permission, diskFull
  */
 export async function condaPostgres(need: PostgresNeed, searchPath: string): Promise<string | null> {
-  // Its environments look different there; whoever runs Latchkey on Windows installs Postgres.
+  // Conda environments have another layout on Windows, so users there must install Postgres themselves.
   if (platform() === 'win32') return null;
   const parent = need.account === null ? join(cacheDirectory(), 'latchkey') : SYSTEM_DIRECTORY;
   const version = need.dataVersion ?? NEWEST_VERSION;
@@ -57,8 +57,8 @@ function cacheDirectory(): string {
 }
 
 /**
- * An environment cannot be moved, so each gets a name of its own, and the one that we look for is a link to it: a start
- * that was killed leaves no half of a server under that name, and of two that install at the same time both get one.
+ * Installs under a unique name and then links the final name to it, because a conda environment cannot be moved. An interrupted install
+ * is therefore never used, and concurrent installs both succeed.
  */
 async function install(tool: string, parent: string, version: number, log: PostgresNeed['log']): Promise<void> {
   const directory = join(parent, `postgres-${version}`);
@@ -83,7 +83,7 @@ async function install(tool: string, parent: string, version: number, log: Postg
   }
 }
 
-/** What root installs under a narrow umask, the account of the server could not read. */
+/** Runs with umask 022, so that the server's account can read what root installs. */
 async function runWithOpenUmask(command: readonly string[]): Promise<void> {
   await promisify(execFile)('/bin/sh', ['-c', 'umask 022 && exec "$@"', 'sh', ...command], {
     maxBuffer: MAX_OUTPUT_BYTES,

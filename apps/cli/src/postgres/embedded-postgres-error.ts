@@ -1,9 +1,9 @@
 export type EmbeddedPostgresErrorCode =
   /** Something else listens on the port. */
   | 'portInUse'
-  /** Another Postgres, with a living owner, runs on the data directory. */
+  /** Another Postgres is using the data directory. */
   | 'dataDirectoryInUse'
-  /** The directory holds something that is not a data directory made here. */
+  /** The directory is not empty, and is not a data directory that Latchkey created. */
   | 'notADataDirectory'
   /** The data was written by another major version of Postgres. */
   | 'otherVersion'
@@ -27,7 +27,7 @@ export class EmbeddedPostgresError extends Error {
   }
 }
 
-/** Turns what the file system says about `path` into one of ours. */
+/** Converts a file system error on `path` to an `EmbeddedPostgresError`. */
 export function fileSystemFailure(error: unknown, path: string): EmbeddedPostgresError {
   const code = error instanceof Error && 'code' in error ? String(error.code) : String(error);
   if (code === 'ENOSPC' || code === 'EDQUOT') {

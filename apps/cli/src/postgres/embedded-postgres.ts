@@ -10,13 +10,13 @@ import { DATABASE, SUPERUSER } from './postgres-settings.js';
 import { releaseDataDirectory } from './postmaster.js';
 
 export type EmbeddedPostgresOptions = {
-  /** Made when it does not exist; its parent must be writable. Everything of this server is in it. */
+  /** Holds all files of this server. Created if it is missing; its parent must be writable. */
   readonly dataDirectory: string;
-  /** On 127.0.0.1. Absent or 0: a free one, which may be another at every start. */
+  /** The port on 127.0.0.1. If absent or 0, each start picks a free port. */
   readonly port?: number;
-  /** Takes a line now and then for a person. */
+  /** Receives progress messages. */
   readonly log: (line: string) => void;
-  /** Takes what a person who waits should know: Postgres has to be installed first. Absent: `log` does. */
+  /** Receives the notice that Postgres is being installed. Defaults to `log`. */
   readonly onInstall?: (line: string) => void;
 };
 
@@ -36,8 +36,8 @@ const MAX_START_ATTEMPTS = 20;
 const RETRY_DELAY_MS = 100;
 
 /**
- * Starts a real Postgres of our own, with the programs of this machine, on data that is kept between starts. A server
- * that the system runs is left alone. See docs/internals/decisions/0006-embedded-postgres.md.
+ * Starts a private Postgres server from the installed binaries, on a persistent data directory. It does not touch the system's own
+ * server. See docs/internals/decisions/0006-embedded-postgres.md.
  * @throws EmbeddedPostgresError
  */
 export async function startEmbeddedPostgres(options: EmbeddedPostgresOptions): Promise<EmbeddedPostgres> {

@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 
 const LOOPBACK = '127.0.0.1';
 
-/** A port that nobody listened on a moment ago. */
+/** Returns a port that is free now. Another process may take it before the caller does. */
 export function findFreePort(): Promise<number> {
   return listenOnce(0);
 }

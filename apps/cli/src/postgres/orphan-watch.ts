@@ -3,16 +3,16 @@ import { platform } from 'node:os';
 import type { PostgresAccount } from './postgres-account.js';
 import { serverEnvironment } from './postgres-data-directory.js';
 
-/** Waits for the end of its input, which is the end of the process that holds the other side of the pipe. */
+/** Sends SIGINT when stdin closes, which happens when the parent process dies. */
 const SCRIPT = 'read -r _; kill -INT "$1"';
 
 /**
- * Stops the server when this process dies without stopping it (SIGKILL, a crash): a small shell per server, which lives
- * outside our process group like the server itself. It runs as the server's account, so it could signal nobody else's.
- * @returns ends the watch
+ * Starts a shell that stops the server if this process dies first (SIGKILL, a crash). The shell is outside our process group, and runs as
+ * the server's account, so it cannot signal the processes of other users.
+ * @returns a function that ends the watch
  */
 export function watchOverOrphan(serverPid: number, account: PostgresAccount | null): () => void {
-  // On Windows the next start on the directory finds the server.
+  // Windows has no such shell. There, the next start stops an orphaned server.
   if (platform() === 'win32') return () => undefined;
   const watch = spawn('/bin/sh', ['-c', SCRIPT, 'latchkey-orphan-watch', String(serverPid)], {
     cwd: '/',
@@ -21,7 +21,7 @@ export function watchOverOrphan(serverPid: number, account: PostgresAccount | nu
     stdio: ['pipe', 'ignore', 'ignore'],
     ...account,
   });
-  // Without a shell there is no watch; the next start finds the server then, too.
+  // The same applies if /bin/sh is missing.
   watch.on('error', () => undefined);
   watch.stdin?.on('error', () => undefined);
   watch.unref();

@@ -6,15 +6,15 @@ import { EmbeddedPostgresError } from './embedded-postgres-error.js';
 
 const run = promisify(execFile);
 
-/** The user that the server runs as when we are root, which Postgres refuses to be. */
+/** The user that runs the server when the CLI runs as root, because Postgres refuses to run as root. */
 export type PostgresAccount = { readonly uid: number; readonly gid: number };
 
 /** Tried in this order. `nobody` exists everywhere. */
 const ACCOUNT_NAMES = ['postgres', 'nobody'];
 
 /**
- * Whom the server must run as. Null: as ourselves. Data that exists keeps its owner, so that a start as root after
- * starts as an ordinary user does not take the data away from that user.
+ * Returns the account to run the server as, or null for the current user. Root uses the owner of existing data, so that this user can
+ * still start the server afterwards.
  * @throws EmbeddedPostgresError permission
  */
 export async function accountFor(dataDirectory: string): Promise<PostgresAccount | null> {

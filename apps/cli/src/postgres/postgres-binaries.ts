@@ -7,7 +7,7 @@ import { condaPostgres, type PostgresNeed } from './conda-postgres.js';
 import { EmbeddedPostgresError } from './embedded-postgres-error.js';
 import { isReachableBy, type PostgresAccount } from './postgres-account.js';
 
-/** Where initdb and postgres are, ready to run as the account. */
+/** The paths and version of one Postgres installation. */
 export type PostgresBinaries = {
   readonly initdb: string;
   readonly postgres: string;
@@ -15,7 +15,7 @@ export type PostgresBinaries = {
   readonly majorVersion: number;
 };
 
-/** As the log store (`server-check.ts`). */
+/** The oldest version that the log store accepts (`server-check.ts`). */
 const OLDEST_VERSION = 13;
 const SUFFIX = platform() === 'win32' ? '.exe' : '';
 
@@ -35,8 +35,8 @@ const VERSIONS_FOLDERS: readonly VersionsFolder[] = [
 ];
 
 /**
- * The server programs of this machine: the first on the PATH, else the newest where package systems put them, else
- * one from conda-forge, which is installed now if need be. Why none comes with Latchkey: docs/internals/decisions/0006.
+ * Finds the Postgres binaries: the first on the PATH, else the newest system package, else those of conda-forge, which it installs if
+ * needed. Decision 6 explains why Latchkey ships none.
  * @throws EmbeddedPostgresError noBinaries, otherVersion
  */
 export async function postgresBinaries(
@@ -60,7 +60,7 @@ export async function postgresBinaries(
   return own;
 }
 
-/** Whether new data can get a server without a download. */
+/** Whether Postgres is available for a new data directory without a download. */
 export async function hasPostgresPrograms(account: PostgresAccount | null): Promise<boolean> {
   // With an empty search path there is no tool to install with, so this finds only an earlier installation.
   const conda = await condaPostgres({ account, dataVersion: null, log: () => undefined }, '');
@@ -82,7 +82,7 @@ async function installedIn(
   return runnable(programs.flat(), account);
 }
 
-/** Those of the folders with a server that we know, and that the account can run. */
+/** Returns the installations in `folders` that have a supported version and that the account can run. */
 async function runnable(
   folders: readonly string[],
   account: PostgresAccount | null,
@@ -93,7 +93,7 @@ async function runnable(
 
 async function binariesIn(folder: string, account: PostgresAccount | null): Promise<PostgresBinaries | null> {
   try {
-    // A link on the PATH leads to where the other programs and the files that they need are.
+    // Resolves symbolic links, because the other programs are beside the real file.
     const postgres = await realpath(join(folder, `postgres${SUFFIX}`));
     const initdb = await realpath(join(dirname(postgres), `initdb${SUFFIX}`));
     if (!(await isReachableBy(postgres, account))) return null;

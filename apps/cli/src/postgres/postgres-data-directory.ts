@@ -10,31 +10,30 @@ import { isReachableBy, type PostgresAccount } from './postgres-account.js';
 import type { PostgresBinaries } from './postgres-binaries.js';
 import { CLIENT_AUTHENTICATION, serverSettings, SUPERUSER } from './postgres-settings.js';
 
-/** Our own files beside those of Postgres. */
+/** Holds the superuser's password, inside the data directory. */
 const PASSWORD_FILE = 'latchkey.password';
 const OWNER_ONLY = 0o600;
 const OWNER_ONLY_DIRECTORY = 0o700;
 const PASSWORD_BYTES = 24;
-/** Versions know the option from here on; without it, they say how to start a server. */
+/** The first version whose initdb has `--no-instructions`. */
 const FIRST_WITH_NO_INSTRUCTIONS = 14;
 const UNFINISHED = '.initdb-';
 const MAX_INITDB_OUTPUT_BYTES = 1024 * 1024;
 
-/** A Postgres program that is to work on a data directory. */
+/** The command line that runs a Postgres program on a data directory. */
 export type DirectoryCommand = {
   readonly file: string;
   readonly parameters: readonly string[];
   readonly workingDirectory: string;
 };
 
-/** How the shell hands a directory on to a program that could not find it by its path. */
+/** Passes the working directory to a program as file descriptor 3. */
 const AS_DESCRIPTOR = { script: 'exec 3<. && cd / && exec "$@"', name: '/proc/self/fd/3' };
 
 /**
- * Usually the program is told the directory's path. When the account may not pass through a parent (a checkout below
- * /root), it gets the opened directory instead, and the one name by which it can always reach that. Nobody's modes are
- * changed.
- * @param parametersFor takes the name of the directory
+ * Builds the command that runs `program` on `directory`. If the account cannot traverse a parent (as below /root), the directory is
+ * passed as an open descriptor instead of a path. No permissions are changed.
+ * @param parametersFor receives the path under which the program can reach the directory
  * @throws EmbeddedPostgresError permission
  */
 export async function commandOn(
@@ -87,7 +86,7 @@ export async function versionOfData(directory: string): Promise<number | null> {
   return Number.isNaN(version) ? null : version;
 }
 
-/** The settings of this start. Postgres reads them when it starts. */
+/** Writes the configuration files that Postgres reads at startup. */
 export async function writeSettings(directory: string, port: number, majorVersion: number): Promise<void> {
   await writeFileWhole(join(directory, 'postgresql.conf'), serverSettings(port, majorVersion), 0o644);
   await writeFileWhole(join(directory, 'pg_hba.conf'), CLIENT_AUTHENTICATION, 0o644);
@@ -124,10 +123,10 @@ async function createDataDirectory(
   }
 }
 
-/** The password lies in a file beside the directory, where the account can reach it whatever is above. */
+/** Runs initdb. The password file is addressed via the directory, because the account may be unable to traverse its parents. */
 async function initdb(directory: string, account: PostgresAccount | null, binaries: PostgresBinaries): Promise<void> {
   const options = ['--encoding=UTF8', '--locale=C', '--auth=scram-sha-256', `--username=${SUPERUSER}`];
-  // The default since 18: a page that the disk has changed is an error, and no data.
+  // Makes Postgres report a corrupt page instead of returning it. This is the default from version 18.
   options.push('--data-checksums');
   if (binaries.majorVersion >= FIRST_WITH_NO_INSTRUCTIONS) options.push('--no-instructions');
   const { file, parameters, workingDirectory } = await commandOn(directory, account, binaries.initdb, (name) => [
@@ -163,7 +162,7 @@ function initdbFailure(error: unknown, directory: string): EmbeddedPostgresError
   });
 }
 
-/** What starts that were killed during initdb left behind; a living one's folder stays. */
+/** Removes the temporary folders of interrupted initdb runs, except those whose process is still running. */
 async function removeUnfinished(directory: string): Promise<void> {
   const prefix = `${basename(directory)}${UNFINISHED}`;
   for (const name of await readdir(dirname(directory))) {
@@ -174,27 +173,26 @@ async function removeUnfinished(directory: string): Promise<void> {
   }
 }
 
-/** Only what a server needs: PG… variables meant for the user's own Postgres must not reach ours. */
+/** A minimal environment, so that the user's PG… variables do not affect this server. */
 export function serverEnvironment(): NodeJS.ProcessEnv {
   if (platform() === 'win32') return process.env;
   return { PATH: process.env['PATH'], LC_ALL: 'C' };
 }
 
 /**
- * A reader sees the old file or the new one, also after a power loss. Never writes through a link that the server's
- * account might have put into its directory.
+ * Replaces a file atomically and durably. Never follows a symbolic link, which the server's account could have planted.
  */
 export async function writeFileWhole(path: string, text: string, mode: number): Promise<void> {
   const temporary = `${path}.${randomBytes(4).toString('hex')}`;
   const file = await open(temporary, 'wx', mode);
   try {
-    // The umask may have taken something away that the server's account needs.
+    // The umask may have cleared permissions that the server's account needs.
     await file.chmod(mode);
     await file.writeFile(text);
     await file.sync();
     await rename(temporary, path);
   } catch (error) {
-    // On a full disk this is tried again and again.
+    // Retries on a full disk would otherwise pile up temporary files.
     await rm(temporary, { force: true });
     throw error;
   } finally {
@@ -203,7 +201,7 @@ export async function writeFileWhole(path: string, text: string, mode: number): 
   await syncDirectory(dirname(path));
 }
 
-/** Windows cannot, and need not. */
+/** Makes the directory's entries durable. Skipped on Windows, which cannot sync a directory. */
 async function syncDirectory(path: string): Promise<void> {
   if (platform() === 'win32') return;
   const directory = await open(path, 'r');

@@ -13,7 +13,7 @@ import { commandOn, serverEnvironment, writeSettings } from './postgres-data-dir
 import { postmasterState, recordOwner } from './postmaster.js';
 import { startFailure, type StartFailure } from './start-failure.js';
 
-/** Recovery after a crash replays at most max_wal_size; more than this is no recovery. */
+/** Long enough for crash recovery to replay max_wal_size of WAL. */
 const START_TIMEOUT_MS = 120_000;
 const POLL_MS = 10;
 const STOP_GRACE_MS = 30_000;
@@ -57,7 +57,7 @@ export async function startServer(files: ServerFiles, port: number): Promise<Pos
   void exited.then(endWatch);
   const stop = () => stopServer(child, exited, files);
   if (await isReadyInTime(directory, child, stalePid)) {
-    // From here on the server keeps nobody from ending; its owner does that by `stop`.
+    // The server must not keep this process alive. The caller ends it with `stop`.
     child.unref();
     return { pid, exited, stop };
   }
@@ -66,10 +66,10 @@ export async function startServer(files: ServerFiles, port: number): Promise<Pos
   return startFailure(log, { directory, port, logFile });
 }
 
-/** Its own session: Ctrl-C at a terminal must reach us alone, and we stop the server when nobody needs it any more. */
+/** Spawns the server in its own session, so that Ctrl-C reaches only the CLI, which stops it after its node. */
 async function spawnServer({ directory, account, binaries }: ServerFiles, logFile: string): Promise<ChildProcess> {
   const command = await commandOn(directory, account, binaries.postgres, (name) => ['-D', name]);
-  // Straight into a file, not through us: the server must be able to log when we are dead. Never through a link.
+  // The server writes directly to the file, so it can still log after this process has died.
   const log = await openLog(logFile, account);
   try {
     const child = spawn(command.file, command.parameters, {
@@ -108,7 +108,7 @@ async function isReadyInTime(directory: string, child: ChildProcess, stalePid: n
   const deadline = performance.now() + START_TIMEOUT_MS;
   while (hasNotEnded(child) && performance.now() < deadline) {
     const state = await postmasterState(directory);
-    // On Windows a launcher process lies between.
+    // On Windows our child is a launcher, so the server has another pid.
     const isOwn = state?.pid === child.pid || (platform() === 'win32' && state?.pid !== stalePid);
     if (state?.isReady === true && isOwn) return true;
     await delay(POLL_MS);
@@ -135,14 +135,14 @@ async function stopServer(
   }
   const late = delay(STOP_GRACE_MS, 'late', { signal: timeout.signal }).catch(() => 'ended');
   if ((await Promise.race([exited, late])) === 'late') {
-    // Immediate shutdown: takes the server's processes along; what was committed is recovered from the WAL.
+    // An immediate shutdown also ends the server's children. The next start recovers committed data from the WAL.
     child.kill('SIGQUIT');
     await exited;
   }
   timeout.abort();
 }
 
-/** Sets a log aside that has grown too long (one older is kept). @returns where this start's lines will begin */
+/** Rotates the log if it is too large, keeping one older file. @returns the offset at which new lines will begin */
 async function rotatedLogBytes(logFile: string): Promise<number> {
   const size = await stat(logFile).then(
     (found) => found.size,

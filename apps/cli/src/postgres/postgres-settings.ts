@@ -2,12 +2,12 @@ export const SUPERUSER = 'latchkey';
 /** initdb makes this one; a second database would only cost start-up time. */
 export const DATABASE = 'postgres';
 
-/** A node has up to ten (log, checkpoints, vacuum, reads of old values, snapshots), twice that while a newcomer takes over; and a person with psql. */
+/** A node uses up to ten connections, and twice that while a new process takes over. The rest are for tools such as psql. */
 const MAX_CONNECTIONS = 40;
 
 const FIRST_WITH_IO_METHOD = 18;
 
-/** Autovacuum looks this often for work; each look starts a process. */
+/** The interval between autovacuum checks, each of which starts a process. */
 const AUTOVACUUM_NAPTIME = '60s';
 
 /**
@@ -21,11 +21,11 @@ export function serverSettings(port: number, majorVersion: number): string {
     unix_socket_directories: '',
     max_connections: String(MAX_CONNECTIONS),
     password_encryption: 'scram-sha-256',
-    // What Latchkey promises rests on these three; the log store refuses a server that lacks them.
+    // Durability depends on these three; the log store refuses a server that lacks them.
     fsync: 'on',
     full_page_writes: 'on',
     synchronous_commit: 'on',
-    // A new WAL segment filled with zeros first stalls every commit meanwhile; a used one renamed needs no new blocks.
+    // Zeroing a new WAL segment stalls commits. A recycled segment needs no new disk blocks.
     wal_init_zero: 'off',
     wal_recycle: 'on',
     wal_level: 'minimal',
@@ -48,7 +48,7 @@ export function serverSettings(port: number, majorVersion: number): string {
     autovacuum: 'on',
     autovacuum_max_workers: '1',
     autovacuum_naptime: AUTOVACUUM_NAPTIME,
-    // Sleep long: commits flush for themselves (synchronous_commit), and waking up is most of an idle server's work.
+    // Commits flush the WAL themselves, so these writers can sleep long. Their wake-ups are most of an idle server's CPU time.
     wal_writer_delay: '10s',
     bgwriter_delay: '10s',
     update_process_title: 'off',
@@ -64,7 +64,7 @@ export function serverSettings(port: number, majorVersion: number): string {
   return `# Written by Latchkey at every start; changes here are lost.\n${lines.join('\n')}\n`;
 }
 
-/** pg_hba.conf: a password for everybody, from this machine only. */
+/** pg_hba.conf: accepts only local connections, and always requires a password. */
 export const CLIENT_AUTHENTICATION = `# Written by Latchkey at every start; changes here are lost.
 host all all 127.0.0.1/32 scram-sha-256
 `;

@@ -13,7 +13,7 @@ const PID_LINE = 0;
 const DIRECTORY_LINE = 1;
 const START_SECONDS_LINE = 2;
 const STATUS_LINE = 7;
-/** The file and the system each round the start time. */
+/** Allows for rounding: both postmaster.pid and the operating system round the start time. */
 const START_TIME_SLACK_MS = 2_000;
 const STOP_GRACE_MS = 15_000;
 
@@ -43,7 +43,7 @@ export async function recordOwner(directory: string): Promise<void> {
 }
 
 /**
- * Makes the directory free for a new server: one that an earlier, killed owner left running is stopped.
+ * Frees the directory for a new server, by stopping a server whose parent CLI process has died.
  * @returns the pid of the server that was stopped, or null
  * @throws EmbeddedPostgresError dataDirectoryInUse when the owner lives, or the process cannot be identified
  */
@@ -60,8 +60,8 @@ export async function releaseDataDirectory(directory: string): Promise<number | 
     throw new EmbeddedPostgresError('dataDirectoryInUse', message);
   }
   if (role === 'stranger') {
-    // The pid of a server that is long gone was given to a stranger. Postgres itself would refuse to start when that
-    // one belongs to the same user, as after the restart of a container, where the same few pids come again.
+    // An unrelated process has reused the old server's pid, as is common after a container restart. Postgres would refuse to start if
+    // that process belongs to the same user, so remove the stale file.
     await unlink(join(directory, PID_FILE));
     return null;
   }
@@ -86,7 +86,7 @@ async function roleOf(state: PostmasterState, directory: string): Promise<'serve
   if (found.workingDirectory !== null) return found.workingDirectory === path ? 'server' : 'stranger';
   if ([` -D ${path}`, ` -D "${path}"`].some((ending) => found.commandLine.endsWith(ending))) return 'server';
   if (found.startedAtMs > state.startedAtMs + START_TIME_SLACK_MS) return 'stranger';
-  // The file may have been copied, with a directory that is in use.
+  // The pid file may be part of a copy of another data directory, whose server is still running.
   const original = await realpath(state.directory).catch(() => path);
   return original !== path && (await postmasterState(original))?.pid === state.pid ? 'stranger' : 'unknown';
 }

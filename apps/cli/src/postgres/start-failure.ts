@@ -1,6 +1,6 @@
 import { EmbeddedPostgresError, type EmbeddedPostgresErrorCode } from './embedded-postgres-error.js';
 
-/** A start that failed; `mayPass` says that the same start may work a moment later. */
+/** A failed start. `mayPass` is true if the failure may be temporary, so that a retry can succeed. */
 export type StartFailure = { readonly error: EmbeddedPostgresError; readonly mayPass: boolean };
 
 type Symptom = {
@@ -12,7 +12,7 @@ type Symptom = {
 
 export type StartPlace = { readonly directory: string; readonly port: number; readonly logFile: string };
 
-/** In the order in which they are looked for: the first that fits names the cause, later lines its consequences. */
+/** Known errors in the server's log. The first match wins, so causes are listed before their consequences. */
 const SYMPTOMS: readonly Symptom[] = [
   {
     pattern: /pre-existing shared memory block/,

@@ -1,9 +1,9 @@
 import { closeSync, existsSync, fstatSync, openSync, renameSync, writeSync } from 'node:fs';
 
-/** A node's log file is set aside (one older file is kept) when it reaches this size, so that a log never fills the disk. */
+/** The size at which a node's log is rotated. One older file is kept. */
 export const MAX_LOG_BYTES = 16 * 1024 * 1024;
 
-/** An append-only file that never grows past a limit: the older half is in `<path>.1`. */
+/** An append-only file that is rotated to `<path>.1` when it reaches a size limit. */
 export class BoundedLog {
   readonly #path: string;
   readonly #maxBytes: number;

@@ -19,7 +19,7 @@ import { credentialDirectory } from './local-security.js';
 /** `up` listens for clients and peers on this machine only. */
 const HOST = '127.0.0.1';
 const CLUSTER_ID_BYTES = 4;
-/** The cluster file has database passwords. */
+/** Files to keep out of git. They include the cluster file, which has database passwords. */
 const OWN_FILES = ['credentials/', 'peer-secret', 'encryption-keys', 'cluster.yaml', 'cluster.json', 'up.pid'];
 
 export type PlanOptions = {
@@ -27,7 +27,7 @@ export type PlanOptions = {
   readonly storage: StorageKind;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** A cluster that was secure stays so without it. */
+  /** Turns on TLS and authentication. A cluster that already has them keeps them regardless. */
   readonly secure?: boolean;
 };
 
@@ -85,14 +85,14 @@ function nodeId(at: number): string {
   return `n${at + 1}`;
 }
 
-/** All that `up` can give to its nodes, and to their folders. */
+/** Every node id that `up` can assign. They also name the nodes' folders. */
 export const NODE_IDS: readonly string[] = Array.from({ length: MAX_NODES }, (_, at) => nodeId(at));
 
-/** Starting with fewer or more nodes than the data knows would be a membership change that no majority agreed to. */
+/** Refuses a node count that differs from the stored cluster's, which would change the membership without consensus. */
 function refuseOtherSize(data: DataDirectory, existing: ClusterDescription | null, nodeCount: number): void {
   const databases = databasesUpToLast(data);
   if (existing === null || databases === 0) return;
-  // A node may have lost its database, or not have got it yet. The file knows of it, unless a run without storage wrote it.
+  // A node's store may be lost or not yet created, so also count the nodes in the file, unless a `memory` run wrote it.
   const size = existing.storage === 'memory' ? databases : Math.max(existing.nodes.length, databases);
   if (size === nodeCount) return;
   throw failure(
@@ -102,14 +102,14 @@ function refuseOtherSize(data: DataDirectory, existing: ClusterDescription | nul
 
 export const hasStoredData = (data: DataDirectory): boolean => databasesUpToLast(data) > 0;
 
-/** 3 when n3 is the last node with a database, whether those before it have theirs or not. */
+/** Returns the number of the highest node that has a store (3 for n3), or 0 if none has. */
 function databasesUpToLast(data: DataDirectory): number {
   return (
     NODE_IDS.findLastIndex((id) => DURABLE_STORAGE_KINDS.some((kind) => existsSync(storeDirectory(data, id, kind)))) + 1
   );
 }
 
-/** A run without storage leaves the file of a cluster with databases alone: they belong together. */
+/** Writes the cluster file, except that a `memory` run never overwrites that of a durable cluster. */
 export function writeClusterFile(data: DataDirectory, description: ClusterDescription): void {
   if (description.storage === 'memory' && existsSync(data.clusterFile) && databasesUpToLast(data) > 0) return;
   const heading =

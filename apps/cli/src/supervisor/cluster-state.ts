@@ -4,7 +4,7 @@ import { readFileOrNull, removeFile, type DataDirectory } from './data-directory
 import { identityFrom } from './instance-lock.js';
 import type { ProcessIdentity } from './process-identity.js';
 
-/** What runs now, as `<data>/cluster.json` says it to scripts. Written at every change. */
+/** The content of `<data>/cluster.json`, which tells scripts what is running. Rewritten at every change. */
 export type ClusterState = {
   readonly version: 1;
   readonly clusterId: string;
@@ -19,11 +19,11 @@ export type NodeState = {
   readonly clientUrl: string;
   readonly peerUrl: string;
   readonly logFile: string;
-  /** Null between two runs. */
+  /** Null while the node is not running. */
   readonly process: ProcessIdentity | null;
   readonly postgres: (ProcessIdentity & { readonly port: number }) | null;
   readonly restarts: number;
-  /** The cluster goes on without it; it is not started any more. */
+  /** The node was removed from the cluster, and is no longer started. */
   readonly removed: boolean;
 };
 

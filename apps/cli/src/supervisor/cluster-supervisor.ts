@@ -58,7 +58,7 @@ export class ClusterSupervisor {
   }
 
   /**
-   * Resolves when every server process runs. One whose database does not start comes later, if that has run before and the other nodes are enough.
+   * Starts all nodes. If an existing database fails to start and the other nodes are a majority, it is retried in the background.
    * @throws when a database or a process does not start
    */
   async start(): Promise<void> {
@@ -70,13 +70,13 @@ export class ClusterSupervisor {
     for (const [at, node] of this.#nodes.entries()) {
       const start = starts[at];
       if (start?.status !== 'rejected') continue;
-      // With its database running, something else is wrong: that must not be started once more on the same data.
+      // Only a database failure is retried. After any other, a retry would start a second Postgres on the same data.
       if (!canGoOn || hadDatabase[at] !== true || !node.lacksDatabase) throw start.reason;
       this.#goOnWithout(node, start.reason);
     }
   }
 
-  /** Nodes first, each handing over what it leads; then their databases. */
+  /** Stops the nodes, and then their databases. */
   async stop(): Promise<void> {
     this.#started = true;
     this.#stopping = true;
@@ -130,12 +130,12 @@ export class ClusterSupervisor {
   }
 
   #died(death: NodeDeath): void {
-    // One that the cluster has removed while it was away hears of it now, and the others need not wait for it.
+    // A node that was removed while it was down exits during startup. That does not fail the start.
     if (this.#started || death.removed) return this.#options.onDied(death);
     this.#failStart(failure(`node ${death.id} did not start: ${death.reason ?? describeExit(death.exit)}`));
   }
 
-  /** In the cluster file, for who starts a node by hand. A database may come late, when a person has changed the file. */
+  /** Records a database URL in the cluster file, for `latchkey node`. Rereads the file, which the user may have edited meanwhile. */
   #describeDatabase(id: string, databaseUrl: string | null): void {
     if (databaseUrl === null) return;
     const { data } = this.#options;

@@ -19,7 +19,7 @@ const TELL_AGAIN_MS = 15_000;
 type Endpoint = { readonly id: string; readonly url: string };
 type Target = Pick<AwaitedCluster, 'clusterId' | 'credentials'>;
 
-/** Asks every node once. The leader is the one that says so itself in the newest term. */
+/** Queries every node once. Of the nodes that claim to lead, the one with the highest term is taken as the leader. */
 export async function viewCluster(cluster: Target, endpoints: readonly Endpoint[]): Promise<ClusterView> {
   const views = await Promise.all(
     endpoints.map(async (endpoint) => [endpoint.id, await viewNode(cluster, endpoint)] as const),
@@ -37,17 +37,17 @@ export async function viewCluster(cluster: Target, endpoints: readonly Endpoint[
 export type AwaitedCluster = {
   readonly clusterId: string;
   readonly credentials?: Credentials;
-  /** Those that are to run; asked each time, because the cluster may have removed one. */
+  /** Returns the nodes to wait for. Called at each poll, because the cluster may have removed one. */
   readonly endpoints: () => readonly Endpoint[];
-  /** For the last nodes, once a majority serves. */
+  /** How long to wait for the remaining nodes once a majority is ready. */
   readonly patienceMs: number;
   /** Called again and again with the nodes that are not ready. */
   readonly onWaiting: (ids: readonly string[]) => void;
 };
 
 /**
- * Waits until a leader is known and every node is ready to serve, as long as it takes: many keys take long to load.
- * @returns null when `signal` aborted; of a node that was not waited for in the end, `nodes` has null
+ * Waits until a leader is known and the nodes are ready. The wait for a majority has no timeout, because a large store loads slowly.
+ * @returns null if `signal` aborted. In `nodes`, a node that was still not ready after `patienceMs` is null
  */
 export async function waitForCluster(cluster: AwaitedCluster, signal: AbortSignal): Promise<ClusterView | null> {
   let servesSinceMs: number | null = null;
@@ -89,7 +89,7 @@ async function isReady(cluster: Target, url: string): Promise<boolean> {
   }
 }
 
-/** Null also for a stranger's node that has taken the port: it must not be mistaken for ours. */
+/** Reads a node's status. Null if it does not respond, or if a node with another node or cluster id has its port. */
 async function viewNode(cluster: Target, { id, url }: Endpoint): Promise<NodeView> {
   try {
     const response = await get(cluster, `${url}/v1/status`);

@@ -42,7 +42,7 @@ export function postgresDirectory(data: DataDirectory, id: string): string {
   return storeDirectory(data, id, 'postgres');
 }
 
-/** There when the cluster has removed the node: it is not started any more. */
+/** The path of the file that marks a node as removed from the cluster, so that it is no longer started. */
 export function removedMarker(data: DataDirectory, id: string): string {
   return join(nodeDirectory(data, id), 'removed');
 }

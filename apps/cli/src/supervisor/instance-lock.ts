@@ -4,7 +4,7 @@ import { createFileWhole } from '../files/whole-file.js';
 import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
 import { identityOf, stateOf, type ProcessIdentity } from './process-identity.js';
 
-/** Taking over a file that a killed `up` left behind may lose a race against another new one; then look again. */
+/** Replacing a stale lock file can lose a race against another `up`, and is then retried. */
 const MAX_ATTEMPTS = 5;
 
 /** Held while an `up` runs on a data directory, so that a second one there cannot start. */
@@ -37,7 +37,7 @@ function releaseOwn(data: DataDirectory, own: string): void {
   if (readFileOrNull(data.lockFile) === own) removeFile(data.lockFile);
 }
 
-/** Moves the stale file out of the way; if a faster one has replaced it meanwhile, gives that back. */
+/** Removes a stale lock file. If another `up` has replaced it meanwhile, restores that process's file. */
 function takeAway(data: DataDirectory, stale: string): void {
   const aside = `${data.lockFile}.${process.pid}.stale`;
   try {

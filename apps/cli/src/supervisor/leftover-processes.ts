@@ -19,8 +19,8 @@ export async function stopLeftovers(data: DataDirectory): Promise<number> {
   const ended = await Promise.all(nodes.map((identity) => stopProcess(identity, steps)));
   const survivor = nodes[ended.indexOf(false)];
   if (survivor !== undefined) throw failure(`process ${survivor.pid} from a previous run did not stop`);
-  // A database knows its directory by itself, also one whose start the state file had not yet seen. Only in those that `up`
-  // makes: somebody else's Postgres may run in a folder beside them.
+  // Databases are found by their pid files, because the state file may not list them yet. Only the directories that `up` creates are
+  // checked: an unrelated Postgres may run in a folder beside them.
   const databases = await Promise.all(NODE_IDS.map((id) => releaseDataDirectory(postgresDirectory(data, id))));
   return nodes.length + databases.filter((pid) => pid !== null).length;
 }

@@ -8,7 +8,7 @@ import { createFiles, replaceFiles } from '../files/file-set.js';
 import { adminTokenFile, newCredentials, newSecret } from '../init/secure-cluster.js';
 import type { DataDirectory } from './data-directory.js';
 
-/** `--fresh` keeps it, so that a browser that trusts the CA goes on doing so. */
+/** The directory of the certificates and admin token. `--fresh` keeps it, so that browsers keep trusting the CA. */
 export const credentialDirectory = (data: DataDirectory): CertificateDirectory =>
   new CertificateDirectory(join(data.root, 'credentials'));
 

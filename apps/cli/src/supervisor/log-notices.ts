@@ -3,15 +3,15 @@ import { printable } from '../output/table.js';
 /** A warning or error of a node, in short. */
 export type LogNotice = { readonly level: 'warn' | 'error'; readonly message: string };
 
-/** How a node begins the line with which it ends; that one is told together with the end. */
+/** The prefix of a node's fatal error. That line is reported with the node's exit, not as a notice. */
 const LAST_WORDS = 'latchkey: ';
 
-/** pino's numbers. */
+/** pino's numeric log levels. */
 const WARN_LEVEL = 40;
 const ERROR_LEVEL = 50;
 
 const MAX_NOTICE_CHARACTERS = 240;
-/** An unfinished line longer than this is given up: a node that prints binary must not fill memory. */
+/** A longer unfinished line is discarded, so that binary output cannot fill memory. */
 const MAX_LINE_CHARACTERS = 64 * 1024;
 /** A burst is cut after this many notices within the window; the rest is in the log file. */
 const MAX_NOTICES_PER_WINDOW = 6;
@@ -27,7 +27,7 @@ export class LogNotices {
   #windowStartMs = Number.NEGATIVE_INFINITY;
   #shownInWindow = 0;
 
-  /** `plainTextLevel`: how a line that is no log record counts; null = not at all. */
+  /** @param plainTextLevel the level for lines that are not JSON log records; null ignores them */
   constructor(show: (notice: LogNotice) => void, plainTextLevel: 'warn' | null) {
     this.#show = show;
     this.#plainTextLevel = plainTextLevel;
@@ -38,7 +38,7 @@ export class LogNotices {
     return this.#last;
   }
 
-  /** A new run of the node: what the last one said is no reason any more. */
+  /** Call when the node restarts, so that an old notice is not reported as the cause of its next exit. */
   reset(): void {
     this.#last = null;
     this.#rest = '';
@@ -72,7 +72,7 @@ export class LogNotices {
   }
 }
 
-/** Null for what nobody needs to see at once. */
+/** Parses a line of output. Returns null unless it is a warning or an error. */
 export function noticeFrom(line: string, plainTextLevel: 'warn' | null): LogNotice | null {
   const record = parseRecord(line);
   if (record !== null) {

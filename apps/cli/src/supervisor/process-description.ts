@@ -19,7 +19,7 @@ const START_TIME_FIELD = 19;
 const TICK_MS = 10;
 /** `ps` prints times in its caller's language and zone. */
 const FIXED_FORMAT = { LC_ALL: 'C', TZ: 'UTC0' };
-/** In the C locale, it masks the other characters of a path. */
+/** In the C locale, `ps` masks the non-ASCII characters of a path. */
 const UTF_8 = { LC_ALL: type() === 'Darwin' ? 'en_US.UTF-8' : 'C.UTF-8' };
 
 export const hasProc = (): boolean => process.platform === 'linux' && existsSync('/proc/self/stat');

@@ -2,12 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasProc, powerShell, ps, readProc, startTicksOf } from './process-description.js';
 
 /**
- * A process that is certainly the one that was meant: process ids are used again, so a pid alone could name an innocent
- * stranger by the time somebody wants to stop it.
+ * Identifies a process by pid and start time. Pids are reused, so a pid alone could lead to signalling an unrelated process.
  */
 export type ProcessIdentity = {
   readonly pid: number;
-  /** When it started, in the system's own words; only ever compared. */
+  /** An opaque, system-specific value that is only compared for equality. */
   readonly startTime: string;
 };
 
@@ -15,13 +14,13 @@ export type ProcessIdentity = {
 const UNKNOWN = 'unknown';
 const POLL_MS = 25;
 
-/** Null when no such process runs. One that has ended but was not yet waited for by its parent does not run. */
+/** Returns the identity of a running process, or null if there is none. A zombie counts as ended. */
 export function identityOf(pid: number): ProcessIdentity | null {
   const startTime = hasProc() ? startTimeFromProc(pid) : startTimeWithoutProc(pid);
   return startTime === null ? null : { pid, startTime };
 }
 
-/** `unknown`: some process has the pid. It must neither be signalled nor be taken for ended. */
+/** Returns `unknown` if the pid is in use but the start times cannot be compared. Then neither signal it nor assume that it ended. */
 export function stateOf({ pid, startTime }: ProcessIdentity): 'running' | 'ended' | 'unknown' {
   const found = identityOf(pid)?.startTime;
   if (found === undefined) return 'ended';
@@ -36,7 +35,7 @@ export const isRunning = (identity: ProcessIdentity): boolean => stateOf(identit
 
 function startTimeFromProc(pid: number): string | null {
   const ticks = startTicksOf(pid);
-  // Ticks since boot: the boot itself has to be named, too.
+  // Ticks count from the boot, so they are unique only together with the boot id.
   return ticks === null ? null : `${readProc('sys/kernel/random/boot_id') ?? ''}/${ticks}`;
 }
 
@@ -66,14 +65,14 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // It ended between the look and the signal.
+    // The process has already exited.
   }
 }
 
 export type StopSteps = {
   readonly first: NodeJS.Signals;
   readonly graceMs: number;
-  /** Sent when the grace has passed. */
+  /** Sent if the process is still running after `graceMs`. */
   readonly last: NodeJS.Signals;
 };
 

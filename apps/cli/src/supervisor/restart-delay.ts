@@ -1,6 +1,6 @@
 const FIRST_MS = 250;
 const MAX_MS = 10_000;
-/** A run that lasted this long was no failing start: the next one waits the shortest time again. */
+/** This much uptime resets the delay to its minimum. */
 const GOOD_RUN_MS = 30_000;
 
 /** How long to wait before a node that died is started again: doubling while it keeps failing, never more than 10 s. */

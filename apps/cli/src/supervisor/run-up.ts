@@ -26,16 +26,16 @@ import { aborted, listenForStop, type StopSignals } from './stop-signals.js';
 import { chooseStorage } from './storage-choice.js';
 import type { UpReport } from './up-report.js';
 
-/** The last node may take so long after the others; then it is named, and comes when it can. */
+/** How long to wait for the remaining nodes once a majority is ready. `up` then names them and continues. */
 const STRAGGLER_PATIENCE_MS = 10_000;
-/** After the second Ctrl-C: what is not gone by then is left to the next `up`. */
+/** `up` exits this long after a second Ctrl-C. The next `up` stops any remaining processes. */
 const FORCED_EXIT_MS = 3_000;
 
 export type UpOptions = Omit<PlanOptions, 'storage'> & {
   /** Null: see `chooseStorage`. */
   readonly storage: StorageKind | null;
   readonly dataPath: string;
-  /** Delete what is there first. */
+  /** Deletes the existing cluster first. */
   readonly fresh: boolean;
   readonly onDefaultPorts: boolean;
 };
@@ -131,7 +131,7 @@ async function runUntilStopped({ supervisor, description, data, options, signals
   const awaited: AwaitedCluster = {
     clusterId,
     credentials: adminCredentials(description),
-    // Nobody waits for one whose database does not start.
+    // Leaves out nodes that have no process because their database did not start.
     endpoints: () =>
       present()
         .filter((node) => node.process !== null)

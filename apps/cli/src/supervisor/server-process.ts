@@ -6,7 +6,7 @@ import { watchOverOrphan } from '../postgres/orphan-watch.js';
 import { ALLOCATOR_SETTINGS } from './allocator-settings.js';
 import { identityOf, signalProcess, type ProcessIdentity } from './process-identity.js';
 
-/** Beside this file's own place in the build: dist/cli/apps/cli/src/supervisor → dist/server/bundle. */
+/** Relative to this file in the build: dist/cli/apps/cli/src/supervisor → dist/server/bundle. */
 const SERVER_ENTRY = '../../../../../server/bundle/main.js';
 
 /** @throws CliError when the server was not built. */
@@ -54,7 +54,7 @@ export class ServerProcess {
     const identity = child.pid === undefined ? null : (identityOf(child.pid) ?? { pid: child.pid, startTime: 'ended' });
     if (identity === null) throw failure(`cannot start ${process.execPath}`);
     const server = new ServerProcess(child, identity);
-    // Without `up` its database ends, too: all it could still do is keep its ports from the next one.
+    // If `up` dies, its databases stop. An orphaned node would then only block the ports of the next `up`.
     const endWatch = watchOverOrphan(identity.pid, null);
     void server.exited.then(endWatch);
     return server;
@@ -64,7 +64,7 @@ export class ServerProcess {
     return this.#running;
   }
 
-  /** SIGTERM, and SIGKILL when that has not helped within the grace. */
+  /** Sends SIGTERM, and SIGKILL if the process is still running after `graceMs`. */
   async stop(graceMs: number): Promise<ServerExit> {
     if (!this.#running) return this.exited;
     this.#child.kill('SIGTERM');

@@ -1,6 +1,6 @@
 const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
-/** npm sends the terminal's Ctrl-C on to a program that already got it; that echo is not a second wish. */
+/** npm forwards a Ctrl-C that the terminal has already delivered, so a second signal within this time is ignored. */
 const ECHO_MS = 600;
 
 export type StopSignals = {
@@ -36,7 +36,7 @@ export function aborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
 }
 
-/** Whoever started this process holds the other end of its stdin: when that closes, even by SIGKILL, this stops, too. */
+/** Stops this process when stdin closes, which also happens if the parent process is killed. */
 export function stopWithStdin(): void {
   process.stdin.resume();
   // Watching must not keep the process alive. (A stdin that is a file has no unref, and closes by itself.)

@@ -10,16 +10,15 @@ export type SupervisedDatabaseOptions = {
   readonly dataDirectory: string;
   readonly startDatabase: DatabaseStarter;
   readonly log: (line: string) => void;
-  /** The server came or went. */
+  /** Called when the server has started or exited. */
   readonly changed: () => void;
   readonly notice: (notice: LogNotice) => void;
-  /** It runs again under another URL: somebody has removed its data, and the new one has a password of its own. */
+  /** Called when the server restarts with another URL, because its data was deleted and recreated with a new password. */
   readonly replaced: () => void;
 };
 
 /**
- * The Postgres of one node of `up`. When it ends by itself (no memory, no space) it is started again on the same port: its
- * node runs on meanwhile, and looks for it there.
+ * The Postgres of one node of `up`. After a crash it is restarted on the same port, because the node keeps running and reconnects there.
  */
 export class SupervisedDatabase {
   readonly #options: SupervisedDatabaseOptions;
@@ -39,37 +38,37 @@ export class SupervisedDatabase {
     return this.#running === null || identity === null ? null : { ...identity, port: this.#running.port };
   }
 
-  /** Null before it has run. Stays the same as long as its data does. */
+  /** Null before the first successful start. It changes only if the data is recreated. */
   get url(): string | null {
     return this.#url;
   }
 
-  /** @throws when it does not start this first time */
+  /** Starts the server, without retrying. @throws if it does not start */
   async start(): Promise<void> {
     const starting = this.#startServer();
     this.#available = starting;
     await starting;
   }
 
-  /** After a first start that failed: `available` resolves when another one has not. */
+  /** Retries in the background after `start` has failed. `available` resolves when an attempt succeeds. */
   startLater(error: unknown): void {
     this.#available = this.#startAgain(0, doesNotStart(error));
   }
 
-  /** Resolves when it runs, however often it has to be tried, or is told to stop. */
+  /** Resolves when the server is running, or when `stop` has ended the retries. */
   async available(): Promise<void> {
     await this.#available;
   }
 
   async stop(): Promise<void> {
     this.#stopping.abort();
-    // One that is just starting has to be up before it can be told to stop.
+    // A start in progress must finish before the server can be stopped.
     await this.#available?.catch(() => undefined);
     await this.#running?.stop();
     this.#running = null;
   }
 
-  /** The immediate shutdown: the only one that is quick and still takes the server's own children along. */
+  /** Requests an immediate shutdown, which unlike SIGKILL also ends the server's children. */
   kill(): void {
     this.#stopping.abort();
     if (this.#running !== null) signalProcess(this.#running.pid, 'SIGQUIT');
@@ -97,7 +96,7 @@ export class SupervisedDatabase {
     this.#options.changed();
   }
 
-  /** What is wrong is told once, and again when it is something else. */
+  /** Retries with backoff until the server starts. A problem is reported only if it differs from the previous one. */
   async #startAgain(ranMs: number, firstProblem: string): Promise<void> {
     const { signal } = this.#stopping;
     let problem = firstProblem;

@@ -18,10 +18,10 @@ import { RestartDelay } from './restart-delay.js';
 import { ServerProcess, type ServerExit } from './server-process.js';
 import { SupervisedDatabase } from './supervised-database.js';
 
-/** A node told to stop hands its leadership over first; then it may be ended by force. */
+/** How long a node has to transfer leadership and exit before it is killed. */
 const STOP_GRACE_MS = 8_000;
 
-/** How a node's process says that the cluster has removed it (`EXIT.removed` of the server). */
+/** The exit code of a node that was removed from the cluster (`EXIT.removed` of the server). */
 const REMOVED_EXIT_CODE = 5;
 
 export type SupervisedNodeOptions = {
@@ -38,16 +38,16 @@ export type SupervisedNodeOptions = {
 export type NodeDeath = {
   readonly id: string;
   readonly exit: ServerExit;
-  /** What the node complained about last in that run, or null. */
+  /** The last warning or error of the process, or null. */
   readonly reason: string | null;
-  /** Null: it stays down. */
+  /** Null if the node will not be restarted. */
   readonly restartInMs: number | null;
-  /** That is what the cluster wanted. */
+  /** The node exited because it was removed from the cluster. */
   readonly removed: boolean;
 };
 
 export type SupervisedNodeEvents = {
-  /** A process came or went: the state file has to be written. */
+  /** Called when a process has started or exited, so that the state file can be updated. */
   readonly changed: () => void;
   readonly notice: (id: string, notice: LogNotice) => void;
   readonly died: (death: NodeDeath) => void;
@@ -98,12 +98,12 @@ export class SupervisedNode {
     };
   }
 
-  /** It has not run yet, and the server cannot start without it. */
+  /** Whether the node needs a Postgres that has not yet started. */
   get lacksDatabase(): boolean {
     return this.#options.storage === 'postgres' && this.#database.url === null;
   }
 
-  /** Resolves when the server process runs (not when it is ready), or is not to run. @throws when its database does not start. */
+  /** Resolves when the process is spawned, before it is ready. Skips a removed node. @throws if its database does not start */
   async start(): Promise<void> {
     if (this.#isRemoved) {
       this.#options.events.notice(this.description.id, {
@@ -116,13 +116,13 @@ export class SupervisedNode {
     if (!this.#stopping) this.#startServer();
   }
 
-  /** After a start that failed for want of the database: the server starts as soon as its database does. */
+  /** Retries a database that failed to start, and starts the server once it is up. */
   startLater(error: unknown): void {
     this.#database.startLater(error);
     void this.#restart();
   }
 
-  /** Ends the server process; its database stays, for other nodes may still have to hear from this one. */
+  /** Stops the server process. Its database keeps running, because the node needs it to shut down gracefully. */
   async stopServer(): Promise<void> {
     this.#stopping = true;
     if (this.#restartTimer !== null) clearTimeout(this.#restartTimer);
@@ -135,7 +135,7 @@ export class SupervisedNode {
     this.#log.close();
   }
 
-  /** No waiting: for the second Ctrl-C. */
+  /** Kills the server and its database without waiting. Used for a second Ctrl-C. */
   kill(): void {
     this.#stopping = true;
     this.#server?.kill();
@@ -165,8 +165,8 @@ export class SupervisedNode {
 
   #recover(exit: ServerExit, ranMs: number): void {
     const { events, storage, description } = this.#options;
-    // A node without storage has forgotten its votes and its log: started again under its name it could elect a second
-    // leader or lose what was acknowledged.
+    // A node on memory storage has lost its vote and log. Restarted under the same id, it could elect a second leader or lose
+    // acknowledged writes.
     const removed = exit.code === REMOVED_EXIT_CODE;
     const restartInMs = storage === 'memory' || removed ? null : this.#delay.next(ranMs);
     events.died({ id: description.id, exit, reason: this.#notices.last?.message ?? null, restartInMs, removed });
@@ -174,7 +174,7 @@ export class SupervisedNode {
     this.#restartTimer = setTimeout(() => void this.#restart(), restartInMs);
   }
 
-  /** The server knows only the URL that it was started with: it would be refused for ever. */
+  /** Restarts the node, because it reads the database URL only at startup and the old password no longer works. */
   #databaseReplaced(): void {
     if (this.#stopping) return;
     const message = 'its database was replaced; restarting the node to resync from the leader';
@@ -183,7 +183,7 @@ export class SupervisedNode {
   }
 
   get #isRemoved(): boolean {
-    // Without storage each start founds a new cluster, which needs this node, whatever another one has decided.
+    // On memory storage each `up` creates a new cluster, so the marker of an earlier cluster does not apply.
     if (this.#options.storage === 'memory') return this.#leftThisCluster;
     return existsSync(removedMarker(this.#options.data, this.description.id));
   }
@@ -197,7 +197,7 @@ export class SupervisedNode {
         'The cluster goes on without this node.\n',
       );
     } catch {
-      // A full disk must not end the other nodes. The next `up` starts this one, and hears it again.
+      // A full disk must not stop the other nodes. The next `up` starts this node, which learns of its removal again.
     }
   }
 

@@ -14,13 +14,13 @@ export type ReadyCluster = {
   readonly tookMs: number;
   readonly dataRoot: string;
   readonly storage: string;
-  /** Clients find the cluster without being told where. */
+  /** True if clients need no `--endpoints`. */
   readonly onDefaultPorts: boolean;
   /** Both are set for a secure cluster. */
   readonly credentials: { readonly caFile: string | undefined; readonly tokenFile: string | undefined };
 };
 
-/** What `up` tells: as lines for a person, or one JSON object per line for a program. */
+/** The output of `up`: lines of text, or one JSON object per line. */
 export type UpReport = {
   progress(message: string): void;
   ready(cluster: ReadyCluster): void;

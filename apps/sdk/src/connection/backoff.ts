@@ -1,8 +1,8 @@
 export type BackoffLimits = { readonly baseMs: number; readonly maxMs: number };
 
 /**
- * Delay before try `attempt` (0 = first repeat): doubles up to `maxMs`, and lies anywhere in its upper half, so that clients
- * which failed together do not come back together.
+ * Returns the delay before retry `attempt` (counted from 0): a random time in the upper half of a ceiling that doubles up to `maxMs`. The
+ * jitter keeps clients that failed together from retrying together.
  */
 export function backoffDelayMs(attempt: number, limits: BackoffLimits, random: () => number): number {
   const ceilingMs = Math.min(limits.maxMs, limits.baseMs * 2 ** Math.min(attempt, 30));

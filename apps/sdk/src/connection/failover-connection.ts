@@ -10,7 +10,7 @@ import type { Credentials } from '../credentials/credentials.js';
 /** Between rounds in which no endpoint could be reached. */
 export const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 1_000 };
 
-/** Longer than elections take. At most twice as long, so that not all clients move at once. */
+/** How long to stay with a node that has no leader; longer than an election. Jitter adds up to as much again. */
 export const LEADERLESS_MS = 3_000;
 
 /** A node that cannot keep up with its leader also announces none. */
@@ -43,13 +43,13 @@ export type FailoverParts = {
 };
 
 /**
- * One connection to any of the endpoints. It begins at a random one, stays where it is while that works, and goes to the next one at
- * once when it ends; after a whole round without success it backs off. `preferLeader` makes it go to the leader as well. A node that knows no
- * leader for long is left: it is cut off from the others, or was removed, and a watch would be silent there for ever.
+ * Keeps one connection to any of the endpoints. It starts at a random one, moves to the next when the connection ends, and backs off
+ * after a whole round has failed. `preferLeader` also moves it to the leader. It leaves a node that stays without a leader, because that
+ * node is partitioned or removed, and its watches would deliver nothing.
  */
 export class FailoverConnection {
   #index: number;
-  /** Tries since a connection last proved itself by answering something. */
+  /** Failed attempts since a node last sent a response. */
   #failedAttempts = 0;
   #current: NodeConnection | null = null;
   #timer: Timer | null = null;
@@ -101,24 +101,24 @@ export class FailoverConnection {
     this.#open();
   }
 
-  /** False when there is no connection; the frame is then forgotten. */
+  /** Returns false, and drops the frame, if there is no connection. */
   send(frame: RequestFrame): boolean {
     if (this.#current?.isOpen !== true) return false;
     this.#current.send(frame);
     return true;
   }
 
-  /** From now on it leaves a node that follows for the leader, whenever that can be reached. */
+  /** From now on, moves from a follower to the leader whenever the leader is reachable. */
   preferLeader(): void {
     this.#leader.prefer();
   }
 
-  /** The current node owes answers and is silent: it is left at once if it led and another node knows a new leader. */
+  /** Call when the node is silent while requests are pending. If it is the leader, the client moves once another node reports a new one. */
   suspect(): void {
     this.#leader.suspect();
   }
 
-  /** The current node is heard again. */
+  /** Call when the node responds again. Cancels `suspect`. */
   trust(): void {
     this.#leader.trust();
   }
@@ -227,7 +227,7 @@ export class FailoverConnection {
     this.#timer = this.parts.clock.setTimer(delayMs, () => this.#open());
   }
 
-  /** What was asked of the node before and is not answered is asked again here, as after any lost connection. */
+  /** Switches to an open connection. Pending requests are resent on it, as after any disconnect. */
   #moveTo(connection: NodeConnection, reason: string): void {
     const { endpoint } = connection;
     const left = this.#current;

@@ -5,11 +5,11 @@ import type { EndpointFilter } from './cluster-identity.js';
 import { NodeConnection } from './node-connection.js';
 import { setPatientTimer } from './patient-timer.js';
 
-/** A node that does not say who it is within this time is given up. */
+/** A node that does not announce its id within this time is skipped. */
 export const ANNOUNCEMENT_TIMEOUT_MS = 2_000;
 /** When the leader changes, the clients of the other nodes go to the new one within this time, not all at once. */
 export const LEADER_CHANGE_SPREAD_MS = 500;
-/** How long the move to the leader waits for the answers that the connected node owes. */
+/** How long a move to the leader waits for pending responses from the connected node. */
 export const MAX_MOVE_DELAY_MS = 250;
 
 export type LeaderSeekerParts = {
@@ -21,7 +21,7 @@ export type LeaderSeekerParts = {
   readonly random: () => number;
   readonly awaitsAnswers?: (() => boolean) | undefined;
   /**
-   * An open connection with a node that says that it leads, or knows a leader in place of a suspected one; and why to go there.
+   * Receives an open connection to the leader, or to a node that knows the successor of a suspected leader, and the reason for moving.
    * Called only between `heard` and `lost`.
    */
   readonly found: (connection: NodeConnection, reason: string) => void;
@@ -30,18 +30,18 @@ export type LeaderSeekerParts = {
 type Candidate = { readonly connection: NodeConnection; readonly timer: Timer; readonly move?: () => void };
 
 /**
- * Looks for the leader beside the connection that there is, once it is wanted. Nodes say who they are and whom they follow, not
- * where others are: an address that is right for a node may be wrong for a client. So the endpoints are asked one by one.
+ * Searches for the leader on a second connection, trying the endpoints one by one. Nodes announce only their own id and the leader's,
+ * because an address that works between nodes may not work for a client.
  */
 export class LeaderSeeker {
-  /** Who is behind an endpoint, as far as it has been seen. */
+  /** The node id last seen at each endpoint. */
   readonly #nodeIds = new Map<string, string>();
   /** Endpoints that were not this leader's, or could not be reached. */
-  readonly #askedInVain = new Set<string>();
+  readonly #skippedEndpoints = new Set<string>();
   #leaderId: string | null = null;
   /** Where the client is connected; null while it is not, or its node has said nothing yet. */
   #connected: string | null = null;
-  #isWanted = false;
+  #prefersLeader = false;
   #isSuspected = false;
   #candidate: Candidate | null = null;
   #delay: Timer | null = null;
@@ -53,35 +53,35 @@ export class LeaderSeeker {
   }
 
   prefer(): void {
-    if (this.#isWanted) return;
-    this.#isWanted = true;
-    this.#look();
+    if (this.#prefersLeader) return;
+    this.#prefersLeader = true;
+    this.#probeNext();
   }
 
   /**
-   * The connected node owes answers and is silent. If it leads, as far as is known, the others are asked who does: a leader that hangs
-   * is left when it has a successor, and a slow one is kept.
+   * Call when the connected node is silent while requests are pending. If it is the leader, asks other nodes who leads: the client leaves
+   * a leader that has been replaced, and stays with one that is only slow.
    */
   suspect(): void {
     if (this.#isSuspected || !this.#isWithLeader()) return;
     this.#isSuspected = true;
-    this.#askedInVain.clear();
-    this.#look();
+    this.#skippedEndpoints.clear();
+    this.#probeNext();
   }
 
-  /** The connected node is heard again. */
+  /** Call when the connected node responds again. Cancels `suspect`. */
   trust(): void {
     if (!this.#isSuspected) return;
     this.#isSuspected = false;
     this.#stopLooking();
   }
 
-  /** The connected node has answered something. */
+  /** Call after each response. Completes a delayed move once no request is pending. */
   answered(): void {
     if (this.#candidate?.move !== undefined && this.parts.awaitsAnswers?.() !== true) this.#candidate.move();
   }
 
-  /** The connected node says who it is and whom it follows. */
+  /** Call when the connected node announces its id and its leader. */
   heard(endpoint: string, [nodeId, leaderId]: NodeAnnouncement): void {
     this.trust();
     const isChange = this.#connected === endpoint;
@@ -89,30 +89,30 @@ export class LeaderSeeker {
     this.#nodeIds.set(endpoint, nodeId);
     if (leaderId === this.#leaderId) return;
     this.#stopLooking();
-    this.#askedInVain.clear();
+    this.#skippedEndpoints.clear();
     this.#leaderId = leaderId;
-    if (!isChange) return this.#look();
+    if (!isChange) return this.#probeNext();
     const { clock, random } = this.parts;
-    this.#delay = clock.setTimer(random() * LEADER_CHANGE_SPREAD_MS, () => this.#look());
+    this.#delay = clock.setTimer(random() * LEADER_CHANGE_SPREAD_MS, () => this.#probeNext());
   }
 
   /** The connection is gone. */
   lost(): void {
     this.#isSuspected = false;
     this.#stopLooking();
-    this.#askedInVain.clear();
+    this.#skippedEndpoints.clear();
     this.#connected = null;
     this.#leaderId = null;
   }
 
   stop(): void {
-    this.#isWanted = false;
+    this.#prefersLeader = false;
     this.#isSuspected = false;
     this.#stopLooking();
   }
 
-  #look(): void {
-    if (!(this.#isWanted || this.#isSuspected) || this.#candidate !== null) return;
+  #probeNext(): void {
+    if (!(this.#prefersLeader || this.#isSuspected) || this.#candidate !== null) return;
     const endpoint = this.#nextEndpoint();
     if (endpoint === null) return;
     const { connector, clock, identity } = this.parts;
@@ -120,8 +120,8 @@ export class LeaderSeeker {
       { endpoint, connector, clock, identity },
       {
         opened: () => undefined,
-        announced: (announcement) => this.#candidateSays(connection, announcement),
-        // Nothing was asked of it.
+        announced: (announcement) => this.#onAnnouncement(connection, announcement),
+        // No requests are sent on this connection during the search.
         responses: () => undefined,
         watch: () => undefined,
         closed: () => this.#giveUp(endpoint),
@@ -132,12 +132,14 @@ export class LeaderSeeker {
     connection.start();
   }
 
-  /** Where the leader was seen, else where nobody was seen yet. */
+  /** Returns the endpoint to try next: the leader's if it is known, else one whose node is still unknown. */
   #nextEndpoint(): string | null {
     const leaderId = this.#leaderId;
     const connected = this.#connected;
     if (connected === null || leaderId === null) return null;
-    const open = this.parts.endpoints.filter((endpoint) => endpoint !== connected && !this.#askedInVain.has(endpoint));
+    const open = this.parts.endpoints.filter(
+      (endpoint) => endpoint !== connected && !this.#skippedEndpoints.has(endpoint),
+    );
     if (this.#isWithLeader()) return this.#isSuspected ? (open[0] ?? null) : null;
     const seen = open.find((endpoint) => this.#nodeIds.get(endpoint) === leaderId);
     return seen ?? open.find((endpoint) => !this.#nodeIds.has(endpoint)) ?? null;
@@ -147,16 +149,16 @@ export class LeaderSeeker {
     return this.#connected !== null && this.#leaderId !== null && this.#nodeIds.get(this.#connected) === this.#leaderId;
   }
 
-  #candidateSays(connection: NodeConnection, [nodeId, leaderId]: NodeAnnouncement): void {
+  #onAnnouncement(connection: NodeConnection, [nodeId, leaderId]: NodeAnnouncement): void {
     const { endpoint } = connection;
     this.#nodeIds.set(endpoint, nodeId);
     if (this.#isSuspected) {
-      // It is kept until it knows of another leader, which it says as soon as it does.
+      // Keeps the connection open, because the node will announce a new leader as soon as it knows one.
       if (leaderId === null || leaderId === this.#leaderId) return;
     } else if (nodeId !== leaderId) return this.#giveUp(endpoint);
     const move = (): void => this.#move(connection, nodeId, leaderId);
     if (this.#isSuspected || this.parts.awaitsAnswers?.() !== true) return move();
-    // A write that is sent again and refused has an unknown outcome, whereas the answer to its first attempt is definite.
+    // Waits for pending responses first: if a resent write were refused, the outcome of its first attempt would be unknown.
     this.#candidate?.timer.cancel();
     this.#candidate = { connection, move, timer: this.parts.clock.setTimer(MAX_MOVE_DELAY_MS, move) };
   }
@@ -171,13 +173,13 @@ export class LeaderSeeker {
     this.#connected = endpoint;
     this.#leaderId = leaderId;
     this.parts.found(connection, reason);
-    this.#look();
+    this.#probeNext();
   }
 
   #giveUp(endpoint: string): void {
-    this.#askedInVain.add(endpoint);
+    this.#skippedEndpoints.add(endpoint);
     this.#stopLooking();
-    this.#look();
+    this.#probeNext();
   }
 
   #stopLooking(): void {

@@ -1,36 +1,36 @@
 import type { Clock, Timer } from '../ports/clock.js';
 
-/** How exactly it keeps the times below. */
+/** The resolution of the timeouts below. */
 export const CHECK_INTERVAL_MS = 250;
-/** Silence after which a node that owes answers is asked whether it lives. */
+/** A node with pending requests is probed after this much silence. */
 export const PROBE_AFTER_SILENCE_MS = 500;
 /** The same while only watches are open: quiet is normal there. */
 export const PROBE_IDLE_WATCH_MS = 5_000;
-/** Silence after the question that counts as dead. */
+/** The connection counts as dead if it stays silent for this long after a probe. */
 export const PROBE_TIMEOUT_MS = 1_000;
 
 export type ProbedTraffic = 'none' | 'watches' | 'requests';
 
 export type LivenessProbeParts = {
   readonly clock: Clock;
-  /** What would be missed if the node were dead. */
+  /** What the client is waiting for on this connection. */
   readonly traffic: () => ProbedTraffic;
-  /** On this connection so far. An answer may be so large that it is on its way for longer than anybody would wait in silence. */
+  /** Total bytes received. They show that the node is alive while a large response is still arriving. */
   readonly receivedBytes: () => number;
-  /** Asks the node something that it answers by itself. */
+  /** Sends the probe: a request that the node can handle without the leader. */
   readonly ask: () => void;
-  /** Called at every check, whatever was heard. */
+  /** Called at every check, whether or not data has arrived. */
   readonly checked: () => void;
   readonly dead: () => void;
 };
 
 /**
- * Finds a connection that is open but dead (a stopped process, a black hole), long before Socket.IO's own 45 s (FAILURE-MODES 51). A quiet
- * node is never suspected by silence alone, since a lock may be waited for in silence: it is asked first.
+ * Detects a connection that is open but dead (a stopped process, a black hole), long before Socket.IO's own 45 s (FAILURE-MODES 51).
+ * Silence is normal while waiting for a lock, so the node is always probed first.
  */
 export class LivenessProbe {
   #timer: Timer | null = null;
-  /** Since the node was heard or asked. Counted in checks, not by the clock: whoever was held up has answers unread, and they are read between two checks. */
+  /** Time since the last data or probe. Counted in checks, not by the clock, so that a blocked event loop is not taken for silence. */
   #silentMs = 0;
   #isAsked = false;
   #receivedBytes = 0;
@@ -78,7 +78,7 @@ export class LivenessProbe {
       return;
     }
     const patienceMs = traffic === 'requests' ? PROBE_AFTER_SILENCE_MS : PROBE_IDLE_WATCH_MS;
-    // Of the first interval only a part was silent.
+    // Waits one more check, because only part of the first interval was silent.
     if (this.#silentMs <= patienceMs) return;
     this.#silentMs = 0;
     this.#isAsked = true;

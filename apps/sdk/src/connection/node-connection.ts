@@ -14,7 +14,7 @@ export type NodeConnectionParts = {
   readonly identity?: EndpointFilter | undefined;
 };
 
-/** One connection to one endpoint, from the first try to its end. The listener hears of the end once, also of a timeout. */
+/** One connection to one endpoint. The listener's `closed` is called at most once, also if connecting times out. */
 export class NodeConnection {
   readonly endpoint: string;
   isOpen = false;
@@ -32,7 +32,7 @@ export class NodeConnection {
     this.endpoint = parts.endpoint;
   }
 
-  /** The listener may be called from inside. */
+  /** Starts connecting. May call the listener synchronously. */
   start(): void {
     const { connector, clock, endpoint, identity } = this.parts;
     this.#timer = setPatientTimer(clock, CONNECT_TIMEOUT_MS, () =>
@@ -64,7 +64,7 @@ export class NodeConnection {
     return this.#connection?.receivedBytes ?? 0;
   }
 
-  /** Everything from now on is somebody else's. */
+  /** Sends all further events to another listener. */
   handTo(listener: ConnectionListener): void {
     this.listener = listener;
   }
@@ -73,7 +73,7 @@ export class NodeConnection {
     this.#connection?.send(frame);
   }
 
-  /** The listener hears nothing more. */
+  /** Closes without notifying the listener. */
   close(): void {
     this.#isOver = true;
     this.isOpen = false;

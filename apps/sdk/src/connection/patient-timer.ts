@@ -1,11 +1,11 @@
 import type { Clock, Timer } from '../ports/clock.js';
 
-/** More turns of the event loop than any exchange takes that is waited for: what has arrived is read once in each. */
+/** More turns of the event loop than any awaited exchange needs. Sockets are read once per turn. */
 export const PATIENT_STEPS = 10;
 
 /**
- * For giving up on a node. Calls back after `delayMs`, and not before the event loop has turned some times: one that is held up by the
- * application, or stood still, leaves unread what the node has said in time.
+ * A timeout that fires after `delayMs`, but not before `PATIENT_STEPS` turns of the event loop. After the loop was blocked, a plain timer
+ * could fire before the client has read a response that arrived in time.
  */
 export function setPatientTimer(clock: Clock, delayMs: number, callback: () => void): Timer {
   let stepsLeft = PATIENT_STEPS;

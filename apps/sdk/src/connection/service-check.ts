@@ -3,10 +3,10 @@ import type { Clock } from '../ports/clock.js';
 import type { RequestPipeline } from '../requests/request-pipeline.js';
 import type { Call } from '../requests/request-port.js';
 
-/** Longer than an election, unless requests time out so soon that no time would be left for the next node. */
+/** Bounds of the check's timeout. It outlasts an election, unless that would leave a request no time for the next node. */
 const PATIENCE_MS = { min: 500, max: 2_000 };
 const PATIENCES_PER_TIMEOUT = 5;
-/** It doubles after each round of endpoints that was in vain, so that a slow cluster can still respond. */
+/** The timeout doubles after each round in which all endpoints failed, so that a slow cluster can still respond. */
 const MAX_DOUBLINGS = 3;
 const STALLED_TICKS = 3;
 const INTERVAL_MS = 2_000;

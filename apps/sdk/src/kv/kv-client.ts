@@ -88,7 +88,7 @@ export class KvClient {
   }
 
   /**
-   * Yields every change once and in order, across reconnects and failovers. A slow reader pauses the watch and loses nothing.
+   * Yields every change once and in order, across reconnects and failovers. A slow reader pauses the watch, which continues from the history.
    * @throws CompactedError (from the loop) if the next revision was compacted, or the cluster was recreated or restored
    */
   watch(keyOrRange: string | WireRange, options: KvWatchOptions = {}): WatchStream<KvEvent> {

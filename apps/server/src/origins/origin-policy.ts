@@ -101,11 +101,11 @@ export class OriginPolicy {
   }
 }
 
-/** False for the requests of programs, which no check of the policy refuses. */
+/** False for requests that no browser sent, which no check of the policy refuses. */
 export const mayBeFromPage = (request: IncomingMessage): boolean =>
   'origin' in request.headers || 'sec-fetch-site' in request.headers || isBrowserUnderName(request);
 
-/** A proxy may have rewritten `Host`. A page of another origin can set neither of the other two headers. */
+/** A proxy may have rewritten `Host`. A page of another origin can set neither `Sec-Fetch-Site` nor `X-Forwarded-Host`. */
 function isSameOrigin({ headers }: IncomingMessage): boolean {
   const { origin, host } = headers;
   if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return true;

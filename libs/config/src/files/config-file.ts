@@ -97,7 +97,7 @@ export function readConfigFile(
   const kept = new Map(prune ? [...current].filter(([key]) => settings.has(key)) : current);
   for (const key of replaced) kept.delete(key);
   warnOfKeptFlagFields(file, settings, kept);
-  // The provider keeps a flag apart from one below it, and flags are not read as variables.
+  // Clashes do not matter for flags: the OpenFeature provider keeps nested flags apart, and none is read as a variable.
   if (areFlags) warnOfPlainImport(file, settings, kept);
   else warnOfClashes(file, settings, kept);
   return { settings, replacedKeys: replaced, warnings: file.warnings };
@@ -107,7 +107,7 @@ function flagdSyntax(name: string, { text }: SourceFile): 'json' | 'yaml' {
   return formatOfFileName(name) !== 'yaml' && /^\s*[{/]/.test(text) ? 'json' : 'yaml';
 }
 
-/** A refusal by the schema carries no warnings, so the hint is the error in that case. @throws ConfigFileError */
+/** Suggests the flagd format: in a warning, or in an error if a schema would refuse the import and so hide it. @throws ConfigFileError */
 function hintAtFlagd(file: SourceFile, { tree, settings, current, schemas }: PlainImport): void {
   const hasFlagsFolder = (): boolean =>
     schemas.hasSchemaBelow('flags') || [...current.keys()].some((key) => key.startsWith('flags/'));

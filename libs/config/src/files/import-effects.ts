@@ -9,7 +9,7 @@ function typeOf(value: unknown): string {
   return typeof value === 'string' ? 'text' : `a ${typeof value}`;
 }
 
-/** Null and the mask of a secret have no type to keep. */
+/** Warns if an import changes a setting's type. Null and a masked secret count as having no type. */
 export function warnOfTypeChange(
   file: SourceFile,
   { key, held, value }: { readonly key: string; readonly held: unknown; readonly value: unknown },
@@ -43,7 +43,7 @@ export function warnOfClashes(file: SourceFile, imported: Settings, kept: Settin
     const above = keysAbove(key).findLast(
       (each) => all.has(each) && !(kept.has(each) && kept.has(key)) && !isEmptySection(each),
     );
-    // A stored key that hides part of a written value is the node's to report, as for every other write.
+    // The node itself warns of a stored key that overrides part of an imported value, as it does for every write.
     if (above !== undefined && imported.has(key) && !overlapped.has(above)) {
       overlapped.add(above);
       file.warn(

@@ -9,11 +9,11 @@ export type Tree = Record<string, unknown>;
 export const isTree = (value: unknown): value is Tree =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Stands for a secret in an export. Unlike the mask, it is no value that a file would hold for another reason. */
+/** Replaces a secret in an export. Unlike the mask `********`, it is unlikely to be a real value. */
 export const SECRET_PLACEHOLDER = '<latchkey:secret>';
 export const isMask = (value: unknown): boolean => value === SECRET_PLACEHOLDER || value === SECRET_MASK;
 
-/** An object that has no prototype at all is a hash table, and takes three times the memory. */
+/** An empty prototype. V8 stores an object without any prototype as a hash table, which takes three times the memory. */
 const NO_MEMBERS = Object.freeze(Object.create(null) as object);
 
 /** Inherits nothing, so that `__proto__` is a key like any other. */

@@ -25,7 +25,7 @@ export function replacedKeys(file: SourceFile, from: Import): readonly string[] 
     const names = key.slice(above.length + 1).split('/');
     if (areFlags && !FLAG_FIELDS.includes(names[0] ?? '')) return false;
     const isField = areFlags || hasField(settings.get(above), names);
-    // A split makes no objects and no secrets, so those were set on their own.
+    // Splitting a map into keys yields neither non-empty objects nor secrets, so the user stored those separately.
     if (!secretKeys.has(key)) return isField || !isTree(current.get(key)) || isEmpty(current.get(key));
     if (!isField) return false;
     throw file.error(
@@ -38,7 +38,7 @@ const isEmpty = (value: unknown): boolean => JSON.stringify(value) === '{}';
 const hasField = (value: unknown, [name, ...deeper]: readonly string[]): boolean =>
   name === undefined || (isTree(value) && Object.hasOwn(value, name) && hasField(value[name], deeper));
 
-/** Warns of the fields that a flag has lost in the file, and keeps in the namespace because each is a key. */
+/** Warns of flag fields that the file no longer has, but that stay in force because each is stored as its own key. */
 export function warnOfKeptFlagFields(file: SourceFile, settings: Settings, current: Settings): void {
   const flags = new Set(
     [...settings.keys()]
@@ -55,7 +55,7 @@ export function warnOfKeptFlagFields(file: SourceFile, settings: Settings, curre
   }
 }
 
-/** Without the format, a flagd file lands under `flags/`, where the provider takes it for other flags. */
+/** Warns of copies under `flags/`, left by an import without `--format flagd`. The provider would read them as further flags. */
 export function warnOfPlainImport(file: SourceFile, settings: Settings, current: Settings): void {
   const isCopy = (key: string): boolean =>
     [key, ...keysAbove(key)].some((each) => each.startsWith('flags/') && settings.has(each.slice('flags/'.length)));

@@ -1,5 +1,5 @@
-// Control characters that an escape has probably made of a backslash, as in "CORP\tom". Tabs and line breaks are often meant, so they
-// count only in a value that has the shape of a path or an account.
+// Detects a backslash that was unintentionally read as an escape, as in "CORP\tom". Tabs and line breaks are often intended, so they
+// count only in a value that looks like a path or an account name.
 
 const SHAPES: readonly RegExp[] = [
   // A path on a drive, and one on a share.

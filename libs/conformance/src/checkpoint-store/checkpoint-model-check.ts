@@ -28,7 +28,7 @@ type Step =
   | { readonly type: 'install'; readonly at: number; readonly keepsTail: boolean; readonly rows: readonly StateRow[] }
   | { readonly type: 'restart' };
 
-/** Of what there is to choose from: 1 is the end. */
+/** A relative position in a range of log indexes, from 0 (first) to 1 (last). */
 const share = fc.oneof(fc.constant(1), fc.double({ min: 0, max: 1, noNaN: true }));
 const key = fc.uint8Array({ minLength: 1, maxLength: MAX_KEY_BYTES });
 const value = fc.uint8Array({ maxLength: MAX_VALUE_BYTES });
@@ -65,12 +65,12 @@ const stepArbitrary: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ type: 'restart' as const }) },
 );
 
-/** Any sequence of calls, compared with plain lists. */
+/** Runs random sequences of calls, and compares the stores with an in-memory model. */
 export const checkpointModelCheck: ConformanceCheck<CheckpointStoreFactory> = {
   name: 'whatever is appended, checkpointed, compacted and installed, a restart finds exactly that',
   run: (factory) =>
     onNewCheckpointPlace(factory, async (place) => {
-      // Every run goes on where the one before ended: making a place can be slow.
+      // Each run continues on the previous run's data, because creating a store can be slow.
       const model = new Model();
       const property = fc.asyncProperty(fc.array(stepArbitrary, { maxLength: MAX_STEPS }), async (steps) => {
         let stores = await restarted(place, model);

@@ -12,7 +12,7 @@ import { expectSame, expectThat } from '../expectations.js';
 import { append, bytesOf, commands, N1, N2, N3 } from '../log-store/log-samples.js';
 import type { NodeStores } from './checkpoint-store-place.js';
 
-/** Small enough for several pages in most stories. */
+/** Small enough that most checks read several pages. */
 export const PAGE_BYTES = 64;
 
 export const VOTERS: Membership = { voters: [N1, N2, N3], votersOutgoing: [], learners: [] };
@@ -38,7 +38,7 @@ export function rows(count: number, seed: number, byteCount = 8): StateRow[] {
   return Array.from({ length: count }, (_, at) => row(`key/${String(at).padStart(6, '0')}`, seed + at, byteCount));
 }
 
-/** Changes in pages, which can be gone through again. */
+/** Pages of changes that can be iterated more than once. */
 export function changesOf(...pages: (readonly StateRowChange[])[]): StateChanges {
   return pages;
 }
@@ -55,7 +55,7 @@ export async function fillLog({ logStore }: Pick<NodeStores, 'logStore'>, lastIn
   await logStore.persist(append(...commands(1, lastIndex, 1)));
 }
 
-/** The rows of the latest checkpoint; read one by one they are the same. */
+/** Reads all rows of the latest checkpoint, and checks that reading them by key gives the same values. */
 export async function savedRows(checkpoints: CheckpointStore, pageBytes = PAGE_BYTES): Promise<StateRow[]> {
   const view = await openedView(checkpoints);
   const all = await restOf(view, pageBytes);

@@ -20,26 +20,26 @@ export interface InterruptibleCheckpointStorePlace extends CheckpointStorePlace 
   interruptNext(method: 'save' | 'installSnapshot', stores: NodeStores): Promise<void>;
 }
 
-/** Gives a new, empty place for each call. */
+/** Creates an empty storage location on each call. */
 export type CheckpointStoreFactory = () => Promise<CheckpointStorePlace>;
 export type InterruptibleCheckpointStoreFactory = () => Promise<InterruptibleCheckpointStorePlace>;
 
 export type StartedStores = NodeStores & { readonly durable: DurableState };
 
-/** A place with its processes. */
+/** A storage location, and the stores that a check has opened on it. */
 export class CheckpointPlaceUnderTest<Place extends CheckpointStorePlace = CheckpointStorePlace> {
   private readonly opened: LogStore[] = [];
 
   constructor(readonly place: Place) {}
 
-  /** A process starts on the place; an older one, if any, lives on. */
+  /** Opens and loads the stores, as a new process would. Earlier stores stay open. */
   async start(): Promise<StartedStores> {
     const stores = await this.place.open();
     this.opened.push(stores.logStore);
     return { ...stores, durable: await stores.logStore.load() };
   }
 
-  /** All processes end, and a new one starts. */
+  /** Simulates a restart: closes all stores, then opens and loads new ones. */
   async restart(): Promise<StartedStores> {
     await this.closeAll();
     return this.start();
@@ -50,7 +50,7 @@ export class CheckpointPlaceUnderTest<Place extends CheckpointStorePlace = Check
   }
 }
 
-/** Runs one story on a place of its own, and cleans up. */
+/** Runs one check on a new storage location, and cleans up. */
 export async function onNewCheckpointPlace<Place extends CheckpointStorePlace>(
   factory: () => Promise<Place>,
   story: (place: CheckpointPlaceUnderTest<Place>) => Promise<void>,

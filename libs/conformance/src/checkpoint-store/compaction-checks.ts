@@ -17,7 +17,7 @@ const BATCHES: readonly PersistBatch[] = [
   { hardState: hardState(2, N1), truncateFrom: null, entries: commands(10, 12, 2) },
 ];
 
-/** The log loses its head, and nothing else (Raft §7, FAILURE-MODES 20). */
+/** Checks that compaction removes a prefix of the log, and nothing else (Raft §7, FAILURE-MODES 20). */
 export const compactionChecks: readonly ConformanceCheck<CheckpointStoreFactory>[] = [
   check('a log that is compacted where a batch ends begins after it', { base: [9, 1] }, [], commands(10, 12, 2)),
   check(

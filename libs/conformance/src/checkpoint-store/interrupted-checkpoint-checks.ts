@@ -20,7 +20,7 @@ import { onNewCheckpointPlace, type InterruptibleCheckpointStoreFactory } from '
 
 const INSTALLED_ROWS = 300;
 
-/** What must hold after a connection was lost in the middle (FAILURE-MODES 27). */
+/** Checks for a connection that is lost during a save or a snapshot install (FAILURE-MODES 27). */
 export const interruptedCheckpointChecks: readonly ConformanceCheck<InterruptibleCheckpointStoreFactory>[] = [
   {
     name: 'a save that is interrupted has happened as a whole or not at all, and saving again makes up for it',
@@ -82,7 +82,7 @@ export const interruptedCheckpointChecks: readonly ConformanceCheck<Interruptibl
   },
 ];
 
-/** A store may also notice the loss in time and make up for it by itself. */
+/** Runs an interrupted call. It may also succeed, because a store may reconnect and retry by itself. */
 async function expectInterruption(call: () => Promise<unknown>): Promise<void> {
   try {
     await call();

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { CheckpointStore } from '@latchkey/replica';
 import type { ConformanceCheck } from '../conformance-check.js';
 import { expectSame } from '../expectations.js';
@@ -9,7 +10,7 @@ const STAYING_ROWS = 100;
 const READERS = 5;
 const ROUNDS = 20;
 
-/** Single rows are those of the latest checkpoint, whatever is written while they are read. */
+/** Checks that reads by key return rows of the latest checkpoint, also during concurrent writes. */
 export const rowChecks: readonly ConformanceCheck<CheckpointStoreFactory>[] = [
   {
     name: 'single rows are found in the order in which they are asked for, also twice, and null stands for no row',
@@ -57,8 +58,11 @@ export const rowChecks: readonly ConformanceCheck<CheckpointStoreFactory>[] = [
         const values = staying.map(({ value }) => value);
         const writers = { areDone: false };
         const reading = Array.from({ length: READERS }, async () => {
-          do expectSame(await checkpoints.readRows(keys), values, 'the rows that stay');
-          while (!writers.areDone);
+          do {
+            expectSame(await checkpoints.readRows(keys), values, 'the rows that stay');
+            // Reads that resolve at once would starve a save that needs the event loop.
+            await nextTurn();
+          } while (!writers.areDone);
         });
         const writing = writeOthers(checkpoints).finally(() => {
           writers.areDone = true;

@@ -36,7 +36,7 @@ const STRANGE_ROWS: readonly StateRow[] = [
   { key: Uint8Array.of(255, 0), value: bytesOf(9, 2_100) },
 ];
 
-/** A checkpoint is what the last one was, with the changes made, all of them or none. */
+/** Checks that a save applies its changes to the previous checkpoint atomically. */
 export const saveChecks: readonly ConformanceCheck<CheckpointStoreFactory>[] = [
   {
     name: 'a new store has no checkpoint',

@@ -17,7 +17,7 @@ import { onNewCheckpointPlace, type CheckpointStoreFactory } from './checkpoint-
 
 const VIEWED_ROWS = 500;
 const VIEW_PAGE_BYTES = 1_000;
-/** Of `key/000000` and 8 bytes of value. */
+/** The size of a sample row: the key `key/000000` and an 8-byte value. */
 const ROW_BYTES = 18;
 
 /** A view shows one checkpoint, whatever happens meanwhile. */

@@ -15,7 +15,7 @@ const OVERLAPPING_WRITES = 10;
 const NO_EPOCH = 2 ** 40;
 const ANEW = { storeId: 'anew', wantsVoteBack: true, joinedIndex: logIndex(0) };
 
-/** By which claims a store is known: a store that was set back makes other ones than it made before (FAILURE-MODES 32). */
+/** Checks the claim that each load records. Peers detect a rolled-back store because its claims differ (FAILURE-MODES 32). */
 export function claimChecks(): readonly ConformanceCheck<IdentityStoreFactory>[] {
   return [
     check(
@@ -93,7 +93,7 @@ function limitChecks(): readonly ConformanceCheck<IdentityStoreFactory>[] {
     check('those that were kept outlive them, the latest ones of these', async (place) => {
       const stores = await place.start();
       await claimTimes(stores, MAX_KEPT_CLAIMS + 1);
-      // One more than is allowed, and one between them that is not kept.
+      // Keeps one claim more than the limit, and skips one in between.
       const kept = (await stores.identity.identify()).claims.filter((_claim, at) => at !== MAX_KEPT_CLAIMS - 1);
       for (const { epoch } of kept) await stores.identity.keepClaim(epoch);
       await stores.identity.keepClaim(kept[0]?.epoch ?? 0);
@@ -106,7 +106,7 @@ function limitChecks(): readonly ConformanceCheck<IdentityStoreFactory>[] {
   ];
 }
 
-/** As a node does whose database fails again and again. */
+/** Reloads the store `count` times, as a node does when its database keeps failing. */
 async function claimTimes({ logStore }: StartedIdentityStores, count: number): Promise<void> {
   for (let left = count; left > 0; left -= 1) await logStore.load();
 }

@@ -15,7 +15,7 @@ const PEER = {
   knownIndex: logIndex(1),
 };
 
-/** A store whose log cannot be read any more still says who it is, and can be given up (FAILURE-MODES 29). */
+/** Checks that a store with a corrupt log still reports its identity, and can be reset (FAILURE-MODES 29). */
 export const damagedIdentityStoreChecks: readonly ConformanceCheck<DamageableIdentityStoreFactory>[] = [
   {
     name: 'a damaged store keeps its name and what it remembers, and is not new',

@@ -20,13 +20,13 @@ import { check, onNewIdentityPlace, type IdentityStoreFactory, type IdentityStor
 
 const FOUNDERS = [N1, N2, N3];
 const OVERLAPPING_CALLS = 20;
-/** Beyond 2^32, where numbers of 32 bits end. */
+/** Values that do not fit in 32 bits. */
 const LARGE_INDEX = 2 ** 40 + 1;
 const LARGE_TERM = 2 ** 33 + 1;
 const LARGE_EPOCH = 2 ** 34 + 1;
 const LARGE_MARK = 2 ** 48 - 2;
 
-/** Who a store is, and what it remembers of the others (FAILURE-MODES 32). */
+/** Checks a store's identity, and its records of the peers' stores (FAILURE-MODES 32). */
 export const identityStoreChecks: readonly ConformanceCheck<IdentityStoreFactory>[] = [
   check('a new store says so, remembers nobody, and has a name of its own', async (place, factory) => {
     const { identity } = await place.start();
@@ -279,7 +279,7 @@ function startAnewChecks(): ConformanceCheck<IdentityStoreFactory>[] {
   ];
 }
 
-/** Three entries, a checkpoint of two rows, a compacted head, founders and one peer. */
+/** Stores three entries, a checkpoint of two rows, the initial members and one peer, and compacts the log. */
 async function fillStores(stores: IdentityStores): Promise<void> {
   await fillLog(stores);
   const rows = [row('a', 1), row('b', 2)];
@@ -297,7 +297,7 @@ function record(node: PeerRecord['node'], seen: Partial<PeerRecord> = {}): PeerR
   return { node, storeId: `store of ${node}`, epoch: 1, mark: 1, ...position, ...seen };
 }
 
-/** Peers in the order of their names: a store may give them in any. */
+/** Reads the identity with its peers sorted, because a store may return them in any order. */
 async function identified({ identity }: Pick<IdentityStores, 'identity'>): Promise<StoreIdentity> {
   const found = await identity.identify();
   return { ...found, peers: [...found.peers].sort((one, two) => (one.node < two.node ? -1 : 1)) };

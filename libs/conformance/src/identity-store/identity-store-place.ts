@@ -24,32 +24,32 @@ export interface DamageableIdentityStorePlace extends IdentityStorePlace {
   damage(): Promise<void>;
 }
 
-/** Gives a new, empty place for each call. */
+/** Creates an empty storage location on each call. */
 export type IdentityStoreFactory = () => Promise<IdentityStorePlace>;
 export type DamageableIdentityStoreFactory = () => Promise<DamageableIdentityStorePlace>;
 
 export type StartedIdentityStores = IdentityStores & { readonly durable: DurableState };
 
-/** A place with its processes. */
+/** A storage location, and the stores that a check has opened on it. */
 export class IdentityPlaceUnderTest<Place extends IdentityStorePlace = IdentityStorePlace> {
   private readonly opened: LogStore[] = [];
 
   constructor(readonly place: Place) {}
 
-  /** A process makes its stores; it has loaded nothing yet. */
+  /** Opens the stores without loading them. */
   async open(): Promise<IdentityStores> {
     const stores = await this.place.open();
     this.opened.push(stores.logStore);
     return stores;
   }
 
-  /** A process starts on the place; an older one, if any, lives on. */
+  /** Opens and loads the stores, as a new process would. Earlier stores stay open. */
   async start(): Promise<StartedIdentityStores> {
     const stores = await this.open();
     return { ...stores, durable: await stores.logStore.load() };
   }
 
-  /** All processes end, and a new one starts. */
+  /** Simulates a restart: closes all stores, then opens and loads new ones. */
   async restart(): Promise<StartedIdentityStores> {
     await this.closeAll();
     return this.start();
@@ -60,7 +60,7 @@ export class IdentityPlaceUnderTest<Place extends IdentityStorePlace = IdentityS
   }
 }
 
-/** Runs one story on a place of its own, and cleans up. */
+/** Runs one check on a new storage location, and cleans up. */
 export async function onNewIdentityPlace<Place extends IdentityStorePlace>(
   factory: () => Promise<Place>,
   story: (place: IdentityPlaceUnderTest<Place>) => Promise<void>,
@@ -75,7 +75,7 @@ export async function onNewIdentityPlace<Place extends IdentityStorePlace>(
   }
 }
 
-/** One check of the contract, told as a story on a place of its own. */
+/** Defines a check that runs on a new storage location. */
 export function check(
   name: string,
   story: (place: IdentityPlaceUnderTest, factory: IdentityStoreFactory) => Promise<void>,

@@ -13,7 +13,7 @@ export const N1 = nodeId('n1');
 export const N2 = nodeId('n2');
 export const N3 = nodeId('n3');
 
-/** Everything that a membership can carry. `__proto__` is a good name for a node, and a trap for whoever builds objects. */
+/** A membership with every field set. The node id `__proto__` catches stores that use ids as object keys. */
 export const FULL_MEMBERSHIP: Membership = {
   voters: [N1, N2, nodeId('__proto__')],
   votersOutgoing: [N1],
@@ -32,7 +32,7 @@ export function position(index: number, entryTerm: number): LogPosition {
   return { index: logIndex(index), term: term(entryTerm) };
 }
 
-/** What a store loads that was never compacted and has no checkpoint. */
+/** The expected result of `load` for a store without a checkpoint or compaction. */
 export function durableState(state: HardState, entries: readonly LogEntry[]): DurableState {
   return { hardState: state, base: position(0, 0), entries, checkpoint: null };
 }

@@ -6,7 +6,7 @@ import { modelCheck } from './model-check.js';
 import { ownershipChecks } from './ownership-checks.js';
 import { truncationChecks } from './truncation-checks.js';
 
-/** Everything that the `LogStore` port demands, as far as it can be shown without pulling the plug. */
+/** All requirements of the `LogStore` port that can be checked without a power failure. */
 export const logStoreChecks: readonly ConformanceCheck<LogStoreFactory>[] = [
   ...hardStateChecks,
   ...appendChecks,

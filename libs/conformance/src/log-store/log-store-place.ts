@@ -17,24 +17,24 @@ export interface InterruptibleLogStorePlace extends LogStorePlace {
   interruptNextPersist(store: LogStore): Promise<void>;
 }
 
-/** Gives a new, empty place for each call. */
+/** Creates an empty storage location on each call. */
 export type LogStoreFactory = () => Promise<LogStorePlace>;
 export type InterruptibleLogStoreFactory = () => Promise<InterruptibleLogStorePlace>;
 
-/** A place with its processes. */
+/** A storage location, and the stores that a check has opened on it. */
 export class PlaceUnderTest<Place extends LogStorePlace = LogStorePlace> {
   private readonly opened: LogStore[] = [];
 
   constructor(readonly place: Place) {}
 
-  /** A process starts on the place; an older one, if any, lives on. */
+  /** Opens and loads a store, as a new process would. Earlier stores stay open. */
   async start(): Promise<{ readonly store: LogStore; readonly durable: DurableState }> {
     const store = await this.place.open();
     this.opened.push(store);
     return { store, durable: await store.load() };
   }
 
-  /** All processes end, and a new one starts. */
+  /** Simulates a restart: closes all stores, then opens and loads a new one. */
   async restart(): Promise<{ readonly store: LogStore; readonly durable: DurableState }> {
     await this.closeAll();
     return this.start();
@@ -45,7 +45,7 @@ export class PlaceUnderTest<Place extends LogStorePlace = LogStorePlace> {
   }
 }
 
-/** Runs one story on a place of its own, and cleans up. */
+/** Runs one check on a new storage location, and cleans up. */
 export async function onNewPlace<Place extends LogStorePlace>(
   factory: () => Promise<Place>,
   story: (place: PlaceUnderTest<Place>) => Promise<void>,

@@ -46,7 +46,7 @@ export const modelCheck: ConformanceCheck<LogStoreFactory> = {
     }),
 };
 
-/** Every run uses the same place, emptied first: making a place can be slow. */
+/** Empties the log, then runs the steps. All runs share one location, because creating one can be slow. */
 async function runSteps(place: PlaceUnderTest, model: Model, steps: readonly Step[]): Promise<void> {
   let { store } = await place.restart();
   if (model.entries.length > 0) await store.persist(replaceFrom(1));

@@ -60,7 +60,7 @@ export const bulkChecks: readonly ConformanceCheck<TransportClusterFactory>[] = 
   },
 ];
 
-/** A message has passed each way between all of them, after which whatever was under way by accident should be there. */
+/** Exchanges a message in both directions between all nodes, so that any misdirected message has had time to arrive. */
 async function messagesPassEachWay(nodes: readonly ListeningNode[]): Promise<void> {
   for (const from of nodes) {
     for (const to of nodes) if (to !== from) from.transport.send(to.id, LAST);

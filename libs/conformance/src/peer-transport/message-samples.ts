@@ -81,9 +81,9 @@ const RAFT_MESSAGES: readonly RaftMessage[] = [
 
 const STORE = { storeId: '0192-ünïcode', epoch: 2 ** 40 };
 const MARK = 2 ** 48 - 2;
-/** As many as there can be. */
+/** The most claims that a store can have. */
 const CLAIM_COUNT = MAX_KEPT_CLAIMS + MAX_REMEMBERED_CLAIMS;
-/** The first one of long ago. */
+/** One very old claim, followed by consecutive recent ones. */
 const CLAIMS = Array.from({ length: CLAIM_COUNT }, (_, place) => ({
   epoch: place === 0 ? 0 : STORE.epoch - CLAIM_COUNT + 1 + place,
   mark: MARK - place,

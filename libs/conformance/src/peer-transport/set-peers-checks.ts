@@ -12,7 +12,7 @@ const N2 = nodeId('n2');
 const N3 = nodeId('n3');
 const NODES = [N1, N2, N3];
 const RECONNECTS = 3;
-/** Before and behind the others in any order of names, in case that decides who dials. */
+/** Ids that sort before and after all members, in case the order decides which node dials. */
 const JOINERS = [nodeId('n0'), nodeId('n9')];
 
 /** What the port demands of a membership that changes while the cluster runs. */
@@ -137,7 +137,7 @@ async function expectJoined(cluster: RunningCluster, joiner: NodeId): Promise<vo
   expectSame([n1.downs, n2.downs, joined.downs], [[], [], []], 'lost connections');
 }
 
-/** Lets `id` go and come back a few times: longer than a peer needs that wrongly comes back, too. */
+/** Restarts `id` a few times, which gives a peer that wrongly reconnects enough time to do so. */
 async function connectAnew(cluster: RunningCluster, id: NodeId): Promise<void> {
   const others = cluster.running().filter((other) => other !== id);
   for (let round = 0; round < RECONNECTS; round += 1) {

@@ -18,14 +18,14 @@ export interface TransportCluster {
 /** Prepares a cluster that consists of some or all of these nodes; each call gives another cluster. */
 export type TransportClusterFactory = (nodes: readonly NodeId[]) => Promise<TransportCluster>;
 
-/** The smallest kind of message that carries a number, by which the stories tell their messages apart. */
+/** The smallest message type with a number, which checks use to tell their messages apart. */
 export type Marker = Extract<PeerMessage, { readonly type: 'leaderRequestRefused' }>;
 
 const isMarker = (message: PeerMessage): message is Marker => message.type === 'leaderRequestRefused';
 
 type Received = { readonly from: NodeId; readonly message: PeerMessage };
 
-/** One started transport and everything it told its handlers. */
+/** A started transport, with a record of every call of its handlers. */
 export class ListeningNode implements PeerTransportHandlers {
   readonly received: Received[] = [];
   readonly ups: NodeId[] = [];
@@ -70,7 +70,7 @@ export class ListeningNode implements PeerTransportHandlers {
     return this.messagesFrom(sender).filter(({ type }) => type === 'snapshotChunk' || type === 'snapshotProgress');
   }
 
-  /** What this node was told of `peer`, in order. */
+  /** The up and down events that this node received for `peer`, in order. */
   told(peer: NodeId): readonly ('up' | 'down')[] {
     return this.changes.filter((change) => change.peer === peer).map(({ kind }) => kind);
   }
@@ -110,7 +110,7 @@ export class RunningCluster {
     return node;
   }
 
-  /** As a membership names a node that was added at run time. */
+  /** The id with its address, as `setPeers` receives a member that was added at run time. */
   addressed(id: NodeId): PeerAddress {
     return { id, address: this.cluster.addressOf(id) };
   }
@@ -121,7 +121,7 @@ export class RunningCluster {
     await node.transport.close();
   }
 
-  /** All running nodes, or just these, have told that they are connected with each other. */
+  /** Waits until the nodes, by default all running ones, report that they are connected to each other. */
   async connected(ids: readonly NodeId[] = this.running()): Promise<void> {
     await eventually(
       () => ids.every((id) => this.node(id).isConnectedTo(ids)),
@@ -135,7 +135,7 @@ export class RunningCluster {
   }
 }
 
-/** Runs one story on a cluster of its own, with `members` started and fully connected, and cleans up. */
+/** Runs one check on a new cluster, with `members` started and fully connected, and cleans up. */
 export async function onNewCluster(
   factory: TransportClusterFactory,
   members: readonly NodeId[],

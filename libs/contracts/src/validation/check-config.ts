@@ -83,7 +83,7 @@ export const checkSecrets: FieldCheck = (list, field, request) => {
   }
 };
 
-/** Whether a write of one setting fits a put or a deletion, which a cluster of any version takes. */
+/** Whether a write of one setting can be sent as a plain put or delete, which every cluster version supports. */
 export const isPlainWrite = ({ secret, author, comment, ifLockHeld }: Fields): boolean =>
   secret === undefined && author === undefined && comment === undefined && ifLockHeld === undefined;
 
@@ -134,7 +134,7 @@ export const checkSchema: FieldCheck = (value, field) => {
   if (value !== null) checkBytes(value, field, MAX_SCHEMA_BYTES);
 };
 
-/** What the namespace leaves of the length of a key. */
+/** The maximum length of a key after `config/<namespace>/`. */
 const maxKeyBytesOf = ({ namespace }: Fields): number =>
   MAX_KEY_BYTES - Buffer.byteLength(`config/${String(namespace)}/`);
 

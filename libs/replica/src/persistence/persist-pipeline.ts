@@ -49,7 +49,7 @@ export class PersistPipeline {
 
   constructor(private readonly options: PersistPipelineOptions) {}
 
-  /** Of the entries behind the write in flight. */
+  /** Bytes of the entries queued behind the write in flight. */
   get waitingBytes(): number {
     return this.waiting.reduce((sum, next) => sum + ('run' in next ? 0 : next.byteCount), 0);
   }

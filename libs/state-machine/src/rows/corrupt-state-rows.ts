@@ -6,7 +6,7 @@ export class CorruptStateRows extends Error {
   override readonly name = 'CorruptStateRows';
 }
 
-/** @throws CorruptStateRows when `condition` is false. */
+/** Not for a check of every key, because a message with numbers is costly to build. @throws CorruptStateRows */
 export function checkRows(condition: boolean, message: string): asserts condition {
   if (!condition) throw new CorruptStateRows(message);
 }

@@ -8,7 +8,7 @@ import { globalOptions } from '../arguments/global-options.js';
 
 type Row = MembersResult['members'][number];
 
-/** Who belongs to the cluster. Any endpoint will do: a node passes it on to the leader. */
+/** Adds the `member` commands. Any node forwards their requests to the leader. */
 export function addMemberCommands(program: Command, output: Output): void {
   const member = program
     .command('member')

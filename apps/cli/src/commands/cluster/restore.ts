@@ -154,7 +154,7 @@ function refuseSingleNodeFlags({ nodeId, peers }: RestoreFlags): void {
     );
 }
 
-/** Before anything is made. The restore itself looks again. */
+/** Fails early, before any file is created. The restore process checks this again. */
 function refuseSameCluster({ header }: CheckedBackup, { clusterId }: RestoreFlags): void {
   if (clusterId === header.clusterId)
     throw failure(`the backup is of a cluster with the same id, ${clusterId}: choose a different --cluster-id`);

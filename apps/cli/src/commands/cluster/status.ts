@@ -79,7 +79,7 @@ async function reportOf(endpoint: string, options: GlobalOptions): Promise<Pick<
   }
 }
 
-/** The table calls an untrusted node unreachable, which would send the reader after the network. */
+/** Notes below the table. It shows a node with an untrusted certificate as unreachable, which alone would suggest a network fault. */
 function notesOf(statuses: readonly EndpointStatus[]): string[] {
   const reports = statuses.flatMap(({ status }) => status ?? []);
   // Without any report, the command's error says why.

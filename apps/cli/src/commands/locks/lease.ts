@@ -14,13 +14,13 @@ import { globalOptions } from '../arguments/global-options.js';
 
 /** A lease is renewed when this part of its TTL has passed, as clients everywhere do. */
 const RENEWALS_PER_TTL = 3;
-/** While no node answers, as during a restart of the cluster. */
+/** The pause between renewals while no node responds, as during a restart of the cluster. */
 const RETRY_PAUSE_MS = 500;
 
 type LeaseAnswer = { readonly id: string; readonly ttlMs: number; readonly remainingMs: number };
 
 /**
- * Leases that outlive the command: over HTTP, because a client of the SDK ends what it made when it closes.
+ * Adds the `lease` commands. They use HTTP, because an SDK client revokes its leases when it closes.
  */
 export function addLeaseCommands(program: Command, output: Output): void {
   const lease = program

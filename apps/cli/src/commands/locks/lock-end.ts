@@ -1,6 +1,6 @@
 import type { Lock } from '@latchkey/sdk';
 
-/** Of the TTL: a cluster that elects a leader renews nothing for a moment, and that must not end every command. */
+/** The largest share of the TTL by which a command is stopped early. More would let a short election stop every command. */
 const MAX_LEAD = 1 / 4;
 
 export type LockEnd = {
@@ -10,8 +10,8 @@ export type LockEnd = {
 };
 
 /**
- * The end of a lock as a command has to see it that may take `killAfterMs` to end: so much before somebody else can be granted
- * the lock that could not be renewed. One that was taken away ends at once.
+ * Signals when to stop the command: `killAfterMs` before an unrenewed lock expires (at most `MAX_LEAD` of the TTL), so that it has exited
+ * before another client gets the lock. If the lock is revoked, the signal aborts at once.
  */
 export function lockEnd(
   lock: Pick<Lock, 'signal' | 'remainingMs'>,

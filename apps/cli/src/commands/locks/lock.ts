@@ -74,7 +74,7 @@ export function addLockCommand(program: Command, output: Output): void {
               waitForChildren: flags.waitChildren,
               onWaiting,
             });
-            // From here on signals are the command's business. Not earlier: there must always be somebody who listens.
+            // The command runner handles signals from here on. Removing our listener earlier would leave a moment without one.
             interrupt.stopListening();
             return running;
           },
@@ -111,12 +111,12 @@ async function runHolding(
     return status;
   } finally {
     stopWatching();
-    // Its status must not be hidden by a release that cannot be confirmed: the session ends with this process anyway.
+    // An unconfirmed release must not hide the command's exit status. The session ends with this process anyway.
     await lock[Symbol.asyncDispose]();
   }
 }
 
-/** Everybody may read who holds a lock, and arguments may be passwords, or thousands of files. */
+/** The command's name for the lock's owner, which other clients can read. Arguments are omitted: they may be secret or very long. */
 function commandName([command = '']: readonly string[]): string {
   return basename(command).slice(0, MAX_COMMAND_NAME_CHARACTERS);
 }

@@ -54,7 +54,7 @@ function runInForeground(entry: string, environment: Readonly<Record<string, str
       child.kill(signal);
     };
     for (const signal of PASSED_ON) process.on(signal, passOn);
-    // Killed alone, this process would leave a node behind on whose ports no supervisor can start it again.
+    // If only this process is killed, an orphaned node would keep the ports and prevent a restart.
     const endWatch = child.pid === undefined ? () => undefined : watchOverOrphan(child.pid, null);
     child.once('error', (error) => reject(failure(`cannot start ${process.execPath}: ${messageOf(error)}`)));
     child.once('exit', (code, signal) => {

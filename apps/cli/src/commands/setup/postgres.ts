@@ -9,8 +9,8 @@ import { aborted, listenForStop, stopWithStdin } from '../../supervisor/stop-sig
 const KEEP_ALIVE_MS = 60_000;
 
 /**
- * A single embedded Postgres in the foreground, for programs of this repository that need a database of their own. It
- * prints one JSON line with the URL. Not shown in the help: its users' databases are none of Latchkey's business.
+ * Adds a hidden command that runs one Postgres in the foreground, for programs of this repository that need a database. It prints one
+ * JSON line with the URL.
  */
 export function addPostgresCommand(program: Command, output: Output): void {
   program
@@ -19,7 +19,7 @@ export function addPostgresCommand(program: Command, output: Output): void {
     .action(async ({ data }: { readonly data: string }) => {
       stopWithStdin();
       const signals = listenForStop(() => process.exit(EXIT_CODE.failure));
-      // A running server keeps nobody from ending.
+      // The server's child process does not keep the event loop alive.
       const keepAlive = setInterval(() => undefined, KEEP_ALIVE_MS);
       try {
         const database = await startEmbeddedPostgres({ dataDirectory: resolve(data), log: () => undefined });

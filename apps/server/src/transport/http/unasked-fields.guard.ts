@@ -4,8 +4,8 @@ import { notAnObject, unknownField } from '../dto.pipe.js';
 import { isRead, parametersOf } from './route-parameters.js';
 
 /**
- * Refuses a write that says more than its route asks for: `DELETE /v1/locks/nightly?lease=…` was meant for the lock of that lease, and
- * would take it from whoever holds it. What a route does ask for is checked by `DtoPipe`.
+ * Refuses a write that has fields although its route declares none. If `lease` were ignored, `DELETE /v1/locks/nightly?lease=…` would
+ * release the lock regardless of its holder. Declared fields are checked by `DtoPipe`.
  */
 @Injectable()
 export class UnaskedFieldsGuard implements CanActivate {

@@ -38,7 +38,7 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
   return settings;
 }
 
-/** Without padding zeros, which may mean an octal number or a code. */
+/** A decimal number without leading zeros, which could indicate an octal number or a code. */
 const DECIMAL = /^[+-]?((0|[1-9]\d*)(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 
 export function typedLike(held: unknown, text: string): unknown {

@@ -8,7 +8,7 @@ export const YAML_OPTIONS = {
   stringKeys: true,
   resolveKnownTags: false,
   prettyErrors: false,
-  // The parser's own check takes quadratic time.
+  // The parser's check for duplicate keys takes quadratic time.
   uniqueKeys: false,
 } as const;
 
@@ -78,12 +78,12 @@ const sourceToken = (
   indent,
 });
 
-/** A parser closes the collection, because it completes the items of a flow sequence only then. */
+/** Wraps the items in a document. A parser must close the collection, because only that completes the items of a flow sequence. */
 function documentOf(open: Collection, items: CST.CollectionItem[]): Iterable<CST.Token> {
   const start = [sourceToken('doc-start', '---', open), sourceToken('newline', '\n', open)];
   const chunk = Object.assign({ ...open }, { items });
   if (chunk.type === 'flow-collection') {
-    // Only the last item may be empty, and that of a chunk is not the last.
+    // YAML allows only the last item to be empty. The extra comma keeps the chunk's last item from counting as that one.
     items.push({ start: [sourceToken('comma', ',', open)] });
     const isMap = chunk.start.type === 'flow-map-start';
     chunk.end = [isMap ? sourceToken('flow-map-end', '}', open) : sourceToken('flow-seq-end', ']', open)];
@@ -93,7 +93,7 @@ function documentOf(open: Collection, items: CST.CollectionItem[]): Iterable<CST
   return parser.end();
 }
 
-/** It ends where the next item starts, because the length of a key is measured from there. */
+/** Creates the item that replaces a chunk. It ends where the next item starts, because the library measures a key's length from there. */
 function placeholder(open: Collection, name: string, endOffset: number): CST.CollectionItem {
   const { offset, indent } = open;
   const value: CST.FlowScalar = { type: 'scalar', source: name, offset: endOffset - name.length, indent };

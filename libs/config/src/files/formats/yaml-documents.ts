@@ -48,7 +48,7 @@ function* tokensOf(file: SourceFile, chunks: YamlChunks, tokensPerChunk: number)
       if (token.type === 'directive') directives.push(token);
       else if (token.type === 'document') directives = [];
       yield token;
-      // Each further one would be an error of its own, with a stack trace.
+      // Stops at the first invalid token, because the library would create an error with a stack trace for each.
       if (token.type !== 'error') continue;
       chunks.problem ??= new YAMLParseError([token.offset, token.offset], 'UNEXPECTED_TOKEN', token.message);
       return yield* parser.end();

@@ -34,7 +34,7 @@ function collectionPitfall({ text }: SourceFile, start: number, end: number): st
   return /\n *[A-Za-z_][\w.-]*(:(?!\/\/)| ?=)/.test(lines) ? 'is read as text; a key needs ": " after it' : null;
 }
 
-/** Completes a sentence that starts with the text. @param following what comes after it in the file */
+/** Returns a warning to print after the scalar's text, or null. @param following the text after the scalar in the file */
 function textPitfall({ value, type, tag, source = '' }: Scalar, following: string): string | null {
   if (typeof value !== 'string' || type !== 'PLAIN') return null;
   if (tag === '!') return 'has lost the "!" before it, which is a tag; put the value in quotes to keep it';

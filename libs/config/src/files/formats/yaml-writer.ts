@@ -9,7 +9,7 @@ const NEEDS_DOUBLE_QUOTES = /[^\S ]|^<<$|^=$|^\d{4}-\d\d?-\d\d?[Tt ]/;
 type Place = 'value' | 'key' | 'topKey';
 
 /**
- * Writes block YAML that readers of YAML 1.1, such as PyYAML, read alike. The library spells one scalar at a time, because its nodes
+ * Writes block YAML that means the same in YAML 1.1, which PyYAML reads. The library formats only one scalar at a time, because its nodes
  * for a whole namespace would not fit in memory.
  */
 export function writeYaml(tree: Tree): string {
@@ -44,7 +44,7 @@ function literalOf(value: unknown): string | null {
   return JSON.stringify(value).replaceAll(UNPRINTABLE, escaped);
 }
 
-/** Text such as `---` needs quotes in some places only. */
+/** Has the library format a string in its position, because text such as `---` needs quotes only in some positions. */
 function spelledIn(document: Document, text: unknown, place: Place): string {
   const scalar = new Scalar(text);
   const map = new Map([[scalar, 0]]);

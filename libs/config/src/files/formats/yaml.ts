@@ -63,7 +63,7 @@ function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
       }
     },
     Pair: (_, { key, value }) => {
-      // A null that is written stays a node, so this is a name in braces, as in a template.
+      // An explicit null would be a node, so this is a bare key in braces, such as a template's `{name}`.
       if (value === null && isScalar(key))
         file.warn(
           `${file.quote(JSON.stringify(key.value))} is read as a key with the value null; add ": " and a value, or put the text in quotes`,
