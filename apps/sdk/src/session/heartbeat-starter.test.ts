@@ -7,9 +7,10 @@ import { MainThreadHeartbeat } from './main-thread-heartbeat.js';
 
 const NODE_OF_HEARTBEAT = 'http://n3';
 
-async function deferredClient(sessionTtlMs = SESSION_TTL_MS) {
+async function deferredClient(sessionTtlMs = SESSION_TTL_MS, canConnect = true) {
   const world = new ClientWorld({ sessionTtlMs });
   const { clock, cluster } = world;
+  if (!canConnect) cluster.kill(NODE_OF_HEARTBEAT);
   const parts = { endpoints: [NODE_OF_HEARTBEAT], connector: cluster, clock, random: () => 0 };
   const create = vi.fn<(credentials: Credentials) => MainThreadHeartbeat>(() => new MainThreadHeartbeat(parts));
   const core = world.makeCore(new DeferredHeartbeat(create, {}));
@@ -76,6 +77,13 @@ describe('a deferred heartbeat', () => {
 
   it('starts at once for a short session', async () => {
     expect((await deferredClient(2_000)).create).toHaveBeenCalledTimes(1);
+  });
+
+  it('is not needed to keep a short session while it starts', async () => {
+    const { world, core } = await deferredClient(2_000, false);
+    const id = core.session?.id ?? '';
+    await world.clock.advance(6_000);
+    expect(core.session?.id).toBe(id);
   });
 
   it('works before a short lease is granted', async () => {

@@ -39,8 +39,8 @@ export class HeartbeatStarter {
   open(): void {
     // Between two renewals, a shorter session could fall below the allowance.
     if (this.parts.sessionTtlMs < 2 * START_ALLOWANCE_MS) this.start();
-    if (this.#isStarted) this.close();
-    else this.#scheduleRenewal();
+    // Also for a heartbeat that has started: on a busy machine, its thread may take longer than the session lasts.
+    if (this.#deferred !== null) this.#scheduleRenewal();
   }
 
   start(): void {
