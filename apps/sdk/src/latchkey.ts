@@ -18,7 +18,7 @@ import {
   type ReadWriteLock,
   type SemaphoreOptions,
 } from './locks/lock-kinds.js';
-import { optionCheck } from './option-warnings.js';
+import { optionCheck, warnOnce } from './option-warnings.js';
 import { consistencyField, type ConsistencyOptions } from './requests/read-consistency.js';
 
 const checkLease = optionCheck<{ readonly ttlMs: number }>('lease', { ttlMs: true });
@@ -67,9 +67,15 @@ export class Latchkey implements AsyncDisposable {
     return multiLock(this.core, names, options);
   }
 
-  /** Every lock that is held or waited for and whose name begins with `prefix`. */
+  /** The locks that are held or waited for and whose names begin with `prefix`. Warns if the list is cut; see `listLocks`. */
   async locks(prefix = ''): Promise<readonly WireLock[]> {
-    return (await this.listLocks(prefix)).locks;
+    const { locks, more } = await this.listLocks(prefix);
+    if (more === true)
+      warnOnce(
+        'LATCHKEY_LIST_TRUNCATED',
+        'locks() left out the locks beyond 10,000 or 3 MiB; use a longer prefix, or check `more` of listLocks()',
+      );
+    return locks;
   }
 
   /** As `locks`, with `more` set if the list was cut at 10,000 locks or 3 MiB. */
