@@ -38,9 +38,14 @@ export class ElectionsService {
       const wait = { waitMs: waitMs ?? 0, stayQueued: stayQueued ?? undefined };
       return await acquire({ space: SPACE, name, lease, ...wait, value: configBytes(value) });
     } catch (error) {
-      if (!(error instanceof WireError) || error.body.code !== 'LOCK_HELD') throw error;
-      const leader = jsonCandidate(error.body.details['holder'] ?? {});
-      throw wireError('LOCK_HELD', 'another lease is the leader', { leader });
+      if (!(error instanceof WireError)) throw error;
+      const { code, message, details } = error.body;
+      const holder = details['holder'] ?? {};
+      const leader = jsonCandidate(holder);
+      if (code === 'LOCK_HELD') throw wireError(code, 'another lease is the leader', { leader });
+      if (code !== 'LOCK_WAIT_TIMEOUT' || !('holder' in details)) throw error;
+      const owner = 'value' in leader ? leader.value : null;
+      throw wireError(code, message, { ...details, holder: { ...holder, owner }, leader });
     }
   }
 

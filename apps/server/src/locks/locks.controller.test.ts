@@ -87,6 +87,10 @@ it('runs an election between HTTP and SDK candidates', async () => {
     status: 409,
     body: { details: { leader: { value: 'sdk' } } },
   });
+  expect((await call('POST', `${path}/campaign`, { lease, waitMs: 1 })).body).toMatchObject({
+    code: 'LOCK_WAIT_TIMEOUT',
+    details: { leader: { value: 'sdk' }, holder: { owner: 'sdk' } },
+  });
   expect((await stream.until(4)).map(({ data }) => data['leader'])).toMatchObject([
     null,
     { value: { host: 'a' } },
