@@ -6,6 +6,8 @@ const lib = (name) => `^libs/${name}/`;
 const otherThan = (...allowed) => `^(?!${allowed.join('|')})`;
 const ADAPTER_SET_UP =
   '^apps/server/src/node/(socketio-peer-transport|lmdb-log-store|postgres-log-store|memory-log-store)\\.ts$';
+/** The pure part of the scheduler. */
+const STEPS = 'libs/scheduler/src/steps/';
 const TEST_FILE = '\\.test\\.ts$|/test-support/';
 
 const mayImportOnly = (name, from, allowed, comment) => ({
@@ -51,7 +53,7 @@ export default {
       from: { path: '^(libs|apps|test|tools)/([^/]+)/', pathNot: [TEST_FILE, NEST_TESTING_MODULE] },
       to: {
         path: '^(libs)/([^/]+)/',
-        pathNot: ['^$1/$2/', '^libs/[^/]+/src/index\\.ts$', '^libs/config/src/[^/]+/index\\.ts$'],
+        pathNot: ['^$1/$2/', '^libs/[^/]+/src/index\\.ts$', '^libs/(config|scheduler)/src/[^/]+/index\\.ts$'],
       },
     },
     mayImportOnly('raft-pure', lib('raft'), ['libs/raft/'], 'The Raft core imports nothing but itself.'),
@@ -59,7 +61,7 @@ export default {
     mayImportOnly(
       'state-machine-pure',
       lib('state-machine'),
-      ['libs/state-machine/', 'libs/bytes/'],
+      ['libs/state-machine/', 'libs/bytes/', STEPS],
       'The state machine imports only pure code.',
     ),
     noBuiltIns('state-machine', lib('state-machine')),
@@ -72,17 +74,20 @@ export default {
     noBuiltIns('linearizability', '^test/simulator/linearizability/'),
     mayImportOnly('bytes-pure', lib('bytes'), ['libs/bytes/'], 'The state machine imports it.'),
     noBuiltIns('bytes', lib('bytes')),
+    mayImportOnly('steps-pure', `^${STEPS}`, [STEPS], 'The state machine imports it.'),
+    noBuiltIns('steps', `^${STEPS}`),
+    mayImportOnly('scheduler', lib('scheduler'), ['libs/scheduler/'], 'The scheduler knows nothing of the work.'),
     mayImportOnly(
       'replica-owns-ports',
       lib('replica'),
-      ['libs/replica/', 'libs/raft/'],
+      ['libs/replica/', 'libs/scheduler/', 'libs/raft/'],
       'The driver knows Raft and its own ports.',
     ),
     noBuiltIns('replica', lib('replica')),
     mayImportOnly(
       'lessor',
       '^libs/node-service/src/lessor/',
-      ['libs/node-service/src/lessor/', 'libs/replica/', 'libs/state-machine/'],
+      ['libs/node-service/src/lessor/', 'libs/replica/', 'libs/scheduler/', 'libs/state-machine/'],
       'Counting leases needs a clock, a log to propose to and the state that lists them.',
     ),
     noBuiltIns('lessor', '^libs/node-service/src/lessor/'),
@@ -94,6 +99,7 @@ export default {
         'libs/config/src/(files|jobs|schemas)/',
         'libs/raft/',
         'libs/replica/',
+        'libs/scheduler/',
         'libs/state-machine/',
         'libs/contracts/',
       ],
@@ -106,7 +112,7 @@ export default {
     mayImportOnly(
       'storage-memory',
       lib('storage-memory'),
-      ['libs/storage-memory/', 'libs/replica/', 'libs/raft/'],
+      ['libs/storage-memory/', 'libs/replica/', 'libs/scheduler/', 'libs/raft/'],
       'Adapters know ports, not each other.',
     ),
     mayImportOnly(
@@ -118,7 +124,7 @@ export default {
     mayImportOnly(
       'storage-lmdb',
       lib('storage-lmdb'),
-      ['libs/storage-lmdb/', 'libs/replica/', 'libs/raft/', ...npm('lmdb')],
+      ['libs/storage-lmdb/', 'libs/replica/', 'libs/scheduler/', 'libs/raft/', ...npm('lmdb')],
       'Adapters know ports, not each other.',
     ),
     mayImportOnly(
@@ -128,6 +134,7 @@ export default {
         'libs/storage-postgres/',
         'libs/bytes/',
         'libs/replica/',
+        'libs/scheduler/',
         'libs/raft/',
         ...npm('typeorm', 'pg', 'reflect-metadata'),
       ],
@@ -141,6 +148,7 @@ export default {
         'libs/bytes/',
         'libs/tls/',
         'libs/replica/',
+        'libs/scheduler/',
         'libs/raft/',
         ...npm('socket\\.io', 'socket\\.io-client', 'engine\\.io', '@socket\\.io'),
       ],
@@ -182,20 +190,22 @@ export default {
       '^test/simulator/',
       [
         'test/simulator/',
+        'libs/storage-memory/',
         'libs/raft/',
         'libs/replica/',
+        'libs/scheduler/',
         'libs/state-machine/',
         'libs/node-service/',
         'libs/contracts/',
         'apps/sdk/',
       ],
-      'The simulator replaces adapters; it never runs them.',
+      'The simulator runs the memory stores, and replaces every other adapter.',
     ),
     mayImportOnly(
       'testing',
       lib('testing'),
       [
-        'libs/(testing|node-service|raft|replica|state-machine|storage-memory|contracts)/',
+        'libs/(testing|node-service|raft|replica|scheduler|state-machine|storage-memory|contracts)/',
         'apps/sdk/',
         ...npm('msgpackr'),
       ],
@@ -207,6 +217,7 @@ export default {
       [
         'apps/sdk/',
         'libs/config/src/rules/',
+        STEPS,
         'libs/contracts/',
         ...npm(
           'socket\\.io-client',
@@ -273,7 +284,8 @@ export default {
       comment:
         'cli, bench and demo reach a node by its wire or as a process. The file of a backup is a wire, too; what they have recorded they may have checked.',
       severity: 'error',
-      from: { path: '^(apps/cli|tools/(bench|demo))/' },
+      // Instructions are counted in one process.
+      from: { path: '^(apps/cli|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
       to: { path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|tls)/))' },
     },
     {

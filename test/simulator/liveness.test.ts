@@ -1,9 +1,12 @@
 import { nodeId, term } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
+import { damageDisk } from './faults/membership-faults.js';
+import { Operator } from './faults/operator.js';
 import { canInstallTokens, isSomebodyElectable, membersAmong, missesMember } from './liveness.js';
 import { freezeFaults, rewriteSettings } from './liveness-topology.js';
 import { planFor } from './plan.js';
-import { entry } from './test-support/facts.js';
+import { entry, writeLog } from './test-support/facts.js';
+import { Random } from './world/random.js';
 import { World } from './world/world.js';
 
 const SEED_OF_FIVE_NODES = 1;
@@ -15,7 +18,7 @@ function chain(entryCounts: readonly number[]): World {
   const world = new World({ ...planFor({ seed: SEED_OF_FIVE_NODES, profile: 'calm' }), nodeCount: entryCounts.length });
   for (const [place, node] of world.nodes.entries()) {
     const entries = Array.from({ length: entryCounts[place] ?? 0 }, (_, index) => entry(index + 1, 1));
-    node.disk.image.write({ hardState: { currentTerm: term(1), votedFor: null }, truncateFrom: null, entries });
+    writeLog(node.disk.image, entries, { currentTerm: term(1), votedFor: null });
     node.start();
     for (const [otherPlace, other] of world.nodes.entries()) {
       const isCut = Math.abs(place - otherPlace) > 1;
@@ -76,6 +79,19 @@ describe('the wait for the bootstrap token', () => {
     expect(canInstallTokens([leader])).toBe(false);
     await world.runUntil(world.nowMs + SETTLE_MS);
     expect(canInstallTokens([leader])).toBe(true);
+  });
+
+  it('is not made endless by a damaged disk', async () => {
+    const { world } = await firstLeader(1, 'secure');
+    const random = new Random(1, 'damage');
+    const isDamaged = () => {
+      damageDisk({ world, random, operator: new Operator(world, random) });
+      return world.nodes.some(({ disk }) => disk.image.damage !== null);
+    };
+    await world.runUntil(SETTLE_MS, () => world.nodes.every(({ disk }) => disk.image.lastIndex > 0));
+    expect(isDamaged()).toBe(false);
+    await world.runUntil(world.nowMs + SETTLE_MS);
+    expect(isDamaged()).toBe(true);
   });
 
   it('is excused only by a member that is down or cut off', async () => {

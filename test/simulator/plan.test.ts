@@ -6,7 +6,7 @@ const SEEDS = Array.from({ length: 400 }, (_, seed) => seed);
 describe('the plan of a run', () => {
   it('turns each class on in about half of all runs', () => {
     const plans = SEEDS.map((seed) => planFor({ seed, profile: 'stores' }));
-    for (const name of FAULT_CLASSES.filter((each) => each !== 'tinySteps')) {
+    for (const name of FAULT_CLASSES) {
       const share = plans.filter(({ faults }) => faults[name] !== undefined).length / plans.length;
       expect(share, name).toBeGreaterThan(0.4);
       expect(share, name).toBeLessThan(0.6);

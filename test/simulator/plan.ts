@@ -49,9 +49,6 @@ export const FAULT_CLASSES = [
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];
 
-/** `tinySteps` makes nodes many times slower, so it is on only if requested by name. */
-const DRAWN_CLASSES = FAULT_CLASSES.filter((name) => name !== 'tinySteps');
-
 /** A node recovers from these faults by rejoining with an empty store. */
 const REJOIN_CLASSES: readonly FaultClass[] = ['amnesia', 'bitRot', 'divergedState'];
 
@@ -78,14 +75,14 @@ export const PROFILES = [
 export type Profile = (typeof PROFILES)[number];
 
 /** The faults that nodes tolerate without checking store identities. */
-const SWARM_CLASSES = DRAWN_CLASSES.filter((name) => !REJOIN_CLASSES.includes(name));
+const SWARM_CLASSES = FAULT_CLASSES.filter((name) => !REJOIN_CLASSES.includes(name));
 
-/** Classes that a profile draws from; `stores` draws from all. */
+/** Classes that a profile draws from, besides `tinySteps`; `stores` draws from all. */
 const CLASSES_OF: Readonly<Record<Profile, readonly FaultClass[]>> = {
   swarm: SWARM_CLASSES,
-  stores: DRAWN_CLASSES,
+  stores: FAULT_CLASSES,
   // With a bootstrap token.
-  secure: DRAWN_CLASSES,
+  secure: FAULT_CLASSES,
   fleet: SWARM_CLASSES,
   calm: [],
   benchmark: [],
@@ -221,7 +218,7 @@ export function planFor({
     // Each class has its own random stream, so that adding a class does not change the runs without it.
     const own = new Random(seed, `fault ${STREAM_LABELS[name] ?? name}`);
     const [isOn, intensity] = [own.chance(0.5), intensityScale * own.between(0.05, 1)];
-    const isDrawn = isOn && CLASSES_OF[profile].includes(name);
+    const isDrawn = isOn && (name === 'tinySteps' || CLASSES_OF[profile].includes(name));
     if ((isDrawn || including.includes(name)) && !without.includes(name)) faults[name] = intensity;
   }
   const electionTimeoutMs = random.pick([150, 300, 500, 1_000]);

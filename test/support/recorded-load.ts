@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import {
   checkByRevision,
   checkRegistersBySearch,
@@ -6,6 +5,7 @@ import {
   type Operation,
 } from '../simulator/linearizability/index.js';
 import { connect, LatchkeyError, OutcomeUnknownError, type Latchkey } from '@latchkey/sdk';
+import { connectSpread, Load } from './load.js';
 import { waitFor } from './wait-for.js';
 
 const CLIENTS = 3;
@@ -21,23 +21,28 @@ const OPERATIONS_PER_KEYS = 300;
 const PATIENCE_MS = 60_000;
 
 /** Clients that write unique values and read, one operation at a time each, and remember what they were told. */
-export class RecordedLoad {
+export class RecordedLoad extends Load {
+  /** Errors that are safe to retry. They do not count as failures. */
+  readonly refusals: unknown[] = [];
   private readonly operations: Operation[] = [];
   private acknowledged = 0;
-  private isRunning = true;
-  private ended: Promise<unknown> = Promise.resolve();
 
-  private constructor(private readonly endpoints: readonly string[]) {}
+  private constructor(
+    clients: Latchkey[],
+    private readonly endpoints: readonly string[],
+  ) {
+    super(clients);
+  }
 
-  static async start(endpoints: readonly string[]): Promise<RecordedLoad> {
-    const load = new RecordedLoad(endpoints);
-    const clients = await Promise.all(
-      Array.from({ length: CLIENTS }, (_, position) => {
-        const rotated = [...endpoints.slice(position), ...endpoints.slice(0, position)];
-        return connect({ endpoints: rotated, requestTimeoutMs: REQUEST_TIMEOUT_MS });
-      }),
-    );
-    load.ended = Promise.all(clients.map((client, position) => load.work(client, `client ${position}`)));
+  static async start(
+    endpoints: readonly string[],
+    { clientCount = CLIENTS, pauseMs = PAUSE_MS } = {},
+  ): Promise<RecordedLoad> {
+    const load = new RecordedLoad(await connectSpread(endpoints, clientCount, REQUEST_TIMEOUT_MS), endpoints);
+    for (const [position, client] of load.clients.entries()) {
+      const step = (count: number): Promise<void> => load.step(client, `client ${position}`, count);
+      load.repeat(step, () => pauseMs);
+    }
     return load;
   }
 
@@ -47,10 +52,10 @@ export class RecordedLoad {
     await waitFor(`${count} more writes`, () => (this.acknowledged >= wanted ? true : null), PATIENCE_MS);
   }
 
-  /** Ends the clients. */
-  async stop(): Promise<void> {
-    this.isRunning = false;
-    await this.ended;
+  /** @throws the first failure */
+  override async stop(): Promise<void> {
+    await super.stop();
+    this.throwFailure();
   }
 
   /** Everything that contradicts what the clients were told, by the store's own history and by what they saw alone. */
@@ -61,17 +66,10 @@ export class RecordedLoad {
     return [...byRevision, ...bySearch].map(({ message }) => message);
   }
 
-  private async work(client: Latchkey, name: string): Promise<void> {
-    try {
-      for (let count = 0; this.isRunning; count += 1) {
-        const key = `${PREFIX}${Math.floor(count / OPERATIONS_PER_KEYS)}/${count % KEYS_AT_A_TIME}`;
-        if (count % 4 === 3) await this.read(client, { name, key });
-        else await this.write(client, { name, key, value: `${name} #${count}` });
-        await pause(PAUSE_MS);
-      }
-    } finally {
-      await client.close();
-    }
+  private step(client: Latchkey, name: string, count: number): Promise<void> {
+    const key = `${PREFIX}${Math.floor(count / OPERATIONS_PER_KEYS)}/${count % KEYS_AT_A_TIME}`;
+    if (count % 4 === 3) return this.read(client, { name, key });
+    return this.write(client, { name, key, value: `${name} #${count}` });
   }
 
   private async write(client: Latchkey, what: { name: string; key: string; value: string }): Promise<void> {
@@ -87,8 +85,10 @@ export class RecordedLoad {
     } catch (error) {
       // "Safe to retry" is a promise too: that nothing was done.
       if (error instanceof OutcomeUnknownError) record({ type: 'unknown' });
-      else if (isRefusal(error)) record({ type: 'failed', returnedAtMs: performance.now() });
-      else throw error;
+      else if (isRefusal(error)) {
+        this.refusals.push(error);
+        record({ type: 'failed', returnedAtMs: performance.now() });
+      } else throw error;
     }
   }
 
@@ -102,10 +102,12 @@ export class RecordedLoad {
       this.operations.push({ type: 'read', client: name, key, invokedAtMs, ending });
     } catch (error) {
       if (!isRefusal(error)) throw error;
+      this.refusals.push(error);
     }
   }
 
-  private async history(): Promise<readonly AppliedWrite[]> {
+  /** The load's writes, as a new watch from the first revision reports them. */
+  async history(): Promise<readonly AppliedWrite[]> {
     const client = await connect({ endpoints: this.endpoints, requestTimeoutMs: REQUEST_TIMEOUT_MS });
     try {
       const { revision: lastRevision } = await client.kv.put('recorded-end', 'reached');

@@ -1,4 +1,5 @@
 import { inProcessJobs, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
+import { schedulerOf } from '@latchkey/scheduler';
 import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from './lessor/index.js';
 import { createReplica, type Clock, type PeerTransport, type StoreWitness } from '@latchkey/replica';
 import { AdministrationHandler } from './administration/administration-handler.js';
@@ -24,7 +25,6 @@ import { LockView } from './locks/lock-view.js';
 import { QueueTimes } from './locks/queue-times.js';
 import { Waiters } from './locks/waiters.js';
 import type { NodeOptions } from './node-options.js';
-import { pacerOf } from './pacing/pacer.js';
 import type { Loggers } from './ports/loggers.js';
 import type { RandomSource } from './ports/random.js';
 import type { Stores } from './ports/stores.js';
@@ -156,7 +156,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     stop,
     connect: (link, principal, slot) =>
       new ClientConnection(
-        { access, executor, watches, evictions, rollouts, limits: options, pacer: pacerOf(clock) },
+        { access, executor, watches, evictions, rollouts, limits: options, scheduler: schedulerOf(clock) },
         link,
         principal,
         slot,
@@ -173,8 +173,8 @@ function configParts(
   const { reader } = node.state;
   const readBarrier = (): Promise<unknown> => node.serving.readBarrier();
   const sealer = new SecretSealer(new AesGcmCipher(limits.encryptionKeys ?? new Map(), random), limits.nodeId);
-  const checker = new SchemaChecker({ reader, sealer, jobs, pacer: pacerOf(clock) });
-  const secrets = new SecretWrites(sealer, reader, readBarrier, pacerOf(clock));
+  const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
+  const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));
   const order = new SessionOrder(clock);
   const proposer = new ValidatingProposer({ proposer: core.proposer, reader, checker, secrets, order });
   return {
@@ -220,9 +220,9 @@ function attachLocks({ node, access, clock, proposer }: Core, leases: LeaseClien
   node.state.onReplaced(() => times.replaced(reader));
   const waiters = new Waiters();
   node.state.onApplyInParts((result) => waiters.applied(result));
-  node.state.onReplaced(() => waiters.replaced());
+  node.state.onReplaced(() => void schedulerOf(clock).share(waiters.recheckAll(), 'apply'));
   // After the other listeners of the entry: a waiter may propose, or read the queue's times.
-  access.onChange(() => clock.defer(() => waiters.replaced()));
+  access.onChange(() => void schedulerOf(clock).later(waiters.recheckAll(), 'apply'));
   node.awaitCommitsWhile(() => waiters.size > 0);
   return {
     clock,

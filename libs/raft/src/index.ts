@@ -14,4 +14,5 @@ export type { RaftConfig } from './raft-config.js';
 export { RaftNode } from './raft-node.js';
 export type { DurableRaftState } from './raft-state.js';
 export type { PeerProgress, RaftStatus } from './raft-status.js';
+export { seededRandom } from './random-source.js';
 export type { LogPosition, SnapshotMeta } from './log/snapshot-meta.js';

@@ -63,3 +63,4 @@ export { createReplica } from './create-replica.js';
 export type { ReplicaErrorCode, RetryClass } from './replica-error.js';
 export { ReplicaError } from './replica-error.js';
 export { ByteSlab } from './proposals/byte-slab.js';
+export { StateRestorer } from './snapshots/state-restorer.js';

@@ -1,23 +1,11 @@
 /** Inputs handled in one turn of the driver. The rest wait for the next, so that timers and sockets can run. */
 export const MAX_INPUTS_PER_TURN = 512;
 
-/** Entries applied in one turn: a replay of a long log must not keep heartbeats waiting. */
-export const MAX_APPLIES_PER_TURN = 128;
-
-/** Bytes of entries applied in one turn. A single entry can batch thousands of writes from many clients. */
-export const MAX_APPLIED_BYTES_PER_TURN = 64 * 1024;
-
-/** With a backlog of this size, a turn may apply as much: a busy leader takes in more per turn than the usual limit. */
-export const CATCH_UP_BYTES_PER_TURN = 1024 * 1024;
-
 /**
  * A leader refuses proposals while this much of its log waits to be applied, or to be written to its own disk. Faster
  * followers go on committing, so the limit on uncommitted entries does not bound either.
  */
 export const MAX_LEADER_BACKLOG_BYTES = 32 * 1024 * 1024;
-
-/** Time spent applying in one turn. Even a small entry can make the state machine read thousands of records. */
-export const MAX_APPLY_MS_PER_TURN = 10;
 
 /** Entry bytes in one persist batch; a single larger persist effect still travels alone. */
 export const MAX_PERSIST_BATCH_BYTES = 1024 * 1024;
@@ -127,7 +115,7 @@ export const MAX_MEMBERSHIP_REQUESTS = 16;
  */
 export const OTHER_PEER_ELECTION_TIMEOUTS = 4;
 
-/** Bytes of rows passed to the state machine in one turn of a restore. A single larger row is passed alone. */
+/** Bytes of rows passed to the state machine in one step of a restore. A single larger row is passed alone. */
 export const RESTORE_PAGE_BYTES = 64 * 1024;
 
 /** Bounds of the exponential backoff between attempts to save a checkpoint. */

@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { KeyRange } from './mvcc/key-range.js';
 import type { Key, LeaseId, Revision } from './ids.js';
 import type { KeyRecord, PastRecord } from './mvcc/key-record.js';
@@ -61,9 +62,6 @@ export type RangeQuery = {
 
 type RangeOf<Version> = { readonly records: readonly Version[]; readonly count: number; readonly more: boolean };
 
-/** A long read that does a bounded amount of work per `next` call. Entries may be applied between two steps. */
-export type ReadSteps<Result> = Generator<void, Result, void>;
-
 /** A read of events stops at the end of the revision in which it reaches either limit. */
 export type EventLimits = { readonly maxRevisions: number; readonly maxEvents: number };
 
@@ -111,7 +109,7 @@ export interface StateReader {
   range(query: RangeQuery & { readonly revision: null }): RangeResult;
   range(query: RangeQuery): PastRangeResult | Refusal;
   /** As `range`, in steps. Also refused as COMPACTED if the revision is compacted between two steps. */
-  rangeSteps(query: RangeQuery & { readonly revision: Revision }): ReadSteps<PastRangeResult | Refusal>;
+  rangeSteps(query: RangeQuery & { readonly revision: Revision }): Steps<PastRangeResult | Refusal>;
   /** Whether this version can still be read, at some revision. */
   isReadable(version: Pick<PastRecord, 'key' | 'modRevision'>): boolean;
   /** Every version of `key` still held, oldest first; `null` values mark deletions. */
@@ -123,7 +121,7 @@ export interface StateReader {
    */
   eventsFrom(fromRevision: Revision, maxRevisions: number): readonly PastRevisionEvents[] | Refusal;
   /** As `eventsFrom`, in steps. Also refused as COMPACTED if `fromRevision` is compacted between two steps. */
-  eventSteps(fromRevision: Revision, limits: EventLimits): ReadSteps<readonly PastRevisionEvents[] | Refusal>;
+  eventSteps(fromRevision: Revision, limits: EventLimits): Steps<readonly PastRevisionEvents[] | Refusal>;
   lease(leaseId: LeaseId): LeaseInfo | null;
   /**
    * The keys attached to a live lease, in an order that differs between nodes. The result is usually not a copy, so

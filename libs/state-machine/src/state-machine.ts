@@ -1,3 +1,4 @@
+import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
 import { emptyState, type ApplyContext, type ReplicatedState } from './apply/apply-context.js';
 import { CURRENT_BEHAVIOUR, type Behaviour } from './behaviour-flags.js';
 import { behaviourOf, decodeOrNull } from './codec/command-batch-codec.js';
@@ -17,7 +18,6 @@ import type {
   LeaseInfo,
   EventLimits,
   NamePage,
-  ReadSteps,
   PastRangeResult,
   QueueEntryInfo,
   QueueKeyDetails,
@@ -34,13 +34,10 @@ import type { LockHistoryReader } from './locks/lock-history.js';
 import type { AuthReader } from './auth/auth-state.js';
 import { entryContext } from './apply/entry-context.js';
 import { needsSteps } from './apply/entry-work.js';
-import { finish, Pace, stepsOf, UNPACED, type Steps } from './apply/steps.js';
+import { finish, Pace, stepsOf, UNPACED } from './apply/steps.js';
 import { UnfinishedEntry } from './apply/unfinished-entry.js';
 import type { QueueReader } from './locks/queue-reader.js';
 import type { KeySpace } from './mvcc/key-space.js';
-
-/** Records read or written per step of a large entry: a few milliseconds. A full frame of puts fits in one step. */
-const WORK_PER_STEP = 2_048;
 
 /** The position and timestamp of a log entry. */
 export type EntryMeta = {
@@ -53,7 +50,7 @@ export type EntryMeta = {
 export type StateMachineOptions = {
   /** How many bytes of superseded values may stay in memory after a checkpoint has saved them. */
   readonly maxHotHistoryBytes?: number;
-  /** See `beginApply`. With 0 every entry pauses wherever it can. */
+  /** See `beginApply`. By default a full frame of puts fits in one step. With 0 every entry pauses wherever it can. */
   readonly workPerStep?: number | undefined;
 };
 
@@ -75,7 +72,7 @@ export class StateMachine implements StateReader {
   #unfinished: UnfinishedEntry | null = null;
   readonly #workPerStep: number;
 
-  constructor({ maxHotHistoryBytes, workPerStep = WORK_PER_STEP }: StateMachineOptions = {}) {
+  constructor({ maxHotHistoryBytes, workPerStep = 2 * WORK_PER_STEP }: StateMachineOptions = {}) {
     this.#workPerStep = workPerStep;
     this.#state = emptyState(maxHotHistoryBytes);
   }
@@ -321,7 +318,7 @@ export class StateMachine implements StateReader {
     return this.#keySpace.range(query);
   }
 
-  rangeSteps(query: RangeQuery & { readonly revision: Revision }): ReadSteps<PastRangeResult | Refusal> {
+  rangeSteps(query: RangeQuery & { readonly revision: Revision }): Steps<PastRangeResult | Refusal> {
     return rangeSteps(() => this.#keySpace.historyView(), query);
   }
 
@@ -343,7 +340,7 @@ export class StateMachine implements StateReader {
     return this.#keySpace.eventsFrom(fromRevision, maxRevisions);
   }
 
-  eventSteps(fromRevision: Revision, limits: EventLimits): ReadSteps<readonly PastRevisionEvents[] | Refusal> {
+  eventSteps(fromRevision: Revision, limits: EventLimits): Steps<readonly PastRevisionEvents[] | Refusal> {
     return eventSteps(() => this.#keySpace.historyView(), fromRevision, limits);
   }
 

@@ -10,29 +10,49 @@ import {
   type StateRow,
   type StateRowChange,
 } from '@latchkey/replica';
+import { eachInSteps, eventLoopScheduler, WORK_PER_STEP, type Scheduler, type Steps } from '@latchkey/scheduler';
 import type { MemoryDisk, MemoryProcess, RowsByKey } from './memory-disk.js';
 import { MemoryCheckpointView } from './memory-checkpoint-view.js';
-import { copyOfRow, rowKeyOf } from './memory-rows.js';
+import { copyOfRow, inKeyOrder, rowKeyOf } from './memory-rows.js';
+
+const MAX_CHANGES_IN_PLACE = 8 * WORK_PER_STEP;
 
 /**
  * The checkpoints on a memory disk, of the same process as the `MemoryLogStore` that is made on it beside this one.
- * Keeps every duty of the port except that a disk is only memory.
+ * It meets the whole contract except durability.
  */
 export class MemoryCheckpointStore implements CheckpointStore {
   private readonly process: MemoryProcess;
   private staging: MemoryStaging | null = null;
 
-  constructor(private readonly disk: MemoryDisk) {
+  constructor(
+    private readonly disk: MemoryDisk,
+    private readonly scheduler: Scheduler = eventLoopScheduler,
+  ) {
     this.process = disk.join('checkpoints');
   }
 
-  async save({ meta, changes }: Checkpoint): Promise<void> {
+  async save(checkpoint: Checkpoint): Promise<void> {
     this.assertOwner();
+    await this.scheduler.later(this.saveInSteps(checkpoint));
+  }
+
+  private *saveInSteps({ meta, changes }: Checkpoint): Steps {
     const taken: StateRowChange[] = [];
     for (const page of changes) {
       for (const { key, value } of page) taken.push({ key: key.slice(), value: value === null ? null : value.slice() });
-      // As on a disk, others run between two pages.
-      await Promise.resolve();
+      yield page.length;
+    }
+    const stored = this.disk.checkpoint?.rows ?? new Map<string, StateRow>();
+    // Nobody may see half of a save, so changes that take several steps go into a copy.
+    const rows: RowsByKey = taken.length > MAX_CHANGES_IN_PLACE ? new Map() : stored;
+    const change = ({ key, value }: StateRowChange): void => {
+      if (value === null) rows.delete(rowKeyOf(key));
+      else rows.set(rowKeyOf(key), { key, value });
+    };
+    if (rows !== stored) {
+      yield* eachInSteps(stored, ([key, row]) => rows.set(key, row));
+      yield* eachInSteps(taken.splice(0), change);
     }
     this.assertOwner();
     const { checkpoint, base, entries } = this.disk;
@@ -41,11 +61,7 @@ export class MemoryCheckpointStore implements CheckpointStore {
       `checkpoint ${meta.index} is older than the stored checkpoint`,
     );
     invariant(meta.index <= base.index + entries.length, `checkpoint ${meta.index} is beyond the end of the log`);
-    const rows = checkpoint?.rows ?? new Map<string, StateRow>();
-    for (const { key, value } of taken) {
-      if (value === null) rows.delete(rowKeyOf(key));
-      else rows.set(rowKeyOf(key), { key, value });
-    }
+    taken.forEach(change);
     this.disk.checkpoint = { meta, rows };
   }
 
@@ -59,7 +75,9 @@ export class MemoryCheckpointStore implements CheckpointStore {
   async openView(): Promise<CheckpointView | null> {
     this.assertOwner();
     const { checkpoint } = this.disk;
-    return checkpoint === null ? null : new MemoryCheckpointView(checkpoint.meta, checkpoint.rows);
+    if (checkpoint === null) return null;
+    const rows = await this.scheduler.share(inKeyOrder([...checkpoint.rows.values()]), 'background');
+    return new MemoryCheckpointView(checkpoint.meta, rows, this.scheduler);
   }
 
   async compactLog(base: LogPosition): Promise<void> {

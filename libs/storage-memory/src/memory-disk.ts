@@ -60,7 +60,11 @@ export class MemoryDisk {
   isDamaged = false;
   private newestProcess = new MemoryProcess();
 
-  constructor(storeId: StoreId = 'memory') {
+  /** @param newMark generates the random mark of a claim */
+  constructor(
+    storeId: StoreId = 'memory',
+    private readonly newMark: () => number = () => randomInt(MARK_COUNT),
+  ) {
     const nothing = { wantsVoteBack: false, founders: null, joinedIndex: logIndex(0), lost: null };
     this.identity = { storeId, epoch: 0, claims: [], ...nothing, peers: new Map() };
   }
@@ -81,7 +85,7 @@ export class MemoryDisk {
   /** The present one, under a new mark. */
   rememberClaim(): void {
     const { identity } = this;
-    identity.claims = rememberedClaims(identity.claims, { epoch: identity.epoch, mark: randomInt(MARK_COUNT) });
+    identity.claims = rememberedClaims(identity.claims, { epoch: identity.epoch, mark: this.newMark() });
   }
 
   /** Log store, checkpoint store and identity store made one after the other, in any order, are of the same process. */

@@ -1,4 +1,5 @@
 import type { StateRow } from '@latchkey/replica';
+import { sortInSteps, type Steps } from '@latchkey/scheduler';
 
 /** One character for each byte, so that the strings sort as the bytes do. */
 export function rowKeyOf(key: Uint8Array): string {
@@ -8,3 +9,6 @@ export function rowKeyOf(key: Uint8Array): string {
 export function copyOfRow({ key, value }: StateRow): StateRow {
   return { key: key.slice(), value: value.slice() };
 }
+
+export const inKeyOrder = (rows: readonly StateRow[]): Steps<StateRow[]> =>
+  sortInSteps(rows, (one, other) => Buffer.compare(one.key, other.key));

@@ -3,11 +3,12 @@ import { MAX_VALUE_BYTES } from '@latchkey/contracts';
 import { createNodeService, type NodeOptions, type NodeService, type PartLogger } from '@latchkey/node-service';
 import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
+import { schedulerOf } from '@latchkey/scheduler';
 import { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '@latchkey/storage-memory';
 import type { PeerNetwork } from './peer-network.js';
 
 /** A server's defaults, and a key so that secret settings work. */
-const SETTINGS = {
+export const SETTINGS = {
   join: false,
   canHavePeers: true,
   heartbeatMs: 150,
@@ -22,7 +23,7 @@ const SETTINGS = {
 };
 
 const drop = (): void => undefined;
-const SILENT: PartLogger = { trace: drop, debug: drop, info: drop, warn: drop, error: drop, fatal: drop };
+export const SILENT: PartLogger = { trace: drop, debug: drop, info: drop, warn: drop, error: drop, fatal: drop };
 
 /** Only a name: `.invalid` never resolves (RFC 6761). */
 export const endpointOf = (id: string): string => `http://${id}.latchkey-testing.invalid`;
@@ -51,16 +52,17 @@ export class TestNode {
   async start(overrides: Partial<NodeOptions> = {}): Promise<void> {
     const { members, network, clock, random, logger = SILENT } = this.cluster;
     const peers = new Map(members.map((member) => [member, endpointOf(member)]));
+    const nodeClock = this.clockUntilCrash();
     const service = createNodeService({
       options: { ...SETTINGS, nodeId: this.id, clusterId: 'test', peers, joiningPeers: new Map(), ...overrides },
       stores: {
         logStore: new MemoryLogStore(this.disk),
-        checkpoints: new MemoryCheckpointStore(this.disk),
+        checkpoints: new MemoryCheckpointStore(this.disk, schedulerOf(nodeClock)),
         identity: new MemoryIdentityStore(this.disk),
         verifier: null,
       },
       transport: network.transport(this.id),
-      clock: this.clockUntilCrash(),
+      clock: nodeClock,
       random: {
         integer: (bound) => Math.floor(random() * bound),
         bytes: (count) => randomBytes(count),

@@ -23,11 +23,8 @@ function logPlace(seed = 1) {
 }
 
 const subject = 'contract: simulated disk';
-/** Nodes share the bytes of entries, to save time; that nobody changes them is checked at the end of each run. */
-const SHARES_BYTES = 'data that is a view into a larger buffer';
-const copyingAside = logStoreChecks.filter(({ name }) => !name.startsWith(SHARES_BYTES));
 
-registerConformance(runner, `log store ${subject}`, copyingAside, async () => logPlace());
+registerConformance(runner, `log store ${subject}`, logStoreChecks, async () => logPlace());
 registerConformance(runner, `checkpoint store ${subject}`, checkpointStoreChecks, async () => new SimulatedPlace());
 
 for (const seed of SEEDS) {

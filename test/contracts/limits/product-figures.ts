@@ -130,7 +130,7 @@ export const PRODUCT_FIGURES: Readonly<Record<string, readonly unknown[]>> = {
   'Socket.IO: Time for the handshake': shared([SERVER_OPTIONS.connectTimeout, SERVER_OPTIONS.pingTimeout]),
   'Socket.IO: Pending requests': [contracts.MAX_PENDING_REQUESTS_PER_CONNECTION],
   'Socket.IO: Watches': [contracts.MAX_WATCHES_PER_CONNECTION],
-  'Socket.IO: Data queued': transport('socket-io/send-backlog', 'MAX_READ_BYTES', 'MAX_BYTES'),
+  'Socket.IO: Data queued': service('requests/unread-output', 'REFUSE_READS_BYTES', 'DISCONNECT_BYTES'),
   'SDK: Watches': [contracts.MAX_WATCHES_PER_CONNECTION],
   'SDK: Pending requests': sdk('requests/request-pipeline', 'MAX_PENDING_REQUESTS'),
   'SDK: One request': sdk('requests/request-size', 'MAX_REQUEST_ESTIMATED_BYTES'),
@@ -151,7 +151,7 @@ export const PRODUCT_FIGURES: Readonly<Record<string, readonly unknown[]>> = {
   'Client wire: Client name': [contracts.MAX_CLIENT_NAME_CHARACTERS],
   'Client wire: Pending requests': [contracts.MAX_PENDING_REQUESTS_PER_CONNECTION],
   'Client wire: Unacknowledged': [state.MAX_SESSION_OUTCOMES, state.MAX_SESSION_OUTCOME_BYTES],
-  'Client wire: Unread responses': service('requests/client-connection', 'MAX_UNSENT_ANSWER_BYTES'),
+  'Client wire: Unread responses': service('requests/unread-output', 'REFUSE_READS_BYTES'),
   'Plug-ins: Options': server('settings/plugin-settings', 'MAX_OPTIONS_BYTES'),
   'Plug-ins: Command': server('embedding/custom-replica', 'MAX_COMMAND_BYTES'),
 };

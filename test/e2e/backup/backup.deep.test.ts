@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { connect, operation, type Latchkey, type Lock } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
+import { Load } from '../../support/load.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
@@ -28,36 +29,28 @@ type BackupAnswer = {
 };
 
 /** Writers that put a pair of keys in one transaction, over and over: `left/<n>` and `right/<n>` always have one value. */
-class PairLoad {
+class PairLoad extends Load {
   /** The highest value that was acknowledged, by writer. */
   readonly acknowledged: number[] = Array.from({ length: WRITERS }, () => 0);
-  private isRunning = true;
-  private readonly ended: Promise<unknown>;
 
   constructor(client: Latchkey) {
-    this.ended = Promise.all(this.acknowledged.map((_, writer) => this.write(client, writer)));
+    super();
+    for (const writer of this.acknowledged.keys()) this.repeat((count) => this.write(client, writer, count + 1));
   }
 
   get count(): number {
     return this.acknowledged.reduce((sum, value) => sum + value, 0);
   }
 
-  async stop(): Promise<void> {
-    this.isRunning = false;
-    await this.ended;
-  }
-
-  private async write(client: Latchkey, writer: number): Promise<void> {
-    for (let value = 1; this.isRunning; value += 1) {
-      const pair = ['left', 'right'].map((side) => operation.put(`${side}/${writer}`, String(value)));
-      // And one that stays, so that the rows are many.
-      const kept = operation.put(`kept/${writer}/${value}`, 'x'.repeat(value % 500));
-      await client.kv
-        .txn()
-        .then(...pair, kept)
-        .commit();
-      this.acknowledged[writer] = value;
-    }
+  private async write(client: Latchkey, writer: number, value: number): Promise<void> {
+    const pair = ['left', 'right'].map((side) => operation.put(`${side}/${writer}`, String(value)));
+    // And one that stays, so that the rows are many.
+    const kept = operation.put(`kept/${writer}/${value}`, 'x'.repeat(value % 500));
+    await client.kv
+      .txn()
+      .then(...pair, kept)
+      .commit();
+    this.acknowledged[writer] = value;
   }
 }
 
@@ -96,6 +89,7 @@ beforeAll(async () => {
   const countThen = load.count;
   await waitFor('load after the backup', () => (load.count > countThen + WRITERS ? true : null));
   await load.stop();
+  expect(load.failures).toEqual([]);
   takenAfter = await oldClient.lock('taken-after').acquire();
   lastRevision = (await oldClient.kv.put('after', 'the backup')).revision;
 });

@@ -1,11 +1,10 @@
-import fc from 'fast-check';
+import { seededRandom } from '@latchkey/raft';
 
-const RANGE = 2 ** 31;
-let stream: Iterator<number> | undefined;
+let stream = seededRandom(1, 'nest');
 
 export function seedRandom(seed: number) {
-  [stream] = fc.sample(fc.noBias(fc.infiniteStream(fc.nat(RANGE - 1))), { seed, numRuns: 1 });
+  stream = seededRandom(seed, 'nest');
 }
 
 /** Not `Math.random`, from which Nest draws a number of values that depends on earlier runs. */
-export const random = () => Number(stream?.next().value) / RANGE;
+export const random = () => stream();

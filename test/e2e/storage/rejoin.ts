@@ -3,6 +3,8 @@ import { expect } from 'vitest';
 import type { ServerCluster } from '../../support/server-cluster.js';
 import type { WriteLoad } from '../../support/write-load.js';
 
+const READERS = 64;
+
 export const metricsOf = async (cluster: ServerCluster, id: string): Promise<string> =>
   (await fetch(`${cluster.url(id)}/metrics`)).text();
 
@@ -39,7 +41,11 @@ export async function expectRejoined(
   expect(await metricsOf(cluster, id)).toContain(`latchkey_rejoining{reason="${reason}"} 0`);
   expect(new Set((await cluster.settled()).map(({ stateHash }) => stateHash)).size).toBe(1);
   expect(load.acknowledged.size).toBeGreaterThan(0);
-  for (const [key, value] of load.acknowledged) expect((await client.kv.get(key))?.text()).toBe(value);
+  const unread = load.acknowledged.entries();
+  const read = async (): Promise<void> => {
+    for (const [key, value] of unread) expect((await client.kv.get(key))?.text()).toBe(value);
+  };
+  await Promise.all(Array.from({ length: READERS }, read));
   const gone = cluster.ids.find((other) => other !== id) ?? '';
   await cluster.kill(gone);
   await cluster.leader();

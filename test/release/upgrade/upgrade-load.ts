@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Latchkey, connect } from '@latchkey/sdk';
 import { expect } from 'vitest';
+import { Load } from '../../support/load.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const PATIENCE_MS = 60_000;
@@ -8,17 +9,12 @@ const PAUSE_MS = 50;
 const ROUNDS_PER_STEP = 12;
 
 /** Lock, write and watch load, with one client for each given SDK build. */
-export class UpgradeLoad implements AsyncDisposable {
-  private readonly failures: unknown[] = [];
+export class UpgradeLoad extends Load {
   private readonly written: number[] = [];
   private readonly watched: number[][] = [];
   private readonly tokens: number[] = [];
-  private readonly clients: Latchkey[] = [];
   private readonly lockChecks: (() => Promise<void>)[] = [];
-  private readonly loops: Promise<void>[] = [];
   private holders = 0;
-  private isRunning = true;
-  private isPaused = false;
 
   async addClient(connectWith: typeof connect, endpoints: readonly string[]): Promise<void> {
     const client = await connectWith({ endpoints, requestTimeoutMs: PATIENCE_MS, sessionTtlMs: 30_000 });
@@ -29,10 +25,11 @@ export class UpgradeLoad implements AsyncDisposable {
       expect(await client.lock(name).inspect()).toMatchObject({ holders: [{ fencingToken: held.fencingToken }] });
     });
     this.watch(client).catch((error: unknown) => this.failures.push(error));
-    this.loops.push(
-      this.repeat(async () => this.written.push((await client.config('load').set(name, this.written.length)).revision)),
-      this.repeat(() => client.lock('contended').run(({ fencingToken }) => this.criticalSection(fencingToken))),
-    );
+    const steps = [
+      async () => this.written.push((await client.config('load').set(name, this.written.length)).revision),
+      () => client.lock('contended').run(({ fencingToken }) => this.criticalSection(fencingToken)),
+    ];
+    for (const step of steps) this.repeat(step, () => PAUSE_MS);
   }
 
   /** Waits until writes and lock grants have both gone on for a while. */
@@ -55,18 +52,12 @@ export class UpgradeLoad implements AsyncDisposable {
 
   /** Checks that no call failed, no lock was lost, and every watch saw each write once and in order. */
   async stopAndCheck(): Promise<void> {
-    this.isRunning = false;
-    await Promise.all(this.loops);
+    await this.quiet();
     for (const check of this.lockChecks) await check();
     expect(this.tokens).toEqual(ascending(this.tokens));
     for (const seen of this.watched)
       await expect.poll(() => seen, { timeout: 10_000 }).toEqual(ascending(this.written));
     expect(this.failures).toEqual([]);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.isRunning = false;
-    await Promise.all(this.clients.map((client) => client.close()));
   }
 
   private async watch(client: Latchkey): Promise<void> {
@@ -82,13 +73,6 @@ export class UpgradeLoad implements AsyncDisposable {
     await pause(PAUSE_MS);
     this.holders -= 1;
     expect(this.holders).toBe(0);
-  }
-
-  private async repeat(call: () => Promise<unknown>): Promise<void> {
-    while (this.isRunning) {
-      if (!this.isPaused) await call().catch((error: unknown) => this.failures.push(error));
-      await pause(PAUSE_MS);
-    }
   }
 }
 

@@ -2,7 +2,13 @@ import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import { lineOf, parseSource, typescriptFiles, walk } from './source-files.js';
 
-const PURE_LIBS = ['libs/raft', 'libs/state-machine', 'test/simulator/linearizability', 'libs/bytes'];
+const PURE_LIBS = [
+  'libs/raft',
+  'libs/state-machine',
+  'test/simulator/linearizability',
+  'libs/bytes',
+  'libs/scheduler/src/steps',
+];
 
 /** Names through which time, chance or the outside world would enter. */
 const FORBIDDEN_NAMES = new Set([

@@ -75,6 +75,7 @@ describe('workspace', () => {
         .map((name) => [`@latchkey/${name}`, [`./libs/${name}/src/index.ts`]] as const),
       ['@latchkey/sdk', ['./apps/sdk/src/index.ts']] as const,
       ['@latchkey/sdk-core', ['./apps/sdk/src/core.ts']] as const,
+      ['@latchkey/scheduler/steps', ['./libs/scheduler/src/steps/index.ts']] as const,
     ]);
     expect(paths).toEqual(expected);
     for (const [path] of Object.values(paths)) expect(existsSync(`${ROOT}/${path ?? ''}`), path).toBe(true);

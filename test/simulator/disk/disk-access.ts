@@ -28,15 +28,11 @@ export type DiskHealth = {
 export type SimulatedDisk = {
   readonly image: DiskImage;
   readonly health: DiskHealth;
-  /** The process that loaded the disk last. All others are fenced. */
-  owner: DiskAccess | null;
 };
 
 export type DiskWorld = {
   readonly queue: EventQueue;
   readonly random: Random;
-  /** Generates the random mark of a store claim. */
-  readonly newMark: () => number;
   readonly onWritten: (write: DiskWrite) => void;
   readonly onCheckpoint: (write: CheckpointWrite) => void;
   /** Called just before the process empties its store to rejoin. */
@@ -48,7 +44,7 @@ export type DiskWorld = {
 const STALL_POLL_MS = 200;
 
 /** A pending write. `run` applies it to the disk atomically. */
-type Write = { readonly kind: WriteKind; readonly run: () => void };
+type Write = { readonly kind: WriteKind; readonly run: () => Promise<void> };
 type WriteKind = 'persist' | 'save' | 'compact' | 'install' | 'identity';
 
 /** One process's handle to its disk, shared by all its stores. Injects latency and failures. */
@@ -62,41 +58,26 @@ export class DiskAccess {
     readonly world: DiskWorld,
   ) {}
 
-  /**
-   * Whether the disk drops acknowledged writes. If so, calls that do not match its contents are not the driver's fault.
-   */
-  get isLying(): boolean {
-    return this.disk.health.lieRate > 0;
-  }
-
-  /** Makes this process the disk's owner, which fences earlier ones. */
-  claim(): void {
-    this.disk.owner = this;
-    this.disk.image.claim(this.world.newMark());
+  get isFull(): boolean {
+    return this.world.queue.nowMs < this.disk.health.fullUntilMs;
   }
 
   /** Returns the result of `run` after the disk's latency. @throws LogStoreError */
-  read<Result>(run: () => Result, mustOwn = true): Promise<Result> {
+  read<Result>(run: () => Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (!this.process.portCalled() || this.isClosed) return;
       this.afterLatency(() => {
         this.process.run(() => {
-          try {
-            if (this.world.random.chance(this.disk.health.errorRate)) {
-              throw new LogStoreError('unavailable', 'the simulated store cannot be read now');
-            }
-            if (mustOwn) this.assertOwner();
-            resolve(run());
-          } catch (error) {
-            reject(error);
-          }
+          if (this.world.random.chance(this.disk.health.errorRate)) {
+            reject(new LogStoreError('unavailable', 'the simulated store cannot be read now'));
+          } else run().then(resolve, reject);
         });
       });
     });
   }
 
   /** Applies `run` after the disk's latency. @throws LogStoreError, whose code says whether it may have been applied */
-  write(kind: WriteKind, run: () => void): Promise<void> {
+  write(kind: WriteKind, run: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       if (!this.process.portCalled() || this.isClosed) return;
       if (!this.isAlone(kind)) return reject(new InvariantViolation(`${kind} while another write is under way`));
@@ -104,11 +85,10 @@ export class DiskAccess {
       this.inFlight.add(write);
       this.afterLatency(() => {
         if (!this.inFlight.delete(write)) return;
-        try {
-          this.end(write, resolve, reject);
-        } catch (error) {
-          this.process.run(() => reject(error));
-        }
+        this.end(write).then(
+          () => this.process.run(resolve),
+          (error: unknown) => this.process.run(() => reject(error)),
+        );
       });
     });
   }
@@ -120,28 +100,35 @@ export class DiskAccess {
   /** Called when the process crashes. Each write in flight is randomly applied or lost. */
   crashed(): void {
     const { random } = this.world;
-    for (const write of this.inFlight) if (random.chance(0.5)) write.run();
+    for (const write of this.inFlight) {
+      if (!random.chance(0.5)) continue;
+      void write.run().catch((error: unknown) => {
+        if (!(error instanceof LogStoreError) && !this.isCausedByLie(error)) throw error;
+      });
+    }
     this.inFlight.clear();
   }
 
-  private end(write: Write, resolve: () => void, reject: (error: unknown) => void): void {
-    const { queue, random } = this.world;
+  private async end(write: Write): Promise<void> {
+    const { random } = this.world;
     const { health } = this.disk;
-    this.assertOwner();
-    if (queue.nowMs < health.fullUntilMs || random.chance(health.errorRate)) {
-      this.process.run(() => reject(new LogStoreError('unavailable', 'the simulated disk refuses to write')));
-      return;
+    if (this.isFull || random.chance(health.errorRate)) {
+      throw new LogStoreError('unavailable', 'the simulated disk refuses to write');
     }
     const mayLie = health.liesAboutLog || write.kind !== 'persist';
-    if (mayLie && random.chance(health.lieRate)) return this.process.run(resolve);
+    if (mayLie && random.chance(health.lieRate)) return;
     const isUnknown = random.chance(health.unknownRate);
-    if (!isUnknown || random.chance(0.5)) write.run();
-    if (isUnknown) this.process.run(() => reject(new LogStoreError('outcomeUnknown', 'the connection closed')));
-    else this.process.run(resolve);
+    try {
+      if (!isUnknown || random.chance(0.5)) await write.run();
+    } catch (error) {
+      if (!this.isCausedByLie(error)) throw error;
+    }
+    if (isUnknown) throw new LogStoreError('outcomeUnknown', 'the connection closed');
   }
 
-  private assertOwner(): void {
-    if (this.disk.owner !== this) throw new LogStoreError('fenced', 'another process has loaded this disk since');
+  /** Once the disk has dropped a write, a correct driver can violate the store's preconditions. */
+  private isCausedByLie(error: unknown): boolean {
+    return error instanceof InvariantViolation && this.disk.health.lieRate > 0;
   }
 
   /** Checks the callers' contract: at most one `persist` or snapshot installation is in flight. */

@@ -1,25 +1,16 @@
 import {
   logIndex,
-  term,
   type HardState,
   type LogEntry,
   type LogIndex,
   type LogPosition,
   type Membership,
-  type NodeId,
   type SnapshotMeta,
   type Term,
 } from '@latchkey/raft';
-import {
-  rememberedClaims,
-  type LossReason,
-  type PeerRecord,
-  type PersistBatch,
-  type RememberedClaim,
-  type StateRow,
-  type StateRowChange,
-  type StoreId,
-} from '@latchkey/replica';
+import { LogStoreError, type PersistBatch, type StoreId } from '@latchkey/replica';
+import { MemoryDisk } from '@latchkey/storage-memory';
+import type { Random } from '../world/random.js';
 import { CHAIN_START, chained, EntryChains } from './entry-chain.js';
 
 /** Describes one write to the log and hard state. */
@@ -40,14 +31,12 @@ export type CheckpointWrite = {
   readonly checkpointBefore: LogIndex;
 };
 
-/** A snapshot to install. The disk takes ownership of `rows`. */
-export type Installation = {
-  readonly meta: SnapshotMeta;
-  readonly rows: Map<string, StateRow>;
-  /** The chain hash of the committed log at the snapshot's index; null if that index is not committed. */
-  readonly chain: number | null;
-  readonly hardState: HardState | null;
-  readonly keepsTail: boolean;
+type BeforeWrite = Omit<CheckpointWrite, 'kind'> & { readonly hardStateBefore: HardState };
+
+/** What a write was asked to do to the log. */
+type LogChange = Partial<PersistBatch> & {
+  /** For a snapshot: the chain hash of the committed log at its index; null if that index is not committed. */
+  readonly baseChain?: number | null;
 };
 
 /** Damage to a disk. Reading a damaged entry or row fails until it is deleted or overwritten. */
@@ -57,75 +46,48 @@ export type Damage =
   /** The disk is readable but has lost data: it was replaced or rolled back. */
   | { readonly type: 'lost' };
 
-/** The identity of the store on a disk; see `StoreIdentity`. */
-export type ImageIdentity = {
-  readonly storeId: StoreId;
-  readonly epoch: number;
-  readonly claims: readonly RememberedClaim[];
-  readonly wantsVoteBack: boolean;
-  readonly founders: readonly NodeId[] | null;
-  readonly joinedIndex: LogIndex;
-  readonly lost: LossReason | null;
-  readonly peers: ReadonlyMap<NodeId, PeerRecord>;
-};
-
-/** What a disk held at one moment. */
-export type DiskCopy = Pick<DiskImage, 'hardState' | 'base' | 'checkpoint' | 'identity'> & {
-  readonly entries: readonly LogEntry[];
-  readonly chains: readonly number[];
-  readonly baseChain: number;
-  readonly rows: ReadonlyMap<string, StateRow>;
-};
-
 /** The chain hash of an unknown base. Real hashes are never negative. */
 const NO_CHAIN = -1;
-const NOTHING_REMOVED: readonly number[] = [];
-const EMPTY: LogPosition = { index: logIndex(0), term: term(0) };
-export const EMPTY_IDENTITY: ImageIdentity = {
-  storeId: '',
-  epoch: 0,
-  claims: [],
-  wantsVoteBack: false,
-  founders: null,
-  joinedIndex: logIndex(0),
-  lost: null,
-  peers: new Map(),
-};
-const NEW: HardState = { currentTerm: term(0), votedFor: null };
 
-/**
- * The durable state of one node, which survives a restart. Log entries are immutable and shared with other nodes, while
- * checkpoint rows are private copies.
- */
+/** The memory disk of one node, with what faults and invariants need to know about it. */
 export class DiskImage {
-  hardState = NEW;
-  base = EMPTY;
-  checkpoint: SnapshotMeta | null = null;
   damage: Damage | null = null;
   /** The contents before a data loss. Kept until the store is reset, because the cluster may still rely on them. */
   before: DiskImage | null = null;
-  identity: ImageIdentity = EMPTY_IDENTITY;
   /** Incremented when the store is reset, replaced or rolled back. Invariants track votes per value of this counter. */
   historyCount = 0;
-  private entries: LogEntry[] = [];
-  private chains: number[] = [];
+  /** For each log entry, the object that the node passed in, which other nodes share, and its chain hash. */
+  private links: { readonly entry: LogEntry; readonly chain: number }[] = [];
   private baseChain = CHAIN_START;
-  /** Keyed by the row key as Latin-1 text, which sorts in byte order. */
-  private rows = new Map<string, StateRow>();
 
   /** @param entryChains a cache shared by all disks of a simulation */
-  constructor(private readonly entryChains = new EntryChains()) {}
+  constructor(
+    private readonly entryChains = new EntryChains(),
+    readonly memory: MemoryDisk = new MemoryDisk(),
+  ) {}
+
+  get hardState(): HardState {
+    return this.memory.hardState;
+  }
+
+  get base(): LogPosition {
+    return this.memory.base;
+  }
+
+  get checkpoint(): SnapshotMeta | null {
+    return this.memory.checkpoint?.meta ?? null;
+  }
+
+  get identity(): MemoryDisk['identity'] {
+    return this.memory.identity;
+  }
 
   get lastIndex(): LogIndex {
-    return logIndex(this.base.index + this.entries.length);
+    return logIndex(this.base.index + this.memory.entries.length);
   }
 
   get checkpointIndex(): LogIndex {
-    return this.checkpoint?.index ?? EMPTY.index;
-  }
-
-  get rowKeys(): readonly string[] {
-    return [...this.rows.keys()];
+    return this.checkpoint?.index ?? logIndex(0);
   }
 
   /** Returns null for an index before the base or after the last entry. */
@@ -135,178 +97,111 @@ export class DiskImage {
   }
 
   entryAt(index: number): LogEntry | null {
-    return this.entries[index - this.base.index - 1] ?? null;
+    return this.memory.entries[index - this.base.index - 1] ?? null;
   }
 
   /** Returns the hash of the log up to and including `index` (see `chained`); null before the base or past the end. */
   chainAt(index: number): number | null {
     if (index === this.base.index) return this.baseChain;
-    return this.chains[index - this.base.index - 1] ?? null;
-  }
-
-  copyOfEntries(): LogEntry[] {
-    return this.entries.slice();
-  }
-
-  rowAt(name: string): StateRow | undefined {
-    return this.rows.get(name);
-  }
-
-  /** In the order of their keys. */
-  sortedRows(): [string, StateRow][] {
-    return [...this.rows].sort(([one], [other]) => (one < other ? -1 : 1));
+    return this.links[index - this.base.index - 1]?.chain ?? null;
   }
 
   /** The membership entries of the log after `index`, committed or not. */
   membershipsAfter(index: number): Membership[] {
     const memberships: Membership[] = [];
-    for (let place = Math.max(0, index - this.base.index); place < this.entries.length; place += 1) {
-      const entry = this.entries[place];
+    for (let place = Math.max(0, index - this.base.index); place < this.memory.entries.length; place += 1) {
+      const entry = this.memory.entries[place];
       if (entry?.type === 'membership') memberships.push(entry.membership);
     }
     return memberships;
   }
 
-  /** Records a new claim. `mark` distinguishes claims that get the same epoch after a rollback. */
-  claim(mark: number): void {
-    const { identity } = this;
-    const epoch = identity.epoch + 1;
-    this.identity = { ...identity, epoch, claims: rememberedClaims(identity.claims, { epoch, mark }) };
+  beforeWrite(): BeforeWrite {
+    return { hardStateBefore: this.hardState, baseBefore: this.base.index, checkpointBefore: this.checkpointIndex };
   }
 
-  write(batch: PersistBatch): DiskWrite {
-    const before = this.hardState;
-    const removed = batch.truncateFrom === null ? null : this.removeFrom(batch.truncateFrom);
-    if (batch.hardState !== null) this.hardState = batch.hardState;
-    let chain = this.chains.at(-1) ?? this.baseChain;
-    for (const entry of batch.entries) {
-      chain = this.entryChains.of(chain, entry);
-      this.chains.push(chain);
-      this.entries.push(entry);
+  /** Brings the chain hashes and the damage up to date with the memory disk, and describes the write. */
+  afterWrite({ hardStateBefore, baseBefore }: BeforeWrite, { truncateFrom, entries, baseChain }: LogChange): DiskWrite {
+    const { links, damage, base } = this;
+    const keptCount = Math.max(0, (truncateFrom ?? Infinity) - baseBefore - 1);
+    const removedChains = links.splice(keptCount).map(({ chain }) => chain);
+    const removedFrom = removedChains.length === 0 ? null : logIndex(baseBefore + keptCount + 1);
+    this.baseChain = links.splice(0, base.index - baseBefore).at(-1)?.chain ?? this.baseChain;
+    if (baseChain !== undefined) this.baseChain = baseChain ?? NO_CHAIN;
+    if (damage?.type === 'entry' && links[damage.index - base.index - 1] === undefined) this.damage = null;
+    const appended = this.memory.entries.slice(links.length);
+    for (const [place, stored] of appended.entries()) {
+      const entry = entries?.[place] ?? stored;
+      links.push({ entry, chain: this.entryChains.of(links.at(-1)?.chain ?? this.baseChain, entry) });
     }
-    return { before, after: this.hardState, ...(removed ?? NOTHING), appended: batch.entries };
+    return { before: hardStateBefore, after: this.hardState, removedFrom, removedChains, appended };
   }
 
-  save(meta: SnapshotMeta, changes: readonly StateRowChange[]): CheckpointWrite {
-    const before = this.checkpointState('save');
-    for (const { key, value } of changes) {
-      const place = rowKeyOf(key);
-      if (this.damage?.type === 'row' && this.damage.key === place) this.damage = null;
-      if (value === null) this.rows.delete(place);
-      else this.rows.set(place, { key, value });
-    }
-    this.checkpoint = meta;
-    return before;
-  }
-
-  /** Drops the log up to `base`; null when that is done already. */
-  compact(base: LogPosition): CheckpointWrite | null {
-    if (base.index <= this.base.index) return null;
-    const before = this.checkpointState('compact');
-    this.rebase(base, this.chainAt(base.index));
-    return before;
-  }
-
-  install({ meta, rows, chain, hardState, keepsTail }: Installation): {
-    write: DiskWrite;
-    checkpoint: CheckpointWrite;
-  } {
-    const [before, checkpoint] = [this.hardState, this.checkpointState('install')];
-    const removed = keepsTail ? null : this.removeFrom(logIndex(meta.index + 1));
-    if (hardState !== null) this.hardState = hardState;
-    this.rebase({ index: meta.index, term: meta.term }, chain);
-    this.rows = rows;
-    this.checkpoint = meta;
-    if (this.damage?.type === 'row') this.damage = null;
-    const write = { before, after: this.hardState, ...(removed ?? NOTHING), appended: [] };
-    return { write, checkpoint };
-  }
-
-  /** Erases everything except the identity. */
-  wipe(): void {
-    this.hardState = NEW;
-    this.base = EMPTY;
+  /** To be called when the memory disk has been emptied. */
+  afterReset(): void {
+    this.links = [];
     this.baseChain = CHAIN_START;
-    this.checkpoint = null;
     this.damage = null;
     this.before = null;
-    this.entries = [];
-    this.chains = [];
-    this.rows = new Map();
+    this.historyCount += 1;
   }
 
-  /** Whether nothing was ever written. */
-  get isNew(): boolean {
-    return this.hardState.currentTerm === 0 && this.lastIndex === 0 && this.checkpoint === null;
+  /** Damages a random row or entry, if there is one. */
+  damageAtRandom(random: Random): Damage | null {
+    const rows = [...(this.memory.checkpoint?.rows.keys() ?? [])];
+    if (rows.length > 0 && random.chance(0.5)) this.damage = { type: 'row', key: random.pick(rows) };
+    else if (this.links.length > 0) this.damage = { type: 'entry', index: random.pick(this.links).entry.index };
+    return this.damage;
   }
 
-  copy(): DiskCopy {
-    const { hardState, base, checkpoint, identity, entries, chains, baseChain, rows } = this;
-    const lists = { entries: entries.slice(), chains: chains.slice(), rows: new Map(rows) };
-    return { hardState, base, checkpoint, identity, baseChain, ...lists };
+  isRowDamaged(key: Uint8Array): boolean {
+    return this.damage?.type === 'row' && this.damage.key === Buffer.from(key).toString('latin1');
+  }
+
+  /** @throws LogStoreError corrupt */
+  assertReadable(key: Uint8Array): void {
+    if (this.isRowDamaged(key)) throw new LogStoreError('corrupt', 'a row of the checkpoint is not what was written');
+  }
+
+  /** Replaces the disk with an empty one. */
+  wipe(storeId: StoreId = this.identity.storeId): void {
+    this.rollBackTo(new DiskImage(this.entryChains, new MemoryDisk(storeId)));
+    this.afterReset();
+  }
+
+  copy(): DiskImage {
+    const copy = new DiskImage(this.entryChains);
+    copy.rollBackTo(this);
+    return copy;
   }
 
   /** Applies `change`, which loses data that the cluster may rely on, and keeps the old contents in `before`. */
   lose(change: () => void): void {
-    const before = new DiskImage(this.entryChains);
-    before.rollBackTo(this.copy());
+    const before = this.copy();
     change();
     this.before = before;
     this.damage = { type: 'lost' };
     this.historyCount += 1;
   }
 
-  /** Restores the contents of a copy. */
-  rollBackTo({ hardState, base, checkpoint, identity, entries, chains, baseChain, rows }: DiskCopy): void {
-    Object.assign(this, { hardState, base, checkpoint, identity, baseChain, damage: null });
-    this.entries = entries.slice();
-    this.chains = chains.slice();
-    this.rows = new Map(rows);
+  /** Restores the contents of a copy. Fences the last process, so that a save in flight cannot reach them. */
+  rollBackTo({ memory, links, baseChain }: DiskImage): void {
+    const { hardState, base, entries, checkpoint, identity } = memory;
+    Object.assign(this.memory, { hardState, base, entries: entries.slice(), owner: null });
+    this.memory.checkpoint = checkpoint && { meta: checkpoint.meta, rows: new Map(checkpoint.rows) };
+    Object.assign(this.identity, identity, { peers: new Map(identity.peers) });
+    this.links = links.slice();
+    this.baseChain = baseChain;
+    this.damage = null;
   }
 
   /** Returns the index of the first entry that was mutated in memory after it was written, or null. */
   firstChanged(): LogIndex | null {
-    let chain = this.baseChain;
-    for (const [place, entry] of this.entries.entries()) {
-      chain = chained(chain, entry);
-      if (chain !== this.chains[place]) return entry.index;
+    let previous = this.baseChain;
+    for (const { entry, chain } of this.links) {
+      if (chained(previous, entry) !== chain) return entry.index;
+      previous = chain;
     }
     return null;
   }
-
-  private removeFrom(index: LogIndex): Pick<DiskWrite, 'removedFrom' | 'removedChains'> | null {
-    const kept = Math.min(this.entries.length, Math.max(0, index - this.base.index - 1));
-    if (kept >= this.entries.length) return null;
-    const removedChains = this.chains.slice(kept);
-    this.entries.length = kept;
-    this.chains.length = kept;
-    this.forgetDamageThatIsGone();
-    return { removedFrom: logIndex(this.base.index + kept + 1), removedChains };
-  }
-
-  private rebase(base: LogPosition, chain: number | null): void {
-    const dropped = Math.max(0, base.index - this.base.index);
-    this.entries = this.entries.slice(dropped);
-    this.chains = this.chains.slice(dropped);
-    this.base = base;
-    this.baseChain = chain ?? NO_CHAIN;
-    this.forgetDamageThatIsGone();
-  }
-
-  private checkpointState(kind: CheckpointWrite['kind']): CheckpointWrite {
-    return { kind, baseBefore: this.base.index, checkpointBefore: this.checkpointIndex };
-  }
-
-  private forgetDamageThatIsGone(): void {
-    const { damage } = this;
-    if (damage?.type === 'entry' && (damage.index <= this.base.index || damage.index > this.lastIndex)) {
-      this.damage = null;
-    }
-  }
-}
-
-const NOTHING = { removedFrom: null, removedChains: NOTHING_REMOVED };
-
-export function rowKeyOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }

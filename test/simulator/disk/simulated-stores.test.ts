@@ -2,7 +2,8 @@ import { InvariantViolation, logIndex, term, type SnapshotMeta } from '@latchkey
 import type { StateRowChange } from '@latchkey/replica';
 import { afterEach, describe, expect, it } from 'vitest';
 import { entry, FIRST_MEMBERSHIP } from '../test-support/facts.js';
-import { SimulatedPlace, type SimulatedStores } from '../test-support/simulated-place.js';
+import { SimulatedPlace } from '../test-support/simulated-place.js';
+import type { SimulatedStores } from './simulated-stores.js';
 
 /*
  * Tests how the simulated stores handle damage, and callers that violate their preconditions. The store contracts

@@ -1,5 +1,5 @@
 import type { NodeId } from '@latchkey/raft';
-import type { DiskCopy } from '../disk/disk-image.js';
+import type { DiskImage } from '../disk/disk-image.js';
 import { membersOf, voterSetsOf } from '../invariants/quorum.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
@@ -18,7 +18,7 @@ export type AmnesiaWorld = { readonly world: World; readonly random: Random; rea
  * Replaces disks with empty ones or rolls them back to a backup, without telling the cluster. Affects only a minority.
  */
 export class Amnesia {
-  private readonly copies = new Map<NodeId, DiskCopy>();
+  private readonly copies = new Map<NodeId, DiskImage>();
 
   constructor(private readonly context: AmnesiaWorld) {}
 
@@ -42,11 +42,11 @@ export class Amnesia {
     if (operator.isBusy || image.damage !== null || !isUsed || !hasQuorumWithout(memberships, lost)) return;
     node.crash({ peersLearn: random.chance(0.5) });
     if (copy !== undefined && random.chance(ROLL_BACK_CHANCE) && this.isNoticed(node, copy)) {
-      world.note(node, 'rolled back', `to ${copy.base.index + copy.entries.length}`);
+      world.note(node, 'rolled back', `to ${copy.lastIndex}`);
       const lostStarts = image.identity.epoch - copy.identity.epoch;
       image.lose(() => image.rollBackTo(copy));
       // Simulate restarts without contact to any peer, so that the store can reach the epoch that its peers recorded.
-      for (let starts = random.integer(0, lostStarts + 1); starts > 0; starts -= 1) image.claim(random.bits48());
+      for (let starts = random.integer(0, lostStarts + 1); starts > 0; starts -= 1) image.memory.claim();
     } else {
       world.note(node, 'lost its disk');
       const hasVote = memberships.some((membership) => voterSetsOf(membership).flat().includes(node.id));
@@ -70,7 +70,7 @@ export class Amnesia {
    * Whether all other voters can detect a rollback to this backup. They can restart at any time, so only their durable
    * records count. It is enough that each has recorded a claim made after the backup.
    */
-  private isNoticed(node: SimulatedNode, { identity }: DiskCopy): boolean {
+  private isNoticed(node: SimulatedNode, { identity }: DiskImage): boolean {
     const { world } = this.context;
     const voters = world.committed.membership.voters.filter((id) => id !== node.id);
     const remembered = world.nodes

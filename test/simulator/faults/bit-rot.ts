@@ -37,14 +37,8 @@ export class BitRot {
     const { random, world } = this.context;
     const node = this.victim();
     if (node === null) return;
-    const { image } = node.disk;
-    const rows = image.rowKeys;
-    if (rows.length > 0 && random.chance(0.5)) image.damage = { type: 'row', key: random.pick(rows) };
-    else if (image.lastIndex > image.base.index) {
-      const entry = image.entryAt(random.integer(image.base.index + 1, image.lastIndex));
-      if (entry !== null) image.damage = { type: 'entry', index: entry.index };
-    }
-    if (image.damage !== null) world.note(node, 'rotten', image.damage.type);
+    const damage = node.disk.image.damageAtRandom(random);
+    if (damage !== null) world.note(node, 'rotten', damage.type);
   }
 
   /**

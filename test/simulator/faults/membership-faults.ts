@@ -1,6 +1,8 @@
 import { MAX_VOTERS, type NodeId } from '@latchkey/raft';
+import { BEHAVIOURS } from '@latchkey/state-machine';
 import { membersOf } from '../invariants/quorum.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
+import { hasAuthentication } from '../plan.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
@@ -43,14 +45,14 @@ export function damageDisk({ world, random, operator }: MembershipFaultWorld): v
   const lost = new Set([...damagedNodes(world), node.id]);
   const memberships = possibleMemberships(world, operator.possibleTargets);
   if (operator.isBusy || image.damage !== null || !hasQuorumWithout(memberships, lost)) return;
-  const rows = image.rowKeys;
-  if (rows.length > 0 && random.chance(0.5)) image.damage = { type: 'row', key: random.pick(rows) };
-  else if (image.lastIndex > image.base.index) {
-    const entry = image.entryAt(random.integer(image.base.index + 1, image.lastIndex));
-    if (entry !== null) image.damage = { type: 'entry', index: entry.index };
-  }
-  if (image.damage === null) return;
-  world.note(node, 'damaged', image.damage.type === 'entry' ? `entry ${image.damage.index}` : 'row');
+  // The node may never start again, and a bootstrap token needs every member until the cluster version is raised.
+  const isRaised = world.nodes.some(
+    ({ incarnation }) => (incarnation?.reader.clusterVersion ?? 0) >= BEHAVIOURS.clusterVersion,
+  );
+  if (hasAuthentication(world.plan) && !isRaised) return;
+  const damage = image.damageAtRandom(random);
+  if (damage === null) return;
+  world.note(node, 'damaged', damage.type === 'entry' ? `entry ${damage.index}` : 'row');
   if (random.chance(CRASH_WHEN_DAMAGED_CHANCE)) node.crash({ peersLearn: random.chance(0.5) });
 }
 

@@ -1,7 +1,7 @@
 import { logIndex, nodeId, term, type LogEntry, type Membership, type NodeId } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
 import { planFor } from '../plan.js';
-import { entry } from '../test-support/facts.js';
+import { entry, writeLog } from '../test-support/facts.js';
 import { World } from '../world/world.js';
 import { hasQuorumWithout, isSafeToWipe, possibleMemberships } from './possible-memberships.js';
 
@@ -17,13 +17,13 @@ const ALL = [N1, N2, N3, N4, N5];
 /** Five members; each of `entries` is on the disks named with it, and the first `committedCount` are committed. */
 function worldWith(entries: readonly (readonly [Membership, readonly NodeId[]])[], committedCount: number): World {
   const world = new World({ ...planFor({ seed: SEED, profile: 'calm' }), nodeCount: ALL.length });
-  for (const { disk } of world.nodes) disk.image.write({ hardState: null, truncateFrom: null, entries: [entry(1, 1)] });
+  for (const { disk } of world.nodes) writeLog(disk.image, [entry(1, 1)]);
   world.committed.commit(entry(1, 1), term(1));
   for (const [place, [membership, holders]] of entries.entries()) {
     const index = logIndex(place + 2);
     const change: LogEntry = { type: 'membership', index, term: term(1), membership };
     for (const { id, disk } of world.nodes) {
-      if (holders.includes(id)) disk.image.write({ hardState: null, truncateFrom: null, entries: [change] });
+      if (holders.includes(id)) writeLog(disk.image, [change]);
     }
     if (place < committedCount) world.committed.commit(change, term(1));
   }

@@ -156,7 +156,7 @@ describe('silence of a node whose disk has lost something, FAILURE-MODES 32', ()
   it('is asked of it with or without a vote when its store says itself that it is lost', () => {
     const { disks, invariant, reports } = judged();
     const image = disks.image(N3);
-    image.identity = { ...image.identity, lost: 'diverged' };
+    image.identity.lost = 'diverged';
     committedOn(disks, [N1, N2], changeAt(1, LEARNER));
     invariant.sent(vote);
     expect(reports).toHaveLength(1);

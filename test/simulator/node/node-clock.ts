@@ -1,6 +1,8 @@
 import type { Clock, Timer } from '@latchkey/replica';
 import type { EventQueue } from '../world/event-queue.js';
+import type { Random } from '../world/random.js';
 import type { SimulatedProcess } from '../world/simulated-process.js';
+import { SimulatedScheduler } from './simulated-scheduler.js';
 
 const WALL_TIME_AT_START_MS = 1_700_000_000_000;
 
@@ -15,14 +17,28 @@ export type MachineTime = {
   turnDelayMs: () => number;
 };
 
-/** The clock port of one process. */
+type Work = { readonly workPerStep: number; readonly random: Random; readonly onTurnEnded: () => void };
+
+/** The clock port of one process. Its scheduler's work takes virtual time, which delays the next turn. */
 export class NodeClock implements Clock {
+  readonly scheduler: SimulatedScheduler;
+  private busyUntilMs = 0;
+
   constructor(
     private readonly queue: EventQueue,
     private readonly process: SimulatedProcess,
     private readonly machine: MachineTime,
-    private readonly onTurnEnded: () => void,
-  ) {}
+    private readonly work: Work,
+  ) {
+    const occupy = (durationMs: number): void => {
+      this.busyUntilMs = Math.max(queue.nowMs, this.busyUntilMs) + durationMs;
+    };
+    this.scheduler = new SimulatedScheduler(
+      { defer: (turn) => this.defer(turn), occupy },
+      work.random,
+      work.workPerStep,
+    );
+  }
 
   nowMs(): number {
     return (this.queue.nowMs - this.machine.lostMs) * this.machine.rate;
@@ -47,8 +63,9 @@ export class NodeClock implements Clock {
     if (!this.process.portCalled()) return;
     const turn = (): void => {
       callback();
-      this.onTurnEnded();
+      this.work.onTurnEnded();
     };
-    this.queue.schedule(this.queue.nowMs + this.machine.turnDelayMs(), () => this.process.run(turn));
+    const startMs = Math.max(this.queue.nowMs, this.busyUntilMs) + this.machine.turnDelayMs();
+    this.queue.schedule(startMs, () => this.process.run(turn));
   }
 }

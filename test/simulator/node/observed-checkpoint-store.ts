@@ -1,6 +1,5 @@
+import type { CheckpointStore } from '@latchkey/replica';
 import { key, revision, versionKey, type KeyRecord } from '@latchkey/state-machine';
-import type { DiskAccess } from '../disk/disk-access.js';
-import { SimulatedCheckpointStore } from '../disk/simulated-checkpoint-store.js';
 
 export type VersionId = Pick<KeyRecord, 'key' | 'modRevision'>;
 
@@ -8,19 +7,18 @@ const REVISION_OFFSET = 1;
 const KEY_OFFSET = 9;
 
 /** Reports each old version that the node looks for on its disk and does not find. */
-export class ObservedCheckpointStore extends SimulatedCheckpointStore {
-  constructor(
-    access: DiskAccess,
-    private readonly onMissing: (version: VersionId) => void,
-  ) {
-    super(access);
-  }
-
-  override async readRows(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | null)[]> {
-    const rows = await super.readRows(keys);
-    for (const [index, rowKey] of keys.entries()) if (rows[index] === null) this.onMissing(versionOf(rowKey));
-    return rows;
-  }
+export function observedCheckpointStore(
+  store: CheckpointStore,
+  onMissing: (version: VersionId) => void,
+): CheckpointStore {
+  return {
+    ...store,
+    readRows: async (keys) => {
+      const rows = await store.readRows(keys);
+      for (const [index, rowKey] of keys.entries()) if (rows[index] === null) onMissing(versionOf(rowKey));
+      return rows;
+    },
+  };
 }
 
 function versionOf(rowKey: Uint8Array): VersionId {

@@ -16,9 +16,6 @@ export type AppliedEntry = {
   readonly result: ApplyResult | null;
 };
 
-/** Virtual time does not advance during a turn, so a turn ends only after 128 calls. This gives two steps per turn. */
-const CALLS_PER_STEP = 64;
-
 /** Wraps the node service's state machine and reports every applied entry and restored checkpoint. */
 export class ObservedStateMachine implements CheckpointedStateMachine<ApplyResult> {
   readonly stepwise: StepwiseApply<ApplyResult> | undefined;
@@ -27,9 +24,8 @@ export class ObservedStateMachine implements CheckpointedStateMachine<ApplyResul
     private readonly machine: CheckpointedStateMachine<ApplyResult>,
     private readonly onApplied: (entry: AppliedEntry) => void,
     private readonly onRestored: (position: LogPosition) => void,
-    hasTinySteps: boolean = false,
   ) {
-    if (hasTinySteps && machine.stepwise !== undefined) this.stepwise = slowed(machine.stepwise, onApplied);
+    if (machine.stepwise !== undefined) this.stepwise = observedSteps(machine.stepwise, onApplied);
   }
 
   apply(entry: CommittedCommand): ApplyResult {
@@ -69,12 +65,11 @@ export class ObservedStateMachine implements CheckpointedStateMachine<ApplyResul
   }
 }
 
-function slowed(
+function observedSteps(
   stepwise: StepwiseApply<ApplyResult>,
   onApplied: (entry: AppliedEntry) => void,
 ): StepwiseApply<ApplyResult> {
   let begun: CommittedCommand | null = null;
-  let callCount = 0;
   const observed = (result: ApplyResult | null): ApplyResult | null => {
     if (result !== null && begun !== null)
       onApplied({ index: begun.index, term: begun.term, command: begun.command, result });
@@ -85,6 +80,6 @@ function slowed(
       begun = entry;
       return observed(stepwise.begin(entry));
     },
-    resume: () => ((callCount += 1) % CALLS_PER_STEP === 0 ? observed(stepwise.resume()) : null),
+    resume: () => observed(stepwise.resume()),
   };
 }

@@ -32,7 +32,7 @@ export function nodeOptions({ id, joins, configuredPeers }: Machine, settings: N
     // A long run trims its log in the midst of writes and faults.
     rest: { intervalMs: 12_000, quietIntervals: 1, quietBytes: Infinity, minBytes: 0 },
     verifyIntervalMs: 0,
-    applyWorkPerStep: settings.hasTinySteps ? 0 : undefined,
+    applyWorkPerStep: settings.workPerStep - 1,
     bootstrapToken: settings.bootstrapToken,
     maxValueBytes: MAX_VALUE_BYTES,
     // A key rotation that is half done.

@@ -11,18 +11,18 @@ import type { NodeAnnouncement } from '@latchkey/contracts';
 import { createNodeService, type NodeService } from '@latchkey/node-service';
 import { createReplica, HistoryLostError, LogStoreError, type Replica, type ReplicaOptions } from '@latchkey/replica';
 import type { ApplyResult, StateReader } from '@latchkey/state-machine';
+import { MemoryDisk } from '@latchkey/storage-memory';
 import { DiskAccess, type SimulatedDisk } from '../disk/disk-access.js';
-import { DiskImage, EMPTY_IDENTITY, type CheckpointWrite, type DiskWrite } from '../disk/disk-image.js';
+import { DiskImage, type CheckpointWrite, type DiskWrite } from '../disk/disk-image.js';
 import type { EntryChains } from '../disk/entry-chain.js';
-import { SimulatedIdentityStore } from '../disk/simulated-identity-store.js';
-import { SimulatedLogStore } from '../disk/simulated-log-store.js';
+import { simulatedStores } from '../disk/simulated-stores.js';
 import type { SimulatedNetwork } from '../network/simulated-network.js';
 import type { EventQueue } from '../world/event-queue.js';
 import type { NodeSettings } from '../world/node-settings.js';
 import { Random } from '../world/random.js';
 import { SimulatedProcess } from '../world/simulated-process.js';
 import { NodeClock, type MachineTime } from './node-clock.js';
-import { ObservedCheckpointStore, type VersionId } from './observed-checkpoint-store.js';
+import { observedCheckpointStore, type VersionId } from './observed-checkpoint-store.js';
 import { ObservedStateMachine, type AppliedEntry } from './observed-state-machine.js';
 import { nodeOptions, randomSourceOf, traceLoggers, variedOptions } from './service-parts.js';
 
@@ -108,11 +108,10 @@ export class SimulatedNode {
     this.isSupervised = isInitialMember;
     this.joins = !isInitialMember;
     this.configuredPeers = world.settings.raft.initialMembership.voters;
-    const image = new DiskImage(world.entryChains);
-    image.identity = { ...image.identity, storeId: `${id}#0` };
+    const image = new DiskImage(world.entryChains, new MemoryDisk(`${id}#0`, world.newMark));
     const rates = { errorRate: 0, unknownRate: 0, lieRate: 0 };
     const health = { latencyMs: () => 1, stalledUntilMs: 0, fullUntilMs: 0, ...rates, liesAboutLog: true };
-    this.disk = { image, health, owner: null };
+    this.disk = { image, health };
   }
 
   get isUp(): boolean {
@@ -182,9 +181,7 @@ export class SimulatedNode {
   /** Replaces the disk with an empty one. The node must be down. */
   exchangeDisk(): void {
     const { image } = this.disk;
-    image.wipe();
-    image.historyCount += 1;
-    image.identity = { ...EMPTY_IDENTITY, storeId: `${this.id}#${image.historyCount}` };
+    image.wipe(`${this.id}#${image.historyCount + 1}`);
   }
 
   /** Returns every membership that the node could use, given its disk. @param first the cluster's initial membership */
@@ -208,18 +205,22 @@ export class SimulatedNode {
       (run) => void schedule(run),
       () => this.crash({ peersLearn: true }),
     );
-    const clock = new NodeClock(queue, process, this.time, () => {
-      if (process.isAlive) watcher.turnEnded(this);
+    const clock = new NodeClock(queue, process, this.time, {
+      workPerStep: settings.workPerStep,
+      random: new Random(incarnationId, 'work'),
+      onTurnEnded: () => {
+        if (process.isAlive) watcher.turnEnded(this);
+      },
     });
     const access = this.newAccess(process);
+    const stores = simulatedStores(access);
     const service = createNodeService({
       options: nodeOptions(this, settings),
       stores: {
-        logStore: new SimulatedLogStore(access),
-        checkpoints: new ObservedCheckpointStore(access, (version) => {
+        ...stores,
+        checkpoints: observedCheckpointStore(stores.checkpoints, (version) => {
           if (process.isAlive) watcher.valueMissing(this, version, reader);
         }),
-        identity: new SimulatedIdentityStore(access),
         verifier: null,
       },
       transport: network.transport(this.id, process),
@@ -262,7 +263,6 @@ export class SimulatedNode {
       (position) => {
         if (process.portCalled()) watcher.restored(this, position, reader());
       },
-      settings.hasTinySteps,
     );
     return createReplica({
       ...variedOptions(options, settings, stateMachine),
@@ -271,11 +271,10 @@ export class SimulatedNode {
   }
 
   private newAccess(process: SimulatedProcess): DiskAccess {
-    const { queue, random, newMark, watcher, committedChainAt } = this.world;
+    const { queue, random, watcher, committedChainAt } = this.world;
     return new DiskAccess(this.disk, process, {
       queue,
       random,
-      newMark,
       committedChainAt,
       onStoreReset: () => watcher.storeReset(this),
       onWritten: (write) => watcher.diskWritten(this, write),

@@ -1,7 +1,7 @@
 import { logIndex, nodeId, term, type LogEntry, type Membership, type NodeId, type Term } from '@latchkey/raft';
 import type { ReplicaStatus } from '@latchkey/replica';
 import { key, leaseId, revision, type ApplyResult, type LeaseId, type RevisionEvents } from '@latchkey/state-machine';
-import { DiskImage } from '../disk/disk-image.js';
+import { DiskImage, type DiskWrite } from '../disk/disk-image.js';
 import { CommittedLog } from '../invariants/committed-log.js';
 import type {
   AppliedFact,
@@ -33,16 +33,28 @@ export const entry = (index: number, inTerm: number, text = `${index}/${inTerm}`
 
 export const FIRST_MEMBERSHIP: Membership = { voters: [N1, N2, N3], votersOutgoing: [], learners: [] };
 
-/** Three disks and their committed log. */
+/** Appends to a disk's log, after dropping everything from the first index on. */
+export function writeLog(
+  image: DiskImage,
+  entries: readonly LogEntry[],
+  hardState: DiskFact['after'] | null = null,
+): DiskWrite {
+  const { memory } = image;
+  const before = image.beforeWrite();
+  const truncateFrom = entries[0]?.index ?? null;
+  memory.entries = [...memory.entries.filter(({ index }) => index < (truncateFrom ?? Infinity)), ...entries];
+  memory.hardState = hardState ?? memory.hardState;
+  return image.afterWrite(before, { truncateFrom, entries });
+}
+
+/** Three disks and their committed log. Writes bypass the stores, which would refuse some of the made-up histories. */
 export class Disks {
   readonly images = new Map([N1, N2, N3].map((node) => [node, new DiskImage()]));
   readonly committed = new CommittedLog(this.images, FIRST_MEMBERSHIP);
 
-  /** Appends, after dropping everything from the first index on. */
   write(node: NodeId, entries: readonly LogEntry[], hardState: DiskFact['after'] | null = null): DiskFact {
     const image = this.image(node);
-    const truncateFrom = entries[0]?.index ?? null;
-    return { node, disk: image, ...image.write({ hardState, truncateFrom, entries }) };
+    return { node, disk: image, ...writeLog(image, entries, hardState) };
   }
 
   vote(node: NodeId, inTerm: number, votedFor: NodeId | null): DiskFact {
@@ -57,35 +69,35 @@ export class Disks {
   ): CheckpointFact {
     const image = this.image(node);
     const at = term(inTerm ?? image.termAt(index) ?? 0);
-    return { node, disk: image, ...image.save({ index: logIndex(index), term: at, membership }, []) };
+    const before = image.beforeWrite();
+    image.memory.checkpoint = { meta: { index: logIndex(index), term: at, membership }, rows: new Map() };
+    return { node, disk: image, kind: 'save', ...before };
   }
 
   compact(node: NodeId, index: number): CheckpointFact {
     const image = this.image(node);
-    const written = image.compact({ index: logIndex(index), term: term(image.termAt(index) ?? 0) });
-    if (written === null) throw new RangeError(`${node} is compacted beyond ${index}`);
-    return { node, disk: image, ...written };
+    const before = image.beforeWrite();
+    image.memory.base = { index: logIndex(index), term: term(image.termAt(index) ?? 0) };
+    image.memory.entries.splice(0, index - before.baseBefore);
+    image.afterWrite(before, {});
+    return { node, disk: image, kind: 'compact', ...before };
   }
 
   install(node: NodeId, index: number): CheckpointFact {
-    return { node, disk: this.image(node), ...this.installation(node, index, false).checkpoint };
+    const before = this.image(node).beforeWrite();
+    return { node, disk: this.installedLog(node, index).disk, kind: 'install', ...before };
   }
 
   /** Like `install`, but returns the change of the log. */
   installedLog(node: NodeId, index: number, { keepsTail = false } = {}): DiskFact {
-    return { node, disk: this.image(node), ...this.installation(node, index, keepsTail).write };
-  }
-
-  private installation(node: NodeId, index: number, keepsTail: boolean): ReturnType<DiskImage['install']> {
-    const { committed } = this;
-    const at = { index: logIndex(index), term: committed.committedTermAt(index) ?? term(1) };
-    return this.image(node).install({
-      meta: { ...at, membership: FIRST_MEMBERSHIP },
-      rows: new Map(),
-      chain: committed.committedChainAt(index),
-      hardState: null,
-      keepsTail,
-    });
+    const image = this.image(node);
+    const before = image.beforeWrite();
+    image.memory.base = { index: logIndex(index), term: this.committed.committedTermAt(index) ?? term(1) };
+    image.memory.entries.splice(0, keepsTail ? index - before.baseBefore : Infinity);
+    this.save(node, index);
+    const truncateFrom = keepsTail ? null : logIndex(index + 1);
+    const baseChain = this.committed.committedChainAt(index);
+    return { node, disk: image, ...image.afterWrite(before, { truncateFrom, baseChain }) };
   }
 
   image(node: NodeId): DiskImage {

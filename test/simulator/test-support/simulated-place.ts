@@ -1,21 +1,11 @@
-import type { CheckpointStore, IdentityStore, LogStore } from '@latchkey/replica';
 import { DiskAccess, type DiskHealth, type SimulatedDisk } from '../disk/disk-access.js';
 import { DiskImage } from '../disk/disk-image.js';
-import { SimulatedCheckpointStore } from '../disk/simulated-checkpoint-store.js';
-import { SimulatedIdentityStore } from '../disk/simulated-identity-store.js';
-import { SimulatedLogStore } from '../disk/simulated-log-store.js';
+import { simulatedStores, type SimulatedStores } from '../disk/simulated-stores.js';
 import { EventQueue } from '../world/event-queue.js';
 import { Random } from '../world/random.js';
 import { SimulatedProcess } from '../world/simulated-process.js';
 
 const A_WHILE_MS = 10;
-let places = 0;
-
-export type SimulatedStores = {
-  readonly logStore: LogStore;
-  readonly checkpoints: CheckpointStore;
-  readonly identity: IdentityStore;
-};
 
 /** A standalone simulated disk for conformance checks. Its virtual time advances automatically until it is disposed. */
 export class SimulatedPlace {
@@ -28,7 +18,7 @@ export class SimulatedPlace {
     lieRate: 0,
     liesAboutLog: true,
   };
-  readonly disk: SimulatedDisk = { image: new DiskImage(), health: this.health, owner: null };
+  readonly disk: SimulatedDisk = { image: new DiskImage(), health: this.health };
 
   private readonly queue = new EventQueue();
   private readonly random: Random;
@@ -36,8 +26,6 @@ export class SimulatedPlace {
 
   /** @param seed decides whether interrupted writes take effect */
   constructor(seed = 1) {
-    places += 1;
-    this.disk.image.identity = { ...this.disk.image.identity, storeId: `place ${places}` };
     this.random = new Random(seed, 'place');
     this.passTime();
   }
@@ -52,18 +40,12 @@ export class SimulatedPlace {
     const world = {
       queue,
       random,
-      newMark: () => random.bits48(),
       onWritten: ignore,
       onCheckpoint: ignore,
       onStoreReset: ignore,
       committedChainAt: () => null,
     };
-    const access = new DiskAccess(disk, process, world);
-    return {
-      logStore: new SimulatedLogStore(access),
-      checkpoints: new SimulatedCheckpointStore(access),
-      identity: new SimulatedIdentityStore(access),
-    };
+    return simulatedStores(new DiskAccess(disk, process, world));
   }
 
   async dispose(): Promise<void> {

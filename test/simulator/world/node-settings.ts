@@ -16,8 +16,8 @@ export type NodeSettings = {
   /** Whether nodes check the identity of each other's stores. */
   readonly hasIdentityChecks: boolean;
   readonly bootstrapToken: string;
-  /** Whether every entry is applied over several turns. */
-  readonly hasTinySteps: boolean;
+  /** A few records instead of a thousand, so that the small jobs of a run take several steps. */
+  readonly workPerStep: number;
 };
 
 const BOOTSTRAP_TOKEN = 'the-bootstrap-token-of-a-simulation';
@@ -65,7 +65,7 @@ export function nodeSettings(plan: SimulationPlan, ids: readonly NodeId[]): Node
       ...limits,
     },
     bootstrapToken: hasAuthentication(plan) ? BOOTSTRAP_TOKEN : '',
-    hasTinySteps: plan.faults.tinySteps !== undefined,
+    workPerStep: plan.faults.tinySteps === undefined ? new Random(plan.seed, 'steps').integer(2, 4) : 1,
     hasIdentityChecks: checksStoreIdentity(plan),
     checkpointEveryEntries: plan.checkpoints.everyEntries,
     limits: {

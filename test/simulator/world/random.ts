@@ -1,31 +1,17 @@
-const WARM_UP_ROUNDS = 12;
+import { seededRandom } from '@latchkey/raft';
+
 const TWO_POW_32 = 2 ** 32;
 
 /**
- * A seeded random number generator (sfc32). Each part of the simulation has its own stream, named by `label`, so that
+ * Draws from the core's seeded generator. Each part of the simulation has its own stream, named by `label`, so that
  * an extra draw in one part does not affect the others.
  */
 export class Random {
-  private a: number;
-  private b: number;
-  private c: number;
-  private counter = 1;
+  /** Uniform in [0, 1). */
+  readonly next: () => number;
 
   constructor(seed: number, label: string) {
-    this.a = seed >>> 0;
-    this.b = Math.floor(seed / TWO_POW_32) >>> 0;
-    this.c = hashOf(label);
-    for (let round = 0; round < WARM_UP_ROUNDS; round += 1) this.next();
-  }
-
-  /** Uniform in [0, 1). */
-  next(): number {
-    const sum = (((this.a + this.b) >>> 0) + this.counter) >>> 0;
-    this.counter = (this.counter + 1) >>> 0;
-    this.a = this.b ^ (this.b >>> 9);
-    this.b = (this.c + (this.c << 3)) >>> 0;
-    this.c = (((this.c << 21) | (this.c >>> 11)) + sum) >>> 0;
-    return sum / TWO_POW_32;
+    this.next = seededRandom(seed, label);
   }
 
   /** Draws nothing for a probability of 0. */

@@ -7,7 +7,7 @@ it('generates the same orders in every process, each with an id of its own', () 
   const orders = makeOrders();
   const lines = orders.map((order) => `${Object.values(order).join()}\n`).join('');
   expect(createHash('sha256').update(lines).digest('hex')).toBe(
-    'af2d5862bb001f7a36450e75840725322e9baf9994c383b8331b330eda8c162d',
+    '56a8d94b0ad3df9d5ca14b2a526bd0b13312a45945249094bfff1bdf07893690',
   );
   expect(new Set(orders.map(({ id }) => id)).size).toBe(ORDERS.count);
 });

@@ -5,7 +5,7 @@ import { CONFIG_NAMESPACE, DEMO, ORDERS } from './config.js';
 import { makeOrders } from './make-orders.js';
 import { openOrders } from './open-orders.js';
 import type { OrdersStore } from './orders-store.js';
-import { pick, seededRandom } from './random.js';
+import { Random } from '../../../test/simulator/world/random.js';
 import type { FromWorker, ToWorker, WorkerSummary } from './worker-messages.js';
 
 const CONNECTIONS = 3;
@@ -27,7 +27,7 @@ class Worker {
   readonly #latchkey: Latchkey;
   readonly #table: OrdersStore;
   readonly #handlingMs = new Map(makeOrders().map((order) => [order.id, order.handlingMs]));
-  readonly #random: () => number;
+  readonly #random: Random;
   readonly #counts: Counts = { processed: 0, heldByOthers: 0, doneBefore: 0, refused: 0, interrupted: 0 };
   #stallNext = false;
 
@@ -35,7 +35,7 @@ class Worker {
     this.#name = name;
     this.#latchkey = latchkey;
     this.#table = table;
-    this.#random = seededRandom(ORDERS.seed + Number(name.replace(/\D/g, '')));
+    this.#random = new Random(ORDERS.seed, name);
   }
 
   async run(): Promise<WorkerSummary> {
@@ -56,7 +56,7 @@ class Worker {
     const [value, revision] = [settings.value.batchSize, settings.revision];
     const open = await this.#table.openOrders(value * DEMO.overlap);
     if (open.length === 0) return false;
-    const batch = pick(open, value, this.#random);
+    const batch = this.#random.shuffled(open).slice(0, value);
     const taken = await Promise.all(batch.map((orderId) => this.#workOnOrder(orderId)));
     const takenCount = taken.filter(Boolean).length;
     if (takenCount === 0) await delay(NOTHING_FREE_PAUSE_MS);

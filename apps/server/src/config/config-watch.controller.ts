@@ -3,8 +3,9 @@ import { Controller, Get, Inject } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
 import type { WatchRequest } from '@latchkey/contracts';
-import { ClusterNode, pacerOf, WireError, wireError } from '@latchkey/node-service';
+import { ClusterNode, WireError, wireError } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
+import { schedulerOf } from '@latchkey/scheduler';
 import { ApiStreamRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
 import { encodingOf } from '../kv/watch-texts.js';
@@ -79,7 +80,7 @@ export class ConfigWatchController {
   private async reset(requests: ApiRequests, { prefix, request, response, stream, revealing }: Watched): Promise<void> {
     try {
       await this.streams.prepare(request, requests.principal);
-      const { revision, records, byteCount } = await pacerOf(this.clock).run(
+      const { revision, records, byteCount } = await schedulerOf(this.clock).run(
         currentRecords(this.node.state.reader, request.range),
       );
       const prepared = await this.streams.prepare({ ...request, fromRevision: revision + 1 }, requests.principal);

@@ -1,5 +1,6 @@
 import type { WireRange, WireRecord } from '@latchkey/contracts';
-import { eachInSteps, eventLoopPacer, rangeOfWire, wireRecord, type Steps } from '@latchkey/node-service';
+import { rangeOfWire, wireRecord } from '@latchkey/node-service';
+import { eachInSteps, eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { isCold, isSecretValue, pastValueBytes, type KeyRecord, type StateReader } from '@latchkey/state-machine';
 import type { Json } from '../docs/api-schemas.js';
 import { LazyList } from '../json/json-chunks.js';
@@ -37,7 +38,7 @@ export type RevealedRecords = ReadonlyMap<KeyRecord, WireRecord | undefined>;
 export async function revealStored(requests: Executor, records: readonly KeyRecord[]): Promise<RevealedRecords> {
   const secrets: KeyRecord[] = [];
   const stored: WireRecord[] = [];
-  await eventLoopPacer.share(
+  await eventLoopScheduler.share(
     eachInSteps(records, (record) => {
       if (!isSecretValue(record.value)) return;
       secrets.push(record);
@@ -46,7 +47,9 @@ export async function revealStored(requests: Executor, records: readonly KeyReco
   );
   const shown = await revealRecords(requests, stored);
   const revealed = new Map<KeyRecord, WireRecord | undefined>();
-  await eventLoopPacer.share(eachInSteps(secrets.entries(), ([index, record]) => revealed.set(record, shown[index])));
+  await eventLoopScheduler.share(
+    eachInSteps(secrets.entries(), ([index, record]) => revealed.set(record, shown[index])),
+  );
   return revealed;
 }
 

@@ -1,14 +1,7 @@
-import { keysAbove, layersView, type MergeSteps } from '@latchkey/config/rules';
+import { keysAbove, layersView } from '@latchkey/config/rules';
 import type { WireRange } from '@latchkey/contracts';
-import {
-  eventLoopPacer,
-  mapInSteps,
-  oneStep,
-  rangeOfWire,
-  wireError,
-  wireRecord,
-  type Steps,
-} from '@latchkey/node-service';
+import { rangeOfWire, wireError, wireRecord } from '@latchkey/node-service';
+import { eventLoopScheduler, mapInSteps, oneStep, type Steps } from '@latchkey/scheduler';
 import { pastValueBytes, type KeyRecord, type StateReader } from '@latchkey/state-machine';
 import type { Json } from '../docs/api-schemas.js';
 import { collect, jsonChunks, JsonText } from '../json/json-chunks.js';
@@ -44,7 +37,7 @@ export class LayerViews {
    * @throws WireError
    */
   async view(requests: Executor, query: LayersQuery, check: () => void): Promise<View> {
-    const small = await eventLoopPacer.share(oneStep(() => this.read(query, MAX_SMALL_BYTES)));
+    const small = await eventLoopScheduler.share(oneStep(() => this.read(query, MAX_SMALL_BYTES)));
     if (small !== null) return { revision: small.revision, entries: await merge(requests, query, small.stored) };
     const view = this.queue.then(() => this.largeView(requests, query, check));
     const queue: Promise<void> = view.catch(() => undefined).then(() => this.forgetAfter(queue));
@@ -57,7 +50,7 @@ export class LayerViews {
   }
 
   private async largeView(requests: Executor, query: LayersQuery, check: () => void): Promise<View> {
-    const read = await eventLoopPacer.run(oneStep(() => this.read(query, MAX_VIEW_BYTES)));
+    const read = await eventLoopScheduler.run(oneStep(() => this.read(query, MAX_VIEW_BYTES)));
     if (read === null)
       throw wireError(
         'TOO_LARGE',
@@ -99,7 +92,7 @@ const isSame = (one: readonly Stored[], other: readonly Stored[]): boolean =>
   one.length === other.length && one.every(({ record }, index) => record === other[index]?.record);
 
 async function merge(requests: Executor, query: LayersQuery, stored: readonly Stored[]): Promise<Entries> {
-  const records = await eventLoopPacer.share(
+  const records = await eventLoopScheduler.share(
     mapInSteps(stored, ({ namespace, record }) => Object.assign(wireRecord(record), { namespace })),
   );
   const entries = await layersView(records, {
@@ -108,7 +101,7 @@ async function merge(requests: Executor, query: LayersQuery, stored: readonly St
     start: query.prefix ?? '',
     entryOf: (record) => ({ namespace: record.namespace, ...configEntry(record, configPrefix(record.namespace)) }),
     reveal: (secrets) => revealIfAsked(requests, query, secrets),
-    run: (steps) => eventLoopPacer.share(withinLimit(steps)),
+    run: (steps) => eventLoopScheduler.share(withinLimit(steps)),
   });
   let characterCount = 0;
   const chunks = collect(jsonChunks(entries), (chunk) => {
@@ -116,14 +109,14 @@ async function merge(requests: Executor, query: LayersQuery, stored: readonly St
     if (characterCount > MAX_MERGED_CHARACTERS) throw mergedTooLarge();
     return chunk;
   });
-  return new JsonText<typeof entries>(await eventLoopPacer.share(chunks));
+  return new JsonText<typeof entries>(await eventLoopScheduler.share(chunks));
 }
 
-function* withinLimit<Result>(steps: MergeSteps<Result>): Steps<Result> {
+function* withinLimit<Result>(steps: Steps<Result>): Steps<Result> {
   for (let fieldCount = 0; fieldCount <= MAX_MERGED_FIELDS; yield) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    fieldCount += step.value;
+    fieldCount += step.value ?? 0;
   }
   throw mergedTooLarge();
 }

@@ -1,13 +1,12 @@
 import type { ErrorBody, WatchMessage, WatchRequest, WireEvent } from '@latchkey/contracts';
 import {
-  eventLoopPacer,
   MAX_WATCH_MESSAGE_BYTES,
   wireError,
-  type Steps,
   type SharedMessage,
   type Watch,
   type WatchSink,
 } from '@latchkey/node-service';
+import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import type { StateReader } from '@latchkey/state-machine';
 import { jsonChunks, JsonText, LazyList } from '../json/json-chunks.js';
 import type { SocketWatch } from '../transport/socket-io/watches/socket-watch.js';
@@ -69,13 +68,13 @@ export class SettingFeed implements WatchSink {
     const { watches } = this.parts;
     const prefix = configPrefix(this.namespace);
     await watches.catchUp(watch, request);
-    const { revision, records, entries } = await eventLoopPacer.run(this.snapshot(prefix));
+    const { revision, records, entries } = await eventLoopScheduler.run(this.snapshot(prefix));
     const send = (shown: JsonText): void => this.send('config:reset', revision, { reason, entries: shown });
     await watches.subscribe(watch, { ...request, fromRevision: revision + 1 }, revealing ?? this, () => {
       if (entries !== null) return send(entries);
       revealing?.enqueue(async () => {
         const revealed = await revealStored(watch.session.requests, records);
-        send(await eventLoopPacer.run(JsonText.of(storedEntries(records, prefix, revealed))));
+        send(await eventLoopScheduler.run(JsonText.of(storedEntries(records, prefix, revealed))));
       });
     });
   }
@@ -117,7 +116,7 @@ export class SettingFeed implements WatchSink {
   /** `entries` is null if secrets have to be revealed first. @throws WireError */
   private *snapshot(prefix: string): Steps<CurrentRecords & { readonly entries: JsonText | null }> {
     const { backlog } = this.watch.session;
-    if (backlog.areTooMany) throw wireError('OVERLOADED', 'response buffer full; retry later');
+    backlog.unread.assertRoom();
     const current = yield* currentRecords(this.parts.reader, this.request.range);
     const byteCount = current.byteCount + current.records.length * ENTRY_OVERHEAD_BYTES;
     if (byteCount > MAX_RESET_BYTES)
@@ -126,7 +125,7 @@ export class SettingFeed implements WatchSink {
         `the settings exceed the limit of ${MAX_RESET_BYTES} bytes for a reset event; watch a prefix`,
       );
     const entries = this.revealing === null ? yield* JsonText.of(storedEntries(current.records, prefix)) : null;
-    backlog.gather(byteCount);
+    backlog.unread.hold(byteCount, eventLoopScheduler);
     return { ...current, entries };
   }
 }

@@ -1,5 +1,6 @@
 import { MAX_CHANGE_KEYS } from '@latchkey/contracts';
-import { eventLoopPacer, mapInSteps, oneStep, wireError, type Steps } from '@latchkey/node-service';
+import { wireError } from '@latchkey/node-service';
+import { eventLoopScheduler, mapInSteps, oneStep, type Steps } from '@latchkey/scheduler';
 import { isWide } from '../transport/http/json-outline.js';
 import { configBytes } from './config-key.js';
 
@@ -12,9 +13,9 @@ export async function executeWrites<Request, Result>(
   parse: (writes: readonly unknown[]) => Request,
   execute: (request: Request) => Promise<Result>,
 ): Promise<Result> {
-  const writes = await eventLoopPacer.run(wireWrites(changes));
-  const request = await eventLoopPacer.run(oneStep(() => parse(writes)));
-  return eventLoopPacer.run(oneStep(() => execute(request)));
+  const writes = await eventLoopScheduler.run(wireWrites(changes));
+  const request = await eventLoopScheduler.run(oneStep(() => parse(writes)));
+  return eventLoopScheduler.run(oneStep(() => execute(request)));
 }
 
 /** What the request's check is bound to refuse is left as it is: copying megabytes of it would take long. */

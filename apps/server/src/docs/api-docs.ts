@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { INestApplication } from '@nestjs/common';
-import { eventLoopPacer } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { TOKEN_HEADER } from '../auth/request-credentials.js';
 
 const ASSETS: ReadonlyMap<string, string> = new Map([
@@ -19,7 +19,7 @@ const pageText = (folder: string): string => `<!doctype html>
 <link rel="icon" href="${folder}favicon-32x32.png"><link rel="stylesheet" href="${folder}swagger-ui.css"></head>
 <body><div id="ui"></div><script src="${folder}swagger-ui-bundle.js"></script><script src="${folder}start.js"></script></body></html>
 `;
-/** A proxy with Basic authentication needs `Authorization` for itself, and `fetch` refuses a URL with its login. */
+/** A proxy with Basic authentication needs `Authorization` for itself, and `fetch` refuses a URL with credentials. */
 const START_SCRIPT = `const url = Object.assign(new URL('openapi.json', document.currentScript.src), { username: '', password: '' });
 function requestInterceptor(request) {
   const { authorization, Authorization = authorization, ...others } = request.headers;
@@ -34,11 +34,11 @@ export type DocsFile = { readonly contentType: string; readonly content: string 
 
 /** The files of `/docs`. Nothing is loaded before somebody asks for it. */
 export class ApiDocs {
-  private document: Promise<string> | null = null;
+  private document: Promise<Buffer> | null = null;
   private readonly assets = new Map<string, Buffer>();
   private app: INestApplication | null = null;
 
-  /** The application whose routes are described; it exists only after its own modules. */
+  /** The application whose routes are described. Set late, because Nest creates it after its providers. */
   describe(app: INestApplication): void {
     this.app = app;
   }
@@ -60,22 +60,23 @@ export class ApiDocs {
     return { contentType, content };
   }
 
-  private openApi(): Promise<string> {
+  private openApi(): Promise<Buffer> {
     this.document ??= this.build();
     return this.document;
   }
 
-  private async build(): Promise<string> {
+  private async build(): Promise<Buffer> {
     const { app } = this;
     if (app === null) throw new Error('the application is not there yet');
     const { buildOpenApiDocument } = await import('./openapi-document.js');
     // Loading it has used up this turn.
     await setImmediate();
-    return JSON.stringify(await eventLoopPacer.share(buildOpenApiDocument(app)));
+    // As bytes, or each of the requests that wait for it would encode it, all in one turn.
+    return Buffer.from(JSON.stringify(await eventLoopScheduler.share(buildOpenApiDocument(app))));
   }
 }
 
-/** Of the version that @nestjs/swagger itself depends on. The bundle has a copy beside its chunks. */
+/** Swagger UI's directory: the bundled copy, or else the one that @nestjs/swagger depends on. */
 function assetFolder(): string {
   const bundled = fileURLToPath(new URL('../swagger-ui', import.meta.url));
   if (existsSync(bundled)) return bundled;

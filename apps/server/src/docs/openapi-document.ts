@@ -2,7 +2,8 @@ import type { INestApplication } from '@nestjs/common';
 import { DocumentBuilder, getSchemaPath, SwaggerModule, type OpenAPIObject } from '@nestjs/swagger';
 import * as z from 'zod';
 import { ERROR_TRAITS, type ErrorCode } from '@latchkey/contracts';
-import { VERSION, type Steps } from '@latchkey/node-service';
+import { VERSION } from '@latchkey/node-service';
+import type { Steps } from '@latchkey/scheduler';
 import { API_SCHEMAS } from './api-schemas.js';
 
 type Operation = NonNullable<OpenAPIObject['paths'][string]['get']>;

@@ -1,5 +1,5 @@
 import { MAX_CHANGE_KEYS, MAX_JSON_DEPTH } from '@latchkey/contracts';
-import type { Steps } from '@latchkey/node-service';
+import type { Steps } from '@latchkey/scheduler';
 import { collect, jsonChunks, NestedTooDeep } from './json-chunks.js';
 
 /** The fields of a request that take any JSON, and store it. */

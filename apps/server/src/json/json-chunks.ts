@@ -1,8 +1,8 @@
 import { isNestedTooDeep } from '@latchkey/contracts';
-import type { Steps } from '@latchkey/node-service';
+import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
 
 /** Values that one call of `JSON.stringify` is given: a millisecond or so. */
-const PARTS_PER_STEP = 2_048;
+const MAX_LIGHT_PARTS = 2 * WORK_PER_STEP;
 const CHARACTERS_PER_PART = 64;
 const CHUNK_CHARACTERS = 64 * 1024;
 
@@ -40,7 +40,7 @@ export type LazyItems<Item> = { readonly shape: (item: never, index: number) => 
 export class NestedTooDeep extends Error {}
 
 /** Whether `JSON.stringify` can be given the value as it is, and will be quick. */
-export const isLight = (value: unknown): boolean => partsLeft(value, PARTS_PER_STEP) >= 0;
+export const isLight = (value: unknown): boolean => partsLeft(value, MAX_LIGHT_PARTS) >= 0;
 
 /**
  * What `JSON.stringify` gives for plain data, without taking long over any one step.
@@ -78,8 +78,8 @@ class Writer {
 
   /** Returns false, and writes nothing, for a value that is not light. */
   writeLight(value: unknown, levelsLeft: number): boolean {
-    const left = partsLeft(value, PARTS_PER_STEP);
-    this.partCount += PARTS_PER_STEP - left;
+    const left = partsLeft(value, MAX_LIGHT_PARTS);
+    this.partCount += MAX_LIGHT_PARTS - left;
     if (left < 0) return false;
     if (levelsLeft !== Infinity && isNestedTooDeep(value, levelsLeft)) throw new NestedTooDeep();
     this.add(JSON.stringify(value) ?? 'null');
@@ -123,7 +123,7 @@ class Writer {
     for (let index = 0; index < items.length; index += 1) {
       if (index > 0) this.add(',');
       const item = shape === null ? items[index] : shape(items[index], index);
-      if (shape !== null || this.partCount > PARTS_PER_STEP) yield this.take();
+      if (shape !== null || this.partCount > MAX_LIGHT_PARTS) yield this.take();
       if (!this.writeLight(item, levelsLeft)) yield* this.writeHeavy(item, levelsLeft);
     }
     this.add(']');
@@ -135,7 +135,7 @@ class Writer {
     for (const name of Object.keys(fields)) {
       const field = fields[name];
       if (field === undefined) continue;
-      if (this.partCount > PARTS_PER_STEP) yield this.take();
+      if (this.partCount > MAX_LIGHT_PARTS) yield this.take();
       this.add(`${separator}${JSON.stringify(name)}:`);
       separator = ',';
       if (!this.writeLight(field, levelsLeft)) yield* this.writeHeavy(field, levelsLeft);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { atOnce } from '../../../../libs/node-service/src/test-support/at-once.js';
+import { atOnce } from '@latchkey/scheduler';
 import { jsonChunks, JsonText, LazyList, NestedTooDeep, textOf } from './json-chunks.js';
 import { parseInSteps } from './parse-in-steps.js';
 

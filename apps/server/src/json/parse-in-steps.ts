@@ -1,11 +1,10 @@
-import type { Steps } from '@latchkey/node-service';
+import type { Steps } from '@latchkey/scheduler';
 import { endOfString } from '../transport/http/json-outline.js';
 
 /** `JSON.parse` needs a few milliseconds for this much of the densest text. */
 const PIECE_CHARACTERS = 32 * 1024;
 const BLANK = /^[ \t\n\r]*$/;
 const LEADING_COMMA = /^[ \t\n\r]*,/;
-const LEVELS_PER_STEP = 2_048;
 
 /** A list or object that is too large for one piece. `from` is where its text has not been parsed yet. */
 type Open = { readonly value: unknown[] | Record<string, unknown>; from: number; hasMembers: boolean };
@@ -87,7 +86,7 @@ class Parser {
       const start = this.starts[level + 1];
       if (start === undefined) return yield;
       this.openChild(parent, start);
-      if (level % LEVELS_PER_STEP === LEVELS_PER_STEP - 1) yield;
+      yield 1;
     }
   }
 

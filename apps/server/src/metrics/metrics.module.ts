@@ -35,7 +35,7 @@ import { Metrics } from './metrics.js';
             compactRevision: reader.compactRevision,
             historyMemoryBytes: reader.hotHistoryBytes,
             connectedPeers: connectedPeers.length,
-            leases: [...reader.leases()].length,
+            leases: reader.leaseCount,
             watches: hub.size,
             lockWaiters: waiters.size,
             clientConnections: gateway.connectionCount + socketApi.connectionCount,

@@ -1,7 +1,7 @@
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
 import type { RejoinReason } from '@latchkey/replica';
 import { Counter, Gauge, Registry } from 'prom-client';
-import { eventLoopPacer } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { addHealthGauges, type ObservedHealth } from './health-gauges.js';
 
 export type Observed = ObservedHealth & {
@@ -55,7 +55,7 @@ export class Metrics {
   }
 
   async scrape(): Promise<{ readonly contentType: string; readonly text: string }> {
-    await new Promise<void>((resolve) => eventLoopPacer.admit(SCRAPE_COST_MS, resolve));
+    await new Promise<void>((resolve) => eventLoopScheduler.admit(SCRAPE_COST_MS, resolve));
     const registry = Registry.merge([this.counted]);
     this.addNode(registry);
     this.addProcess(registry);

@@ -1,6 +1,7 @@
 import type { Server } from 'node:http';
 import { errorBody } from '@latchkey/contracts';
-import { eventLoopPacer, type PartLogger } from '@latchkey/node-service';
+import type { PartLogger } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { acceptTls } from '@latchkey/tls';
 import type { ListenerTls } from '../settings/tls-settings.js';
 
@@ -14,7 +15,7 @@ export function acceptClientTls(server: Server, tls: ListenerTls, log: PartLogge
     ...tls,
     timeoutMs: HANDSHAKE_TIMEOUT_MS,
     log,
-    admit: (start) => eventLoopPacer.admit(HANDSHAKE_COST_MS, start),
+    admit: (start) => eventLoopScheduler.admit(HANDSHAKE_COST_MS, start),
     onRefused: ({ cause, message, address }) => {
       log.debug(`connection refused: ${message}`, { address });
       return cause === 'plaintext'

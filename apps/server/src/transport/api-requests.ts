@@ -11,7 +11,6 @@ import {
 import {
   AccessControl,
   answerBytes,
-  eventLoopPacer,
   RequestExecutor,
   WireError,
   wireError,
@@ -20,6 +19,7 @@ import {
   ANONYMOUS,
   type Principal,
 } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import type { Need } from '@latchkey/state-machine';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { UnreadAnswers } from './http/unread-answers.js';
@@ -40,7 +40,7 @@ type Options = {
 };
 
 /** Bounds the responses that clients have yet to read. */
-type Backlog = Pick<UnreadAnswers, 'maxUnreadBytes' | 'areTooMany' | 'gather'>;
+type Backlog = Pick<UnreadAnswers, 'unread'>;
 
 /** What a handler may do with a result before it is written: a value can be dense JSON that has to be parsed. */
 const SHAPED_BYTES_PER_MS = 8 * 1024;
@@ -57,12 +57,12 @@ export class ApiRequests {
     @Inject(RequestExecutor) private readonly executor: RequestExecutor,
     @Inject(PutBatches) private readonly puts: PutBatches,
     @Inject(SETTINGS) private readonly settings: NodeSettings,
-    @Inject(UnreadAnswers) private readonly unread: Backlog,
+    @Inject(UnreadAnswers) private readonly backlog: Backlog,
     @Inject(AccessControl) private readonly access: AccessControl,
   ) {}
 
   /** The same requests on behalf of a caller. Without this they are anonymous, and refused once authentication is on. */
-  as(principal: Principal, backlog: Backlog = this.unread): ApiRequests {
+  as(principal: Principal, backlog: Backlog = this.backlog): ApiRequests {
     const requests = new ApiRequests(this.executor, this.puts, this.settings, backlog, this.access);
     requests.principal = principal;
     return requests;
@@ -75,8 +75,7 @@ export class ApiRequests {
 
   /** For a large read that does not go through `execute`. @throws WireError */
   checkBacklog(): void {
-    const { areTooMany, maxUnreadBytes } = this.unread;
-    if (areTooMany) throw wireError('OVERLOADED', `response buffer full (limit: ${maxUnreadBytes} bytes); retry later`);
+    this.backlog.unread.assertRoom();
   }
 
   /** Gives a type to JSON that is nested too deeply for a DTO, by validating it. @throws WireError */
@@ -90,7 +89,7 @@ export class ApiRequests {
     fields: Fields & NoOthers<Fields, Name>,
     options: Options = {},
   ): Promise<ResultOf<Name>> {
-    const { unread } = this;
+    const { unread } = this.backlog;
     return new Promise((resolve, reject) => {
       const request = this.checked(op, fields);
       if (request.op === 'put' && options.idempotencyKey === undefined)
@@ -99,15 +98,12 @@ export class ApiRequests {
         [{ id: ONLY_ID, request }],
         originOf(options.idempotencyKey),
         {
-          maxUnreadBytes: unread.maxUnreadBytes,
-          get isOverloaded() {
-            return unread.areTooMany;
-          },
+          unread,
           succeed: (_id, result) => {
             const byteCount = answerBytes(result);
             if (byteCount === 0) return resolve(result);
-            unread.gather(byteCount);
-            eventLoopPacer.admit(RESPONSE_COST_MS + byteCount / SHAPED_BYTES_PER_MS, () => resolve(result));
+            unread.hold(byteCount, eventLoopScheduler);
+            eventLoopScheduler.admit(RESPONSE_COST_MS + byteCount / SHAPED_BYTES_PER_MS, () => resolve(result));
           },
           fail: (_id, error) => reject(new WireError(error)),
           waits: (_id, acquisition) => options.onWaiting?.(acquisition),

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { eventLoopPacer } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { paceSessions, paceUpgrades } from './paced-connections.js';
 
 async function start() {
@@ -16,7 +16,7 @@ async function start() {
   await once(http.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close());
   const held: (() => void)[] = [];
-  const admit = vi.spyOn(eventLoopPacer, 'admit').mockImplementation((_costMs, action) => void held.push(action));
+  const admit = vi.spyOn(eventLoopScheduler, 'admit').mockImplementation((_costMs, action) => void held.push(action));
   onTestFinished(() => admit.mockRestore());
   const nextHeld = () => vi.waitUntil(() => held.shift(), { timeout: 10_000, interval: 5 });
   return { http, server, nextHeld, port: (http.address() as AddressInfo).port };

@@ -3,7 +3,7 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Server } from 'socket.io';
-import { eventLoopPacer } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { onWebSocket } from './engine-io-internals.js';
 
 /** What the libraries take for each step, most of it after the step's own callback. */
@@ -20,7 +20,7 @@ export function paceUpgrades(server: HttpServer): void {
 
 /** Call it before adding any other middleware. */
 export function paceSessions(server: Server): void {
-  server.use((_socket, next) => eventLoopPacer.admit(HANDSHAKE_COST_MS, next));
+  server.use((_socket, next) => eventLoopScheduler.admit(HANDSHAKE_COST_MS, next));
   onWebSocket(server.engine, (_webSocket, { socket }) => {
     // A TLS socket would otherwise close itself at once. `ws` ends it.
     socket.allowHalfOpen = true;
@@ -33,7 +33,7 @@ export function paceSessions(server: Server): void {
 function paceListeners(emitter: EventEmitter, event: string, costMs: number): void {
   const listeners = emitter.listeners(event);
   emitter.removeAllListeners(event).on(event, (...args: unknown[]) =>
-    eventLoopPacer.admit(costMs, () => {
+    eventLoopScheduler.admit(costMs, () => {
       for (const listener of listeners) listener.apply(emitter, args);
     }),
   );

@@ -1,4 +1,4 @@
 export { layersView, type LayersViewKind } from './layers-view.js';
-export { keysAbove, MergedLayers, withOverriddenFields, type LayerSetting, type MergeSteps } from './merge-layers.js';
+export { keysAbove, MergedLayers, withOverriddenFields, type LayerSetting } from './merge-layers.js';
 export { variableName } from './variable-name.js';
 export { FLAG_FIELDS } from './flag-fields.js';

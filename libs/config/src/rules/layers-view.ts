@@ -1,4 +1,5 @@
-import { atOnce, MergedLayers, type LayerSetting, type MergeSteps } from './merge-layers.js';
+import { atOnce, type Steps } from '@latchkey/scheduler/steps';
+import { MergedLayers, type LayerSetting } from './merge-layers.js';
 
 /** The method of `MergedLayers` that gives the entries of a view. */
 export type LayersViewKind = 'get' | 'list' | 'parts' | 'watch';
@@ -12,7 +13,7 @@ type ViewOptions<Stored, Entry> = {
   /** Returns the same records, decrypted if the caller asked for that. */
   readonly reveal: (records: readonly Stored[]) => Promise<readonly Stored[]>;
   /** Default: without a break. */
-  readonly run?: <Result>(steps: MergeSteps<Result>) => Result | Promise<Result>;
+  readonly run?: <Result>(steps: Steps<Result>) => Result | Promise<Result>;
 };
 
 /** Reveals only the secrets that the view shows, because the caller may have no right to those of a layer that is overridden. */
@@ -28,7 +29,7 @@ export async function layersView<Stored, Entry extends LayerSetting>(
 function* maskedView<Stored, Entry extends LayerSetting>(
   records: readonly Stored[],
   options: ViewOptions<Stored, Entry>,
-): MergeSteps<{
+): Steps<{
   readonly view: readonly Entry[];
   readonly others: readonly Entry[];
   readonly secrets: readonly Stored[];
@@ -54,7 +55,7 @@ function* revealedView<Stored, Entry extends LayerSetting>(
   others: readonly Entry[],
   revealed: readonly Stored[],
   options: ViewOptions<Stored, Entry>,
-): MergeSteps<readonly Entry[]> {
+): Steps<readonly Entry[]> {
   const entries = others.concat(yield* entriesOf(revealed, options));
   return yield* viewOf(yield* MergedLayers.inSteps(entries, options.namespaces), options);
 }
@@ -62,7 +63,7 @@ function* revealedView<Stored, Entry extends LayerSetting>(
 function* entriesOf<Stored, Entry>(
   records: readonly Stored[],
   { entryOf }: ViewOptions<Stored, Entry>,
-): MergeSteps<Entry[]> {
+): Steps<Entry[]> {
   const entries: Entry[] = [];
   for (const record of records) {
     entries.push(entryOf(record));
@@ -74,6 +75,6 @@ function* entriesOf<Stored, Entry>(
 function* viewOf<Entry extends LayerSetting>(
   merged: MergedLayers<Entry>,
   { kind, start }: { readonly kind: LayersViewKind; readonly start: string },
-): MergeSteps<readonly Entry[]> {
+): Steps<readonly Entry[]> {
   return kind === 'list' ? yield* merged.listInSteps(start) : merged[kind](start);
 }

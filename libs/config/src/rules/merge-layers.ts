@@ -1,15 +1,13 @@
+import { atOnce, WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
+
 export type LayerSetting = {
   readonly key: string;
   readonly value: unknown;
   readonly secret?: true;
   readonly namespace: string;
 };
-/** A merge that a server can interrupt. Each step gives the number of fields that it has put into merged objects. */
-export type MergeSteps<Result> = Generator<number, Result, void>;
 type Folder = Record<string, unknown>;
 
-const SETTINGS_PER_STEP = 32;
-const FIELDS_PER_STEP = 1_024;
 /** The value of a secret that was not revealed. */
 const SECRET_MASK = '********';
 
@@ -27,7 +25,7 @@ const isMasked = ({ secret, value }: LayerSetting): boolean => secret === true &
 
 /**
  * A setting replaces what earlier layers have at and below its key; null replaces only the same key. A setting below an object
- * replaces that field.
+ * replaces that field. The work that its steps report is the number of fields put into merged objects.
  */
 export class MergedLayers<Entry extends LayerSetting> {
   /** The keys that any layer has, in order. */
@@ -43,19 +41,19 @@ export class MergedLayers<Entry extends LayerSetting> {
   static *inSteps<Entry extends LayerSetting>(
     settings: readonly Entry[],
     namespaces: readonly string[],
-  ): MergeSteps<MergedLayers<Entry>> {
+  ): Steps<MergedLayers<Entry>> {
     const merged = new MergedLayers<Entry>([], namespaces);
     yield* merged.#merge(settings, namespaces);
     return merged;
   }
 
-  *#merge(settings: readonly Entry[], namespaces: readonly string[]): MergeSteps<void> {
+  *#merge(settings: readonly Entry[], namespaces: readonly string[]): Steps {
     const rankOf = ({ namespace }: Entry): number => namespaces.lastIndexOf(namespace);
     const sorted = settings.toSorted((a, b) => (a.key === b.key ? rankOf(a) - rankOf(b) : a.key < b.key ? -1 : 1));
     const replacingRanks = new Map<string, number>();
     // A key comes after the keys above it, and its winner is the last of its entries.
     for (const [index, entry] of sorted.entries()) {
-      if (index % SETTINGS_PER_STEP === 0) yield 0;
+      yield;
       // A secret counts even if it is null, so that revealing it changes no other entry.
       if (entry.value !== null || entry.secret === true) replacingRanks.set(entry.key, rankOf(entry));
       if (sorted[index + 1]?.key === entry.key) continue;
@@ -81,7 +79,7 @@ export class MergedLayers<Entry extends LayerSetting> {
     return atOnce(this.listInSteps(prefix));
   }
 
-  *listInSteps(prefix: string): MergeSteps<readonly Entry[]> {
+  *listInSteps(prefix: string): Steps<readonly Entry[]> {
     const entries: Entry[] = [];
     for (const key of this.#keys) {
       if (key.startsWith(prefix)) entries.push(...(yield* this.#get(key)));
@@ -102,7 +100,7 @@ export class MergedLayers<Entry extends LayerSetting> {
     return [...keys].toSorted().flatMap((key) => this.get(key));
   }
 
-  *#get(key: string): MergeSteps<readonly Entry[]> {
+  *#get(key: string): Steps<readonly Entry[]> {
     const own = this.#ownAt(key);
     const below = this.#below(key);
     const source = own ?? (this.#keys.has(key) ? below[0] : undefined);
@@ -175,11 +173,11 @@ function* overlaid(
   parts: readonly LayerSetting[],
   offset: number,
   work: { count: number },
-): MergeSteps<unknown> {
+): Steps<unknown> {
   const fields = new Map<string, unknown>();
   if (isFolder(value)) for (const name of Object.keys(value)) fields.set(name, value[name]);
   work.count += fields.size + parts.length;
-  if (work.count >= FIELDS_PER_STEP) {
+  if (work.count >= WORK_PER_STEP) {
     yield work.count;
     work.count = 0;
   }
@@ -208,11 +206,4 @@ function firstFrom(sorted: readonly LayerSetting[], key: string): number {
     else high = middle;
   }
   return low;
-}
-
-export function atOnce<Result>(steps: MergeSteps<Result>): Result {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
 }

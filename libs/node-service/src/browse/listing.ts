@@ -1,8 +1,7 @@
 import type { BrowsePage, WireQueueSpace } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
+import { eachInSteps, schedulerOf, sortInSteps, type Steps } from '@latchkey/scheduler';
 import type { LeaseId, StateReader } from '@latchkey/state-machine';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { eachInSteps, sortInSteps } from '../pacing/steps.js';
 import { textOfBytes } from '../wire/key-text.js';
 
 const MAX_PREVIEW_BYTES = 512;
@@ -21,7 +20,7 @@ export type ListingContext = { readonly reader: StateReader; readonly clock: Clo
 
 /** Visits a long list in turns, so that it does not delay heartbeats. The state may change in between. */
 export const scan = <Item>(clock: Clock, items: Iterable<Item>, visit: (item: Item) => void): void | Promise<void> =>
-  pacerOf(clock).share(eachInSteps(items, visit));
+  schedulerOf(clock).share(eachInSteps(items, visit));
 
 /** `describe` returns null for a match that has disappeared during the scan. */
 export async function pageOf<Match, Item>(
@@ -38,7 +37,7 @@ export async function pageOf<Match, Item>(
       yield;
     }
   }
-  await pacerOf(clock).share(describeEach());
+  await schedulerOf(clock).share(describeEach());
   return { total: matches.length, items };
 }
 
@@ -46,7 +45,7 @@ export const sorted = <Item extends object | string>(
   clock: Clock,
   items: readonly Item[],
   compare: (one: Item, other: Item) => number,
-): Item[] | Promise<Item[]> => pacerOf(clock).run(sortInSteps(items, compare));
+): Item[] | Promise<Item[]> => schedulerOf(clock).run(sortInSteps(items, compare));
 
 /** Case-insensitive substring search in byte strings. */
 export function matcherOf(search: string): (bytes: string) => boolean {

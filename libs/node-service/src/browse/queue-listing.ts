@@ -6,12 +6,11 @@ import type {
   QueueSummary,
   WireQueueSpace,
 } from '@latchkey/contracts';
+import { oneStep, schedulerOf } from '@latchkey/scheduler';
 import { leaseId, type QueueEntryInfo } from '@latchkey/state-machine';
 import { lastInstanceOf } from '../instances/wire-instance.js';
 import type { LockView } from '../locks/lock-view.js';
-import { pacerOf } from '../pacing/pacer.js';
-import { oneStep } from '../pacing/steps.js';
-import { queueNames } from '../pacing/pages.js';
+import { queueNames } from '../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import type { ElectionTerms } from './election-terms.js';
 import { matcherOf, pageOf, previewOf, scan, sorted, type ListingContext, type PageRequest } from './listing.js';
@@ -43,7 +42,7 @@ export async function listQueues(
 export async function describeQueue(context: QueueContext, space: WireQueueSpace, name: string): Promise<QueueDetail> {
   const bytes = bytesOfText(name);
   return {
-    ...(await pacerOf(context.clock).share(oneStep(() => summarize(context, space, bytes, MAX_DETAIL_ENTRIES)))),
+    ...(await schedulerOf(context.clock).share(oneStep(() => summarize(context, space, bytes, MAX_DETAIL_ENTRIES)))),
     nowMs: Math.round(context.clock.wallTimeMs()),
     history: space === 'locks' ? await finishedHolds(context.locks, name) : finishedTerms(context, bytes),
     canRelease: context.viewer.mayQueue('release', space, bytes),

@@ -1,7 +1,7 @@
 import type { BrowsePage, SessionSummary } from '@latchkey/contracts';
+import { compareText } from '@latchkey/scheduler';
 import type { LeaseId, StoredInstance } from '@latchkey/state-machine';
 import { instanceOf } from '../instances/wire-instance.js';
-import { compareText } from '../pacing/steps.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { matcherOf, pageOf, scan, sorted, type ListingContext, type PageRequest } from './listing.js';
 

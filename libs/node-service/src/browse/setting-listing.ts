@@ -1,6 +1,6 @@
 import { SECRET_MASK, type BrowsePage, type SettingSummary, type SettingTreeEntry } from '@latchkey/contracts';
 import { isSecretValue, type Key } from '@latchkey/state-machine';
-import { currentKeys, keysWithHistory } from '../pacing/pages.js';
+import { currentKeys, keysWithHistory } from '../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { matcherOf, pageOf, previewOf, scan, sorted, type ListingContext, type PageRequest } from './listing.js';
 

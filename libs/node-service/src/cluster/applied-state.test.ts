@@ -1,9 +1,9 @@
 import { logIndex, term } from '@latchkey/raft';
+import { WORK_PER_STEP } from '@latchkey/scheduler';
 import { encodeCommandBatch, StateMachine, type Command } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { keyOfText } from '../wire/key-text.js';
 import { AppliedState } from './applied-state.js';
-import { CHANGES_PER_PART } from './result-parts.js';
 
 const POSITION = { index: logIndex(1), term: term(1) };
 
@@ -68,7 +68,7 @@ describe('the applied state', () => {
     for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) {
       const before = inParts.length;
       turn();
-      expect(inParts.length - before).toBeLessThanOrEqual(CHANGES_PER_PART);
+      expect(inParts.length - before).toBeLessThanOrEqual(WORK_PER_STEP / 2);
     }
     run(state, [putOf('at once')]);
     expect(inParts).toEqual([...keys, 'later', 'at once']);

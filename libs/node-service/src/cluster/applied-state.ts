@@ -8,8 +8,9 @@ import type {
   StateRow,
   StepwiseApply,
 } from '@latchkey/replica';
+import { schedulerOf } from '@latchkey/scheduler';
 import type { ApplyResult, StateMachine, StateReader } from '@latchkey/state-machine';
-import { isLarge, ResultParts } from './result-parts.js';
+import { ResultParts } from './result-parts.js';
 
 /** Told of every entry right after it was applied, in the same turn. Must be quick, and must not throw. */
 export type ApplyListener = (result: ApplyResult, proposedAtMs: number) => void;
@@ -34,7 +35,7 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
     },
     resume: () => {
       const result = this.machine.continueApply();
-      return result === null ? null : this.tell(result, this.proposedAtMs, isLarge(result));
+      return result === null ? null : this.tell(result, this.proposedAtMs, this.parts.isLarge(result));
     },
   };
 
@@ -45,7 +46,7 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
     readonly reader: StateReader,
     clock: Pick<Clock, 'nowMs' | 'defer'>,
   ) {
-    this.parts = new ResultParts(clock, (part, proposedAtMs) => {
+    this.parts = new ResultParts(schedulerOf(clock), (part, proposedAtMs) => {
       for (const listener of this.partListeners) listener(part, proposedAtMs);
     });
   }

@@ -1,13 +1,8 @@
 import type { CLUSTER_OPERATIONS } from '@latchkey/contracts';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
+import { oneStep, schedulerOf } from '@latchkey/scheduler';
 import { anyIdentity, type Handlers } from '../requests/handler.js';
 
 export const CLUSTER_HANDLERS = {
-  status: { needs: anyIdentity, respond: ({ status, clock }) => pacerOf(clock).share(inOneStep(status)) },
+  // A frame may ask a thousand times.
+  status: { needs: anyIdentity, respond: ({ status, clock }) => schedulerOf(clock).share(oneStep(status)) },
 } satisfies Handlers<typeof CLUSTER_OPERATIONS>;
-
-/** A frame may ask a thousand times. */
-function* inOneStep<Result>(work: () => Result): Steps<Result> {
-  yield;
-  return work();
-}

@@ -1,73 +1,71 @@
-import type { Clock } from '@latchkey/replica';
+import { Fifo, type Scheduler, type Steps } from '@latchkey/scheduler';
 import type { ApplyResult, RevisionEvents } from '@latchkey/state-machine';
-
-/** Each may answer a waiting client. */
-export const CHANGES_PER_PART = 512;
-const MAX_TURN_MS = 10;
-/** More than the entries that a turn applies, so that the backlog shrinks. Bounds a turn where time is virtual. */
-const MAX_PARTS_PER_TURN = 256;
 
 type Pending = { readonly parts: Iterator<ApplyResult>; readonly proposedAtMs: number };
 
 /** Passes the grants and events of large entries on in parts, over several turns. Later entries wait behind them. */
 export class ResultParts {
-  private pending: Pending[] = [];
+  private readonly pending = new Fifo<Pending>();
   private isScheduled = false;
 
   constructor(
-    private readonly clock: Pick<Clock, 'nowMs' | 'defer'>,
+    private readonly scheduler: Scheduler,
     private readonly tell: (part: ApplyResult, proposedAtMs: number) => void,
   ) {}
 
   get isEmpty(): boolean {
-    return this.pending.length === 0;
+    return this.pending.size === 0;
+  }
+
+  /** Half of a step, because each change may also answer a waiting client. */
+  private get partSize(): number {
+    return Math.ceil(this.scheduler.workPerStep / 2);
+  }
+
+  isLarge(result: ApplyResult): boolean {
+    return changeCount(result) > this.partSize;
   }
 
   add(result: ApplyResult, proposedAtMs: number): void {
-    this.pending.push({ parts: isLarge(result) ? partsOf(result) : [result].values(), proposedAtMs });
-    this.schedule();
+    this.pending.push({
+      parts: this.isLarge(result) ? partsOf(result, this.partSize) : [result].values(),
+      proposedAtMs,
+    });
+    if (!this.isScheduled) void this.scheduler.later(this.tellAll(), 'apply');
+    this.isScheduled = true;
   }
 
   clear(): void {
-    this.pending = [];
+    this.pending.clear();
   }
 
-  private schedule(): void {
-    if (this.isScheduled) return;
-    this.isScheduled = true;
-    this.clock.defer(() => this.turn());
-  }
-
-  private turn(): void {
-    this.isScheduled = false;
-    const endMs = this.clock.nowMs() + MAX_TURN_MS;
-    let count = 0;
-    for (let [first] = this.pending; first !== undefined; [first] = this.pending) {
-      if (count === MAX_PARTS_PER_TURN || this.clock.nowMs() >= endMs) return this.schedule();
+  private *tellAll(): Steps {
+    for (let first = this.pending.peek(); first !== undefined; first = this.pending.peek()) {
       const part = first.parts.next();
       if (part.done === true) this.pending.shift();
       else {
-        count += 1;
         this.tell(part.value, first.proposedAtMs);
+        yield 1 + 2 * changeCount(part.value);
       }
     }
+    this.isScheduled = false;
   }
 }
 
-export const isLarge = ({ grants, revisions }: ApplyResult): boolean =>
-  revisions.reduce((count, { events }) => count + events.length, grants.length) > CHANGES_PER_PART;
+const changeCount = ({ grants, revisions }: ApplyResult): number =>
+  revisions.reduce((count, { events }) => count + events.length, grants.length);
 
 /** First the grants, with the entry's first revision but none of its events; then the events. The other fields are in every part. */
-function* partsOf(result: ApplyResult): Generator<ApplyResult, void> {
+function* partsOf(result: ApplyResult, size: number): Generator<ApplyResult, void> {
   const slice = (written: RevisionEvents, from: number, to: number): RevisionEvents[] => [
     { ...written, events: written.events.slice(from, to) },
   ];
   const [first] = result.revisions;
   if (first === undefined) return;
-  for (let from = 0; from < result.grants.length; from += CHANGES_PER_PART)
-    yield { ...result, grants: result.grants.slice(from, from + CHANGES_PER_PART), revisions: slice(first, 0, 0) };
+  for (let from = 0; from < result.grants.length; from += size)
+    yield { ...result, grants: result.grants.slice(from, from + size), revisions: slice(first, 0, 0) };
   for (const written of result.revisions) {
-    for (let from = 0; from < written.events.length; from += CHANGES_PER_PART)
-      yield { ...result, grants: [], revisions: slice(written, from, from + CHANGES_PER_PART) };
+    for (let from = 0; from < written.events.length; from += size)
+      yield { ...result, grants: [], revisions: slice(written, from, from + size) };
   }
 }

@@ -1,7 +1,9 @@
 import type { Clock, Timer } from '@latchkey/replica';
+import { eventLoopScheduler, type Scheduler } from '@latchkey/scheduler';
 
 /** Real time. `nowMs` is monotonic: a step of the wall clock moves no deadline (FAILURE-MODES 42). */
 export class SystemClock implements Clock {
+  readonly scheduler: Scheduler = eventLoopScheduler;
   readonly #timers = new Set<NodeJS.Timeout>();
   #isClosed = false;
 

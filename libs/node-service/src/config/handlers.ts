@@ -1,11 +1,9 @@
 import type { CONFIG_OPERATIONS, OperationName, RequestOf, ResultOf } from '@latchkey/contracts';
+import { oneStep, schedulerOf } from '@latchkey/scheduler';
 import { ADMIN_ONLY, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { withoutRetry } from '../auth/principal.js';
-import { pacerOf } from '../pacing/pacer.js';
-import { oneStep } from '../pacing/steps.js';
 import type { Handlers, RunCall, RunHandler } from '../requests/handler.js';
-import { throwIfOverloaded } from '../requests/read-sink.js';
 import { keysInUse, reencrypt } from '../secrets/key-rotation.js';
 import { revealSecrets } from '../secrets/reveal.js';
 import { bytesOfText } from '../wire/key-text.js';
@@ -119,7 +117,7 @@ export const CONFIG_HANDLERS = {
   configReveal: {
     needs: ({ namespace }) => onNamespace(namespace, 'reveal'),
     // Not limited: it reads no state, and a whole fleet may send it when a secret changes.
-    run: async ({ clock, config }, request) => pacerOf(clock).share(revealSecrets(config.sealer, request)),
+    run: async ({ clock, config }, request) => schedulerOf(clock).share(revealSecrets(config.sealer, request)),
   },
   secretKeys: { needs: () => ADMIN_ONLY, run: limited<'secretKeys'>(keysInUse) },
   secretReencrypt: {
@@ -151,7 +149,7 @@ function limited<Name extends OperationName>(work: Work<Name>): RunHandler<Name>
 function largeRead<Name extends OperationName>(work: Work<Name>): RunHandler<Name>['run'] {
   const run = limited<Name>(work);
   return (parts, request, call) => {
-    throwIfOverloaded(call.sink);
+    call.sink.unread?.assertRoom();
     return run(parts, request, call);
   };
 }
@@ -162,7 +160,7 @@ async function diff(parts: ConfigParts, request: RequestOf<'configDiff'>): Promi
     snapshotAt(parts, request, request.fromRevision),
     snapshotAt(parts, request, request.toRevision ?? revision),
   ]);
-  return { revision, changes: await pacerOf(parts.clock).run(oneStep(() => differences(...pair))) };
+  return { revision, changes: await schedulerOf(parts.clock).run(oneStep(() => differences(...pair))) };
 }
 
 async function rollBackAll(
@@ -188,7 +186,7 @@ async function listSchemas(
   const stored = configSchemas
     .all()
     .filter(({ prefix, isCandidate }) => !isCandidate && prefix.startsWith(settingKey(request.namespace)));
-  const schemas = await pacerOf(parts.clock).run(
+  const schemas = await schedulerOf(parts.clock).run(
     oneStep(() =>
       stored.map(({ prefix, schema }) => ({
         prefix: withinNamespace(prefix),

@@ -8,9 +8,8 @@ import {
   type PrefixSchema,
 } from '@latchkey/config/jobs';
 import { CONFIG_FILE_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
+import { eachInSteps, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, prefixRange } from '@latchkey/state-machine';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { eachInSteps } from '../pacing/steps.js';
 import type { RunCall } from '../requests/handler.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
@@ -51,7 +50,7 @@ export async function importFile(
     );
   refuseSettingAbove(parts, request);
   const stored = await snapshotAt(parts, request, parts.reader.revision);
-  const { isLarge, secretKeys } = await pacerOf(parts.clock).run(surveyOf(stored));
+  const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
   const hidesValues = request.secret === true || secretKeys.length > 0;
   const result = await parts.jobs.run({
     name: 'importSettings',
@@ -81,13 +80,13 @@ export async function importFile(
     });
   const mayReveal = call.guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
   const targetOf = (current: Snapshot): Snapshot | Promise<Snapshot> =>
-    pacerOf(parts.clock).run(importTarget(parts, { request, mayReveal, stored, imported }, current));
+    schedulerOf(parts.clock).run(importTarget(parts, { request, mayReveal, stored, imported }, current));
   const { warnings = [], ...applied } = await applyPlan(parts, {
     request,
     call,
     isExact: prune,
     targetOf,
-    names: await pacerOf(parts.clock).run(namesOf(request, imported)),
+    names: await schedulerOf(parts.clock).run(namesOf(request, imported)),
     mayHoldSecrets: hidesValues,
     fileWarnings: imported.warnings,
   });
@@ -209,7 +208,7 @@ export async function exportFile(
   const result = await parts.jobs.run({
     name: 'exportSettings',
     group: namespace,
-    isLarge: (await pacerOf(parts.clock).run(surveyOf(stored))).isLarge,
+    isLarge: (await schedulerOf(parts.clock).run(surveyOf(stored))).isLarge,
     input: async () => ({ settings: await packed(parts, stored, secretOf), format, names }),
   });
   const file = outputOf(result, {
@@ -243,5 +242,5 @@ async function packed(
     }
     return { keys: [...snapshot.keys()], values: packValues(values) };
   }
-  return pacerOf(clock).run(pack());
+  return schedulerOf(clock).run(pack());
 }

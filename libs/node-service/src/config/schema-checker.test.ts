@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { inProcessJobs, ValidatorCache, type ConfigJob, type JobInput } from '@latchkey/config/jobs';
-import { Pacer } from '../pacing/pacer.js';
+import { Scheduler } from '@latchkey/scheduler';
 import { SchemaChecker } from './schema-checker.js';
 
 const times = <Item>(length: number, item: (index: number) => Item) =>
@@ -23,7 +23,7 @@ function checkerOf(schemas: unknown[], answer?: (input: JobInput<'validateValues
   const checker = new SchemaChecker({
     reader: { configSchemas: { covering: () => stored } },
     jobs: { run },
-    pacer: new Pacer({ nowMs: () => 0, defer: setImmediate }),
+    scheduler: new Scheduler({ nowMs: () => 0, defer: setImmediate }),
   } as never);
   const check = (values: unknown[]) =>
     checker.check([values.map((value, n) => ({ key: `config/app/k${n}`, value: Buffer.from(JSON.stringify(value)) }))]);

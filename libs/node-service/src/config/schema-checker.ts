@@ -1,8 +1,7 @@
 import { packValues, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
 import { overBudget, WorkBudget, type SchemaProblem } from '@latchkey/config/schemas';
+import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, type SettingValue, type StateReader, type StoredSchema } from '@latchkey/state-machine';
-import type { Pacer, Steps } from '../pacing/pacer.js';
-import { andThen } from '../pacing/steps.js';
 import type { SecretSealer } from '../secrets/secret-sealer.js';
 import { wireError, WireError } from '../wire/wire-error.js';
 import { SchemaFindings, type CheckedSetting } from './schema-findings.js';
@@ -36,7 +35,7 @@ type Parts = {
   readonly reader: StateReader;
   readonly sealer: SecretSealer;
   readonly jobs: ConfigJobs;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
 };
 
 /** Validates values against the schemas that this node has applied. */
@@ -48,7 +47,7 @@ export class SchemaChecker {
 
   /** One result for each list of values. Synchronous for small values under small schemas. @throws WireError OVERLOADED */
   check(lists: readonly (readonly SettingValue[])[]): readonly SchemaFindings[] | Promise<readonly SchemaFindings[]> {
-    return andThen(this.parts.pacer.share(this.checkLists(lists)), (checks) =>
+    return andThen(this.parts.scheduler.share(this.checkLists(lists)), (checks) =>
       checks.some(({ heavy }) => heavy.size > 0) ? this.finish(checks) : checks.map(({ findings }) => findings),
     );
   }
@@ -59,7 +58,7 @@ export class SchemaChecker {
     let firstIndex = 0;
     for (const values of pages) {
       const check: Check = { findings, heavy: new Map(), heavyBytes: 0 };
-      await this.parts.pacer.share(this.checkLight(check, values, () => [schema], firstIndex));
+      await this.parts.scheduler.share(this.checkLight(check, values, () => [schema], firstIndex));
       await this.checkHeavy(check);
       if (findings.isAbandoned) break;
       firstIndex += values.length;

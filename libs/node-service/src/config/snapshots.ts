@@ -1,4 +1,5 @@
 import type { WireDifference } from '@latchkey/contracts';
+import { andThen, eachInSteps, oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   key as toKey,
   pastValueBytes,
@@ -10,8 +11,6 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { ValueOf } from '../history/past-values.js';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { andThen, eachInSteps } from '../pacing/steps.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
@@ -32,9 +31,9 @@ export async function snapshotAt(
   scope: Scope,
   revision: number,
 ): Promise<Snapshot> {
-  const pacer = pacerOf(clock);
-  return andThen(pacer.run(recordsAt(reader, scope, revision)), (records) =>
-    past.with(records, (valueOf) => pacer.run(snapshotOf(records, valueOf))),
+  const scheduler = schedulerOf(clock);
+  return andThen(scheduler.run(recordsAt(reader, scope, revision)), (records) =>
+    past.with(records, (valueOf) => scheduler.run(snapshotOf(records, valueOf))),
   );
 }
 
@@ -52,7 +51,7 @@ export function differences(from: Snapshot, to: Snapshot): readonly WireDifferen
 /** What the first attempt of a repeated request changed, if that can still be read. */
 export const changesAt = (parts: ConfigParts, scope: Scope, revision: number): Promise<readonly WireDifference[]> =>
   Promise.all([snapshotAt(parts, scope, revision - 1), snapshotAt(parts, scope, revision)]).then(
-    (pair) => differences(...pair),
+    (pair) => schedulerOf(parts.clock).run(oneStep(() => differences(...pair))),
     () => [],
   );
 

@@ -1,7 +1,7 @@
 import type { RecordedChange, RequestOf, ResultOf } from '@latchkey/contracts';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { key as toKey, type Key, type StateReader } from '@latchkey/state-machine';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { keysWithHistory } from '../pacing/pages.js';
+import { keysWithHistory } from '../kv/pages.js';
 import type { RunCall } from '../requests/handler.js';
 import { keyIdOf } from '../secrets/secret-sealer.js';
 import { REENCRYPTION_COMMENT } from '../secrets/key-rotation.js';
@@ -32,7 +32,7 @@ type Step = {
  */
 export async function undoChange(parts: ConfigParts, request: Request, call: RunCall): Promise<ResultOf<'configUndo'>> {
   const { reader, clock } = parts;
-  const steps = await pacerOf(clock).run(stepsOfChange(reader, request));
+  const steps = await schedulerOf(clock).run(stepsOfChange(reader, request));
   const undone = recordedChange(reader, request, steps);
   const target = targetOf(reader, steps);
   const ifRevisions = new Map(steps.map(({ version, ifRevision }) => [withinNamespace(version.key), ifRevision]));

@@ -1,5 +1,6 @@
 import type { ErrorBody } from '@latchkey/contracts';
 import type { ProposeOptions } from '@latchkey/replica';
+import { andThen } from '@latchkey/scheduler';
 import {
   isChangeCommand,
   key,
@@ -18,7 +19,6 @@ import { errorBodyOfRefusal, errorBodyOfReplica, WireError, type ExplainedRefusa
 import type { SchemaChecker } from './schema-checker.js';
 import { withinNamespace, type SchemaFindings } from './schema-findings.js';
 import type { SessionOrder } from './session-order.js';
-import { andThen } from '../pacing/steps.js';
 import type { SecretWrites } from '../secrets/secret-writes.js';
 import { changeCommandOf } from './config-command.js';
 

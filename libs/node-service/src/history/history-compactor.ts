@@ -1,29 +1,28 @@
 import { ReplicaError, type Clock, type Timer } from '@latchkey/replica';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { revision, type ApplyResult, type Command, type StateReader } from '@latchkey/state-machine';
 import { RevisionAges } from './revision-ages.js';
 import { RevisionSizes } from './revision-sizes.js';
 
 export type HistoryCompactorOptions = {
   readonly clock: Clock;
-  readonly reader: Pick<StateReader, 'revision' | 'compactRevision' | 'eventsFrom'>;
+  readonly reader: Pick<StateReader, 'revision' | 'compactRevision' | 'eventSteps'>;
   /** Revisions to keep; 0 = all. */
   readonly keptRevisions: number;
-  /** Keys and values of the revisions to keep; what is beyond goes, unless all revisions are to be kept. */
+  /** Size limit of the history. Ignored if `keptRevisions` is 0. */
   readonly maxBytes: number;
-  /** What is older goes, however little it is; 0 = nothing goes for its age. */
+  /** Older revisions are compacted; 0 = no age limit. */
   readonly maxAgeMs: number;
   /** @throws ReplicaError */
   readonly propose: (commands: readonly Command[]) => Promise<ApplyResult>;
 };
 
-/** So that not every write makes one. */
+/** History may exceed `keptRevisions` by this factor, so that not every write causes a compaction. */
 const SLACK = 1.1;
-const MEASURED_REVISIONS_PER_TURN = 256;
 
 /**
- * Keeps the history from growing for ever, and from outliving its use: on the leader, which proposes a compaction when there
- * is a tenth too much, or when some of it is too old, or takes too much memory. Every node takes time and size, since each may
- * lead one day.
+ * On the leader, proposes a compaction when the history exceeds its count, age or size limit. Every node tracks ages and
+ * sizes, because it may become the leader.
  */
 export class HistoryCompactor {
   private leads = false;
@@ -31,18 +30,18 @@ export class HistoryCompactor {
   private timer: Timer | null = null;
   private readonly ages: RevisionAges | null;
   private sizes: RevisionSizes;
-  /** The next revision of a restored history to measure; null once `sizes` follows the applied entries. */
-  private unmeasuredFrom: number | null = null;
+  /** Whether `sizes` has yet to catch up with a restored history. */
+  private isMeasuring = false;
 
   constructor(private readonly options: HistoryCompactorOptions) {
     this.sizes = new RevisionSizes(options.maxBytes);
     this.ages = options.maxAgeMs === 0 ? null : new RevisionAges(options.maxAgeMs);
-    if (this.ages !== null) this.takeTime(this.ages);
+    if (this.ages !== null) this.sampleAge(this.ages);
   }
 
   start(): void {
     this.leads = true;
-    this.look();
+    this.compactIfOverLimit();
   }
 
   stop(): void {
@@ -56,32 +55,39 @@ export class HistoryCompactor {
 
   /** To be called with every applied entry. */
   applied(result: Pick<ApplyResult, 'revisions'>): void {
-    if (this.unmeasuredFrom === null) this.sizes.note(result);
-    this.look();
+    if (!this.isMeasuring) this.sizes.note(result);
+    this.compactIfOverLimit();
   }
 
   /** To be called when the state was restored: its history counts too, or every restart would allow as much again. */
   replaced(): void {
     const { clock, keptRevisions, maxBytes } = this.options;
     if (keptRevisions === 0) return;
-    if (this.unmeasuredFrom === null) clock.defer(() => this.measureRestored());
     this.sizes = new RevisionSizes(maxBytes);
-    this.unmeasuredFrom = 0;
+    this.isMeasuring = true;
+    void schedulerOf(clock).later(this.measureRestored(this.sizes));
   }
 
-  private measureRestored(): void {
-    const { clock, reader } = this.options;
-    const from = Math.max(this.unmeasuredFrom ?? 0, reader.compactRevision + 1);
-    const page = reader.eventsFrom(revision(from), MEASURED_REVISIONS_PER_TURN);
-    const revisions = 'code' in page ? [] : page;
-    for (const each of revisions) this.sizes.note({ revisions: [each] });
-    const last = revisions.at(-1)?.revision ?? reader.revision;
-    this.unmeasuredFrom = last < reader.revision ? last + 1 : null;
-    if (this.unmeasuredFrom === null) this.look();
-    else clock.defer(() => this.measureRestored());
+  private *measureRestored(sizes: RevisionSizes): Steps {
+    const { reader } = this.options;
+    for (let last = 0; last < reader.revision && this.sizes === sizes;) {
+      last = Math.max(last, reader.compactRevision) + 1;
+      const revisions = yield* reader.eventSteps(revision(last), { maxRevisions: 1, maxEvents: Infinity });
+      if ('code' in revisions) {
+        // A compaction has overtaken the read.
+        if (reader.compactRevision >= last) continue;
+        break;
+      }
+      sizes.note({ revisions });
+      last = revisions[0]?.revision ?? reader.revision;
+    }
+    // After another restore, a newer job has taken over.
+    if (this.sizes !== sizes) return;
+    this.isMeasuring = false;
+    this.compactIfOverLimit();
   }
 
-  private look(): void {
+  private compactIfOverLimit(): void {
     const { reader, keptRevisions } = this.options;
     if (!this.leads || this.isProposing || keptRevisions === 0) return;
     const isTooLong = reader.revision - reader.compactRevision > keptRevisions * SLACK;
@@ -89,11 +95,11 @@ export class HistoryCompactor {
     if (target > reader.compactRevision) this.compact(target);
   }
 
-  private takeTime(ages: RevisionAges): void {
+  private sampleAge(ages: RevisionAges): void {
     const { clock, reader } = this.options;
     ages.note(reader.revision, clock.nowMs());
     this.dropExpired(ages);
-    this.timer = clock.setTimer(ages.stepMs, () => this.takeTime(ages));
+    this.timer = clock.setTimer(ages.stepMs, () => this.sampleAge(ages));
   }
 
   private dropExpired(ages: RevisionAges): void {
@@ -111,7 +117,7 @@ export class HistoryCompactor {
     try {
       await this.options.propose(commands);
       // More may have become due meanwhile, and no further entry may follow.
-      this.options.clock.defer(() => this.look());
+      this.options.clock.defer(() => this.compactIfOverLimit());
     } catch (error) {
       // The next write tries again, or the next leader.
       if (!(error instanceof ReplicaError)) throw error;

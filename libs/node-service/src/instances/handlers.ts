@@ -5,10 +5,9 @@ import {
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
+import { compareText, eachInSteps, schedulerOf, sortInSteps, type Steps } from '@latchkey/scheduler';
 import { BEHAVIOURS, leaseId, leaseNeed, type LeaseId, type StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { compareText, eachInSteps, sortInSteps } from '../pacing/steps.js';
 import { anyIdentity, type Handlers } from '../requests/handler.js';
 import { instanceOf, storedInstance } from './wire-instance.js';
 
@@ -25,7 +24,7 @@ export const INSTANCE_HANDLERS = {
     needs: anyIdentity,
     read: async ({ reader, clock, requireUpgrade }, request, may) => {
       await requireUpgrade('listing instances', BEHAVIOURS.fleet);
-      return pacerOf(clock).run(listInstances(reader, request, may));
+      return schedulerOf(clock).run(listInstances(reader, request, may));
     },
   },
 } satisfies Handlers<typeof INSTANCE_OPERATIONS>;

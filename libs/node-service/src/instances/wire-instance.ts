@@ -1,6 +1,6 @@
 import type { InstanceInfo } from '@latchkey/contracts';
+import { compareText } from '@latchkey/scheduler';
 import type { LeaseId, StateReader, StoredInstance } from '@latchkey/state-machine';
-import { compareText } from '../pacing/steps.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 
 const MAX_LISTED_INSTANCE_BYTES = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
 import type { GetRequest, HistoryRequest, RangeRequest } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
 import { pastValueBytes, revision, type PastRecord, type StateReader } from '@latchkey/state-machine';
 import { heldVersions } from '../config/setting-history.js';
-import type { Steps } from '../pacing/pacer.js';
 import type { HandlerParts, Result } from '../requests/handler.js';
 import { keyOfText, rangeOfWire } from '../wire/key-text.js';
 import { errorBodyOfRefusal, WireError } from '../wire/wire-error.js';

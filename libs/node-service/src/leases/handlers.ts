@@ -1,14 +1,12 @@
 import type { LEASE_OPERATIONS, RequestOf, ResultOf } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
+import { andThen, compareText, eachInSteps, schedulerOf, sortInSteps, type Steps } from '@latchkey/scheduler';
 import { leaseId, leaseNeed, singleKey, type LeaseId, type Need, type StateReader } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { instanceFields, instanceOf } from '../instances/wire-instance.js';
 import { lostTokens } from '../locks/lost-tokens.js';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { andThen, compareText, eachInSteps, sortInSteps } from '../pacing/steps.js';
 import { leaseNotFound } from '../requests/failures.js';
 import { anyIdentity, type Call, type HandlerParts, type Handlers } from '../requests/handler.js';
-import { throwIfOverloaded } from '../requests/read-sink.js';
 import { textOfBytes } from '../wire/key-text.js';
 
 const ownsLease = ({ id }: { readonly id: string }): readonly Need[] => [leaseNeed(leaseId(id))];
@@ -60,7 +58,7 @@ async function keepAlive(
   const renewedAtMs = clock.nowMs();
   await readBarrier();
   const { revision } = reader;
-  return andThen(pacerOf(clock).share(lostTokens(reader, id, request.holding)), (lost) => ({
+  return andThen(schedulerOf(clock).share(lostTokens(reader, id, request.holding)), (lost) => ({
     revision,
     id,
     ...left,
@@ -82,8 +80,8 @@ async function leaseInfo(
   const left = await leases.askRemaining(id);
   if (left === null) throw leaseNotFound();
   const askedAtMs = clock.nowMs();
-  const { revision, keys } = await pacerOf(clock).run(visibleKeys(reader, id, call));
-  throwIfOverloaded(call.sink);
+  const { revision, keys } = await schedulerOf(clock).run(visibleKeys(reader, id, call));
+  call.sink.unread?.assertRoom();
   const remainingMs = Math.max(0, left.remainingMs - Math.round(clock.nowMs() - askedAtMs));
   return { revision, id, ttlMs, remainingMs, instance: instanceOf(reader, id), keys };
 }
@@ -94,7 +92,7 @@ function* visibleKeys(
   id: LeaseId,
   { guard: { may }, sink }: Call,
 ): Steps<{ readonly revision: number; readonly keys: readonly string[] }> {
-  throwIfOverloaded(sink);
+  sink.unread?.assertRoom();
   const { revision: now } = reader;
   const keys = reader.leaseKeys(id);
   if (keys === null) throw leaseNotFound();

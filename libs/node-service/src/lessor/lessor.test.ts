@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { SHARE_MS, WORK_PER_STEP } from '@latchkey/scheduler';
 import { leaseId } from '@latchkey/state-machine';
 import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN, OVERLOADED } from './test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { Lessor, MAX_LEASES_PER_TURN } from './lessor.js';
+import { Lessor } from './lessor.js';
 
 const LEASE = leaseId('0000000000000001');
 const OTHER = leaseId('0000000000000002');
@@ -346,7 +347,7 @@ describe('a pause of the process (FAILURE-MODES 42)', () => {
 });
 
 describe('a new leader of very many leases', () => {
-  const ids = Array.from({ length: MAX_LEASES_PER_TURN + 10 }, (_, at) =>
+  const ids = Array.from({ length: SHARE_MS * WORK_PER_STEP + 10 }, (_, at) =>
     leaseId((at + 1).toString(16).padStart(16, '0')),
   );
 
@@ -354,7 +355,7 @@ describe('a new leader of very many leases', () => {
     const { clock, log, lessor } = world();
     log.apply(ids.map((id) => ({ type: 'leaseGrant', leaseId: id, ttlMs: TTL_MS })));
     lessor.start(1);
-    expect(lessor.countedLeases).toBe(MAX_LEASES_PER_TURN);
+    expect(lessor.countedLeases).toBe(SHARE_MS * WORK_PER_STEP);
     log.apply(ids.slice(-3).map((id) => ({ type: 'leaseRevoke', leaseId: id })));
     await clock.advance(TTL_MS - 1);
     expect([lessor.countedLeases, log.machine.leaseCount]).toEqual([ids.length - 3, ids.length - 3]);

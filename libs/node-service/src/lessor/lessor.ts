@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '@latchkey/replica';
 import { ReplicaError } from '@latchkey/replica';
-import type { ApplyResult, Command, LeaseChange, LeaseId, LeaseInfo, StateReader } from '@latchkey/state-machine';
+import { schedulerOf, WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
+import type { ApplyResult, Command, LeaseChange, LeaseId, StateReader } from '@latchkey/state-machine';
 import {
   begin,
   beginCheckpoint,
@@ -26,8 +27,6 @@ export type RenewAnswer = Remaining | 'gone' | 'ending';
 
 /** Leases that end, or are checkpointed, by one log entry. */
 const MAX_LEASES_PER_BATCH = 512;
-/** Leases that a new leader begins to count, or that fall due, in one turn: a few milliseconds. */
-export const MAX_LEASES_PER_TURN = 4_096;
 /** A failed attempt to end leases is repeated after this. */
 const RETRY_DELAY_MS = 50;
 /** Renewals that need no entry wait no longer for those that came with them and do: a few commits. */
@@ -75,7 +74,7 @@ export class Lessor {
       endedMeanwhile: new Set(),
     };
     this.run = run;
-    this.countExisting(run, this.options.reader.leases());
+    void schedulerOf(this.options.clock).share(this.countExisting(run), 'apply');
   }
 
   stop(): void {
@@ -128,22 +127,19 @@ export class Lessor {
   }
 
   /** A lease that is counted some turns later ends later, never earlier. Its renewals are asked again until then. */
-  private countExisting(run: Run, leases: Iterator<LeaseInfo>): void {
-    if (this.run !== run) return;
-    for (let count = 0; count < MAX_LEASES_PER_TURN && run.endedMeanwhile !== null; count += 1) {
-      const next = leases.next();
-      if (next.done === true) run.endedMeanwhile = null;
-      else if (!run.leases.has(next.value.leaseId) && !run.endedMeanwhile.has(next.value.leaseId)) {
-        const { leaseId, ttlMs, remainingTtlMs } = next.value;
+  private *countExisting(run: Run): Steps {
+    for (const { leaseId, ttlMs, remainingTtlMs } of this.options.reader.leases()) {
+      if (this.run !== run) return;
+      if (!run.leases.has(leaseId) && run.endedMeanwhile?.has(leaseId) !== true)
         this.count(run, {
           leaseId,
           ttlMs,
           remainingMs: remainingTtlMs ?? ttlMs,
           isCheckpointed: remainingTtlMs !== null,
         });
-      }
+      yield 1;
     }
-    if (run.endedMeanwhile !== null) this.options.clock.defer(() => this.countExisting(run, leases));
+    run.endedMeanwhile = null;
     this.arm();
   }
 
@@ -222,7 +218,8 @@ export class Lessor {
     if (run === null) return;
     const nowMs = this.options.clock.nowMs();
     const checkpoints: Proposed[] = [];
-    for (let count = 0; count < MAX_LEASES_PER_TURN; count += 1) {
+    // One step at a time: the timer fires again at once if more are due.
+    for (let count = 0; count < WORK_PER_STEP; count += 1) {
       const lease = run.due.takeDue(nowMs);
       if (lease === null) break;
       if (run.leases.get(lease.leaseId) !== lease) continue;

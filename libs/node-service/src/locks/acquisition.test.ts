@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { errorBody, type AcquireResult, type ErrorBody } from '@latchkey/contracts';
+import { atOnce } from '@latchkey/scheduler';
 import { leaseId, type Command, type LeaseId } from '@latchkey/state-machine';
 import { commandOf } from '../requests/handlers.js';
 import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { Acquisition } from './acquisition.js';
-import { atOnce } from '../test-support/at-once.js';
 import { LockView } from './lock-view.js';
 import { QueueTimes } from './queue-times.js';
 import { Waiters } from './waiters.js';
@@ -36,7 +36,7 @@ function world() {
     happening();
     isAway = false;
     times.replaced(log.machine);
-    waiters.replaced();
+    atOnce(waiters.recheckAll());
   };
   for (const id of [HOLDER, WAITER]) log.apply([{ type: 'leaseGrant', leaseId: id, ttlMs: 60_000 }]);
   const parts = {

@@ -1,5 +1,6 @@
 import { errorBody, type AcquireRequest, type ErrorBody, type ResultOf, type WireBlocker } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
+import { andThen, schedulerOf } from '@latchkey/scheduler';
 import {
   queueNeed,
   singleKey,
@@ -140,15 +141,15 @@ export class Acquisition implements Waiter {
    */
   enteredWithKey(outcome: Outcome, command: Command): void {
     const { space, name, leaseId: lease } = this.entryId;
-    const { reader } = this.parts;
-    const isOutdated =
-      outcome.type === 'held'
-        ? outcome.revision < reader.revision
-        : outcome.type === 'queued' &&
-          reader.queueEntry(space, name, lease, this.entryId.caller) === null &&
-          hadLock(reader, this.entryId, outcome.createRevision) === false;
-    if (isOutdated && this.cancelledAs === null) void this.enterAnew(command);
-    else this.entered(outcome);
+    const { reader, clock } = this.parts;
+    const proceed = (isOutdated: boolean): void => {
+      if (isOutdated && this.cancelledAs === null) void this.enterAnew(command);
+      else this.entered(outcome);
+    };
+    if (outcome.type !== 'queued' || reader.queueEntry(space, name, lease, this.entryId.caller) !== null)
+      return proceed(outcome.type === 'held' && outcome.revision < reader.revision);
+    const check = schedulerOf(clock).share(hadLock(reader, this.entryId, outcome.createRevision));
+    void andThen(check, (wasGranted) => proceed(wasGranted === false));
   }
 
   /** Its command was not carried out, or nobody knows. */

@@ -10,6 +10,7 @@ import {
   type WireWaiter,
 } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   valueOfHold,
   type KeyRecord,
@@ -18,8 +19,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import { instanceFields, type InstanceField } from '../instances/wire-instance.js';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { queueNames } from '../pacing/pages.js';
+import { queueNames } from '../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { MAX_LOCK_VALUE_BYTES } from './lock-command.js';
 import type { QueueTimes } from './queue-times.js';
@@ -94,7 +94,7 @@ export class LockView {
 
   /** The present holders, as many as fit in a response, and the finished holds. */
   history(name: string): ResultOf<'lockHistory'> | Promise<ResultOf<'lockHistory'>> {
-    return pacerOf(this.clock).run(this.historySteps(name));
+    return schedulerOf(this.clock).run(this.historySteps(name));
   }
 
   private *historySteps(name: string): Steps<ResultOf<'lockHistory'>> {

@@ -1,6 +1,5 @@
+import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import type { LeaseId, StateReader } from '@latchkey/state-machine';
-import type { Steps } from '../pacing/pacer.js';
-import { eachInSteps } from '../pacing/steps.js';
 
 /** The tokens, each once, under which the lease holds no lock and leads no election. */
 export function* lostTokens(

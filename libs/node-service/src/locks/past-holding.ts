@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler';
 import { key, prefixRange, revision, type Revision, type StateReader } from '@latchkey/state-machine';
 import { entryKey, type QueueEntryId } from './queue-entry-key.js';
 
@@ -5,11 +6,11 @@ import { entryKey, type QueueEntryId } from './queue-entry-key.js';
  * Whether a queue entry that is gone held the lock when it was removed. Null if the history no longer tells.
  * @param createRevision of the entry: its lease may have been in this queue several times
  */
-export function hadLock(
-  reader: Pick<StateReader, 'history' | 'range' | 'lockHistory'>,
+export function* hadLock(
+  reader: Pick<StateReader, 'history' | 'rangeSteps' | 'lockHistory'>,
   entryId: QueueEntryId,
   createRevision: Revision,
-): boolean | null {
+): Steps<boolean | null> {
   if (entryId.caller !== undefined) return reader.lockHistory.wasHeld(entryId.name, createRevision);
   const versions = reader.history(key(entryKey(entryId)));
   const first = versions.findIndex(({ record }) => record?.createRevision === createRevision);
@@ -17,7 +18,7 @@ export function hadLock(
   if (end === undefined) return null;
   const prefix = `${entryId.space}/${entryId.name}/`;
   const justBefore = { limit: 0, revision: revision(end.revision - 1), keysOnly: true };
-  const queue = reader.range({ range: prefixRange(prefix), ...justBefore });
+  const queue = yield* reader.rangeSteps({ range: prefixRange(prefix), ...justBefore });
   if ('type' in queue) return null;
   // A lock `a/b` lies below `a/`, too.
   const entries = queue.records.filter((record) => !record.key.slice(prefix.length).includes('/'));

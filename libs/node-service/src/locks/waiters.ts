@@ -1,3 +1,4 @@
+import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import type { ApplyResult } from '@latchkey/state-machine';
 import { isQueueKey, entryKey, normalizeQueueKey, type QueueEntryId } from './queue-entry-key.js';
 
@@ -48,9 +49,9 @@ export class Waiters {
     }
   }
 
-  /** A snapshot replaced the state, so any queue entry may have changed. */
-  replaced(): void {
-    for (const key of [...this.byEntry.keys()]) this.tell(key);
+  /** For a change that may concern any waiter: a snapshot, or changed permissions. */
+  *recheckAll(): Steps {
+    yield* eachInSteps([...this.byEntry.keys()], (key) => this.tell(key));
   }
 
   private tell(key: string): void {

@@ -9,6 +9,7 @@ import {
   type ResponseFrame,
   type WireRecord,
 } from '@latchkey/contracts';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import type { RequestExecutor } from './request-executor.js';
 import type { Acquisition } from '../locks/acquisition.js';
 import type { WatchOpener } from '../watch/watch-opener.js';
@@ -16,7 +17,6 @@ import { answerBytes } from './answer-bytes.js';
 import type { RolloutWatches } from '../rollouts/rollout-watches.js';
 import { ClientConnection } from './client-connection.js';
 import type { EvictionWatches } from '../locks/eviction-watches.js';
-import { eventLoopPacer } from '../pacing/pacer.js';
 import { OPEN_ACCESS } from '../test-support/open-access.js';
 
 const VALUE_BYTES = 512 * 1024;
@@ -47,7 +47,7 @@ class TestConnection {
     // No watch is opened, and of the executor a connection knows this alone.
     const parts = {
       access: OPEN_ACCESS,
-      pacer: eventLoopPacer,
+      scheduler: eventLoopScheduler,
       executor: { execute } as RequestExecutor,
       watches: {} as WatchOpener,
       evictions: {} as EvictionWatches,

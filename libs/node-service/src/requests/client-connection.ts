@@ -13,10 +13,10 @@ import {
   type ResultOf,
   type ResponseFrame,
 } from '@latchkey/contracts';
+import type { Scheduler, Steps } from '@latchkey/scheduler';
 import { leaseId } from '@latchkey/state-machine';
 import type { AnswerSink, IdentifiedRequest, RequestExecutor, RequestOrigin } from './request-executor.js';
 import type { Acquisition } from '../locks/acquisition.js';
-import type { Pacer, Steps } from '../pacing/pacer.js';
 import { MAX_WATCH_MESSAGE_BYTES, type SharedMessage } from '../watch/shared-message.js';
 import type { Watch, WatchSink } from '../watch/watch.js';
 import type { WatchOpener } from '../watch/watch-opener.js';
@@ -27,6 +27,7 @@ import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import type { ConnectionSlot } from '../limits/connection-slots.js';
 import { isEssential } from '../limits/request-rates.js';
 import type { RolloutWatch, RolloutWatches } from '../rollouts/rollout-watches.js';
+import { PAUSE_WATCHES_BYTES, UnreadOutput } from './unread-output.js';
 
 type Response = ResponseFrame[number];
 
@@ -55,17 +56,13 @@ export type ConnectionParts = {
   readonly evictions: EvictionWatches;
   readonly rollouts: RolloutWatches;
   readonly limits: RequestLimits;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
 };
 
 /** Beside the other requests: who waits for locks, maybe for hours, must be able to release one and to give up the wait for another. */
 const MAX_WAITING_ACQUIRES = MAX_PENDING_REQUESTS_PER_CONNECTION;
-/** Watches wait while more than this is on its way to the client. */
-const MAX_UNSENT_WATCH_BYTES = 1024 * 1024;
 /** Answers do not wait for the end of the turn when they have become so much: one frame of all would take any memory. */
 const MAX_GATHERED_ANSWER_BYTES = 4 * 1024 * 1024;
-/** No read is begun while so much is on its way to the client. Leaves room for a few answers below what cuts it off (`SocketLink`). */
-const MAX_UNSENT_ANSWER_BYTES = 16 * 1024 * 1024;
 /** No client could be given more in one answer. */
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024;
 const MAX_KEYS_AT_ONCE = 10_000;
@@ -73,6 +70,9 @@ const NO_RESULT = {};
 
 /** What one client has asked for over one connection. What becomes known in one turn leaves in one frame. */
 export class ClientConnection implements AnswerSink, WatchSink {
+  readonly unread: UnreadOutput = new UnreadOutput(
+    () => this.gatheredAnswerBytes + this.encodingBytes + this.link.unsentBytes,
+  );
   /** Acquires that are not answered; null until the executor has taken them. */
   private readonly waiting = new Map<number, Acquisition | null>();
   private readonly watches = new Map<number, Watch | 'opening'>();
@@ -95,7 +95,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
   ) {}
 
   get isWritable(): boolean {
-    return this.gatheredWatchBytes + this.link.unsentBytes < MAX_UNSENT_WATCH_BYTES;
+    return this.gatheredWatchBytes + this.link.unsentBytes < PAUSE_WATCHES_BYTES;
   }
 
   get copiedBytes(): number | undefined {
@@ -104,14 +104,6 @@ export class ClientConnection implements AnswerSink, WatchSink {
 
   get maxMessageBytes(): number {
     return MAX_WATCH_MESSAGE_BYTES;
-  }
-
-  get maxUnreadBytes(): number {
-    return MAX_UNSENT_ANSWER_BYTES;
-  }
-
-  get isOverloaded(): boolean {
-    return this.gatheredAnswerBytes + this.encodingBytes + this.link.unsentBytes > MAX_UNSENT_ANSWER_BYTES;
   }
 
   /** Takes the requests of one frame; each is answered once, now or later, as long as the connection lasts. */
@@ -162,7 +154,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
     if (steps === undefined) this.respond([id, 1, result], byteCount);
     else {
       this.encodingBytes += byteCount;
-      void this.parts.pacer.run(this.respondInSteps(steps, byteCount));
+      void this.parts.scheduler.run(this.respondInSteps(steps, byteCount));
     }
   }
 
@@ -229,13 +221,13 @@ export class ClientConnection implements AnswerSink, WatchSink {
     const denial = decision === null ? null : await decision;
     if (denial !== null) return this.fail(id, denial);
     // A lease may have a million keys, and a frame a thousand such requests.
-    const { pacer } = this.parts;
-    pacer.admit(0, () => pacer.timed(() => this.openEvictions(id, request)));
+    const { scheduler } = this.parts;
+    scheduler.admit(0, () => scheduler.timed(() => this.openEvictions(id, request)));
   }
 
   private openEvictions(id: number, request: { readonly op: 'watchEvictions'; readonly lease: string }): void {
     const { access } = this.parts;
-    if (this.isClosed || this.isOverloaded)
+    if (this.isClosed || this.unread.refusal !== null)
       return this.fail(id, errorBody('OVERLOADED', 'response buffer full; retry later'));
     if (this.evictionWatch !== null) this.parts.evictions.close(this.evictionWatch);
     this.evictionWatch = {

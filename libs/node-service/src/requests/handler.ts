@@ -1,4 +1,5 @@
 import type { KindOf, OperationName, RequestOf, ResultOf, StatusResult } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
 import type { LeaseClient } from '../lessor/index.js';
 import type { Clock } from '@latchkey/replica';
 import type { Command, CommandOrigin, LeaseId, Need, Outcome, StateReader } from '@latchkey/state-machine';
@@ -7,7 +8,6 @@ import type { ConfigParts } from '../config/config-parts.js';
 import type { SettingsWrite } from '../config/planner/review.js';
 import type { PastValues } from '../history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
-import type { Steps } from '../pacing/pacer.js';
 import type { WireError } from '../wire/wire-error.js';
 import type { ReadSink } from './read-sink.js';
 import type { HandlerName } from '../cluster/leader-request-router.js';

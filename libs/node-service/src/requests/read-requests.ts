@@ -1,14 +1,14 @@
 import type { ClientResult } from '@latchkey/contracts';
+import { schedulerOf, type Scheduler, type Steps } from '@latchkey/scheduler';
 import type { AccessControl } from '../auth/access-control.js';
 import { throwIfDenied } from '../auth/denials.js';
 import type { Principal } from '../auth/principal.js';
 import { readKey } from '../kv/reads.js';
-import { pacerOf, type Pacer, type Steps } from '../pacing/pacer.js';
 import { wireError } from '../wire/wire-error.js';
 import { bodyOf } from './failures.js';
 import type { HandlerParts } from './handler.js';
 import { handlerOf, type RequestWith } from './handlers.js';
-import { overloaded, throwIfOverloaded, type ReadSink } from './read-sink.js';
+import type { ReadSink } from './read-sink.js';
 
 /** The client gets the first half of a frame's reads, and no fewer than these, while the other half is read: it would only wait meanwhile. */
 const MIN_READS_IN_FIRST_PART = 128;
@@ -20,10 +20,10 @@ type ReadParts = HandlerParts & { readonly access: AccessControl };
 
 /** Answers the reads of a frame, one after the other and within the budget of each turn. */
 export class ReadRequests {
-  private readonly pacer: Pacer;
+  private readonly scheduler: Scheduler;
 
   constructor(private readonly parts: ReadParts) {
-    this.pacer = pacerOf(parts.clock);
+    this.scheduler = schedulerOf(parts.clock);
   }
 
   execute(reads: readonly Read[], reader: Reader): void {
@@ -59,7 +59,7 @@ export class ReadRequests {
   }
 
   private answer(reads: readonly Read[], reader: Reader): void {
-    this.pacer.admit(0, () => this.pacer.timed(() => this.answerWhileUninterrupted(reads, reader)));
+    this.scheduler.admit(0, () => this.scheduler.timed(() => this.answerWhileUninterrupted(reads, reader)));
   }
 
   private answerWhileUninterrupted(reads: readonly Read[], reader: Reader): void {
@@ -77,7 +77,7 @@ export class ReadRequests {
         }
         continue;
       }
-      const interrupted = this.pacer.run(this.steps(read, reader));
+      const interrupted = this.scheduler.run(this.steps(read, reader));
       // The rest queues behind the jobs of other clients.
       if (interrupted instanceof Promise) return void interrupted.then(() => this.answer(reads.slice(count), reader));
     }
@@ -97,7 +97,7 @@ export class ReadRequests {
   /** @throws WireError */
   private check(request: RequestWith<'read'>, { sink, principal }: Reader): void {
     throwIfDenied(this.parts.access.requestDenial(principal, request));
-    throwIfOverloaded(sink);
+    sink.unread?.assertRoom();
     // A node that starts would say of each key that there is none, to a client that asks without a read barrier.
     if (this.parts.reader.lastApplied === 0) throw wireError('UNAVAILABLE', 'this node has not loaded its state yet');
   }
@@ -107,7 +107,10 @@ function give(sink: ReadSink, id: number, answer: ClientResult | Promise<ClientR
   if (!(answer instanceof Promise)) return sink.succeed(id, answer);
   // Reads that wait for the store have all passed the check together.
   answer.then(
-    (result) => (sink.isOverloaded === true ? sink.fail(id, overloaded(sink).body) : sink.succeed(id, result)),
+    (result) => {
+      const refusal = sink.unread?.refusal ?? null;
+      return refusal === null ? sink.succeed(id, result) : sink.fail(id, refusal.body);
+    },
     (error: unknown) => sink.fail(id, bodyOf(error)),
   );
 }

@@ -1,4 +1,5 @@
 import { errorBody, warned, type ClientRequest, type ClientResult, type ErrorBody } from '@latchkey/contracts';
+import { andThen, schedulerOf } from '@latchkey/scheduler';
 import {
   leaseNeed,
   MAX_LEASES,
@@ -27,8 +28,6 @@ import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
 import type { ReadSink } from './read-sink.js';
 import { Review } from '../config/planner/review.js';
-import { pacerOf } from '../pacing/pacer.js';
-import { andThen } from '../pacing/steps.js';
 import { endOfBatch } from './end-of-batch.js';
 import { bodyOf, keepAliveBody, leaseNotFound } from './failures.js';
 
@@ -214,7 +213,7 @@ export class RequestExecutor {
     { id, result, review }: { readonly id: number; readonly result: ClientResult; readonly review: Review },
     sink: AnswerSink,
   ): void {
-    void andThen(pacerOf(this.parts.clock).share(review.warnings('stored')), (warnings) =>
+    void andThen(schedulerOf(this.parts.clock).share(review.warnings('stored')), (warnings) =>
       sink.succeed(id, { ...result, ...warned(warnings) }),
     );
   }

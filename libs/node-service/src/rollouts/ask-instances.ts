@@ -4,6 +4,7 @@ import {
   type InstanceVerdict,
   type ReviewOptions,
 } from '@latchkey/contracts';
+import { eachInSteps, schedulerOf, sortInSteps, type Steps } from '@latchkey/scheduler';
 import {
   CONFIG_PREFIX,
   mayStillRead,
@@ -18,8 +19,6 @@ import { withoutRetry, type Guard } from '../auth/principal.js';
 import type { ConfigParts } from '../config/config-parts.js';
 import { findingWarnings } from '../config/planner/warning-text.js';
 import { lastInstanceOf } from '../instances/wire-instance.js';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { eachInSteps, sortInSteps } from '../pacing/steps.js';
 import type { RunCall } from '../requests/handler.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { shownReason } from './shown-reason.js';
@@ -52,7 +51,7 @@ export async function askInstances(
   }
   throwIfDenied(guard.denial());
   const prefix = change.prefix.slice(0, change.prefix.indexOf('/', CONFIG_PREFIX.length) + 1);
-  const instances = await pacerOf(parts.clock).run(verdicts(parts, prefix, plan, guard.may));
+  const instances = await schedulerOf(parts.clock).run(verdicts(parts, prefix, plan, guard.may));
   return { instances, findings: plan === null ? [] : findingWarnings(plan.rollout) };
 }
 

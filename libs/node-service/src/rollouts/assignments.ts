@@ -1,4 +1,5 @@
 import type { ResultOf, RolloutAssignment } from '@latchkey/contracts';
+import { eachInSteps, mapInSteps, type Steps } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
   key,
@@ -10,8 +11,6 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
-import type { Steps } from '../pacing/pacer.js';
-import { eachInSteps, mapInSteps } from '../pacing/steps.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { roleOf } from './rollout-watches.js';
 import { namespaceOfPrefix } from './wire-rollout.js';

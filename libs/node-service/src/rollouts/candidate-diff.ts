@@ -1,7 +1,6 @@
 import type { CandidateDiff, WireDifference } from '@latchkey/contracts';
+import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import { key, type Rollout, type RunningRollout, type StateReader } from '@latchkey/state-machine';
-import type { Steps } from '../pacing/pacer.js';
-import { eachInSteps } from '../pacing/steps.js';
 import { textOfBytes } from '../wire/key-text.js';
 
 /** A candidate fits in one log entry, but the values that it replaces can be far larger. */

@@ -1,4 +1,5 @@
 import type { OperationName, RequestOf, ResultOf, ROLLOUT_OPERATIONS } from '@latchkey/contracts';
+import { mapInSteps, schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
   leaseId,
@@ -13,8 +14,6 @@ import type { Guard } from '../auth/principal.js';
 import { changeCommandOf, settingKey } from '../config/config-command.js';
 import { warningsOfRollout } from '../config/planner/review.js';
 import { isConditionalChange } from '../config/set-setting.js';
-import { pacerOf, type Steps } from '../pacing/pacer.js';
-import { mapInSteps } from '../pacing/steps.js';
 import type { HandlerParts, Handlers, ReadHandler } from '../requests/handler.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { assignmentsOf } from './assignments.js';
@@ -133,7 +132,7 @@ function upgraded<Name extends OperationName>(
   return (parts, request, may) => {
     const steps = read(parts, request, may);
     if (parts.reader.clusterVersion >= BEHAVIOURS.fleet) return steps;
-    return parts.requireUpgrade(FEATURE, BEHAVIOURS.fleet).then(() => pacerOf(parts.clock).run(steps));
+    return parts.requireUpgrade(FEATURE, BEHAVIOURS.fleet).then(() => schedulerOf(parts.clock).run(steps));
   };
 }
 

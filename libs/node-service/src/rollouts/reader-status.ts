@@ -1,4 +1,5 @@
 import type { ReaderStatus, RequestOf, ResultOf } from '@latchkey/contracts';
+import { eachInSteps, sortInSteps, type Steps } from '@latchkey/scheduler';
 import {
   folderOf,
   key as toKey,
@@ -11,9 +12,7 @@ import {
 } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import { settingKey } from '../config/config-command.js';
-import type { Steps } from '../pacing/pacer.js';
-import { currentKeys, keysWithHistory } from '../pacing/pages.js';
-import { eachInSteps, ITEMS_PER_STEP, sortInSteps } from '../pacing/steps.js';
+import { currentKeys, keysWithHistory } from '../kv/pages.js';
 import type { HandlerParts } from '../requests/handler.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
@@ -32,9 +31,8 @@ export function* configStatus(
   const prefix = settingKey(request.namespace);
   const lastWrites = new Map<string, number>();
   const instances: ReaderStatus[] = [];
-  let count = 0;
   for (const each of reader.readers.inNamespace(prefix)) {
-    if ((count += 1) % (ITEMS_PER_STEP / 8) === 0) yield;
+    yield;
     if (!mayStillRead(reader.auth, each, clock.wallTimeMs())) continue;
     let [lastWrite, lastOfLayers] = [0, 0];
     for (const layer of each.prefixes) {

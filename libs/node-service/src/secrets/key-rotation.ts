@@ -1,4 +1,5 @@
 import type { ResultOf } from '@latchkey/contracts';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   CONFIG_PREFIX,
   type StateReader,
@@ -7,14 +8,13 @@ import {
   type CommandOrigin,
 } from '@latchkey/state-machine';
 import { commit, untilUndisturbed, type ConfigParts } from '../config/config-parts.js';
-import { currentKeys, keysWithHistory } from '../pacing/pages.js';
+import { currentKeys, keysWithHistory } from '../kv/pages.js';
 import { WireError } from '../wire/wire-error.js';
 import { keyIdOf, settingPath } from './secret-sealer.js';
 
 /** How the history's comment on a re-encrypted version starts. */
 export const REENCRYPTION_COMMENT = 're-encrypted with key ';
 
-const VERSIONS_PER_TURN = 2_000;
 const MAX_BATCH_SECRETS = 500;
 const MAX_BATCH_BYTES = 512 * 1024;
 const MAX_LISTED_SKIPS = 100;
@@ -22,8 +22,10 @@ const MAX_LISTED_SKIPS = 100;
 type Batch = { readonly writes: ConfigChangeCommand['writes']; readonly more: boolean; readonly skipped: string[] };
 
 /** Which encryption keys the node has, and which the stored secrets need. */
-export async function keysInUse(parts: ConfigParts): Promise<ResultOf<'secretKeys'>> {
-  const { reader, sealer } = parts;
+export const keysInUse = async (parts: ConfigParts): Promise<ResultOf<'secretKeys'>> =>
+  schedulerOf(parts.clock).share(countUses(parts));
+
+function* countUses({ reader, sealer }: ConfigParts): Steps<ResultOf<'secretKeys'>> {
   const uses = new Map(sealer.keyIds.map((id) => [id, { id, loaded: true, current: 0, history: 0 }]));
   const count = (value: Uint8Array | null, kind: 'current' | 'history'): void => {
     const id = value === null ? null : keyIdOf(value);
@@ -32,7 +34,8 @@ export async function keysInUse(parts: ConfigParts): Promise<ResultOf<'secretKey
     use[kind] += 1;
     uses.set(id, use);
   };
-  for await (const key of settingKeys(parts)) {
+  for (const key of allSettingKeys(reader)) {
+    yield;
     const current = reader.get(key);
     count(current?.value ?? null, 'current');
     for (const { value, modRevision } of reader.configHistory.versions(key))
@@ -49,7 +52,7 @@ export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<Re
   const keyId = parts.sealer.activeKeyId();
   const note = { author: '', comment: REENCRYPTION_COMMENT + keyId };
   return untilUndisturbed(async () => {
-    const { writes, more, skipped } = await nextBatch(parts, keyId);
+    const { writes, more, skipped } = await schedulerOf(parts.clock).share(nextBatch(parts, keyId));
     const change = { ...note, prefix: CONFIG_PREFIX, writes, lock: null, basis: null, requestHash: '' };
     try {
       if (writes.length > 0) await commit(parts, { type: 'configChange', ...change }, origin);
@@ -61,12 +64,12 @@ export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<Re
   });
 }
 
-async function nextBatch(parts: ConfigParts, activeKeyId: string): Promise<Batch> {
-  const { reader, sealer } = parts;
+function* nextBatch({ reader, sealer }: ConfigParts, activeKeyId: string): Steps<Batch> {
   const writes: Batch['writes'][number][] = [];
   const skipped: string[] = [];
   let byteCount = 0;
-  for await (const key of settingKeys(parts)) {
+  for (const key of allSettingKeys(reader)) {
+    yield;
     const record = reader.get(key);
     if (record === null || (keyIdOf(record.value) ?? activeKeyId) === activeKeyId) continue;
     if (writes.length === MAX_BATCH_SECRETS || byteCount > MAX_BATCH_BYTES) return { writes, more: true, skipped };
@@ -82,19 +85,7 @@ async function nextBatch(parts: ConfigParts, activeKeyId: string): Promise<Batch
   return { writes, more: false, skipped };
 }
 
-/** Of all namespaces, deleted settings included. Other requests get turns in between. */
-async function* settingKeys({ reader, clock }: ConfigParts): AsyncGenerator<Key> {
-  let count = 0;
-  for (const key of allSettingKeys(reader)) {
-    yield key;
-    // A key costs as much as it has versions.
-    count += 1 + reader.configHistory.versions(key).length;
-    if (count < VERSIONS_PER_TURN) continue;
-    count = 0;
-    await new Promise<void>((resolve) => clock.defer(resolve));
-  }
-}
-
+/** Of all namespaces, deleted settings included. */
 function* allSettingKeys(reader: StateReader): IterableIterator<Key> {
   const current = currentKeys(reader, CONFIG_PREFIX);
   let next = current.next();

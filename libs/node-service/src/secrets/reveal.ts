@@ -1,6 +1,6 @@
 import type { RequestOf, ResultOf } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
 import { settingKey } from '../config/config-command.js';
-import type { Steps } from '../pacing/pacer.js';
 import { WireError } from '../wire/wire-error.js';
 import type { SecretSealer } from './secret-sealer.js';
 

@@ -1,4 +1,5 @@
 import { storedSecretBytes } from '@latchkey/contracts';
+import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
   isChangeCommand,
@@ -12,8 +13,6 @@ import {
   type KeyRecord,
   type StateReader,
 } from '@latchkey/state-machine';
-import type { Pacer, Steps } from '../pacing/pacer.js';
-import { andThen } from '../pacing/steps.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingPath, type SecretSealer } from './secret-sealer.js';
 
@@ -31,7 +30,7 @@ export class SecretWrites {
     private readonly sealer: SecretSealer,
     private readonly reader: StateReader,
     private readonly readBarrier: () => Promise<unknown>,
-    private readonly pacer: Pacer,
+    private readonly scheduler: Scheduler,
   ) {}
 
   /** For each command: the command with its secrets encrypted, or why it must stay out of the log. Synchronous unless one is refused or the turn's budget is spent. */
@@ -39,7 +38,7 @@ export class SecretWrites {
     commands: readonly Command[],
     origin: CommandOrigin,
   ): readonly (Command | WireError)[] | Promise<readonly (Command | WireError)[]> {
-    const prepareAll = () => this.pacer.share(this.prepareAll(commands, origin));
+    const prepareAll = () => this.scheduler.share(this.prepareAll(commands, origin));
     // This node may not have applied the deletion of the secret yet.
     return andThen(prepareAll(), (prepared) =>
       prepared.some((each) => each instanceof WireError) ? this.readBarrier().then(prepareAll) : prepared,

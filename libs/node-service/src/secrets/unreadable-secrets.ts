@@ -1,14 +1,13 @@
 import type { Clock } from '@latchkey/replica';
-import { CONFIG_PREFIX, isSecretValue, prefixRange, type StateReader } from '@latchkey/state-machine';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
+import { CONFIG_PREFIX, isSecretValue, type StateReader } from '@latchkey/state-machine';
+import { currentKeys } from '../kv/pages.js';
 import { WireError } from '../wire/wire-error.js';
 import { keyIdOf, type SecretSealer } from './secret-sealer.js';
 
-const PAGE_KEYS = 2_000;
-const BYTES_PER_TURN = 256 * 1024;
-/** The fixed cost of one decryption, as a size. */
-const SECRET_OVERHEAD_BYTES = 1_024;
 /** A scan is followed by a pause of this many times its duration. */
 const PAUSE_FACTOR = 100;
+const WORK = { key: 0.5, secret: 4, secretByte: 1 / 256 };
 const MAX_NAMED_KEYS = 5;
 
 /** Finds the current secrets that this node cannot decrypt, by trying: a key may have the right id and other bytes. */
@@ -25,29 +24,24 @@ export class UnreadableSecrets {
 
   /** The result of the last scan. Starts another if the data has changed; a small one ends before this returns. */
   problems(): string[] {
-    if (this.reader.revision !== this.scannedRevision && this.clock.nowMs() >= this.nextScanMs) void this.scan();
+    if (this.reader.revision !== this.scannedRevision && this.clock.nowMs() >= this.nextScanMs) {
+      const [scheduler, scan] = [schedulerOf(this.clock), this.scan()];
+      this.nextScanMs = Infinity;
+      if (scheduler.step(scan).done !== true) void scheduler.share(scan, 'background');
+    }
     return this.found;
   }
 
-  private async scan(): Promise<void> {
+  private *scan(): Steps {
     const { reader, sealer, clock } = this;
     const startMs = clock.nowMs();
-    this.nextScanMs = Infinity;
     this.scannedRevision = reader.revision;
     const keyIds = new Set<string>();
-    let range = prefixRange(CONFIG_PREFIX);
-    for (;;) {
-      const { records, more } = reader.range({ range, limit: PAGE_KEYS, revision: null, keysOnly: false });
-      let byteCount = 0;
-      for (const { key, value } of records) {
-        range = { ...range, start: `${key}\0` };
-        if (!isSecretValue(value)) continue;
-        if (sealer.open(key, value) instanceof WireError) keyIds.add(keyIdOf(value) ?? '?');
-        byteCount += value.length + SECRET_OVERHEAD_BYTES;
-        if (byteCount >= BYTES_PER_TURN) break;
-      }
-      if (!more && byteCount < BYTES_PER_TURN) break;
-      await new Promise<void>((resolve) => clock.defer(resolve));
+    for (const key of currentKeys(reader, CONFIG_PREFIX)) {
+      const value = reader.get(key)?.value;
+      const isSecret = value !== undefined && isSecretValue(value);
+      if (isSecret && sealer.open(key, value) instanceof WireError) keyIds.add(keyIdOf(value) ?? '?');
+      yield isSecret ? WORK.secret + value.length * WORK.secretByte : WORK.key;
     }
     this.found = [...keyIds].slice(0, MAX_NAMED_KEYS).map((id) => this.describe(id));
     this.nextScanMs = clock.nowMs() + (clock.nowMs() - startMs) * PAUSE_FACTOR;

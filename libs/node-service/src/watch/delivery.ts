@@ -1,13 +1,12 @@
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
-import type { Steps } from '../pacing/pacer.js';
+import type { Steps } from '@latchkey/scheduler';
 import { LargeSends } from './large-sends.js';
 import type { SharedMessage } from './shared-message.js';
 import type { Watch } from './watch.js';
 
 /** A watch is given this much in a row without a check of whether its client reads. */
 const MAX_BURST_BYTES = 8 * 1024 * 1024;
-const MAX_BYTES_PER_STEP = 4 * 1024;
 const ROOM_CHECK_INTERVAL_MS = 20;
 
 type Listener = {
@@ -46,7 +45,7 @@ export class Delivery {
       if (message.content.type === 'events') watch.cursor = message.content.revision;
       watch.lastMessageAtMs = this.clock.nowMs();
       byteCount += message.byteCount;
-      if (byteCount > MAX_BYTES_PER_STEP) yield;
+      yield;
     }
     return true;
   }

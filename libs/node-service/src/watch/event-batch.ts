@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler';
 import {
   contains,
   isSingleKey,
@@ -5,11 +6,9 @@ import {
   type PastKeyEvent,
   type PastRevisionEvents,
 } from '@latchkey/state-machine';
-import type { Steps } from '../pacing/pacer.js';
 import { keyOfEvent, type MatchedRevision } from './shared-message.js';
 
 const RUN_EVENTS = 256;
-const RUNS_PER_STEP = 8;
 
 type Bounds = { first: string; last: string };
 /** Events in a row, with the smallest and the largest of their keys. */
@@ -27,11 +26,10 @@ export class EventBatch {
 
   static *of(revisions: readonly PastRevisionEvents[]): Steps<EventBatch> {
     const batch = new EventBatch();
-    let count = 0;
     for (const { revision, events } of revisions) {
       for (const event of events) {
         batch.add(revision, event);
-        if (++count % (RUN_EVENTS * RUNS_PER_STEP) === 0) yield;
+        yield 1;
       }
     }
     return batch;

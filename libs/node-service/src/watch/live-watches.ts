@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler';
 import { isSingleKey, type KeyRange } from '@latchkey/state-machine';
-import type { Steps } from '../pacing/pacer.js';
 import type { EventBatch } from './event-batch.js';
 import type { Watch } from './watch.js';
 

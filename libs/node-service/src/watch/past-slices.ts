@@ -1,3 +1,4 @@
+import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import {
   isCold,
   pastValueBytes,
@@ -6,8 +7,6 @@ import {
   type Refusal,
   type StateReader,
 } from '@latchkey/state-machine';
-import type { Steps } from '../pacing/pacer.js';
-import { eachInSteps } from '../pacing/steps.js';
 import { EventBatch } from './event-batch.js';
 import { groupId } from './live-watches.js';
 import { eventMessages, type MatchedRevision, type SharedMessage } from './shared-message.js';

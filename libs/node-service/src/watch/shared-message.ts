@@ -1,9 +1,8 @@
 import type { WatchMessage, WireEvent } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
 import { pastValueBytes, type PastKeyEvent, type PastRecord } from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireRecord } from '../wire/wire-record.js';
-import type { Steps } from '../pacing/pacer.js';
-import { ITEMS_PER_STEP } from '../pacing/steps.js';
 import { valueAtHand, type ValueOf } from '../history/past-values.js';
 
 /** What a watch was told at one revision. */
@@ -74,7 +73,8 @@ export function* eventMessages(
   for (const part of matched) {
     for (const event of part.events) {
       byteCount += approximateBytes(event, withPrevious);
-      if (events.push(wireEvent(event, withPrevious, valueOf)) % ITEMS_PER_STEP === 0) yield;
+      events.push(wireEvent(event, withPrevious, valueOf));
+      yield 1;
     }
     if (byteCount < MAX_MESSAGE_BYTES && part !== matched.at(-1)) continue;
     messages.push(new SharedMessage({ type: 'events', revision: part.revision, events }, byteCount));

@@ -1,10 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { atOnce, SHARE_MS } from '@latchkey/scheduler';
 import { prefixRange, revision } from '@latchkey/state-machine';
 import { LocalLog } from '../lessor/test-support/local-log.js';
 import { valueAtHand } from '../history/past-values.js';
-import { SLICE_MS } from '../pacing/pacer.js';
-import { atOnce } from '../test-support/at-once.js';
 import { keyOfText } from '../wire/key-text.js';
 import { MAX_LARGE_SEND_BYTES } from './large-sends.js';
 import type { WatchSink } from './watch.js';
@@ -76,7 +75,7 @@ it('gives each watch every revision once and in order, wherever the work is inte
   });
   fc.assert(
     fc.property(actions, (list) => {
-      const { log, hub, turn, put, watch } = world(SLICE_MS);
+      const { log, hub, turn, put, watch } = world(SHARE_MS);
       const watchers = [{ from: 2, sink: watch(null) }];
       for (const [index, action] of list.entries()) {
         const sink = watchers[index % watchers.length]?.sink ?? watch(null);

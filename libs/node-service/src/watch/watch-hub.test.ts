@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { WatchMessage } from '@latchkey/contracts';
+import { SHARE_MS } from '@latchkey/scheduler';
 import { prefixRange, revision, type Command } from '@latchkey/state-machine';
 import { keyOfText, rangeOfWire } from '../wire/key-text.js';
 import { LocalLog } from '../lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { valueAtHand } from '../history/past-values.js';
-import { SLICE_MS } from '../pacing/pacer.js';
 import type { SharedMessage } from './shared-message.js';
 import type { Watch, WatchSink } from './watch.js';
 import { MAX_BEHIND_MS, PROGRESS_INTERVAL_MS, WatchHub, type WatchHubOptions } from './watch-hub.js';
@@ -235,7 +235,7 @@ it('catches up together with many others in turns that leave time for heartbeats
       }),
   };
   const hub = new WatchHub({ clock: busyClock, reader: log.machine, past: allInMemory });
-  const sinks = Array.from({ length: 5 * SLICE_MS }, (_, id) => {
+  const sinks = Array.from({ length: 5 * SHARE_MS }, (_, id) => {
     const sink = new Reader();
     hub.add({ id, range: prefixRange(''), fromRevision: 2, withPrevious: false, sink });
     sink.deliver = (watch, message) => {
@@ -246,7 +246,7 @@ it('catches up together with many others in turns that leave time for heartbeats
   });
   await clock.settle();
   expect(sinks.map(({ revisions }) => revisions)).toEqual(sinks.map(() => [2]));
-  expect(Math.max(...turnsMs)).toBe(SLICE_MS);
+  expect(Math.max(...turnsMs)).toBe(SHARE_MS);
 });
 
 describe('the state jumps, as by a snapshot of the leader', () => {

@@ -1,5 +1,6 @@
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
+import { compareText, eachInSteps, schedulerOf, type Scheduler, type Steps } from '@latchkey/scheduler';
 import {
   pastValueBytes,
   type ApplyResult,
@@ -9,8 +10,6 @@ import {
 } from '@latchkey/state-machine';
 import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
 import type { PastValues, ValueOf } from '../history/past-values.js';
-import { pacerOf, type Pacer, type Steps } from '../pacing/pacer.js';
-import { compareText, eachInSteps } from '../pacing/steps.js';
 import { Delivery } from './delivery.js';
 import { EventBatch } from './event-batch.js';
 import { LiveWatches, type WatchGroup } from './live-watches.js';
@@ -36,7 +35,6 @@ export type NewWatch = Pick<Watch, 'denial' | 'onRemoved'> & {
 /** Of what is applied while earlier revisions are still being distributed. Beyond it, the watches go on from the history. */
 const MAX_UNDISTRIBUTED_BYTES = 64 * 1024 * 1024;
 const EVENT_OVERHEAD_BYTES = 64;
-const WATCHES_PER_STEP = 16;
 /** Watches for which old values are read at the same time; others have their turn after them. */
 export const MAX_READING_WATCHES = 8;
 /** A client that has not read for this long, or this far behind, loses its watch and may resume (FAILURE-MODES 48). */
@@ -67,7 +65,7 @@ export class WatchHub {
   private pumpState: 'idle' | 'scheduled' | 'running' | 'runningAndDue' = 'idle';
   private readonly delivery: Delivery;
   private readonly slices: PastSlices;
-  private readonly pacer: Pacer;
+  private readonly scheduler: Scheduler;
   private housekeeping: Timer | null = null;
   private count = 0;
 
@@ -77,7 +75,7 @@ export class WatchHub {
       onRoom: () => this.schedulePump(),
     });
     this.slices = new PastSlices(options.reader);
-    this.pacer = pacerOf(options.clock);
+    this.scheduler = schedulerOf(options.clock);
   }
 
   get size(): number {
@@ -190,7 +188,7 @@ export class WatchHub {
     this.distributingAfter = first.revision - 1;
     // Now, so that no watch becomes live without this batch. Not back: while nobody was live the revision went on without one.
     this.distributedRevision = Math.max(this.distributedRevision, last.revision);
-    void this.pacer.share(this.distribution(batch, first.revision - 1));
+    void this.scheduler.share(this.distribution(batch, first.revision - 1));
   }
 
   private *distribution(revisions: readonly RevisionEvents[], revisionBefore: number): Steps {
@@ -205,7 +203,6 @@ export class WatchHub {
     const matched = yield* batch.matching(group.range);
     // By the first revision that is new to a watch. That is the same for all but those that have just begun.
     const shared = new Map<number, readonly SharedMessage[]>();
-    let count = 0;
     for (const watch of [...group.watches]) {
       const start = matched.findIndex((part) => part.revision > watch.cursor);
       if (start < 0 || !group.watches.has(watch)) continue;
@@ -214,7 +211,7 @@ export class WatchHub {
         const messages = shared.get(start) ?? (yield* eventMessages(matched.slice(start), group.withPrevious));
         shared.set(start, messages);
         const isDelivered = yield* this.delivery.deliverAll(watch, messages, isLive);
-        if (++count % WATCHES_PER_STEP === 0) yield;
+        yield 1;
         if (isDelivered || !isLive()) continue;
       }
       watch.cursor = Math.max(watch.cursor, revisionBefore);
@@ -236,7 +233,7 @@ export class WatchHub {
     this.pumpState = 'scheduled';
     this.options.clock.defer(() => {
       this.pumpState = 'running';
-      void this.pacer.share(this.pump());
+      void this.scheduler.share(this.pump());
     });
   }
 
@@ -277,7 +274,7 @@ export class WatchHub {
   private async readAndGive(watch: Watch, slice: Slice): Promise<void> {
     this.reading.add(watch);
     try {
-      await this.options.past.with(slice.cold, (valueOf) => this.pacer.run(this.giveRead(watch, slice, valueOf)));
+      await this.options.past.with(slice.cold, (valueOf) => this.scheduler.run(this.giveRead(watch, slice, valueOf)));
     } catch (error) {
       const body = errorBodyOfReplica(error);
       // A bug; it must stop the node.
@@ -331,7 +328,7 @@ export class WatchHub {
     this.housekeeping = this.options.clock.setTimer(HOUSEKEEPING_INTERVAL_MS, () => {
       this.housekeeping = null;
       for (const watch of [...this.behind]) if (!watch.sink.isWritable) this.endIfTooSlow(watch);
-      void this.pacer.share(this.tellProgress());
+      void this.scheduler.share(this.tellProgress());
       if (this.delivery.largeSends.tidy() > 0 || this.count > 0) this.keepHouse();
     });
   }

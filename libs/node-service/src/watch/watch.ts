@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler';
 import type { KeyRange } from '@latchkey/state-machine';
-import type { Steps } from '../pacing/pacer.js';
 import type { SharedMessage } from './shared-message.js';
 import type { ErrorBody } from '@latchkey/contracts';
 

@@ -17,7 +17,7 @@ import { RecordingStateMachine, textCommand, type RecordedOutcome } from '../tes
 const INCARNATION = 11;
 const OTHER_INCARNATION = 12;
 const PROPOSED_AT_MS = 1_700_000_000_123;
-const ALL = { maxEntries: 1_000, maxBytes: Infinity, isTimeOver: () => false };
+const ALL = () => false;
 const LARGE_COMMAND_BYTES = 10_000;
 const MEMBERSHIP: Membership = { voters: [nodeId('n1')], votersOutgoing: [], learners: [] };
 const START = { index: logIndex(0), term: term(0) };
@@ -61,21 +61,10 @@ describe('applying committed entries', () => {
     const { applier, machine } = setUp();
     applier.enqueue([noop(1), noop(2), noop(3)]);
     applier.enqueue([noop(4), noop(5)]);
-    expect([applier.applySlice({ ...ALL, maxEntries: 2 }), applier.appliedIndex, applier.hasBacklog]).toEqual([
-      2,
-      2,
-      true,
-    ]);
-    expect([applier.applySlice({ ...ALL, maxEntries: 2 }), applier.appliedIndex, applier.hasBacklog]).toEqual([
-      2,
-      4,
-      true,
-    ]);
-    expect([applier.applySlice({ ...ALL, maxEntries: 2 }), applier.appliedIndex, applier.hasBacklog]).toEqual([
-      1,
-      5,
-      false,
-    ]);
+    for (const last of [2, 4, 5]) {
+      applier.applySlice(() => applier.appliedIndex % 2 === 0);
+      expect([applier.appliedIndex, applier.hasBacklog]).toEqual([last, last < 5]);
+    }
     expect(machine.lastIndex).toBe(5);
     expect(applier.committedIndex).toBe(5);
   });
@@ -84,20 +73,8 @@ describe('applying committed entries', () => {
     const { applier } = setUp();
     const large = (index: number): LogEntry => command(index, 'x'.repeat(LARGE_COMMAND_BYTES));
     applier.enqueue([noop(1), large(2), large(3), large(4)]);
-    const slice = { ...ALL, maxBytes: 1.5 * LARGE_COMMAND_BYTES };
-    expect([applier.applySlice(slice), applier.appliedIndex]).toEqual([3, 3]);
-    expect([applier.applySlice({ ...ALL, maxBytes: 1 }), applier.appliedIndex, applier.hasBacklog]).toEqual([
-      1,
-      4,
-      false,
-    ]);
-  });
-
-  it('ends a slice with the entry during which its time is over', () => {
-    const { applier } = setUp();
-    applier.enqueue([noop(1), noop(2), noop(3)]);
-    expect(applier.applySlice({ ...ALL, isTimeOver: () => applier.appliedIndex === 2 })).toBe(2);
-    expect(applier.applySlice(ALL)).toBe(1);
+    applier.applySlice((byteCount) => byteCount > LARGE_COMMAND_BYTES);
+    expect([applier.appliedIndex, applier.hasBacklog]).toEqual([2, true]);
   });
 
   it('does not apply twice what a rebuilt core gives again', () => {
@@ -166,11 +143,13 @@ describe('a snapshot among committed entries', () => {
     applier.enqueue([noop(1), command(2, 'before')]);
     applier.enqueueSnapshot(AT);
     applier.enqueue([command(11, 'after')]);
-    expect([applier.applySlice(ALL), applier.hasBacklog, applier.awaitedSnapshot]).toEqual([2, false, AT]);
+    applier.applySlice(ALL);
+    expect([applier.appliedIndex, applier.hasBacklog, applier.awaitedSnapshot]).toEqual([2, false, AT]);
     machine.lastIndex = AT.index;
     applier.restored(AT);
     expect([applier.appliedIndex, applier.takenIndex, applier.appliedTerm, applier.position]).toEqual([10, 10, 3, AT]);
-    expect([applier.awaitedSnapshot, applier.applySlice(ALL), machine.texts]).toEqual([null, 1, ['before', 'after']]);
+    applier.applySlice(ALL);
+    expect([applier.awaitedSnapshot, machine.texts]).toEqual([null, ['before', 'after']]);
   });
 
   it('takes with it all that was queued up to there when the machine was restored further', () => {
@@ -238,7 +217,7 @@ describe('an entry that takes several steps', () => {
     });
     const own = command(1, 'large', { incarnation: INCARNATION, sequence: 40 });
     applier.enqueue([own, command(2, 'next')]);
-    applier.applySlice({ ...ALL, isTimeOver: () => true });
+    applier.applySlice(() => true);
     return { applier, machine, begun, outcomes, own };
   }
 
@@ -270,7 +249,7 @@ describe('an entry that takes several steps', () => {
     applier.restart(START);
     applier.restored({ index: logIndex(7), term: term(1), membership: MEMBERSHIP });
     applier.enqueue([command(8, 'after')]);
-    applier.applySlice({ ...ALL, maxEntries: 1 });
+    applier.applySlice(() => true);
     expect(begun.map(({ index }) => index)).toEqual([1, 8]);
   });
 });

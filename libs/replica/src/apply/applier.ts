@@ -9,15 +9,8 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@latchkey/raft';
+import { Fifo } from '@latchkey/scheduler';
 import { AppliedTerms } from './applied-terms.js';
-import { Fifo } from '../fifo.js';
-import {
-  CATCH_UP_BYTES_PER_TURN,
-  MAX_APPLIED_BYTES_PER_TURN,
-  MAX_APPLIES_PER_TURN,
-  MAX_APPLY_MS_PER_TURN,
-} from '../limits.js';
-import type { Clock } from '../ports/clock.js';
 import type { CommittedCommand, StateMachine } from '../ports/state-machine.js';
 import {
   assertEnvelope,
@@ -43,30 +36,13 @@ export type NotedHash = { readonly index: LogIndex; readonly hash: string };
 
 const NO_HASHES: readonly NotedHash[] = [];
 
-/** Limits of one slice of applying. The entry that reaches the byte or time limit is the last. */
-export type SliceLimits = {
-  readonly maxEntries: number;
-  readonly maxBytes: number;
-  readonly isTimeOver: () => boolean;
-};
-
-/** The limits for one turn of the driver, small enough that timers and sockets are not blocked. */
-export function sliceOfTurn(clock: Pick<Clock, 'nowMs'>, backlogBytes: number): SliceLimits {
-  const untilMs = clock.nowMs() + MAX_APPLY_MS_PER_TURN;
-  return {
-    maxEntries: MAX_APPLIES_PER_TURN,
-    maxBytes: backlogBytes > CATCH_UP_BYTES_PER_TURN ? CATCH_UP_BYTES_PER_TURN : MAX_APPLIED_BYTES_PER_TURN,
-    isTimeOver: () => clock.nowMs() >= untilMs,
-  };
-}
-
 /** An item of the apply queue: committed entries, or a snapshot that replaces entries. */
 type Committed =
   | { readonly type: 'entries'; readonly entries: readonly LogEntry[] }
   | { readonly type: 'snapshot'; readonly meta: SnapshotMeta };
 
 /**
- * Applies committed entries to the state machine, a limited slice per turn. The state machine outlives the Raft core:
+ * Applies committed entries to the state machine, one slice at a time. The state machine outlives the Raft core:
  * after a reload of the store, a new core hands out entries that were already applied, and those are skipped.
  */
 export class Applier<Outcome> {
@@ -194,32 +170,26 @@ export class Applier<Outcome> {
     this.noteQueued(this.lastQueuedIndex);
   }
 
-  /** Applies queued entries until a limit is reached. Returns the number of steps, each an entry or a part of one. */
-  applySlice({ maxEntries, maxBytes, isTimeOver }: SliceLimits): number {
-    let count = 0;
-    let byteCount = 0;
+  /** Applies queued entries. After each entry, or part of one, `isOver` gets the bytes completed and may end the slice. */
+  applySlice(isOver: (byteCount: number) => boolean): void {
     // A slice that resumes an entry ends with it. Otherwise a series of large entries would leave no gap for a
     // checkpoint.
     const beganInsideEntry = this.isInsideEntry;
-    while (count < maxEntries && byteCount < maxBytes) {
-      const head = this.queue.peek();
-      if (head?.type !== 'entries') break;
+    for (let head = this.queue.peek(); head?.type === 'entries'; head = this.queue.peek()) {
       const entry = head.entries[this.offset];
-      count += 1;
       if (entry !== undefined && !this.take(entry)) {
-        if (isTimeOver()) break;
+        if (isOver(0)) return;
         continue;
       }
-      if (entry?.type === 'command') byteCount += entry.data.byteLength;
+      const byteCount = entry?.type === 'command' ? entry.data.byteLength : 0;
+      this.queuedBytes -= byteCount;
       this.offset += 1;
       if (this.offset === head.entries.length) {
         this.queue.shift();
         this.offset = 0;
       }
-      if ((beganInsideEntry && !this.isInsideEntry) || isTimeOver()) break;
+      if (isOver(byteCount) || (beganInsideEntry && !this.isInsideEntry)) return;
     }
-    this.queuedBytes -= byteCount;
-    return count;
   }
 
   /** The state machine was restored to `meta`. Everything queued up to there is dropped. */

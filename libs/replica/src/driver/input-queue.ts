@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, SnapshotMeta } from '@latchkey/raft';
+import { Fifo } from '@latchkey/scheduler';
 import type { RequestedInput } from '../driver-calls.js';
-import { Fifo } from '../fifo.js';
 import type { DurableBatch } from '../persistence/persist-pipeline.js';
 import type { Clock } from '../ports/clock.js';
 import type { ReplicaObserver } from '../ports/observer.js';

@@ -1,6 +1,7 @@
 import { logIndex, readId, term, type ReadId } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
-import { MAX_APPLIES_PER_TURN } from '../limits.js';
+import { SHARE_MS } from '@latchkey/scheduler';
+import { ENTRY_COST_MS } from '../apply/apply-job.js';
 import { textCommand } from '../test-support/recording-state-machine.js';
 import {
   commandEntry,
@@ -47,7 +48,7 @@ describe('persist before send', () => {
 describe('turns', () => {
   it('answer messages between the slices of a long replay', async () => {
     const node = await startedReplica();
-    const entries = Array.from({ length: 3 * MAX_APPLIES_PER_TURN }, (_, position) => noop(position + 1));
+    const entries = Array.from({ length: 3 * (SHARE_MS / ENTRY_COST_MS) }, (_, position) => noop(position + 1));
     node.core.onNext('message', [{ type: 'apply', entries }]);
     node.core.onNext('message', [voteEffect(null)]);
     const appliedWhenAnswered: number[] = [];
@@ -59,10 +60,11 @@ describe('turns', () => {
     node.transport.handlers?.onMessage(N2, HEARTBEAT);
     node.clock.defer(() => node.transport.handlers?.onMessage(N2, HEARTBEAT));
     await node.clock.settle();
-    expect(appliedWhenAnswered).toEqual([MAX_APPLIES_PER_TURN]);
+    // One slice starts at once, and the next is the share of its lane.
+    expect(appliedWhenAnswered).toEqual([(2 * SHARE_MS) / ENTRY_COST_MS]);
     expect(node.machine.lastIndex).toBe(entries.length);
     expect(node.core.inputsOf('applied').map(({ index }) => index)).toEqual(
-      [1, 2, 3].map((slice) => slice * MAX_APPLIES_PER_TURN),
+      [1, 2, 3].map((slice) => slice * (SHARE_MS / ENTRY_COST_MS)),
     );
   });
 

@@ -1,5 +1,5 @@
 import { assertNever, logIndex, type Input, type NodeId, type RaftStatus, type SnapshotMeta } from '@latchkey/raft';
-import { sliceOfTurn } from '../apply/applier.js';
+import { ApplyJob } from '../apply/apply-job.js';
 import { CommitNotices } from './commit-notices.js';
 import {
   createDriverParts,
@@ -56,6 +56,7 @@ export class ReplicaDriver<Outcome> {
   readonly connected = new Set<NodeId>();
   readonly everConnected = new Set<NodeId>();
   private readonly wakeUp: WakeUp;
+  private readonly applyJob: ApplyJob<Outcome>;
   private scope: EffectScope<Outcome> | null = null;
   private runCount = 0;
   private coreStart: CoreStart;
@@ -111,6 +112,7 @@ export class ReplicaDriver<Outcome> {
       step: (input) => this.step(input),
     });
     this.wakeUp = new WakeUp(options.clock, () => this.schedule());
+    this.applyJob = new ApplyJob(this, options, () => this.applied());
   }
 
   /** Starts a new run of the core, as a follower. @throws InvariantViolation if the durable state is inconsistent */
@@ -215,6 +217,7 @@ export class ReplicaDriver<Outcome> {
       if (this.phase === 'starting' || hasEnded(this.phase)) return;
       this.takeInputs();
       this.drive();
+      if (hasEnded(this.phase)) return;
       const nowMs = this.options.clock.nowMs();
       this.identity?.advance(nowMs);
       if (this.isRemoved) return this.leave();
@@ -305,26 +308,20 @@ export class ReplicaDriver<Outcome> {
     // Start the slowest work first: the peers and their disks, then the local disk, then the state machine.
     this.options.transport.flush();
     run.startNextPersist();
-    this.applySlice();
+    this.applyJob.start();
+    if (hasEnded(this.phase)) return;
     this.checkpoints?.takeRequested();
     this.checkpoints?.restoreNext();
     run.startNextPersist();
   }
 
-  private applySlice(): void {
-    const { applier } = this.parts;
-    if (this.phase !== 'running' || !applier.hasBacklog) return;
-    applier.applySlice(sliceOfTurn(this.options.clock, applier.backlogBytes));
+  private applied(): void {
     this.tellApplied();
     this.reportApplied();
     this.checkpoints?.applied();
+    this.checkpoints?.takeRequested();
     // Applying may have shown that proposals were lost and must be resent, or that a deferred one is now awaited.
-    if (applier.hasBacklog || this.parts.own.mustSendNow) this.schedule();
-    if (!applier.hasBacklog) this.options.clock.defer(() => this.guard(() => this.tidy()));
-  }
-
-  private tidy(): void {
-    if (this.phase === 'running') this.options.stateMachine.tidy?.();
+    if (this.parts.own.mustSendNow) this.schedule();
   }
 
   private tellApplied(): void {
@@ -372,7 +369,7 @@ export class ReplicaDriver<Outcome> {
   }
 
   /** An unexpected error stops the node, because a half-working node is worse than a stopped one (FAILURE-MODES 53). */
-  private guard(action: () => void): void {
+  guard(action: () => void): void {
     try {
       action();
     } catch (error) {

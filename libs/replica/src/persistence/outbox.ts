@@ -1,5 +1,5 @@
 import type { Effect, PersistId } from '@latchkey/raft';
-import { Fifo } from '../fifo.js';
+import { Fifo } from '@latchkey/scheduler';
 import type { PeerSender } from '../peer-sender.js';
 
 type SendEffect = Extract<Effect, { readonly type: 'send' }>;

@@ -1,8 +1,10 @@
 import { logIndex, nodeId, persistId, term, type LogEntry } from '@latchkey/raft';
+import { SHARE_MS } from '@latchkey/scheduler';
 import type { MemoryDisk } from '@latchkey/storage-memory';
 import { describe, expect, it } from 'vitest';
 import { ByteSlab } from '../proposals/byte-slab.js';
-import { CHECKPOINT_RETRY_MIN_MS, MAX_APPLIES_PER_TURN } from '../limits.js';
+import { CHECKPOINT_RETRY_MIN_MS } from '../limits.js';
+import { ENTRY_COST_MS } from '../apply/apply-job.js';
 import type { LogStoreErrorCode } from '../ports/log-store.js';
 import { sealProposal } from '../proposals/proposal-envelope.js';
 import { textCommand } from '../test-support/recording-state-machine.js';
@@ -129,8 +131,8 @@ describe('a checkpoint', () => {
 
   it('is taken between the slices of a long replay', async () => {
     const node = await started();
-    await applied(node, 1, 3 * MAX_APPLIES_PER_TURN);
-    expect(node.checkpointedIndexes.at(-1)).toBe(3 * MAX_APPLIES_PER_TURN);
+    await applied(node, 1, 3 * (SHARE_MS / ENTRY_COST_MS));
+    expect(node.checkpointedIndexes.at(-1)).toBe(3 * (SHARE_MS / ENTRY_COST_MS));
     expect(node.checkpointedIndexes.length).toBeGreaterThan(1);
     expect(textsOn(node.disk)).toEqual(node.machine.texts);
   });

@@ -1,7 +1,7 @@
 import type { NodeId, SnapshotMeta, Term } from '@latchkey/raft';
+import { Fifo } from '@latchkey/scheduler';
 import { checksumAfter, type Crc32 } from './chunk-checksum.js';
 import type { DriverCalls } from '../driver-calls.js';
-import { Fifo } from '../fifo.js';
 import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNKS_TO_STAGE } from '../limits.js';
 import type { SnapshotChunk } from './outgoing-snapshot.js';
 import type { CheckpointStore, SnapshotStaging } from '../ports/checkpoint-store.js';

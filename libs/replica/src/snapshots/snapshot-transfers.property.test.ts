@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNKS_IN_FLIGHT, MAX_SNAPSHOT_CHUNKS_TO_STAGE } from '../limits.js';
-import { chances } from '../test-support/chances.js';
+import { chances } from '../../../../test/support/chances.js';
 import {
   GIVE_UP_MS,
   ended,

@@ -3,7 +3,7 @@ import { RESTORE_PAGE_BYTES } from '../limits.js';
 import type { StateRow } from '../ports/checkpoint-store.js';
 import { LogStoreError } from '../ports/log-store.js';
 import { metaAt } from '../test-support/fake-checkpoints.js';
-import { PREPARING_STEPS, rowsOf } from '../test-support/recording-state-machine.js';
+import { rowsOf } from '../test-support/recording-state-machine.js';
 import { AT, diskWith, entry, EVERY, FROM_THE_LEADER, savingReplica } from '../test-support/snapshot-offer.js';
 import { ScriptedReplica, watch } from '../test-support/scripted-replica.js';
 
@@ -41,7 +41,7 @@ describe('a start on a checkpoint', () => {
     node.clock.defer(countTurns);
     await node.start();
     expect(node.machine.commands).toHaveLength(pages);
-    expect(turns).toBeGreaterThanOrEqual(pages + PREPARING_STEPS - 1);
+    expect(turns).toBeGreaterThanOrEqual(pages + 3);
   });
 
   it.each<[string, StateRow[]]>([

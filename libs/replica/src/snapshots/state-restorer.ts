@@ -1,8 +1,10 @@
 import type { LogIndex, SnapshotMeta } from '@latchkey/raft';
+import { oneStep, schedulerOf, WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
 import { RESTORE_PAGE_BYTES } from '../limits.js';
 import type { CheckpointView, StateRow } from '../ports/checkpoint-store.js';
 import type { Clock } from '../ports/clock.js';
 import { LogStoreError } from '../ports/log-store.js';
+import type { StateRestore } from '../ports/state-machine.js';
 import type { CheckpointOptions } from '../replica-api.js';
 
 export type StateRestorerOptions<Outcome> = {
@@ -14,7 +16,7 @@ export type StateRestorerOptions<Outcome> = {
 
 /**
  * Restores the state machine from the latest checkpoint: first the rows page by page, then `StateRestore.prepare` step
- * by step. Each turn handles one page or step, so that messages and timers are not blocked (FAILURE-MODES 52). The
+ * by step. The scheduler runs both, so that messages and timers are not blocked (FAILURE-MODES 52). The
  * state machine keeps its old state until the end.
  */
 export class StateRestorer<Outcome> {
@@ -67,6 +69,7 @@ export class StateRestorer<Outcome> {
   private async readRows(view: CheckpointView): Promise<void> {
     const { meta } = view;
     const restore = this.options.checkpoints.stateMachine.beginRestore();
+    const scheduler = schedulerOf(this.options.clock);
     let reading = pageOf(view);
     try {
       for (let rows = await reading; rows !== null; rows = await reading) {
@@ -74,20 +77,22 @@ export class StateRestorer<Outcome> {
         // Prefetch the next page while the state machine processes this one.
         reading = pageOf(view);
         const page = rows;
-        orCorrupt(meta, () => restore.add(page));
-        await this.nextTurn();
+        await scheduler.later(
+          oneStep(() => orCorrupt(meta, () => restore.add(page))),
+          'apply',
+        );
       }
     } finally {
       await reading.catch(() => undefined);
     }
-    while (!this.isCancelled && orCorrupt(meta, () => restore.prepare())) await this.nextTurn();
+    await scheduler.share(this.finish(restore, meta), 'apply');
+  }
+
+  private *finish(restore: StateRestore, meta: SnapshotMeta): Steps {
+    while (!this.isCancelled && orCorrupt(meta, () => restore.prepare())) yield WORK_PER_STEP;
     if (this.isCancelled) return;
     orCorrupt(meta, () => restore.finish({ index: meta.index, term: meta.term }));
     this.options.onRestored(meta);
-  }
-
-  private nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.options.clock.defer(resolve));
   }
 }
 

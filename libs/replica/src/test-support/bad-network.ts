@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { chances } from './chances.js';
+import { chances } from '../../../../test/support/chances.js';
 import type { ReplicaCluster } from './replica-cluster.js';
 
 export type Chance = (below: number) => number;

@@ -1,3 +1,4 @@
+import { schedulerOf } from '@latchkey/scheduler';
 import {
   FaultyCheckpointStore,
   FaultyLogStore,
@@ -23,7 +24,7 @@ export class NodeProcess {
   ) {
     const log = new MemoryLogStore(disk);
     log.persist = this.delayed(log.persist.bind(log));
-    const checkpoints = new MemoryCheckpointStore(disk);
+    const checkpoints = new MemoryCheckpointStore(disk, schedulerOf(clock));
     checkpoints.save = this.delayed(checkpoints.save.bind(checkpoints));
     checkpoints.compactLog = this.delayed(checkpoints.compactLog.bind(checkpoints));
     checkpoints.installSnapshot = this.delayed(checkpoints.installSnapshot.bind(checkpoints));

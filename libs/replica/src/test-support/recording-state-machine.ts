@@ -1,4 +1,5 @@
 import { logIndex, term, type LogIndex, type LogPosition, type Term } from '@latchkey/raft';
+import { SHARE_MS } from '@latchkey/scheduler';
 import type { StateChanges, StateRow } from '../ports/checkpoint-store.js';
 import type { CheckpointedStateMachine, CommittedCommand, StateRestore } from '../ports/state-machine.js';
 
@@ -19,7 +20,8 @@ export const textCommand = (text: string): Uint8Array => encoder.encode(text);
 const ROWS_PER_PAGE = 3;
 
 /** The number of `prepare` steps that a restore takes. */
-export const PREPARING_STEPS = 4;
+/** More than fit in a turn. */
+const PREPARING_STEPS = 4 * SHARE_MS;
 
 /** A replicated list of texts. One row for each. */
 export class RecordingStateMachine implements CheckpointedStateMachine<RecordedOutcome> {

@@ -9,6 +9,7 @@ import {
   type Membership,
   type NodeId,
 } from '@latchkey/raft';
+import { schedulerOf } from '@latchkey/scheduler';
 import {
   FaultyCheckpointStore,
   FaultyLogStore,
@@ -103,7 +104,7 @@ export class ScriptedReplica {
   constructor(private readonly given: ScriptedReplicaOptions = {}) {
     this.disk = given.disk ?? new MemoryDisk();
     this.store = new FaultyLogStore(new MemoryLogStore(this.disk));
-    this.checkpointStore = new FaultyCheckpointStore(new MemoryCheckpointStore(this.disk));
+    this.checkpointStore = new FaultyCheckpointStore(new MemoryCheckpointStore(this.disk, schedulerOf(this.clock)));
     this.replica = new DrivenReplica<RecordedOutcome>(this.options(), (durable) => {
       this.loaded.push(durable);
       const core = new ScriptedCore(N1);

@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { BEHAVIOURS, type Behaviour } from '../behaviour-flags.js';
 import type { KeyEvent, LeaseChange, QueueGrant, RevisionEvents } from '../events.js';
 import { IdempotencyKeys } from '../sessions/idempotency-keys.js';
@@ -18,7 +19,7 @@ import type { QueueEntry } from '../locks/queue.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
 import { CLUSTER_IDENTITY } from '../auth/command-types.js';
 import { AuthState, type Actor } from '../auth/auth-state.js';
-import { stepsOf, Unfinished, UNPACED, type Pace, type Steps, type Work } from './steps.js';
+import { stepsOf, Unfinished, UNPACED, type Pace, type Work } from './steps.js';
 import { Readers } from '../rollouts/readers.js';
 import { Rollouts } from '../rollouts/rollouts.js';
 

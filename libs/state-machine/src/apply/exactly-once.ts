@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from './apply-context.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import { executeCommand } from './command-execution.js';
@@ -10,7 +11,7 @@ import { refusal } from '../refusal.js';
 import { StateHash } from '../state-hash.js';
 import { asRequested, isProvisional } from '../config/repeated-requests.js';
 import { recalledFor, refuseCommand, refuseSession } from '../auth/authorize.js';
-import { finish, stepsOf, Unfinished, UNPACED, type Steps, type Work } from './steps.js';
+import { finish, stepsOf, Unfinished, UNPACED, type Work } from './steps.js';
 
 type SessionOrigin = Extract<CommandOrigin, { readonly type: 'session' }>;
 

@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { committed, type ApplyContext } from './apply-context.js';
 import type { DeleteOperation, PutOperation, RangeOperation } from '../commands.js';
 import { isSingleKey } from '../mvcc/key-range.js';
@@ -8,7 +9,7 @@ import { readBudgetOf } from './read-budget.js';
 import { refusal } from '../refusal.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
 import { growsData, isOverQuota } from '../cluster/quota.js';
-import { Unfinished, type Steps, type Work } from './steps.js';
+import { Unfinished, type Work } from './steps.js';
 
 /** A range deletion fetches this many keys at a time, so that it never builds a list of the whole range. */
 const KEYS_PER_PAGE = 256;

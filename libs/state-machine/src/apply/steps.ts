@@ -1,5 +1,4 @@
-/** A computation that pauses at each `yield`, so that the node can serve its peers in between. */
-export type Steps<Result> = Generator<undefined, Result, undefined>;
+import { atOnce, type Steps } from '@latchkey/scheduler/steps';
 
 /** The part of a command that has not run yet. */
 export class Unfinished<Result> {
@@ -24,11 +23,7 @@ export function* stepsOf<Result>(work: Work<Result>): Steps<Result> {
 
 /** Runs what is left without a pause. */
 export function finish<Result>(work: Work<Result>): Result {
-  if (!(work instanceof Unfinished)) return work;
-  for (;;) {
-    const step = work.steps.next();
-    if (step.done === true) return step.value;
-  }
+  return work instanceof Unfinished ? atOnce(work.steps) : work;
 }
 
 /** Counts work, in records written or read, and says when a step is full. */

@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { committed, type ApplyContext, type ReplicatedState } from './apply-context.js';
 import type { DeleteOperation, Operation, PutOperation, RangeOperation, TransactionOperation } from '../commands.js';
 import { holds } from './comparisons.js';
@@ -10,7 +11,7 @@ import { refusal } from '../refusal.js';
 import { refuseShape } from './transaction-shape.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
 import { growsData, isOverQuota } from '../cluster/quota.js';
-import { Unfinished, type Steps, type Work } from './steps.js';
+import { Unfinished, type Work } from './steps.js';
 
 /** The chosen branch of a transaction, with its nested transactions resolved too. */
 type Branch = { readonly type: 'branch'; readonly succeeded: boolean; readonly steps: readonly Step[] };

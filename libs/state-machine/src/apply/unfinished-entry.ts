@@ -1,10 +1,10 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { dataBytes } from '../cluster/quota.js';
 import type { ConfigSchemasReader } from '../config/config-schemas.js';
 import type { QueueReader } from '../locks/queue-reader.js';
 import type { KeySpace } from '../mvcc/key-space.js';
 import type { ApplyResult } from '../state-machine-api.js';
 import type { ReplicatedState } from './apply-context.js';
-import type { Steps } from './steps.js';
 
 const freezableSections = (state: ReplicatedState): readonly { freeze(): void; thaw(): void }[] => [
   state.leases,

@@ -1,5 +1,6 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
-import { Unfinished, type Steps, type Work } from '../apply/steps.js';
+import { Unfinished, type Work } from '../apply/steps.js';
 import type { CommandDefinition } from '../command-definition.js';
 import type { Command } from '../commands.js';
 import type { KeyEvent } from '../events.js';

@@ -1,4 +1,5 @@
-import { checkRows } from '../rows/corrupt-state-rows.js';
+import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
+import { checkRows, CorruptStateRows } from '../rows/corrupt-state-rows.js';
 import { HistoryCooling } from '../mvcc/history-cooling.js';
 import { revision as toRevision, type Key } from '../ids.js';
 import { isRecord, isTombstone, KeyHistory, type KeyVersion } from '../mvcc/key-history.js';
@@ -13,11 +14,11 @@ import type { PositionedVersion, VersionWithValue } from '../rows/version-rows.j
 import { VersionStore } from '../mvcc/version-store.js';
 
 const EMPTY_STORE_REVISION = FIRST_WRITTEN_REVISION - 1;
-/** Sized so that a step takes 1 to 2 ms. */
-const KEYS_PER_STEP = 2_048;
 const EVICTED_VERSIONS_PER_WRITE = 2;
 /** Enough for the largest revision that writes values. */
 const MAX_EVICTED_VERSIONS = 20_000;
+
+const isInPlace = ({ position }: PositionedVersion, index: number): boolean => position === index;
 
 /**
  * Builds a key space from versions in revision order. Checks that each version is a valid successor of its key's
@@ -31,7 +32,7 @@ export class KeySpaceRestore {
   /** Keys whose newest version is a deletion. */
   readonly #deletedKeys = new KeyMap<Key, true>();
   /** Keys that have a version attached to a lease. May contain duplicates. */
-  readonly #attached: Key[] = [];
+  readonly attached: Key[] = [];
   /** Keys with a compacted version that the sweep still has to free. */
   readonly #unswept: Key[] = [];
   /** Holds only the revisions after `readableFrom`, because earlier events cannot be requested. */
@@ -57,17 +58,12 @@ export class KeySpaceRestore {
     this.#cooling = new HistoryCooling(targets, revision, present.hotHistory.maxHotBytes);
   }
 
-  /** Keys that are, or were, attached to a lease. */
-  get attached(): readonly Key[] {
-    return this.#attached;
-  }
-
   /** @throws CorruptStateRows if the version is inconsistent with those added before */
   add({ version, position }: PositionedVersion): void {
     const { modRevision } = version;
     const { revision, readableFrom } = this.#meta;
     const exists = modRevision >= FIRST_WRITTEN_REVISION && modRevision <= revision;
-    checkRows(exists, `a version of revision ${modRevision} of ${revision}`);
+    if (!exists) throw new CorruptStateRows(`a version of revision ${modRevision} of ${revision}`);
     if (modRevision !== this.#openRevision) this.#closeRevision(modRevision);
     const entry = this.#entries.get(version.key);
     const newest = entry instanceof KeyHistory ? entry.newest : (entry ?? null);
@@ -87,7 +83,7 @@ export class KeySpaceRestore {
    * Builds the key index in steps, after the last version has been added.
    * @throws CorruptStateRows if the last revisions are missing
    */
-  *finish(): Generator<undefined, KeySpace> {
+  *finish(): Steps<KeySpace> {
     const { revision, compactRevision, readableFrom } = this.#meta;
     this.#closeRevision(revision + 1);
     const live = new KeyIndex();
@@ -96,7 +92,7 @@ export class KeySpaceRestore {
     for (const key of this.#keys.inOrder()) {
       if (isAllLive || this.#deletedKeys.get(key) === undefined) live.add(key);
       count += 1;
-      if (count % KEYS_PER_STEP === 0) yield;
+      if (count % WORK_PER_STEP === 0) yield;
     }
     const versions = new VersionStore({ entries: this.#entries, live });
     return new KeySpace({
@@ -133,21 +129,22 @@ export class KeySpaceRestore {
     const isCreation = version.version === 1 && version.createRevision === modRevision;
     if (previous !== null) {
       const follows = version.createRevision === previous.createRevision && version.version === previous.version + 1;
-      checkRows(follows, `at ${modRevision} a version does not follow from the one before it`);
+      if (!follows) throw new CorruptStateRows(`at ${modRevision} a version does not follow from the one before it`);
     } else if (newest !== null || modRevision > this.#meta.readableFrom) {
       // A previous record would still be readable and so have a row. There is none, so this must create the key.
-      checkRows(isCreation, `at ${modRevision} the version before it is missing`);
+      if (!isCreation) throw new CorruptStateRows(`at ${modRevision} the version before it is missing`);
     } else {
       // A key gets at most one version per revision. A corrupt, larger number could pass 2^53 and stop every node.
       const isLater = version.version > 1 && version.version - 1 <= modRevision - version.createRevision;
-      checkRows(isCreation || isLater, `at ${modRevision} version ${version.version} of ${version.createRevision}`);
+      if (!isCreation && !isLater)
+        throw new CorruptStateRows(`at ${modRevision} version ${version.version} of ${version.createRevision}`);
     }
   }
 
   #append(version: KeyVersion, entry: StoredRecord | KeyHistory | undefined): void {
     const { key } = version;
     if (isRecord(version)) {
-      if (version.leaseId !== null) this.#attached.push(key);
+      if (version.leaseId !== null) this.attached.push(key);
       if (entry === undefined) {
         this.#entries.set(key, version);
         return this.#keys.add(key);
@@ -165,21 +162,19 @@ export class KeySpaceRestore {
       // What is left over is evicted with later entries, or when the node is idle.
       const budget = Math.min(EVICTED_VERSIONS_PER_WRITE * this.#openVersions.length, MAX_EVICTED_VERSIONS);
       this.#cooling.evict(this.#meta.readableFrom, budget);
+      this.#openVersions = [];
     }
-    this.#openVersions = [];
     const { nextRevision } = this.#log;
     const isNext = next === nextRevision || next <= this.#meta.readableFrom;
-    checkRows(isNext, `revision ${nextRevision} is missing`);
+    if (!isNext) throw new CorruptStateRows(`revision ${nextRevision} is missing`);
     this.#openRevision = next;
   }
 
   #inOrder(): KeyVersion[] {
     const placed = this.#openVersions;
-    const isComplete = (): boolean => placed.every(({ position }, index) => position === index);
     // The largest revisions come from range deletions, and are already in order.
-    if (isComplete()) return placed.map(({ version }) => version);
-    placed.sort((left, right) => left.position - right.position);
-    checkRows(isComplete(), `revision ${this.#openRevision} is not whole`);
+    if (!placed.every(isInPlace)) placed.sort((left, right) => left.position - right.position);
+    if (!placed.every(isInPlace)) throw new CorruptStateRows(`revision ${this.#openRevision} is not whole`);
     return placed.map(({ version }) => version);
   }
 }

@@ -1,3 +1,4 @@
+import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
 import { emptyState, type ReplicatedState } from '../apply/apply-context.js';
 import type { ByteSource } from '../codec/byte-source.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
@@ -15,7 +16,6 @@ import {
   decodeNumberedKey,
   decodeNumberValue,
   decodeWhole,
-  type AppliedPosition,
   type StateMeta,
 } from '../rows/section-rows.js';
 import { StateHash } from '../state-hash.js';
@@ -23,15 +23,13 @@ import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { decodeVersionRow } from '../rows/version-rows.js';
 import { MAX_AUTH_TEXT_BYTES } from '../auth/auth-codec.js';
 
-/** Sized so that a step takes 1 to 2 ms. */
-const ATTACHED_PER_STEP = 2_048;
 const COMMAND_HASH_LENGTH = { minLength: 16, maxLength: 16 };
 /** With authentication, a stored key starts with its identity and a separator. */
 const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_AUTH_TEXT_BYTES + 1 + MAX_IDEMPOTENCY_KEY_LENGTH };
 
 /** Builds a state from the rows after the meta row, in the order of the sections. */
 export class StateBuilder {
-  readonly #meta: StateMeta;
+  readonly meta: StateMeta;
   readonly #keys: KeySpaceRestore;
   readonly #state = emptyState();
   readonly #parts = new PartJoiner();
@@ -41,13 +39,8 @@ export class StateBuilder {
    * @throws CorruptStateRows if the revisions in `meta` are inconsistent
    */
   constructor(meta: StateMeta, present: KeySpace) {
-    this.#meta = meta;
+    this.meta = meta;
     this.#keys = new KeySpaceRestore(meta, present);
-  }
-
-  /** The last log entry that the restored state includes. */
-  get position(): AppliedPosition {
-    return this.#meta.position;
   }
 
   /** @throws CorruptStateRows or MalformedCommandBatch */
@@ -109,11 +102,11 @@ export class StateBuilder {
    * Completes the state in steps, after the last row has been added.
    * @throws CorruptStateRows if rows are missing
    */
-  *finish(): Generator<undefined, ReplicatedState> {
+  *finish(): Steps<ReplicatedState> {
     this.#parts.finish();
     const keySpace = yield* this.#keys.finish();
     yield* this.#attachKeys(keySpace);
-    return { ...this.#state, keySpace, hash: new StateHash(this.#meta.hash) };
+    return { ...this.#state, keySpace, hash: new StateHash(this.meta.hash) };
   }
 
   #addLease(row: StateRow): void {
@@ -168,10 +161,10 @@ export class StateBuilder {
   }
 
   /** Rebuilds the queues and each lease's set of keys from the key space. */
-  *#attachKeys(keySpace: KeySpace): Generator<undefined, void> {
+  *#attachKeys(keySpace: KeySpace): Steps {
     const { leases, queues } = this.#state;
     for (const [index, key] of this.#keys.attached.entries()) {
-      if (index % ATTACHED_PER_STEP === ATTACHED_PER_STEP - 1) yield;
+      if (index % WORK_PER_STEP === WORK_PER_STEP - 1) yield;
       const record = keySpace.get(key);
       if (record === null || record.leaseId === null) continue;
       checkRows(leases.has(record.leaseId), `a key is attached to lease ${record.leaseId}, which does not live`);

@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ReplicatedState } from '../apply/apply-context.js';
 import { MalformedCommandBatch } from '../codec/byte-source.js';
 import { checkRows, CorruptStateRows } from '../rows/corrupt-state-rows.js';
@@ -8,17 +9,15 @@ import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 
 type Restored = { readonly state: ReplicatedState; readonly position: AppliedPosition };
 
-const NO_KEY = new Uint8Array(0);
-
 /** Builds a new state from rows while the current one stays in use. To cancel the restore, drop this object. */
 export class StateRestore {
   readonly #install: (restored: Restored) => void;
   readonly #present: ReplicatedState;
   #builder: StateBuilder | null = null;
   /** The work that remains after the last row; null until the first `prepare`. */
-  #steps: Generator<undefined, ReplicatedState> | null = null;
+  #steps: Steps<ReplicatedState> | null = null;
   #built: ReplicatedState | null = null;
-  #lastKey: Uint8Array = NO_KEY;
+  #lastKey: Uint8Array = new Uint8Array(0);
   #isOver = false;
 
   /** @param present stays in use until `install` is called */
@@ -71,7 +70,7 @@ export class StateRestore {
     invariant(!this.#isOver, 'a restore ends once');
     this.#runOrAbort(() => {
       checkRows(this.#builder !== null, 'no rows');
-      const { index, term } = this.#builder.position;
+      const { index, term } = this.#builder.meta.position;
       const expected = index === position.index && term === position.term;
       checkRows(expected, `rows of entry ${index} (term ${term}) for entry ${position.index} (term ${position.term})`);
     });

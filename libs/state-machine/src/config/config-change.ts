@@ -1,5 +1,6 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { commitRevision, type ApplyContext, type ReplicatedState } from '../apply/apply-context.js';
-import { stepsOf, type Steps } from '../apply/steps.js';
+import { stepsOf } from '../apply/steps.js';
 import { queueNeed, readNeed, writeNeed, type Need } from '../auth/needs.js';
 import { isOverQuota } from '../cluster/quota.js';
 import { key, revision } from '../ids.js';
@@ -94,7 +95,10 @@ export function refuseChange(state: ReplicatedState, { prefix, writes, lock, bas
     if (expectedModRevision !== null && expectedModRevision !== current) return refusal('REVISION_MISMATCH', current);
   }
   if (basis !== null) {
-    const { records } = state.keySpace.rangeNow({ range: prefixRange(prefix), limit: 0, keysOnly: false });
+    const query = { range: prefixRange(prefix), limit: 0, keysOnly: false };
+    // Counting is cheap, and spares a probe with an impossible basis the scan of its whole namespace.
+    if (state.keySpace.rangeNow({ ...query, limit: 1 }).count < basis.count) return refusal('BASIS_CHANGED');
+    const { records } = state.keySpace.rangeNow(query);
     const others = records.filter((record) => record.leaseId === null && !written.has(record.key));
     if (others.length !== basis.count || others.some(({ modRevision }) => modRevision > basis.revision))
       return refusal('BASIS_CHANGED');

@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { changeLease, commitRevision, type ApplyContext } from '../apply/apply-context.js';
 import type { CommandOf } from '../commands.js';
 import { SortedRuns } from '../checkpoint/sorted-runs.js';
@@ -6,7 +7,7 @@ import { MAX_LEASES, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { startLockDelays } from '../locks/lock-delay.js';
-import { stepsOf, type Pace, type Steps } from '../apply/steps.js';
+import { stepsOf, type Pace } from '../apply/steps.js';
 import { endReaders } from '../rollouts/interruptions.js';
 
 export function executeLeaseGrant(context: ApplyContext, { leaseId, ttlMs }: CommandOf<'leaseGrant'>): Outcome {

@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { changeLease, type ApplyContext } from '../apply/apply-context.js';
-import type { Steps } from '../apply/steps.js';
 import { isLeaseId, type Key, type LeaseId } from '../ids.js';
 import { contentOf } from '../mvcc/stored-record.js';
 import { StateHash } from '../state-hash.js';

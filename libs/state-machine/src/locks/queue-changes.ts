@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import { commitRevision, type ApplyContext } from '../apply/apply-context.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { CommandOf } from '../commands.js';
@@ -10,7 +11,7 @@ import type { QueueEntry } from './queue.js';
 import { refusal } from '../refusal.js';
 import { isOverQuota } from '../cluster/quota.js';
 import { DEFAULT_CALLER } from './command-types.js';
-import { finish, stepsOf, type Steps, type Work } from '../apply/steps.js';
+import { finish, stepsOf, type Work } from '../apply/steps.js';
 
 export function executeQueueEnter(context: ApplyContext, command: CommandOf<'queueEnter'>): Outcome {
   const { keySpace, leases, queues } = context.state;

@@ -1,3 +1,4 @@
+import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
 import { at } from '../at.js';
 import type { QueueSpace } from '../commands.js';
 import type { KeyEvent, QueueGrant, RevisionEvents } from '../events.js';
@@ -17,9 +18,6 @@ import { isDelayed, Queue, type QueueEntry, type LockRequest } from './queue.js'
 
 const NO_ENTRIES: readonly QueueEntry[] = [];
 const NO_GRANTS: readonly QueueGrant[] = [];
-
-/** Sized so that a step takes 1 to 2 ms. A queue is never split, so a longer queue takes longer. */
-const ENTRIES_PER_STEP = 2_048;
 
 /**
  * The queues of locks and elections, derived from the key space. A key `<space>/<name>/<lease>` that is attached to the
@@ -177,14 +175,14 @@ export class Queues extends QueueReader {
    * the holders are the same as before the checkpoint.
    * @throws CorruptStateRows
    */
-  *settleRestored(): Generator<undefined, void> {
+  *settleRestored(): Steps {
     this.restoredEntries.finish();
     let inStep = 0;
     for (const queue of this.#takeTouched()) {
       checkRows(queue.sort(), `two keys of one queue were created in one revision: ${queue.head?.id.name ?? ''}`);
       while (this.#admitNext(queue) !== null);
       inStep += queue.size;
-      if (inStep < ENTRIES_PER_STEP) continue;
+      if (inStep < WORK_PER_STEP) continue;
       inStep = 0;
       yield;
     }

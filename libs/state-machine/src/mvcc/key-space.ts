@@ -1,3 +1,4 @@
+import { atOnce } from '@latchkey/scheduler/steps';
 import type { ColdRecord } from './cold-record.js';
 import { EntryMemory } from './entry-memory.js';
 import type { KeyEvent, PastRevisionEvents, RevisionEvents } from '../events.js';
@@ -9,7 +10,7 @@ import { KeyMap } from './key-map.js';
 import type { KeyRange } from './key-range.js';
 import type { PastRecord } from './key-record.js';
 import type { Refusal } from '../outcomes.js';
-import { atOnce, eventSteps, rangeSteps, type HistoryView } from './past-reads.js';
+import { eventSteps, rangeSteps, type HistoryView } from './past-reads.js';
 import { refusal } from '../refusal.js';
 import { RevisionLog } from './revision-log.js';
 import type { PastRangeResult, RangeQuery, RangeResult } from '../state-machine-api.js';

@@ -1,3 +1,4 @@
+import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
 import type { ColdRecord } from './cold-record.js';
 import type { PastKeyEvent, PastRevisionEvents } from '../events.js';
 import { revision as toRevision, type Key, type Revision } from '../ids.js';
@@ -6,12 +7,9 @@ import { contains, rangeAfter, type KeyRange } from './key-range.js';
 import type { Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import type { RevisionLog } from './revision-log.js';
-import type { EventLimits, PastRangeResult, RangeQuery, ReadSteps } from '../state-machine-api.js';
+import type { EventLimits, PastRangeResult, RangeQuery } from '../state-machine-api.js';
 import type { StoredRecord } from './stored-record.js';
 import type { VersionStore } from './version-store.js';
-
-/** Sized so that a step takes 1 to 2 ms in a store of a million keys. */
-const VERSIONS_PER_STEP = 2_048;
 
 type Version = StoredRecord | ColdRecord;
 type PastQuery = RangeQuery & { readonly revision: number };
@@ -26,7 +24,7 @@ export type HistoryView = () => {
   readonly readableFrom: Revision;
 };
 
-export const rangeSteps = (view: HistoryView, query: PastQuery): ReadSteps<PastRangeResult | Refusal> =>
+export const rangeSteps = (view: HistoryView, query: PastQuery): Steps<PastRangeResult | Refusal> =>
   unlessRefused(pastRange(view, query), () => {
     const { revision, readableFrom } = view();
     if (query.revision < readableFrom) return refusal('COMPACTED', readableFrom);
@@ -37,23 +35,20 @@ export const eventSteps = (
   view: HistoryView,
   fromRevision: number,
   limits: EventLimits,
-): ReadSteps<readonly PastRevisionEvents[] | Refusal> =>
+): Steps<readonly PastRevisionEvents[] | Refusal> =>
   unlessRefused(pastEvents(view, fromRevision, limits), () => {
     const { readableFrom } = view();
     return readableFrom > 0 && fromRevision <= readableFrom ? refusal('COMPACTED', readableFrom) : null;
   });
 
 /** Runs `steps`, checking `refusalNow` before each one, because a compaction in between may free what they read. */
-function* unlessRefused<Result>(
-  steps: ReadSteps<Result>,
-  refusalNow: () => Refusal | null,
-): ReadSteps<Result | Refusal> {
+function* unlessRefused<Result>(steps: Steps<Result>, refusalNow: () => Refusal | null): Steps<Result | Refusal> {
   for (;;) {
     const refused = refusalNow();
     if (refused !== null) return refused;
     const step = steps.next();
     if (step.done === true) return step.value;
-    yield;
+    yield step.value;
   }
 }
 
@@ -62,20 +57,17 @@ function* unlessRefused<Result>(
  * grows with the result and the number of later writes, not with the size of the range. That matters because a client
  * that pages through a large range asks for the same revision each time.
  */
-function* pastRange(view: HistoryView, query: PastQuery): ReadSteps<PastRangeResult> {
+function* pastRange(view: HistoryView, query: PastQuery): Steps<PastRangeResult> {
   const { range, revision, limit } = query;
   const kept = yield* keptRecords(view, query);
   const deleted = new FirstRecords(limit);
   let addedCount = 0;
-  let seenCount = 0;
   let now = view();
   // Scan to the newest revision, which can grow between steps, so that `addedCount` matches `liveCount` below.
   for (let next = Math.max(revision + 1, now.log.oldestRevision); next <= now.revision; next += 1) {
     for (const version of now.log.versionsOf(next)) {
-      if (++seenCount % VERSIONS_PER_STEP === 0) {
-        yield;
-        now = view();
-      }
+      yield 1;
+      now = view();
       if (!contains(range, version.key)) continue;
       if (isTombstone(version)) {
         addedCount -= 1;
@@ -92,9 +84,9 @@ function* pastRange(view: HistoryView, query: PastQuery): ReadSteps<PastRangeRes
   };
 }
 
-function* keptRecords(view: HistoryView, { range, revision, limit }: PastQuery): ReadSteps<Version[]> {
+function* keptRecords(view: HistoryView, { range, revision, limit }: PastQuery): Steps<Version[]> {
   const records: Version[] = [];
-  const pageKeys = limit === 0 ? VERSIONS_PER_STEP : Math.min(2 * limit + 64, VERSIONS_PER_STEP);
+  const pageKeys = limit === 0 ? WORK_PER_STEP : Math.min(2 * limit + 64, WORK_PER_STEP);
   for (let rest: KeyRange = range; ; yield) {
     const { versions } = view();
     const keys = versions.liveKeys(rest, pageKeys);
@@ -152,7 +144,7 @@ function* pastEvents(
   view: HistoryView,
   first: number,
   { maxRevisions, maxEvents }: EventLimits,
-): ReadSteps<PastRevisionEvents[]> {
+): Steps<PastRevisionEvents[]> {
   const revisions: PastRevisionEvents[] = [];
   let eventCount = 0;
   let now = view();
@@ -169,18 +161,11 @@ function* pastEvents(
       proposedAtMs = version.updatedAtMs;
       if (!isTombstone(version)) events.push({ type: 'put', record: version, previous });
       else if (previous !== null) events.push({ type: 'delete', key, modRevision, previous });
-      if (++eventCount % VERSIONS_PER_STEP !== 0) continue;
-      yield;
+      eventCount += 1;
+      yield 1;
       now = view();
     }
     revisions.push({ revision: toRevision(next), proposedAtMs, events });
   }
   return revisions;
-}
-
-export function atOnce<Result>(steps: ReadSteps<Result>): Result {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
 }

@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
-import type { Steps } from '../apply/steps.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import { isOverQuota } from '../cluster/quota.js';
 import type { CommandOf } from '../commands.js';

@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
-import type { Steps } from '../apply/steps.js';
 import { key } from '../ids.js';
 import { folderOf, foldersOf, namesOf, type ReaderView } from './reader-view.js';
 import type { Findings, FleetFindings } from './rollout.js';

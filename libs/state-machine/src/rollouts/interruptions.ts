@@ -1,6 +1,7 @@
 // The effects of other commands on running roll-outs. A roll-out never blocks another command.
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
-import { stepsOf, type Steps, type Work } from '../apply/steps.js';
+import { stepsOf, type Work } from '../apply/steps.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { CONFIG_PREFIX } from '../config/command-types.js';

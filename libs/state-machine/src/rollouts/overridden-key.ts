@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
-import type { Steps } from '../apply/steps.js';
 import { key } from '../ids.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import { namesOf, namesOutsideFolder } from './reader-view.js';

@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
-import type { Steps } from '../apply/steps.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import { refuseChange } from '../config/config-change.js';
 import { isSecretValue, SECRET_MARKER } from '../config/secret-values.js';

@@ -1,5 +1,5 @@
+import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
-import type { Steps } from '../apply/steps.js';
 import { audit, formatDetailList, SETTING_KEY } from '../auth/audit-trail.js';
 import { CLUSTER_IDENTITY } from '../auth/command-types.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';

@@ -2,7 +2,7 @@ import type { BytePool } from '../codec/byte-pool.js';
 import type { ColdRecord } from '../mvcc/cold-record.js';
 import { ByteWriter, LEASE_ID_BYTES } from '../codec/byte-sink.js';
 import { leaseIdAt, textAt, uint32At, uint64At } from '../codec/byte-source.js';
-import { checkRows } from './corrupt-state-rows.js';
+import { checkRows, CorruptStateRows } from './corrupt-state-rows.js';
 import { key, revision, type Key, type Revision } from '../ids.js';
 import { invariant } from '../invariant.js';
 import type { ColdKeyRecord, KeyRecord } from '../mvcc/key-record.js';
@@ -65,14 +65,13 @@ export function versionRow(
 /** @throws CorruptStateRows or MalformedCommandBatch */
 export function decodeVersionRow(row: StateRow): PositionedVersion {
   const bytes = row.value;
-  const keyLength = row.key.length - KEY_OFFSETS.key;
-  checkRows(keyLength > 0 && keyLength <= MAX_KEY_BYTES, `a version of a key of ${keyLength} bytes`);
+  const name = keyOf(row);
   const modRevision = revision(uint64At(row.key, KEY_OFFSETS.modRevision));
-  const name = key(textAt(row.key, KEY_OFFSETS.key, keyLength));
   const isDeletion = bytes[OFFSETS.flags] === FLAGS.deletion;
-  checkRows(isDeletion || bytes[OFFSETS.flags] === FLAGS.record, `unknown flags of a version at ${modRevision}`);
+  if (!isDeletion && bytes[OFFSETS.flags] !== FLAGS.record)
+    throw new CorruptStateRows(`unknown flags of a version at ${modRevision}`);
   const hasRightLength = isDeletion ? bytes.length === DELETION_BYTES : bytes.length >= OFFSETS.value;
-  checkRows(hasRightLength, `a version of ${bytes.length} bytes at ${modRevision}`);
+  if (!hasRightLength) throw new CorruptStateRows(`a version of ${bytes.length} bytes at ${modRevision}`);
   const position = uint32At(bytes, OFFSETS.position);
   const updatedAtMs = uint64At(bytes, OFFSETS.updatedAtMs);
   if (isDeletion) return { version: { key: name, content: null, modRevision, updatedAtMs }, position };
@@ -107,11 +106,16 @@ export function recordOfRow(cold: ColdKeyRecord, value: Uint8Array): KeyRecord {
 }
 
 /** Decodes only a version's key, and whether it is attached to a lease. @throws CorruptStateRows */
-export function attachmentOf({ key, value }: StateRow): { readonly key: string; readonly isAttached: boolean } {
-  const keyLength = key.length - KEY_OFFSETS.key;
-  checkRows(keyLength > 0 && keyLength <= MAX_KEY_BYTES, `a version of a key of ${keyLength} bytes`);
+export function attachmentOf(row: StateRow): { readonly key: string; readonly isAttached: boolean } {
+  const { value } = row;
   const isRecordRow = value[OFFSETS.flags] === FLAGS.record && value.length >= OFFSETS.value;
-  return { key: textAt(key, KEY_OFFSETS.key, keyLength), isAttached: isRecordRow && hasLease(value) };
+  return { key: keyOf(row), isAttached: isRecordRow && hasLease(value) };
+}
+
+function keyOf(row: StateRow): Key {
+  const length = row.key.length - KEY_OFFSETS.key;
+  if (length <= 0 || length > MAX_KEY_BYTES) throw new CorruptStateRows(`a version of a key of ${length} bytes`);
+  return key(textAt(row.key, KEY_OFFSETS.key, length));
 }
 
 const hasLease = (value: Uint8Array): boolean =>

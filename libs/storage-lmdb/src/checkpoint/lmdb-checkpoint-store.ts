@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { invariant, type LogPosition, type SnapshotMeta } from '@latchkey/raft';
 import {
   LogStoreError,
@@ -10,6 +9,7 @@ import {
   type SnapshotStaging,
   type StateChanges,
 } from '@latchkey/replica';
+import { eventLoopScheduler, oneStep } from '@latchkey/scheduler';
 import type { RecordFile } from '../file/record-file.js';
 import type { Change } from '../file/records.js';
 import { garbageEntries } from '../log/log-entries.js';
@@ -44,7 +44,13 @@ export class LmdbCheckpointStore implements CheckpointStore {
   async readRows(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | null)[]> {
     invariant(keys.length <= MAX_READ_ROWS, 'too many rows were requested at once');
     // Reads are synchronous: a caller's loop would otherwise starve the event loop.
-    await setImmediate();
+    return eventLoopScheduler.later(
+      oneStep(() => this.rowsOf(keys)),
+      'clients',
+    );
+  }
+
+  private rowsOf(keys: readonly Uint8Array[]): readonly (Uint8Array | null)[] {
     const { log, state } = this.directory.owned();
     const codec = new RowCodec(readHead(log).generation);
     return keys.map((key) => {

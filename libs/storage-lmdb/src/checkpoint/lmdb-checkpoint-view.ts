@@ -1,6 +1,6 @@
-import { setImmediate } from 'node:timers/promises';
 import type { SnapshotMeta } from '@latchkey/raft';
 import { LogStoreError, type CheckpointView, type StateRow } from '@latchkey/replica';
+import { eventLoopScheduler, oneStep } from '@latchkey/scheduler';
 import type { RecordFile, Snapshot } from '../file/record-file.js';
 import type { StoredCheckpoint } from './checkpoint-record.js';
 import { RowCursor } from './state-rows.js';
@@ -29,9 +29,12 @@ export class LmdbCheckpointView implements CheckpointView {
     this.idleTimer = setTimeout(() => void this.close(), MAX_VIEW_IDLE_MS).unref();
   }
 
-  async nextPage(maxBytes: number): Promise<readonly StateRow[] | null> {
+  nextPage(maxBytes: number): Promise<readonly StateRow[] | null> {
     // Reads are synchronous: a caller's loop would otherwise block heartbeats until the last page.
-    await setImmediate();
+    return eventLoopScheduler.later(oneStep(() => this.read(maxBytes)));
+  }
+
+  private read(maxBytes: number): readonly StateRow[] | null {
     if (this.isClosed) {
       throw new LogStoreError('unavailable', `the view was closed, or not read for ${MAX_VIEW_IDLE_MS} ms`);
     }

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { LogStoreError } from '@latchkey/replica';
 import type { Transaction } from 'lmdb';
+import { eventLoopScheduler, oneStep } from '@latchkey/scheduler';
 import { openEnvironment, type Environment, type OpenOptions } from './environment.js';
 import { FileGuard } from './file-guard.js';
 import { gather } from './gather-changes.js';
@@ -164,8 +165,12 @@ export class RecordFile {
 
   /** As `commit`, for any number of changes. Takes the pages over several turns of the event loop. */
   async commitPages(pages: Iterable<readonly Change[]>): Promise<void> {
-    const { plain, packed } = await gather(pages);
-    if (packed.length === 0) return this.commit(plain);
+    const { plain, packed } = await eventLoopScheduler.later(gather(pages));
+    if (packed.length === 0)
+      return eventLoopScheduler.share(
+        oneStep(() => this.commit(plain)),
+        'background',
+      );
     for (const { byteLength } of packed) this.meter?.add(byteLength);
     // The thread opens the file by its path.
     this.assertInPlace();

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { logIndex, nodeId, term, type HardState, type LogEntry } from '@latchkey/raft';
+import { logIndex, nodeId, seededRandom, term, type HardState, type LogEntry } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
 import { emptyHead, type LogHead } from '../log/log-head.js';
@@ -13,14 +13,7 @@ const SIZES = { firstBytes: 2_048, maxBytes: 4_096 };
 
 type Model = { hardState: HardState; base: number; entries: readonly LogEntry[] };
 
-function seeded(seed: number): () => number {
-  let state = Math.imul(seed, 0x9e3779b1);
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    const mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
+const seeded = (seed: number): (() => number) => seededRandom(seed, 'power loss');
 
 const entryAt = (index: number, at: number, length: number): LogEntry => ({
   type: 'command',

@@ -1,6 +1,6 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { invariant, type SnapshotMeta } from '@latchkey/raft';
 import { LogStoreError, type CheckpointView, type StateRow } from '@latchkey/replica';
+import { eventLoopScheduler, oneStep } from '@latchkey/scheduler';
 import { storeFailure } from '../connection/postgres-failure.js';
 import { isSame, NO_ROWS, plus, type RowTotals } from './row-totals.js';
 import { StateRowReader } from './state-row-reader.js';
@@ -82,8 +82,7 @@ export class PostgresCheckpointView implements CheckpointView {
 
   private async read(maxBytes: number): Promise<readonly StateRow[] | null> {
     // One fetch can hold several pages. Decode each in its own turn of the event loop.
-    await nextTurn();
-    const page = await this.reader.nextPage(maxBytes);
+    const page = await eventLoopScheduler.later(oneStep(() => this.reader.nextPage(maxBytes)));
     if (page === null) return this.end();
     this.seen = plus(this.seen, page.totals);
     return page.rows;

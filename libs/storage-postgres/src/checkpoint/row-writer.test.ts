@@ -1,12 +1,15 @@
 // @module-tag postgres
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { StateRow, StateRowChange } from '@latchkey/replica';
-import { queryOnce } from '../../../../test/support/postgres.js';
+import { queryOnce, useOwnPostgres } from '../../../../test/support/postgres.js';
 import { byteaArray } from '../connection/binary-array.js';
 import { MAX_GONE_BYTES, MAX_PAGE_REMOVALS } from './row-writer.js';
 import { REMOVE } from './state-pages.js';
-import { randomFrom } from '../test-support/seeded-random.js';
+import { chances } from '../../../../test/support/chances.js';
 import { gone, keyOf, RowDatabase, version, VERSIONS } from '../test-support/row-database.js';
+
+// A transaction in any database of the server can keep VACUUM from removing rows.
+useOwnPostgres();
 
 /** Three of them fill a page. */
 const LONG_VALUE_BYTES = 2_500;
@@ -74,7 +77,7 @@ function rowsLookedAt(answer: unknown): number {
 }
 
 function shuffled<Item>(items: readonly Item[]): Item[] {
-  const random = randomFrom(SEED);
+  const random = chances(SEED);
   return items
     .map((item) => ({ item, place: random(2 ** 32) }))
     .toSorted((left, right) => left.place - right.place)

@@ -2,13 +2,16 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { logIndex, term } from '@latchkey/raft';
 import { type CheckpointStore, type StateRow, type StateRowChange } from '@latchkey/replica';
-import { queryOnce } from '../../../../test/support/postgres.js';
+import { queryOnce, useOwnPostgres } from '../../../../test/support/postgres.js';
 import { CreatePages1765600000000 } from '../migrations/1765600000000-create-pages.js';
 import { failureOf } from '../test-support/log-stores.js';
 import { MAX_STATEMENT_ROWS } from './row-batches.js';
 import { revertMigrations } from '../test-support/older-database.js';
 import { gone, META, metaOf, OUTCOMES, RowDatabase, rowOf, version } from '../test-support/row-database.js';
-import { randomFrom } from '../test-support/seeded-random.js';
+import { chances } from '../../../../test/support/chances.js';
+
+// A transaction in any database of the server can keep VACUUM from removing rows.
+useOwnPostgres();
 
 const VIEW_BYTES = 30_000;
 const MANY = 3_000;
@@ -168,7 +171,7 @@ describe('versions of keys', () => {
   });
 
   it('may come in any order and change, which no state machine does, and are what was saved last', async () => {
-    const random = randomFrom(SEED);
+    const random = chances(SEED);
     const model = new Map<number, StateRow>();
     let next = 1;
     for (let round = 1; round <= ROUNDS; round += 1) {

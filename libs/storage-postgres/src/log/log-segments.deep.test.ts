@@ -10,7 +10,7 @@ import { LogSegments } from './log-segments.js';
 import { CreateLogSegments1766200000000 } from '../migrations/1766200000000-create-log-segments.js';
 import { createPostgresStores, type PostgresStores } from '../postgres-stores.js';
 import { revertMigrations } from '../test-support/older-database.js';
-import { randomFrom } from '../test-support/seeded-random.js';
+import { chances } from '../../../../test/support/chances.js';
 
 const N1 = nodeId('n1');
 const MEMBERSHIP = { voters: [N1], votersOutgoing: [], learners: [] };
@@ -146,7 +146,7 @@ describe('log in segments', () => {
   });
 
   it('that was truncated in an older segment goes on in the newer one, whatever is compacted in between', async () => {
-    const random = randomFrom(SEED);
+    const random = chances(SEED);
     let [base, last] = [0, 0];
     const bytes = new Map<number, number>();
     for (let round = 0; round < ROUNDS; round += 1) {

@@ -1,6 +1,7 @@
 import type { NodeId } from '@latchkey/raft';
 import type { PeerMessage } from '@latchkey/replica';
 import type { Socket as TcpSocket } from 'node:net';
+import { SOCKET_BYTES_PER_TURN } from '@latchkey/scheduler';
 import { isBulkMessage } from '../codec/bulk-message-codec.js';
 import { CodecError } from '../codec/codec-error.js';
 import type { ChannelLimits, PeerChannel } from './peer-channel.js';
@@ -8,8 +9,6 @@ import type { EncodedMessage } from '../codec/peer-codec.js';
 import { assembleFrame, decodeFrame, encodeMessage, maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { MutablePeerCounters } from '../peer-transport-observer.js';
 
-/** A socket that keeps up would otherwise take the whole queue in one turn, and copying and masking that blocks for 300 ms. */
-const LARGE_BYTES_PER_TURN = 2 * 1024 * 1024;
 /** Smaller frames are not counted, so that ordinary traffic pays nothing. */
 const LARGE_FRAME_BYTES = 64 * 1024;
 
@@ -202,7 +201,8 @@ export class PeerConnection {
     this.#isFlushing = true;
     const { wire, counters } = this.#options;
     while (this.#queue.length > 0 && !wire.tcp.writableNeedDrain && wire.waitingPacketCount() === 0) {
-      if (this.#largeBytes >= LARGE_BYTES_PER_TURN) break;
+      // A socket that keeps up would otherwise take the whole queue, and copying and masking it blocks the turn.
+      if (this.#largeBytes >= SOCKET_BYTES_PER_TURN) break;
       const messages = this.#takeForOneFrame();
       const frame = assembleFrame(messages);
       counters.sentFrames += 1;

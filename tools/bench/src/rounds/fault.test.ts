@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { planFaults } from './fault.js';
-import { SeededRandom } from './seeded-random.js';
+import { Random } from '../../../../test/simulator/world/random.js';
 
 const IDS = ['n1', 'n2', 'n3'];
 const SEED = 4;
 const ROUNDS = 30;
-const plan = (seed: number) => planFaults(ROUNDS, IDS, new SeededRandom(seed));
+const plan = (seed: number) => planFaults(ROUNDS, IDS, new Random(seed, 'rounds'));
 
 describe('plan of kills', () => {
   it('is the same for the same seed, and another one for another', () => {

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ProcessCluster, StorageKind } from '../cluster/process-cluster.js';
-import type { SeededRandom } from './seeded-random.js';
+import type { Random } from '../../../../test/simulator/world/random.js';
 
 /** What a round kills: a node, a node's Postgres, or all six at once. */
 export type Fault =
@@ -20,13 +20,13 @@ const DOWN_MS_MAX = 2_000;
 export function planFaults(
   rounds: number,
   ids: readonly string[],
-  random: SeededRandom,
+  random: Random,
   storage: StorageKind = 'postgres',
 ): readonly Fault[] {
   const faults: Fault[] = [];
   while (faults.length < rounds) {
     for (const kind of random.shuffled(KINDS[storage])) {
-      const [id, afterMs, downMs] = [random.pick(ids), random.below(AFTER_MS_MAX), random.below(DOWN_MS_MAX)];
+      const [id, afterMs, downMs] = [random.pick(ids), random.integer(0, AFTER_MS_MAX), random.integer(0, DOWN_MS_MAX)];
       faults.push(kind === 'everything' ? { kind, afterMs } : { kind, id, afterMs, downMs });
     }
   }

@@ -1,8 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect, type Latchkey } from '@latchkey/sdk';
+import type { Latchkey } from '@latchkey/sdk';
+import { connectSpread, Load } from '../../../../test/support/load.js';
 import { Chapter } from './chapter.js';
 import { recordedHold, recordedPut, recordedRead, type Caller } from './recorded-calls.js';
-import type { SeededRandom } from './seeded-random.js';
+import type { Random } from '../../../../test/simulator/world/random.js';
 
 const CLIENTS = 4;
 /** Longer than any outage of a round: a call ends when the cluster is back, with an answer or as unknown. */
@@ -18,46 +19,30 @@ const LIGHT_PAUSE_MS = 200;
 const READ_SHARE = 0.3;
 
 /** Clients that write, write on conditions, read, and take locks, all the time but for the moments of quiet. */
-export class RoundLoad implements AsyncDisposable {
+export class RoundLoad extends Load {
   private chapterNow = new Chapter(0);
-  private isRunning = true;
-  private isPaused = true;
-  private busyWorkers = 0;
   private valueCount = 0;
   private acknowledgedPuts = 0;
   private acknowledgedAtMs = 0;
   private longestGap = 0;
-  private failure: unknown = null;
-  private readonly workers: Promise<unknown>;
 
   private constructor(
-    private readonly clients: readonly Latchkey[],
-    private readonly random: SeededRandom,
+    clients: Latchkey[],
+    private readonly random: Random,
   ) {
-    this.workers = Promise.all(
-      clients.flatMap((client, at) => {
-        const worker = (kind: string, work: (caller: Caller) => Promise<void>) =>
-          this.repeat(work, { client, name: `client ${at} ${kind}` });
-        return [
-          worker('put', (caller) => this.putOrRead(caller)),
-          worker('conditional', (caller) => this.putConditionally(caller)),
-          worker('lock', (caller) => this.hold(caller)),
-        ];
-      }),
-    );
+    super(clients);
+    this.isPaused = true;
+    const pauseMs = (): number => (this.chapter.operations.length < FULL_SPEED_OPERATIONS ? PAUSE_MS : LIGHT_PAUSE_MS);
+    for (const [at, client] of clients.entries()) {
+      this.repeat(() => this.putOrRead({ client, name: `client ${at} put` }), pauseMs);
+      this.repeat(() => this.putConditionally({ client, name: `client ${at} conditional` }), pauseMs);
+      this.repeat(() => this.hold({ client, name: `client ${at} lock` }), pauseMs);
+    }
   }
 
   /** Paused at first. */
-  static async connect(endpoints: readonly string[], random: SeededRandom): Promise<RoundLoad> {
-    const clients = await Promise.all(
-      Array.from({ length: CLIENTS }, (_, at) =>
-        connect({
-          endpoints: [...endpoints.slice(at % endpoints.length), ...endpoints.slice(0, at % endpoints.length)],
-          requestTimeoutMs: REQUEST_TIMEOUT_MS,
-        }),
-      ),
-    );
-    return new RoundLoad(clients, random);
+  static async connect(endpoints: readonly string[], random: Random): Promise<RoundLoad> {
+    return new RoundLoad(await connectSpread(endpoints, CLIENTS, REQUEST_TIMEOUT_MS), random);
   }
 
   get chapter(): Chapter {
@@ -86,17 +71,6 @@ export class RoundLoad implements AsyncDisposable {
     return complete;
   }
 
-  resume(): void {
-    this.isPaused = false;
-  }
-
-  /** Resolves when no call is under way. @throws what a worker has failed with */
-  async quiet(): Promise<void> {
-    this.isPaused = true;
-    while (this.busyWorkers > 0) await pause(PAUSE_MS);
-    this.throwFailure();
-  }
-
   /** Waits for so many acknowledged puts that begin after this call. @throws when they do not come in time */
   async progress(puts: number, limitMs: number): Promise<void> {
     // Each worker may have one under way.
@@ -106,29 +80,6 @@ export class RoundLoad implements AsyncDisposable {
       this.throwFailure();
       if (performance.now() > deadlineMs) throw new Error(`no ${puts} acknowledged writes within ${limitMs} ms`);
       await pause(PAUSE_MS);
-    }
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.isRunning = false;
-    await Promise.all(this.clients.map((client) => client.close()));
-    await this.workers;
-  }
-
-  private async repeat(work: (caller: Caller) => Promise<void>, caller: Caller): Promise<void> {
-    while (this.isRunning) {
-      if (!this.isPaused) {
-        this.busyWorkers += 1;
-        try {
-          await work(caller);
-        } catch (error) {
-          if (this.isRunning) this.failure ??= error;
-          return;
-        } finally {
-          this.busyWorkers -= 1;
-        }
-      }
-      await pause(this.chapter.operations.length < FULL_SPEED_OPERATIONS ? PAUSE_MS : LIGHT_PAUSE_MS);
     }
   }
 
@@ -161,9 +112,5 @@ export class RoundLoad implements AsyncDisposable {
       lock,
       work: () => recordedRead(caller, this.chapter, this.random.pick(this.chapter.keys)),
     });
-  }
-
-  private throwFailure(): void {
-    if (this.failure !== null) throw this.failure;
   }
 }

@@ -6,7 +6,7 @@ import { problemsOfChapter } from './chapter-check.js';
 import { describeFault, planFaults, strike, type Fault } from './fault.js';
 import { Ledger } from './ledger.js';
 import { RoundLoad } from './round-load.js';
-import { SeededRandom } from './seeded-random.js';
+import { Random } from '../../../../test/simulator/world/random.js';
 import { problemsOfStates } from './state-agreement.js';
 
 export type RoundsOptions = {
@@ -51,7 +51,7 @@ const WATCH_LIMIT_MS = 600_000;
  */
 export async function runRounds(options: RoundsOptions): Promise<RoundsSummary> {
   const { rounds, seed, log, storage = 'postgres', settings = {} } = options;
-  const random = new SeededRandom(seed);
+  const random = new Random(seed, 'rounds');
   await using cluster = await ProcessCluster.start({ storage, settings });
   await using watcher = await connect({ endpoints: cluster.endpoints, requestTimeoutMs: RECOVERY_LIMIT_MS });
   await using load = await RoundLoad.connect(cluster.endpoints, random);

@@ -1,4 +1,5 @@
-import { eachInSteps, eventLoopPacer, mapInSteps, WireError } from '@latchkey/node-service';
+import { WireError } from '@latchkey/node-service';
+import { eachInSteps, eventLoopScheduler, mapInSteps } from '@latchkey/scheduler';
 import { isSecretValue } from '@latchkey/state-machine';
 import { configPrefix, type Revealable } from '../config-key.js';
 import type { ApiRequests } from '../../transport/api-requests.js';
@@ -20,7 +21,7 @@ export async function revealRecords<Item extends Stored | null>(
   arePast: boolean = false,
 ): Promise<readonly Item[]> {
   const byNamespace = new Map<string, Stored[]>();
-  await eventLoopPacer.share(
+  await eventLoopScheduler.share(
     eachInSteps(records, (record) => {
       if (record === null || !isSecretValue(record.value)) return;
       const namespace = record.key.split('/', 2)[1] ?? '';
@@ -46,7 +47,7 @@ export async function revealRecords<Item extends Stored | null>(
       }
     }
   }
-  return eventLoopPacer.share(
+  return eventLoopScheduler.share(
     mapInSteps(records, (record) => (results.has(record) ? { ...record, ...results.get(record) } : record)),
   );
 }

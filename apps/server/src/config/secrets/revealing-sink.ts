@@ -1,13 +1,6 @@
 import { errorBody, type WireEvent } from '@latchkey/contracts';
-import {
-  errorBodyOfReplica,
-  eventLoopPacer,
-  mapInSteps,
-  SharedMessage,
-  type Steps,
-  type Watch,
-  type WatchSink,
-} from '@latchkey/node-service';
+import { errorBodyOfReplica, SharedMessage, type Watch, type WatchSink } from '@latchkey/node-service';
+import { eventLoopScheduler, mapInSteps, type Steps } from '@latchkey/scheduler';
 import type { EventStream } from '../../transport/http/event-stream.js';
 import { revealRecords, type Executor } from './reveal.js';
 
@@ -44,7 +37,7 @@ export class RevealingSink implements WatchSink {
       const events = await revealEvents(this.requests, content.events);
       // A new message: the encoding of the original is shared with watchers that may not reveal.
       const shown = events === content.events ? message : new SharedMessage({ ...content, events }, message.byteCount);
-      await eventLoopPacer.run(this.pass(watch, shown));
+      await eventLoopScheduler.run(this.pass(watch, shown));
     });
   }
 
@@ -70,14 +63,14 @@ export class RevealingSink implements WatchSink {
 
 /** The same list if it has no secret. */
 async function revealEvents(requests: Executor, events: readonly WireEvent[]): Promise<readonly WireEvent[]> {
-  const stored = await eventLoopPacer.share(
+  const stored = await eventLoopScheduler.share(
     mapInSteps(events, (event) => (event.type === 'put' ? event.record : null)),
   );
   const records = await revealRecords(requests, stored);
-  const storedBefore = await eventLoopPacer.share(mapInSteps(events, (event) => event.previous));
+  const storedBefore = await eventLoopScheduler.share(mapInSteps(events, (event) => event.previous));
   const previous = await revealRecords(requests, storedBefore, true);
   if (records === stored && previous === storedBefore) return events;
-  return eventLoopPacer.run(
+  return eventLoopScheduler.run(
     mapInSteps(events.entries(), ([index, event]) => ({
       ...(event.type === 'put' ? { ...event, record: records[index] ?? event.record } : event),
       previous: previous[index] ?? null,

@@ -1,14 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ErrorBody, WatchMessage } from '@latchkey/contracts';
-import {
-  MAX_WATCH_MESSAGE_BYTES,
-  pacerOf,
-  type SharedMessage,
-  type Steps,
-  type Watch,
-  type WatchSink,
-} from '@latchkey/node-service';
+import { MAX_WATCH_MESSAGE_BYTES, type SharedMessage, type Watch, type WatchSink } from '@latchkey/node-service';
 import type { Clock, Timer } from '@latchkey/replica';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { collect, isLight, jsonChunks, textOf, type Chunks } from '../../json/json-chunks.js';
 
 /** Proxies and clients give up on a stream that says nothing. */
@@ -123,7 +117,7 @@ export class EventStream implements WatchSink {
   private startFlow(): void {
     if (this.isFlowing) return;
     this.isFlowing = true;
-    void pacerOf(this.options.clock).share(this.flow());
+    void schedulerOf(this.options.clock).share(this.flow());
   }
 
   private *flow(): Steps {
@@ -142,7 +136,7 @@ export class EventStream implements WatchSink {
 
   private writeNow(chunk: string | Buffer): void {
     // Node writes to the socket after this turn's callbacks.
-    pacerOf(this.options.clock).charge(WRITE_COST_MS + chunk.length / WRITTEN_BYTES_PER_MS);
+    schedulerOf(this.options.clock).charge(WRITE_COST_MS + chunk.length / WRITTEN_BYTES_PER_MS);
     this.options.response.write(chunk);
   }
 

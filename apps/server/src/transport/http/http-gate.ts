@@ -2,7 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import cors from 'cors';
 import type { FastifyInstance } from 'fastify';
-import { eventLoopPacer, WireError } from '@latchkey/node-service';
+import { WireError } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { ClientAdmission } from '../../auth/client-admission.js';
 import { OriginPolicy } from '../../origins/origin-policy.js';
 import { paceUpgrades } from '../paced-connections.js';
@@ -53,7 +54,7 @@ export class HttpGate {
         allowOrigins === null
           ? enter(request, response)
           : allowOrigins(request, response, () => enter(request, response));
-      this.unread.follow(response, () => eventLoopPacer.admit(REQUEST_COST_MS, begin));
+      this.unread.follow(response, () => eventLoopScheduler.admit(REQUEST_COST_MS, begin));
     });
     server.on('checkContinue', (request, response) => {
       if (!isTooLarge(request)) response.writeContinue();

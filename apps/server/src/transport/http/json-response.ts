@@ -1,7 +1,7 @@
 import { createHash, hash } from 'node:crypto';
 import { HttpStatus } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
-import { eventLoopPacer, type Steps } from '@latchkey/node-service';
+import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { collect, isLight, jsonChunks } from '../../json/json-chunks.js';
 import { takeOver } from './error.filter.js';
 import { isRead } from './route-parameters.js';
@@ -18,7 +18,7 @@ export function sendJson(reply: FastifyReply, body: object): void {
 
 async function sendLarge(reply: FastifyReply, body: object): Promise<void> {
   const digest = createHash('sha256');
-  const bytes = await eventLoopPacer.run(write(body, (chunk) => digest.update(chunk)));
+  const bytes = await eventLoopScheduler.run(write(body, (chunk) => digest.update(chunk)));
   send(reply, body, bytes, () => digest.digest('base64url'));
 }
 

@@ -4,7 +4,8 @@ import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { findInexactNumber, errorBody, SECRET_MASK, type ErrorBody } from '@latchkey/contracts';
-import { eventLoopPacer, WireError, wireError, type Steps } from '@latchkey/node-service';
+import { WireError, wireError } from '@latchkey/node-service';
+import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { encodeValues } from '../../json/encoded-value.js';
 import { parseInSteps } from '../../json/parse-in-steps.js';
 import { BodyUpload } from '../uploads/body-upload.js';
@@ -77,8 +78,8 @@ async function jsonOf(request: IncomingMessage, upload: BodyUpload | undefined):
   const sent = await receive(request, upload);
   const bytes = /^(identity)?$/i.test(encoding) ? sent : await decompress(sent, encoding.toLowerCase(), upload);
   const text = decode(bytes, CHARSET.exec(type)?.[1]?.toLowerCase() ?? 'utf-8');
-  if (text.length >= MIN_SCANNED_CHARACTERS) return eventLoopPacer.run(largeBodySteps(text));
-  await new Promise<void>((resolve) => eventLoopPacer.admit(text.length / CHARACTERS_PER_MS, resolve));
+  if (text.length >= MIN_SCANNED_CHARACTERS) return eventLoopScheduler.run(largeBodySteps(text));
+  await new Promise<void>((resolve) => eventLoopScheduler.admit(text.length / CHARACTERS_PER_MS, resolve));
   checkNumbers(text, text);
   return text === '' ? {} : JSON.parse(text);
 }
@@ -140,7 +141,7 @@ function* largeBodySteps(text: string): Steps<unknown> {
   const body = yield* parseInSteps(text, (piece) => checkNumbers(piece, text));
   yield* encodeValues(body);
   // What the handler does with it cannot be timed.
-  eventLoopPacer.charge(text.length / CHARACTERS_PER_MS);
+  eventLoopScheduler.charge(text.length / CHARACTERS_PER_MS);
   return body;
 }
 

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { waitFor } from '../../../../../test/support/wait-for.js';
 import { UnreadAnswers, type UnreadAnswersOptions } from './unread-answers.js';
 
@@ -44,7 +45,7 @@ async function world(options: UnreadAnswersOptions) {
     client.write(sizes.map((size) => `GET /${size} HTTP/1.1\r\nHost: node\r\n\r\n`).join(''));
     return client;
   };
-  return { unread, begun, held, ask };
+  return { unread: unread.unread, begun, held, ask };
 }
 
 describe('answers over HTTP', () => {
@@ -61,25 +62,25 @@ describe('answers over HTTP', () => {
   it('are too many as long as their clients do not read them', async () => {
     const { unread, ask } = await world({ maxUnreadBytes: LARGE_BYTES });
     const clients = [ask(LARGE_BYTES), ask(LARGE_BYTES), ask(1)];
-    await waitFor('too many answers', () => (unread.areTooMany ? true : null));
+    await waitFor('too many answers', () => unread.refusal);
     for (const client of clients) client.resume();
-    await waitFor('their end', () => (unread.areTooMany ? null : true));
+    await waitFor('their end', () => (unread.refusal !== null ? null : true));
   });
 
   it('count from the moment they are read from the state until that turn has written them', async () => {
     const { unread } = await world({ maxUnreadBytes: 10 });
-    unread.gather(6);
-    expect(unread.areTooMany).toBe(false);
-    unread.gather(6);
-    expect(unread.areTooMany).toBe(true);
-    await waitFor('the end of the turn', () => (unread.areTooMany ? null : true));
+    unread.hold(6, eventLoopScheduler);
+    expect(unread.refusal).toBeNull();
+    unread.hold(6, eventLoopScheduler);
+    expect(unread.refusal?.body.code).toBe('OVERLOADED');
+    await waitFor('the end of the turn', () => (unread.refusal !== null ? null : true));
   });
 
   it('that nobody reads cost their client the connection', async () => {
     const { unread, ask } = await world({ maxUnreadBytes: 0, maxSilenceMs: SHORT_SILENCE_MS });
     const client = ask(LARGE_BYTES);
-    await waitFor('the answer', () => (unread.areTooMany ? true : null));
-    await waitFor('its end', () => (unread.areTooMany ? null : true));
+    await waitFor('the answer', () => unread.refusal);
+    await waitFor('its end', () => (unread.refusal !== null ? null : true));
     client.resume();
     await once(client, 'close');
     expect(client.bytesRead).toBeLessThan(LARGE_BYTES);

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { GatheredBytes } from './gathered-bytes.js';
+import { UnreadOutput } from '@latchkey/node-service';
 import { destroyWhenStalled } from './limits/stalled-response.js';
 
 /** No read is begun over HTTP while clients have yet to read so much. */
@@ -14,25 +14,19 @@ export type UnreadAnswersOptions = {
 
 /** What was answered over HTTP lies in memory until the clients read it, of all connections together (FAILURE-MODES 48). */
 export class UnreadAnswers {
-  readonly maxUnreadBytes: number;
+  readonly unread: UnreadOutput;
   private readonly maxSilenceMs: number;
   private readonly written = new Set<ServerResponse>();
-  private readonly gathered = new GatheredBytes();
 
   constructor({ maxUnreadBytes = MAX_UNREAD_BYTES, maxSilenceMs = MAX_SILENCE_MS }: UnreadAnswersOptions = {}) {
-    this.maxUnreadBytes = maxUnreadBytes;
+    this.unread = new UnreadOutput(() => this.unsentBytes, maxUnreadBytes);
     this.maxSilenceMs = maxSilenceMs;
   }
 
-  get areTooMany(): boolean {
-    let byteCount = this.gathered.byteCount;
+  private get unsentBytes(): number {
+    let byteCount = 0;
     for (const { writableLength } of this.written) byteCount += writableLength;
-    return byteCount > this.maxUnreadBytes;
-  }
-
-  /** An answer of about this size has been read from the state. */
-  gather(byteCount: number): void {
-    this.gathered.add(byteCount);
+    return byteCount;
   }
 
   /**

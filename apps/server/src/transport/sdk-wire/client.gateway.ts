@@ -12,13 +12,12 @@ import {
 } from '@latchkey/contracts';
 import {
   ClusterNode,
-  eventLoopPacer,
   type ClientConnection,
   type Loggers,
   type NodeService,
   type PartLogger,
-  type Steps,
 } from '@latchkey/node-service';
+import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { ClientAdmission } from '../../auth/client-admission.js';
 import { NODE_SERVICE } from '../../node/tokens.js';
 import { ConnectionLimit } from '../http/limits/connection-limit.js';
@@ -82,7 +81,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     this.logger = loggers.part('gateway');
     const announce = (leaderId: string | null): void => {
       this.latestAnnouncement = this.announcement(leaderId);
-      void eventLoopPacer.share(this.announceToAll(this.latestAnnouncement));
+      void eventLoopScheduler.share(this.announceToAll(this.latestAnnouncement));
     };
     node.onServingLeaderChanged(announce);
     onHistoryAssigned(node.state, () => announce(node.servingLeaderId));

@@ -1,7 +1,7 @@
 import { pack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { MAX_VALUE_BYTES, type ParsedFrame } from '@latchkey/contracts';
-import { atOnce } from '../../../../../libs/node-service/src/test-support/at-once.js';
+import { atOnce } from '@latchkey/scheduler';
 import { readDenseFrame } from './dense-frame.js';
 import { MalformedFrame } from './frame-decoder.js';
 

@@ -6,7 +6,7 @@ import {
   type ParsedFrame,
   type RequestLimits,
 } from '@latchkey/contracts';
-import type { Steps } from '@latchkey/node-service';
+import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
 import { FrameReader, MalformedFrame, MAX_DEPTH } from './frame-decoder.js';
 
 /** A frame with more elements and fields than this is read request by request. A full frame of puts has a third as many. */
@@ -16,7 +16,6 @@ const MAX_REQUEST_PARTS = 60_000;
 /** Of a request that has too many parts, so many of its own fields are still read, so that its refusal can name the cause. */
 const MAX_REQUEST_FIELDS = 64;
 const REQUEST_DEPTH = 3;
-const CHECKED_PER_STEP = 20_000;
 
 const tooManyParts = (): InvalidRequest =>
   new InvalidRequest('TOO_LARGE', 'request', `must not have more than ${MAX_REQUEST_PARTS} values`);
@@ -136,7 +135,7 @@ class SkippingReader extends FrameReader {
   private *check(): Steps {
     const levels = [{ left: 1, isMap: false }];
     for (let count = 1, level = levels.at(-1); level !== undefined; count += 1, level = levels.at(-1)) {
-      if (count % CHECKED_PER_STEP === 0) yield;
+      if (count % WORK_PER_STEP === 0) yield;
       if (level.left === 0) {
         levels.pop();
         continue;

@@ -9,7 +9,8 @@ import {
   type ResultOf,
   type WatchMessage,
 } from '@latchkey/contracts';
-import type { SharedMessage, Steps } from '@latchkey/node-service';
+import type { SharedMessage } from '@latchkey/node-service';
+import type { Steps } from '@latchkey/scheduler';
 import { SocketMessage } from './socket-message.js';
 
 /**
@@ -32,8 +33,8 @@ export const encodeAnnouncement = (announcement: NodeAnnouncement): SocketMessag
 export const encodeResponses = (responses: ResponseFrame): SocketMessage =>
   SocketMessage.of([RESPONSES_TAG, packr.pack(responses)]);
 
-const EVENTS_PER_STEP = 64;
-const KEYS_PER_STEP = 4_096;
+/** Few, because an event can hold two large values. */
+const PACKED_ITEMS = 64;
 const PACKED = Symbol('MessagePack');
 const packMessage = (message: WatchMessage): Buffer => packr.pack(message);
 
@@ -44,20 +45,20 @@ export const packInSteps = (message: SharedMessage): Steps =>
   message.prepareAs(PACKED, function* (content) {
     if (content.type !== 'events') return packMessage(content);
     const { type, revision, events } = content;
-    return yield* packWithList({ type, revision, events: [] }, events, EVENTS_PER_STEP);
+    return yield* packWithList({ type, revision, events: [] }, events);
   });
 
 /** A frame with the one response to a `leaseInfo`, whose lease may have a million keys. */
 export function* encodeLeaseInSteps(id: number, { keys, ...lease }: ResultOf<'leaseInfo'>): Steps<SocketMessage> {
-  return SocketMessage.of([RESPONSES_TAG], yield* packWithList([[id, 1, { ...lease, keys: [] }]], keys, KEYS_PER_STEP));
+  return SocketMessage.of([RESPONSES_TAG], yield* packWithList([[id, 1, { ...lease, keys: [] }]], keys));
 }
 
 /** Packs `head`, which ends in an empty list, with `items` in that list. */
-function* packWithList(head: object, items: readonly unknown[], itemsPerStep: number): Steps<Buffer> {
+function* packWithList(head: object, items: readonly unknown[]): Steps<Buffer> {
   // The empty list is the last byte.
   const parts = [packr.pack(head).subarray(0, -1), arrayHeader(items.length)];
-  for (let start = 0; start < items.length; start += itemsPerStep) {
-    const some = items.slice(start, start + itemsPerStep);
+  for (let start = 0; start < items.length; start += PACKED_ITEMS) {
+    const some = items.slice(start, start + PACKED_ITEMS);
     parts.push(packr.pack(some).subarray(some.length <= 0x0f ? 1 : 3));
     yield;
   }

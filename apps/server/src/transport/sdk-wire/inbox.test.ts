@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { eventLoopPacer } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { Inbox } from './inbox.js';
 
 function flooded() {
@@ -21,7 +21,7 @@ it('spreads large messages over turns however quickly they are handled, and read
   expect([handle.mock.calls.length, socket.pause.mock.calls.length]).toEqual([1, 1]);
   await vi.waitFor(() => expect(socket.resume).toHaveBeenCalledOnce());
   expect(handle).toHaveBeenCalledTimes(4);
-  await vi.waitFor(() => expect(eventLoopPacer.isSpent).toBe(false));
+  await vi.waitFor(() => expect(eventLoopScheduler.isSpent).toBe(false));
 });
 
 it('does not read on from a connection that was closed while its input was paused', async () => {

@@ -1,5 +1,5 @@
 import type { Socket } from 'socket.io';
-import { eventLoopPacer, type Steps } from '@latchkey/node-service';
+import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { pauseInput, webSocketOf } from '../engine-io-internals.js';
 import { SMALL_UPLOAD_BYTES } from '../uploads/upload-limit.js';
 
@@ -12,7 +12,7 @@ const MESSAGE_OVERHEAD_BYTES = 128;
 const REPLICATED_BYTES_PER_MS = 96 * 1024;
 
 const emptyWaits = new WeakMap<Socket['conn'], (callback: () => void) => void>();
-/** Of the process, as is the pacer that they wait for. */
+/** Of the process, as is the scheduler that they wait for. */
 let totalWaitingBytes = 0;
 
 /** Handles the messages of one connection in order, within the budget of each turn. While the budget lasts, that is as they arrive. */
@@ -68,10 +68,10 @@ export class Inbox<Message extends { readonly length: number }> {
       message = this.waiting[this.handledCount]
     ) {
       if (this.connection.readyState === 'closed') break;
-      if (eventLoopPacer.isSpent) return eventLoopPacer.admit(0, this.flow);
+      if (eventLoopScheduler.isSpent) return eventLoopScheduler.admit(0, this.flow);
       this.handledCount += 1;
       const steps = this.timedHandle(message);
-      const interrupted = steps === undefined ? undefined : eventLoopPacer.run(steps);
+      const interrupted = steps === undefined ? undefined : eventLoopScheduler.run(steps);
       if (interrupted instanceof Promise) return void interrupted.then(this.flow);
     }
     this.waiting = [];
@@ -84,7 +84,7 @@ export class Inbox<Message extends { readonly length: number }> {
   };
 
   private timedHandle(message: Message): Steps | undefined {
-    eventLoopPacer.charge(message.length / REPLICATED_BYTES_PER_MS);
-    return eventLoopPacer.timed(() => this.handle(message));
+    eventLoopScheduler.charge(message.length / REPLICATED_BYTES_PER_MS);
+    return eventLoopScheduler.timed(() => this.handle(message));
   }
 }

@@ -1,6 +1,7 @@
 import type { Socket } from 'socket.io';
 import type { NodeAnnouncement, ResponseFrame, ResultOf } from '@latchkey/contracts';
-import { eventLoopPacer, type ClientLink, type SharedMessage, type Steps } from '@latchkey/node-service';
+import { DISCONNECT_BYTES, type ClientLink, type SharedMessage } from '@latchkey/node-service';
+import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { bufferedBytesOf, onWritten } from '../engine-io-internals.js';
 import {
   encodeAnnouncement,
@@ -13,9 +14,6 @@ import {
 } from './frame-encoder.js';
 import type { SocketMessage } from './socket-message.js';
 
-/** A client that leaves so much unread is beyond help: it is cut off, and may come back. */
-const MAX_UNSENT_BYTES = 32 * 1024 * 1024;
-
 /** Frames are written after this turn's callbacks, so their cost is estimated. */
 const WRITE_COST_MS = 0.03;
 const WRITTEN_BYTES_PER_MS = 512 * 1024;
@@ -25,7 +23,7 @@ export class SocketLink implements ClientLink {
   /** Handed to Socket.IO and not yet to the websocket. */
   private queuedBytes = 0;
   /** More than usual while one revision is on its way, which cannot be sent in parts. */
-  private allowedBytes = MAX_UNSENT_BYTES;
+  private allowedBytes = DISCONNECT_BYTES;
   readonly copiesMessages: boolean;
 
   constructor(
@@ -52,13 +50,13 @@ export class SocketLink implements ClientLink {
   }
 
   scheduleFlush(flush: () => void): void {
-    eventLoopPacer.charge(WRITE_COST_MS);
+    eventLoopScheduler.charge(WRITE_COST_MS);
     process.nextTick(flush);
   }
 
   sizeOf(message: SharedMessage): number {
     const { byteLength } = packedMessage(message);
-    eventLoopPacer.charge(byteLength / WRITTEN_BYTES_PER_MS);
+    eventLoopScheduler.charge(byteLength / WRITTEN_BYTES_PER_MS);
     return byteLength;
   }
 
@@ -85,7 +83,7 @@ export class SocketLink implements ClientLink {
       if (index > start) this.send(encodeWatchFrame(entries.slice(start, index)));
       start = index + 1;
       const frame = encodeLargeWatchFrame(watchId, message);
-      this.allowedBytes = Math.max(this.allowedBytes, MAX_UNSENT_BYTES + frame.byteCount);
+      this.allowedBytes = Math.max(this.allowedBytes, DISCONNECT_BYTES + frame.byteCount);
       this.send(frame);
     });
     if (start < entries.length) this.send(encodeWatchFrame(start === 0 ? entries : entries.slice(start)));
@@ -96,6 +94,6 @@ export class SocketLink implements ClientLink {
     this.socket.conn.write(message, options);
     const { unsentBytes } = this;
     if (unsentBytes > this.allowedBytes) this.socket.disconnect(true);
-    else if (unsentBytes < MAX_UNSENT_BYTES / 2) this.allowedBytes = MAX_UNSENT_BYTES;
+    else if (unsentBytes < DISCONNECT_BYTES / 2) this.allowedBytes = DISCONNECT_BYTES;
   }
 }

@@ -1,10 +1,10 @@
 import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
 import { concatMap, finalize, map, of, type Observable } from 'rxjs';
-import { eventLoopPacer } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import { isLight, JsonText } from '../../json/json-chunks.js';
 import { sessionOf } from './socket-session.js';
 
-const written = async (result: object): Promise<JsonText> => eventLoopPacer.run(JsonText.of(result));
+const written = async (result: object): Promise<JsonText> => eventLoopScheduler.run(JsonText.of(result));
 
 /** Counts a request against the limits of its connection, and wraps its result as `{ok: true, result}`. */
 @Injectable()

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'socket.io';
-import { eventLoopPacer, type Steps } from '@latchkey/node-service';
+import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { divertInput } from '../engine-io-internals.js';
 import { Inbox } from '../sdk-wire/inbox.js';
 import { MIN_SCANNED_CHARACTERS } from '../http/json-outline.js';
@@ -42,7 +42,7 @@ export function paceInput({ engine }: Server, poolOf: (connection: Socket['conn'
 function takeOver(connection: Socket['conn']): Inbox<string | Buffer> {
   const passOn = divertInput(connection, (packet) => inbox.push(packet ?? ''));
   const decode = (packet: unknown, costMs: number): void => {
-    eventLoopPacer.charge(costMs);
+    eventLoopScheduler.charge(costMs);
     if (connection.readyState !== 'closed') passOn(packet);
   };
   function* decodeLarge(encoded: string): Steps {

@@ -1,12 +1,11 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { MAX_FRAME_BYTES } from '@latchkey/contracts';
 import { ClusterNode, type ConnectionSlot } from '@latchkey/node-service';
+import { SOCKET_BYTES_PER_TURN } from '@latchkey/scheduler';
 import { UploadPool } from './upload-pool.js';
 
 /** A body or message of up to this size needs no reservation, so large ones cannot delay it. */
 export const SMALL_UPLOAD_BYTES = 32 * 1024;
-/** A few milliseconds of reading and unmasking. */
-const BYTES_PER_TURN = 2 * 1024 * 1024;
 /** Large writes are parsed faster than they are written and applied, and the log keeps the difference in memory. */
 const MAX_BACKLOG_BYTES = 16 * 1024 * 1024;
 
@@ -14,14 +13,14 @@ const MAX_BACKLOG_BYTES = 16 * 1024 * 1024;
 @Injectable()
 export class UploadLimit {
   private readonly authenticated: UploadPool = new UploadPool(
-    { maxBytes: 32 * 1024 * 1024, maxWaiting: 1_024, bytesPerTurn: BYTES_PER_TURN },
+    { maxBytes: 32 * 1024 * 1024, maxWaiting: 1_024, bytesPerTurn: SOCKET_BYTES_PER_TURN },
     () => this.node.replica.backlogBytes() >= MAX_BACKLOG_BYTES,
   );
   /** Not refused outright, because this node may not have applied the sender's new token yet. */
   private readonly provisional = new UploadPool({
     maxBytes: MAX_FRAME_BYTES,
     maxWaiting: 64,
-    bytesPerTurn: BYTES_PER_TURN,
+    bytesPerTurn: SOCKET_BYTES_PER_TURN,
   });
 
   constructor(@Inject(ClusterNode) private readonly node: ClusterNode) {}

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { MAX_CHANGE_KEYS, type RequestOf, type ResultOf, type WireSettingWrite } from '@latchkey/contracts';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, SECRET_MARKER } from '@latchkey/state-machine';
-import { pacerOf, type Steps } from '../../pacing/pacer.js';
-import { currentKeys } from '../../pacing/pages.js';
+import { currentKeys } from '../../kv/pages.js';
 import type { RunCall } from '../../requests/handler.js';
 import { wireError } from '../../wire/wire-error.js';
 import { changeCommandOf, settingKey } from '../config-command.js';
@@ -24,7 +24,7 @@ export async function applyWrites(
 ): Promise<ResultOf<'configApply'>> {
   const { namespace } = request;
   const { reader, clock } = parts;
-  const writes = await pacerOf(clock).run(withKeysBelow(parts, request));
+  const writes = await schedulerOf(clock).run(withKeysBelow(parts, request));
   const keys = new Set(writes.map(({ key }) => key));
   const current = await snapshotAt(parts, { namespace, keys: [...keys] }, reader.revision);
   const target = new Map(

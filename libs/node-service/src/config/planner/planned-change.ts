@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
+import { eachInSteps, oneStep, schedulerOf } from '@latchkey/scheduler';
 import { isSecretValue, type ConfigChangeCommand } from '@latchkey/state-machine';
-import { pacerOf } from '../../pacing/pacer.js';
-import { eachInSteps } from '../../pacing/steps.js';
 import type { RunCall } from '../../requests/handler.js';
 import { WireError } from '../../wire/wire-error.js';
 import { changeCommandOf } from '../config-command.js';
@@ -39,11 +38,11 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
     const { revision } = parts.reader;
     const current = await snapshotAt(parts, request, revision);
     const target = await targetOf(current);
-    const changes = differences(current, target);
+    const changes = await schedulerOf(parts.clock).run(oneStep(() => differences(current, target)));
     const changed = new Set(changes.map(({ key }) => key));
     const isKept = (key: string): boolean => names(key) && !changed.has(key);
     const kept: Write[] = [];
-    await pacerOf(parts.clock).run(eachInSteps(target, ([key, value]) => isKept(key) && kept.push({ key, value })));
+    await schedulerOf(parts.clock).run(eachInSteps(target, ([key, value]) => isKept(key) && kept.push({ key, value })));
     const isDirect = request.rollout === undefined && request.dryRun !== true;
     const contested = isDirect ? contestedWrites(parts, namespace, isKept) : [];
     const written = [...changes, ...contested.map(({ key }) => ({ key, after: current.get(key) ?? null }))];

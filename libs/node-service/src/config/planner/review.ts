@@ -1,5 +1,6 @@
 import type { ConfigWarning } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
+import type { Steps } from '@latchkey/scheduler';
 import {
   ChangedNames,
   CONFIG_PREFIX,
@@ -10,7 +11,6 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import type { Steps } from '../../pacing/pacer.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
 import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';

@@ -1,4 +1,5 @@
 // Finds the written values that services would not see in full.
+import type { Steps } from '@latchkey/scheduler';
 import {
   ChangedNames,
   isSecretValue,
@@ -8,8 +9,7 @@ import {
   type Reader,
   type StateReader,
 } from '@latchkey/state-machine';
-import type { Steps } from '../../pacing/pacer.js';
-import { currentKeys } from '../../pacing/pages.js';
+import { currentKeys } from '../../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 
 /** `value` is JSON text or a stored secret; null deletes. */

@@ -1,6 +1,5 @@
+import { mapInSteps, type Steps } from '@latchkey/scheduler';
 import { ChangedNames, mayStillRead } from '@latchkey/state-machine';
-import type { Steps } from '../../pacing/pacer.js';
-import { mapInSteps } from '../../pacing/steps.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import type { Scene, Write } from './shadows.js';
 

@@ -5,9 +5,9 @@ import {
   type ReviewOptions,
   type RolloutPlan,
 } from '@latchkey/contracts';
+import { schedulerOf } from '@latchkey/scheduler';
 import { key as toKey, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { withoutRetry } from '../../auth/principal.js';
-import { pacerOf } from '../../pacing/pacer.js';
 import type { RunCall } from '../../requests/handler.js';
 import { askInstances } from '../../rollouts/ask-instances.js';
 import { rolloutCommandOf, startRollout } from '../../rollouts/start-rollout.js';
@@ -53,7 +53,7 @@ export async function submit(parts: ConfigParts, submission: Submission): Promis
   const warningsIn = async (
     tense: 'foreseen' | 'stored',
     recalled?: SettingsWrite,
-  ): Promise<readonly ConfigWarning[]> => pacerOf(clock).share(review.warnings(tense, recalled));
+  ): Promise<readonly ConfigWarning[]> => schedulerOf(clock).share(review.warnings(tense, recalled));
   const foreseen = isStrict || dryRun ? await warningsIn('foreseen') : [];
   if (dryRun) await proposer.rehearse(command);
   if (check) {

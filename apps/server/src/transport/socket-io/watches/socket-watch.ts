@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { ErrorBody } from '@latchkey/contracts';
-import { eventLoopPacer } from '@latchkey/node-service';
+import { eventLoopScheduler } from '@latchkey/scheduler';
 import type { SocketSession } from '../socket-session.js';
 
 /** One watch of a connection, under the id that its client knows. Emits `close` once. */
@@ -16,7 +16,7 @@ export class SocketWatch extends EventEmitter {
 
   send(event: string, payload: object): void {
     if (!this.isClosed)
-      eventLoopPacer.timed(() => this.session.socket.emit(event, { watchId: this.watchId, ...payload }));
+      eventLoopScheduler.timed(() => this.session.socket.emit(event, { watchId: this.watchId, ...payload }));
   }
 
   endWith(error: ErrorBody): void {

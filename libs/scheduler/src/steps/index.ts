@@ -1,8 +1,20 @@
-import type { Steps } from './pacer.js';
+/**
+ * Work that can be interrupted wherever it yields. A loop over cheap items yields the work of each: 1 for a record, or
+ * for about a microsecond. A bare `yield` follows work of unknown cost, which should take a few milliseconds at most.
+ */
+export type Steps<Result = void> = Generator<number | undefined, Result, void>;
 
-/** Of items that take about a microsecond each. */
-export const ITEMS_PER_STEP = 1_024;
-const SORTED_PER_STEP = 8 * ITEMS_PER_STEP;
+/** A step ends after this much work, or at a bare `yield`. Loops too tight to yield every item count to it themselves. */
+export const WORK_PER_STEP = 1_024;
+const MAX_SORTED_AT_ONCE = 8 * WORK_PER_STEP;
+
+/** Runs all steps without a pause. */
+export function atOnce<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
 
 /** Work that cannot be divided. It waits for a turn with budget left, and counts against it. */
 export function* oneStep<Result>(work: () => Result): Steps<Result> {
@@ -11,11 +23,9 @@ export function* oneStep<Result>(work: () => Result): Steps<Result> {
 }
 
 export function* eachInSteps<Item>(items: Iterable<Item>, visit: (item: Item) => void): Steps {
-  let count = 0;
   for (const item of items) {
     visit(item);
-    count += 1;
-    if (count % ITEMS_PER_STEP === 0) yield;
+    yield 1;
   }
 }
 
@@ -30,7 +40,7 @@ export function* sortInSteps<Item extends object | string>(
   items: readonly Item[],
   compare: (one: Item, other: Item) => number,
 ): Steps<Item[]> {
-  if (items.length <= SORTED_PER_STEP) return items.toSorted(compare);
+  if (items.length <= MAX_SORTED_AT_ONCE) return items.toSorted(compare);
   const half = items.length >>> 1;
   const left = yield* sortInSteps(items.slice(0, half), compare);
   yield;
@@ -47,16 +57,8 @@ export function* sortInSteps<Item extends object | string>(
       sorted.push(one);
       leftIndex += 1;
     }
-    if (sorted.length % SORTED_PER_STEP === 0) yield;
+    if (sorted.length % WORK_PER_STEP === 0) yield;
   }
 }
 
 export const compareText = (one: string, other: string): number => (one < other ? -1 : 1);
-
-/** Goes on at once if the result is at hand, so that a request that waits for nothing is answered in the same turn. */
-export function andThen<Value, Result>(
-  value: Value | Promise<Value>,
-  use: (value: Value) => Result | Promise<Result>,
-): Result | Promise<Result> {
-  return value instanceof Promise ? value.then(use) : use(value);
-}
