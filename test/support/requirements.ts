@@ -17,6 +17,7 @@ const PROGRAMS = [
   'gunicorn',
   'haproxy',
   'helm',
+  'node24',
   'pgrep',
   'pgbouncer',
   'openssl',

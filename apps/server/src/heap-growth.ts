@@ -1,3 +1,6 @@
+// All V8 tuning of a node. Flags apply to the whole process, so only a node with a process of its own may load this file.
+import { executionAsyncResource } from 'node:async_hooks';
+import { spawnSync } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
@@ -6,49 +9,76 @@ const CHECK_INTERVAL_MS = 1_000;
 /** A starting node without data stays below this. */
 const RESTORING_HEAP_BYTES = 80 * 1024 * 1024;
 const START_CHECK_INTERVAL_MS = 100;
-/** The engine starts an incremental collection when array buffers have grown by 64 MiB. Pages that are never touched cost nothing. */
+/** V8 starts an incremental collection when array buffers have grown by 64 MiB. Pages that are never touched cost nothing. */
 const TRIGGER_BYTES = 65 * 1024 * 1024;
 /** The first collection finds the sparse pages, and the second empties them. */
 const COLLECTIONS = 2;
 const COLLECTION_MS = 2_000;
 
-const isHeapLarge = (): boolean => getHeapStatistics().used_heap_size >= LARGE_HEAP_BYTES;
+const NODE_VERSION: number = Number.parseInt(process.versions.node, 10);
+/** Raise it once heap-growth.test.ts passes on a newer one. */
+const NEWEST_TESTED_NODE_VERSION = 26;
+
+/** V8 prints an error for a flag that it lacks. Listing its flags slows the start, so only an untested version is asked. */
+const listedFlags: string | null =
+  NODE_VERSION > NEWEST_TESTED_NODE_VERSION ? String(spawnSync(process.execPath, ['--v8-options']).stdout) : null;
+const keptTicks: object[] = [];
+
+/** Runs the start of a node, and tunes V8 for it and for what follows. */
+export async function startTuned(start: () => Promise<void>): Promise<void> {
+  // A collection that finds no tick object frees their hidden class, and `nextTick` is several times slower from then on.
+  process.nextTick(() => keptTicks.push(executionAsyncResource()));
+  await startInSmallHeap(start);
+  restrainLargeHeap();
+}
 
 /**
- * Loading the libraries leaves some 20 MB of garbage that an idle node would keep for ever, unless the engine optimizes for size
- * meanwhile. That ends early if there is much state to restore, which it would slow down by a third.
+ * Returns garbage to the system. An idle process allocates too little to start a collection, and `gc()` would mark the whole heap in one
+ * pause. From Node 22 on, V8 keeps the freed pages unless it optimizes for size. Compacting a large heap would lengthen the pause.
  */
-export async function startInSmallHeap(start: () => Promise<void>): Promise<void> {
+export async function shrinkHeap(): Promise<void> {
+  setFlag('optimize-for-size', true);
+  for (let count = 0; count < COLLECTIONS; count += 1) {
+    setFlag('compact', !isHeapLarge());
+    await setTimeout(COLLECTION_MS, new ArrayBuffer(TRIGGER_BYTES).byteLength, { ref: false });
+  }
+  setFlag('compact', true);
+  setFlag('optimize-for-size', false);
+}
+
+/**
+ * Loading the libraries leaves some 20 MB of garbage that an idle node would keep, unless V8 optimizes for size meanwhile.
+ * That ends early if there is much state to restore, which it would slow down by a third.
+ */
+async function startInSmallHeap(start: () => Promise<void>): Promise<void> {
   const end = (): void => {
     clearInterval(timer);
-    setFlagsFromString('--no-optimize-for-size');
+    setFlag('optimize-for-size', false);
   };
   const timer = setInterval(() => {
     if (getHeapStatistics().used_heap_size >= RESTORING_HEAP_BYTES) end();
   }, START_CHECK_INTERVAL_MS).unref();
-  setFlagsFromString('--optimize-for-size');
+  setFlag('optimize-for-size', true);
   await start().finally(end);
 }
 
 /**
- * The engine lets garbage fill the heap up to its limit, which leaves a full node no memory for its child processes. A small heap keeps
+ * V8 lets garbage fill the heap up to its limit, which leaves a full node no memory for its child processes. A small heap keeps
  * the default, under which it is collected less often.
  */
-export function restrainLargeHeap(): void {
+function restrainLargeHeap(): void {
   const timer = setInterval(() => {
     if (!isHeapLarge()) return;
-    setFlagsFromString('--heap-growing-percent=25');
+    setFlag('heap-growing-percent', 25);
     clearInterval(timer);
   }, CHECK_INTERVAL_MS).unref();
 }
 
-/**
- * An idle process allocates too little to start a collection, and would keep its garbage. `gc()` is no alternative: it marks the whole heap
- * in one pause. A large heap is collected but not compacted, which would take too long as well.
- */
-export async function shrinkHeap(): Promise<void> {
-  if (!isHeapLarge()) setFlagsFromString('--optimize-for-size');
-  for (let count = 0; count < COLLECTIONS; count += 1)
-    await setTimeout(COLLECTION_MS, new ArrayBuffer(TRIGGER_BYTES).byteLength, { ref: false });
-  setFlagsFromString('--no-optimize-for-size');
+function isHeapLarge(): boolean {
+  return getHeapStatistics().used_heap_size >= LARGE_HEAP_BYTES;
+}
+
+function setFlag(name: string, value: boolean | number): void {
+  if (listedFlags?.includes(`  --${name} (`) === false) return;
+  setFlagsFromString(typeof value === 'number' ? `--${name}=${value}` : `--${value ? '' : 'no-'}${name}`);
 }

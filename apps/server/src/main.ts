@@ -1,9 +1,8 @@
 // Before any decorated class is loaded: the build does not keep the order of static imports.
 import 'reflect-metadata';
-import { restrainLargeHeap, startInSmallHeap } from './heap-growth.js';
+import { startTuned } from './heap-growth.js';
 
-await startInSmallHeap(async () => {
+await startTuned(async () => {
   const { runNode } = await import('./run-node.js');
   await runNode();
 });
-restrainLargeHeap();
