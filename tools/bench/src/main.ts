@@ -5,6 +5,7 @@ import { compareCommand } from './comparison/compare-command.js';
 import { systemCommand } from './comparison/system-command.js';
 import { durabilityCommands } from './durability/durability-commands.js';
 import { httpCommand } from './http/http-command.js';
+import { instructionsCommand } from './instructions/instructions-command.js';
 import { limitsCommand } from './limits/limits-command.js';
 import { BARE_MEMBER_COMMAND, serveBareMember, type BareMemberPlace } from './peers/bare/bare-member.js';
 
@@ -25,6 +26,7 @@ program
   .command(`${BARE_MEMBER_COMMAND} <place>`, { hidden: true })
   .action((place: string) => serveBareMember(JSON.parse(place) as BareMemberPlace));
 program.addCommand(buildsCommand());
+program.addCommand(instructionsCommand());
 program.addCommand(storesCommand());
 program.addCommand(httpCommand());
 program.addCommand(limitsCommand());

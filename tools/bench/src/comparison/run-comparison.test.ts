@@ -5,6 +5,7 @@ import { samplesOf } from './quantity.js';
 import { runComparison } from './run-comparison.js';
 import { warmUp } from './warm-up.js';
 import { contendedLock } from './workloads/contended-lock.js';
+import { everydayLock } from './workloads/everyday-lock.js';
 
 /** Two workloads of two rounds on two systems; returns what happened, in order. */
 async function eventsOf(
@@ -47,6 +48,31 @@ describe('comparison', () => {
     expect(events.join(', ')).toBe(
       'a etcd: broken, stop etcd, a latchkey, a latchkey, b latchkey, b etcd, b etcd, b latchkey, stop latchkey, stop etcd',
     );
+  });
+
+  it('runs the everyday load once, on all systems together, with no warm-up', async () => {
+    const events: string[] = [];
+    const endTurns: (() => void)[] = [];
+    const comparison = runComparison(
+      {
+        contests: [{ workload: everydayLock, systems: ['latchkey', 'etcd'] }],
+        settings: FULL_SETTINGS,
+        signal: new AbortController().signal,
+        launch: (system) => ({
+          run: async ({ type }) => {
+            events.push(`${type} ${system}`);
+            if (type === 'turn') await new Promise<void>((resolve) => endTurns.push(resolve));
+            return [];
+          },
+          stop: () => Promise.resolve(),
+        }),
+      },
+      { began: () => undefined, warmedUp: () => undefined, measured: () => undefined, failed: () => undefined },
+    );
+    await expect.poll(() => events.join(', ')).toBe('start latchkey, start etcd, turn latchkey, turn etcd');
+    for (const end of endTurns) end();
+    await comparison;
+    expect(events.slice(4)).toEqual(['close latchkey', 'close etcd']);
   });
 
   it('stops the clusters and reports what is missing when it is interrupted', async () => {

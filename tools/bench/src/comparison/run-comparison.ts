@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { SystemName } from '../peers/system.js';
 import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
@@ -7,6 +8,7 @@ import { STAGES, type Stage, type Workload } from './workload.js';
 
 /** How long a step may overrun before its system counts as hung. */
 const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = {
+  everyday: 90_000,
   load: 90_000,
   rest: 400_000,
   sessions: 120_000,
@@ -76,12 +78,24 @@ class ContestRun {
       workload.isWarmUpOnly === true ? 0 : Math.min(this.plan.settings.rounds, workload.maxRounds ?? Infinity);
     for (let round = 0; round < rounds; round += 1) {
       // No system always follows the same other one, whose background work may still be running.
-      for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
-        const samples = await this.#turn(system, workload.turnMs ?? 0);
-        if (samples.length > 0) this.listener.measured(system, samples);
-      }
+      await this.#round(round % 2 === 0 ? systems : systems.toReversed());
     }
     await Promise.all(systems.map((system) => this.#step(system, { type: 'close' })));
+  }
+
+  async #round(systems: readonly SystemName[]): Promise<void> {
+    const { turnMs = 0, callIntervalMs } = this.contest.workload;
+    const turns: Promise<void>[] = [];
+    const measure = async (system: SystemName): Promise<void> => {
+      const samples = await this.#turn(system, turnMs);
+      if (samples.length > 0) this.listener.measured(system, samples);
+    };
+    for (const system of systems) {
+      const turn = measure(system);
+      turns.push(turn);
+      await (callIntervalMs === undefined ? turn : sleep(callIntervalMs / systems.length));
+    }
+    await Promise.all(turns);
   }
 
   async #warmUp(system: SystemName): Promise<void> {

@@ -1,6 +1,7 @@
 /** The name of each workload in the results. */
 export const WORKLOAD_NAMES = {
   load: (operation: LoadOperation, inFlight: number) => `${operation}, one client, ${inFlight} in flight`,
+  everyday: 'lock and unlock, ten per second, new cluster',
   contended: 'one lock, 32 waiters',
   watch: (watchers: number, connections: WatchConnections) =>
     `${watchers.toLocaleString('en-US')} watchers, ${connections === 'own' ? 'a connection each' : 'one connection'}`,

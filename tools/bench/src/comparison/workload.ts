@@ -4,7 +4,7 @@ import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
 
 /** The workloads of a stage share one cluster per system. */
-export const STAGES = ['load', 'rest', 'sessions', 'large'] as const;
+export const STAGES = ['everyday', 'load', 'rest', 'sessions', 'large'] as const;
 export type Stage = (typeof STAGES)[number];
 
 export const LATCHKEY_SYSTEMS: readonly SystemName[] = ['latchkey', 'embedded'];
@@ -42,6 +42,8 @@ export interface Workload {
   readonly warmUpWindowMs?: number;
   /** Length of a turn. Absent: the turn takes as long as its work. */
   readonly turnMs?: number;
+  /** For a light load at a fixed rate. The systems then take their turns together, staggered within this interval. */
+  readonly callIntervalMs?: number;
   /** For a workload whose turns are long and vary little. */
   readonly maxRounds?: number;
   /** Warms the cluster up for later workloads, and has no rounds. */

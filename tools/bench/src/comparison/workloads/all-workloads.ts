@@ -2,6 +2,7 @@ import type { System } from '../../peers/system.js';
 import type { Contest } from '../run-comparison.js';
 import type { Workload } from '../workload.js';
 import { contendedLock } from './contended-lock.js';
+import { everydayLock } from './everyday-lock.js';
 import { clusterWarmUp, FLEET_WORKLOADS, HTTP_WORKLOADS } from './fleet-workloads.js';
 import { idleCost, idleSessions } from './idle-cost.js';
 import { LEADER_LOSS_WORKLOADS } from './leader-loss.js';
@@ -13,6 +14,7 @@ import { WATCH_WORKLOADS } from './watch-fan-out.js';
 
 /** In the order in which they run. The contended lock follows the heaviest load, whose write-back can stall it. */
 export const ALL_WORKLOADS: readonly Workload[] = [
+  everydayLock,
   idleCost,
   clusterWarmUp,
   ...LOAD_WORKLOADS,

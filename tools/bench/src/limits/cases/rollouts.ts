@@ -201,7 +201,10 @@ export const ROLLOUT_CASES: readonly LimitCase[] = [
       // Each one that closes is replaced by the next.
       return async () => {
         await wire.askMany(size, (session) => ({ op: 'leaseRevoke', id: leaseIdOf(session) }), CLOSING_AT_ONCE);
-        await reach(wire, started, 'aborted');
+        // The roll-out now waits for new instances, as during a deploy.
+        const { rollout } = await wire.ask({ op: 'rolloutStatus', ...started });
+        expectCount('instances', rollout?.instanceCount ?? NaN, 0);
+        await wire.ask({ op: 'rolloutAbort', ...started });
       };
     },
   },
