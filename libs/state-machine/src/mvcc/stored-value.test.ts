@@ -27,6 +27,11 @@ describe('a stored value', () => {
     );
   });
 
+  it('of odd length packs the same, whatever was packed before', () => {
+    const packedAfter = (byte: number) => [Uint8Array.of(1, byte), Uint8Array.of(1)].map((each) => packValue(each))[1];
+    expect(packedAfter(2)).toBe(packedAfter(3));
+  });
+
   it.each([0, 1, 64, MAX_PACKED_BYTES, MAX_PACKED_BYTES + 1])(
     'of %i bytes keeps nothing of the array that they came in, also when that is a Node Buffer',
     (length) => {

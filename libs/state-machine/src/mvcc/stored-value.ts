@@ -14,8 +14,11 @@ export const MAX_PACKED_BYTES = 4_096;
 export const PREFIX_CHARACTERS = 1;
 const NO_BYTES = new Uint8Array(0);
 export const NO_VALUE: StoredValue = '';
+/** Copying a value here and reading it in pairs is cheaper than reading each byte. */
+const staged = new Uint8Array(2 * MAX_PACKED_BYTES);
+const stagedPairs = new DataView(staged.buffer);
 
-/** Copies the bytes from `start` on into the compact form for long-lived values. */
+/** Copies the bytes from `start` (below `MAX_PACKED_BYTES`) on into the compact form for long-lived values. */
 export function packValue(bytes: Uint8Array, start = 0): StoredValue {
   const length = bytes.length - start;
   if (length === 0) return NO_VALUE;
@@ -23,9 +26,10 @@ export function packValue(bytes: Uint8Array, start = 0): StoredValue {
   if (length > MAX_PACKED_BYTES) return new Uint8Array(start === 0 ? bytes : bytes.subarray(start));
   const codes = codesOfLength(PREFIX_CHARACTERS + ((length + 1) >>> 1));
   codes[0] = length & 1;
-  for (let code = PREFIX_CHARACTERS, at = start; at < bytes.length; code += 1, at += 2) {
-    codes[code] = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
-  }
+  staged.set(bytes);
+  staged[bytes.length] = 0;
+  for (let code = PREFIX_CHARACTERS, at = start; code < codes.length; code += 1, at += 2)
+    codes[code] = stagedPairs.getUint16(at, true);
   return String.fromCharCode(...codes);
 }
 
@@ -70,11 +74,4 @@ function unpack(packed: string, target: Uint8Array, start: number): void {
  */
 const scratch: number[][] = [];
 
-function codesOfLength(length: number): number[] {
-  let codes = scratch[length];
-  if (codes === undefined) {
-    codes = Array.from({ length }, () => 0);
-    scratch[length] = codes;
-  }
-  return codes;
-}
+const codesOfLength = (length: number): number[] => (scratch[length] ??= Array.from({ length }, () => 0));

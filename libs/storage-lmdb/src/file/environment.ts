@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { link, mkdir, open as openFile, rm } from 'node:fs/promises';
@@ -13,8 +14,21 @@ const INITIAL_MAP_BYTES = 2 ** 30;
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
 
+const pooledCopy = (source: Uint8Array, start: number, end: number): Buffer => Buffer.from(source.subarray(start, end));
+/** Stores the same bytes as the encoding `binary`, which allocates an ArrayBuffer for each key and value that it reads. */
+const POOLED_BINARY = {
+  encoder: { encode: (value: Buffer) => value, decode: (bytes: Uint8Array) => pooledCopy(bytes, 0, bytes.length) },
+  keyEncoder: {
+    writeKey(key: Buffer, target: Buffer, start: number): number {
+      target.set(key, start);
+      return start + key.length;
+    },
+    readKey: pooledCopy,
+  },
+};
+
 export function openEnvironment(path: string, options?: OpenOptions): Environment {
-  return open<Buffer, Buffer>(environmentOptions(path, options));
+  return open<Buffer, Buffer>({ ...environmentOptions(path, options), ...POOLED_BINARY });
 }
 
 export function environmentOptions(path: string, { readOnly = false }: OpenOptions = {}): RootDatabaseOptionsWithPath {
@@ -24,8 +38,6 @@ export function environmentOptions(path: string, { readOnly = false }: OpenOptio
     noSubdir: true,
     pageSize: PAGE_BYTES,
     mapSize: INITIAL_MAP_BYTES,
-    encoding: 'binary',
-    keyEncoding: 'binary',
     useVersions: true,
     // By default a commit resolves before it is on disk.
     overlappingSync: false,

@@ -5,13 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { createEnvironment } from './environment.js';
-import { MAX_CHANGES_PER_TURN } from './gather-changes.js';
+import { MAX_INLINE_CHANGES } from './gather-changes.js';
 import { RecordFile } from './record-file.js';
 import { record, type Change } from './records.js';
 
 const ROWS = { start: Buffer.from('r'), end: Buffer.from('s') };
 const PAGE = 1_024;
-const COUNT = MAX_CHANGES_PER_TURN + 3 * PAGE;
+const COUNT = MAX_INLINE_CHANGES + 3 * PAGE;
 
 const keyAt = (at: number) => Buffer.from(`r${String(at).padStart(6, '0')}`);
 const rowAt = (at: number) => record(keyAt(at), Buffer.alloc(at % 1_000 === 0 ? 70_000 : at % 3, at));

@@ -69,7 +69,7 @@ export async function commitOnThread(path: string, owner: Job['owner'], pages: J
 function writePages(lmdb: typeof Lmdb, { options, owner, pages, lock }: Job): boolean {
   if (Atomics.compareExchange(lock, 0, 0, 1) !== 0) return false;
   try {
-    const environment = lmdb.open<Buffer, Buffer>(options);
+    const environment = lmdb.open<Buffer, Buffer>({ ...options, encoding: 'binary', keyEncoding: 'binary' });
     return environment.transactionSync(() => {
       if (environment.getEntry(Buffer.from(owner.key))?.version !== owner.token) return false;
       for (const page of pages) {
