@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { defaultExclude, defineConfig, type TestUserConfig, type ViteUserConfig } from 'vitest/config';
+import { defineConfig, type TestUserConfig, type ViteUserConfig } from 'vitest/config';
+import { plainExports } from './test/support/plain-exports.js';
 import { checkRequirements } from './test/support/requirements.js';
 import { SkipReporter } from './test/support/skip-reporter.js';
+import { findTestFiles, type Suite } from './test/support/suites.js';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
@@ -11,33 +13,38 @@ const ALIASES: Record<string, [string]> = JSON.parse(readFileSync(source('./tsco
 
 const requirements = await checkRequirements();
 
-/** The slow suites run only when the command line names them or one of their files. */
+/** The slowest suites run only when the command line names them or one of their files. */
 const isNamed = (part: string): boolean => process.argv.slice(2).some((argument) => argument.includes(part));
 const isMutationRun = process.env['LATCHKEY_MUTANT'] !== undefined;
-const DEEP = '**/*.deep.test.ts';
-const UPGRADE = 'test/release/upgrade/**/*.test.ts';
-const KUBERNETES = 'test/release/kubernetes/*.test.ts';
+const isDeep = isNamed('.deep') || isMutationRun;
+const files = findTestFiles(source('.'));
 
-/** The tests of `npm run test:unit`, which need no build, process or server. */
-const UNIT = [
-  'libs/{bytes,config/src/rules,config/src/schemas,contracts,node-service,raft,replica,state-machine,storage-key-value,storage-memory}',
-  'apps/sdk/src/{config,connection,elections,errors,fencing,kv,leases,locks,requests,session,watch}',
-  'test/raft/{mit-labs,paper,scenarios}',
-  'test/simulator',
-].map((folder) => `${folder}/**/*.test.ts`);
-const ALL = ['{apps,tools}/*/src/**/*.test.ts', 'libs/**/*.test.ts', 'test/**/*.test.ts'];
+/** Two projects: the files that share their processes, and the few that cannot. */
+function suite(name: Suite, options: TestUserConfig = {}): ViteUserConfig[] {
+  return [false, true].flatMap((isolate) => {
+    const include = files
+      .filter((file) => file.suite === name && file.needsOwnProcess === isolate)
+      .map(({ path }) => path);
+    return include.length === 0
+      ? []
+      : project({ name: isolate ? `${name}-isolated` : name, include, isolate, ...options });
+  });
+}
 
-function project({ exclude = [], ...options }: TestUserConfig): ViteUserConfig {
+function project(options: TestUserConfig): ViteUserConfig {
   return {
-    plugins: [mutationPlugin()],
+    plugins: [mutationPlugin(), plainExports()],
     resolve: {
       alias: Object.entries(ALIASES).map(([find, [path]]) => ({ find, replacement: source(path) })),
     },
     test: {
-      exclude: [...defaultExclude, ...exclude],
       setupFiles: ['test/support/file-setup.ts'],
       // Transforming the sources is most of a short run. A mutant changes them without changing the files.
       experimental: { fsModuleCache: !isMutationRun },
+      // Node loads a build as it is, without Vite.
+      server: { deps: { external: [/\/dist\//] } },
+      // Most objects of a test die young, if they get the time.
+      execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
       tags: requirements,
       provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
       // A test that starts nodes waits for them for up to a minute on a busy machine.
@@ -49,36 +56,24 @@ function project({ exclude = [], ...options }: TestUserConfig): ViteUserConfig {
   };
 }
 
+const UPGRADE: TestUserConfig = { testTimeout: 300_000, globalSetup: 'test/release/upgrade/released-build.ts' };
+
 export default defineConfig({
   test: {
     projects: [
-      project({ name: 'unit', include: UNIT, exclude: [DEEP], isolate: false }),
-      // A process for each file: sockets and timers that one file leaves behind would change the results of the next.
-      project({ name: 'integration', include: ALL, exclude: [...UNIT, DEEP, UPGRADE, KUBERNETES] }),
-      project({
-        name: 'deep',
-        testTimeout: 300_000,
-        include: isNamed('.deep') || isMutationRun ? [`{apps,libs,test,tools}/${DEEP}`] : [],
-        exclude: [UPGRADE],
-      }),
-      project({
-        name: 'upgrade',
-        testTimeout: 300_000,
-        include: isNamed('test/release/upgrade') ? [UPGRADE] : [],
-        globalSetup: 'test/release/upgrade/released-build.ts',
-        // Node loads the released SDK as it is, without Vite.
-        server: { deps: { external: [/\/dist\//] } },
-      }),
-      project({
-        name: 'kubernetes',
-        testTimeout: 900_000,
-        include: isNamed('test/release/kubernetes') ? [KUBERNETES] : [],
-      }),
-    ],
-    globalSetup: 'test/support/run-directory.ts',
+      suite('unit'),
+      suite('integration'),
+      suite('system'),
+      isDeep ? suite('deep', { testTimeout: 300_000 }) : [],
+      // Last, and one at a time: each uses both cores, and would starve beside other workers.
+      isDeep ? suite('deep-sweep', { testTimeout: 300_000, maxWorkers: 1, sequence: { groupOrder: 1 } }) : [],
+      isNamed('test/release/upgrade') ? suite('upgrade', UPGRADE) : [],
+      isNamed('test/release/kubernetes') ? suite('kubernetes', { testTimeout: 900_000 }) : [],
+    ].flat(),
+    globalSetup: 'test/support/run-postgres.ts',
     reporters: ['default', new SkipReporter()],
-    // Two cores: more files at once only make the real clusters of the integration tests wait for each other.
-    maxWorkers: 2,
+    // For two cores. The third worker uses the time in which a cluster waits for an election or a lease. free-ports.ts allows no more.
+    maxWorkers: 3,
     coverage: {
       provider: 'v8',
       include: ['libs/raft/src/**', 'libs/state-machine/src/**'],

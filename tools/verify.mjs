@@ -1,10 +1,11 @@
 // Every check of the repository, writing nothing. All of them run, even after one has failed; exit 1 if any did.
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const bin = (name) => fileURLToPath(new URL(`../node_modules/.bin/${name}`, import.meta.url));
 
+/** @type {[name: string, command: string, args: string[]][]} */
 const CHECKS = [
   ['types', bin('tsc'), ['--noEmit', '--incremental', 'false']],
   ['dashboard types', bin('tsc'), ['--project', 'apps/dashboard']],
@@ -21,14 +22,23 @@ const CHECKS = [
 ];
 
 const failed = [];
-for (const [name, command, args] of CHECKS) {
-  const { status, stdout, stderr } = spawnSync(command, args, { cwd: ROOT, encoding: 'utf8' });
-  console.log(status === 0 ? '✓' : '✗', name);
-  if (status !== 0) {
-    failed.push(name);
-    console.log(stdout, stderr);
+const waiting = CHECKS.values();
+
+/** @returns {Promise<void>} */
+async function work() {
+  for (const [name, command, args] of waiting) {
+    const failure = await new Promise((resolve) => {
+      execFile(command, args, { cwd: ROOT, maxBuffer: Infinity }, (error, stdout) =>
+        resolve(error && stdout + error.message),
+      );
+    });
+    console.log(failure === null ? `✓ ${name}` : `✗ ${name}\n${failure}`);
+    if (failure !== null) failed.push(name);
   }
 }
+
+// Most checks use one core.
+await Promise.all([work(), work()]);
 if (failed.length > 0) {
   console.error(`verify: failed: ${failed.join(', ')} (npm run fix repairs lint and format)`);
   process.exit(1);

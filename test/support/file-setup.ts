@@ -10,9 +10,13 @@ configureGlobal({ seed: environmentNumber('PROPERTY_SEED', 1) });
 // oxlint-disable-next-line no-empty-pattern -- Vitest requires the first parameter to be destructured.
 beforeAll(({}, file) => assertLimitsTested(file));
 
+const environment = { ...process.env };
+
 // The next file may run in the same process.
 aroundAll(async (runFile) => {
   await runFile();
-  vi.useRealTimers().unstubAllEnvs().restoreAllMocks();
+  vi.useRealTimers().unstubAllEnvs().unstubAllGlobals().restoreAllMocks();
+  for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
+  Object.assign(process.env, environment);
   for (const cleanup of fileCleanups.splice(0)) await cleanup();
 });

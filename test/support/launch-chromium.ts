@@ -10,5 +10,6 @@ const LOOPBACK_ONLY = [
 
 /** Starts the installed Chromium, headless. Names under `.test` resolve to loopback, and no other name resolves. */
 export function launchChromium(): Promise<Browser> {
-  return chromium.launch({ executablePath: requireProgram('chromium'), args: LOOPBACK_ONLY });
+  // Without a GPU, Chromium would emulate one.
+  return chromium.launch({ executablePath: requireProgram('chromium'), args: [...LOOPBACK_ONLY, '--disable-gpu'] });
 }

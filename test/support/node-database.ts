@@ -2,9 +2,10 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client } from 'pg';
-import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../apps/cli/src/postgres/embedded-postgres.js';
-import { queryOnce } from './postgres.js';
+import type { EmbeddedPostgres } from '../../apps/cli/src/postgres/embedded-postgres.js';
+import { queryOnce, startNewPostgres } from './postgres.js';
 import { PostgresWire } from './postgres-wire.js';
+import { startPostgres } from './run-postgres.js';
 import { waitFor } from './wait-for.js';
 
 const run = promisify(execFile);
@@ -34,7 +35,7 @@ export class NodeDatabase implements AsyncDisposable {
   /** @param directory of its own */
   static async start(directory: string): Promise<NodeDatabase> {
     const dataDirectory = join(directory, 'postgres');
-    const server = await startOn(dataDirectory, 0);
+    const server = await startNewPostgres(dataDirectory);
     return new NodeDatabase(dataDirectory, server, await PostgresWire.to(server.port));
   }
 
@@ -74,7 +75,7 @@ export class NodeDatabase implements AsyncDisposable {
 
   /** Again, on the same data and port. */
   async startAgain(): Promise<void> {
-    this.server = await startOn(this.dataDirectory, this.server.port);
+    this.server = await startPostgres(this.dataDirectory, this.server.port);
   }
 
   /** Whether the postmaster has ended, for whatever reason. */
@@ -187,10 +188,6 @@ export class NodeDatabase implements AsyncDisposable {
     const { stdout } = await run('pgrep', ['-P', String(this.server.pid)]).catch(() => ({ stdout: '' }));
     return stdout.split('\n').filter(Boolean).map(Number);
   }
-}
-
-function startOn(dataDirectory: string, port: number): Promise<EmbeddedPostgres> {
-  return startEmbeddedPostgres({ dataDirectory, port, log: () => undefined });
 }
 
 /** @returns false when there is no such process (any more) */

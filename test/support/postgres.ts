@@ -1,43 +1,57 @@
-import { execFile } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { rm, rename } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { Client } from 'pg';
-import { inject } from 'vitest';
-import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../apps/cli/src/postgres/embedded-postgres.js';
+import { beforeAll, inject } from 'vitest';
+import type { EmbeddedPostgres } from '../../apps/cli/src/postgres/embedded-postgres.js';
 import { fileCleanups } from './file-cleanups.js';
+import { copyData, discardPostgres, startPostgres } from './run-postgres.js';
+import { scratchDirectory } from './scratch.js';
 
-/**
- * A real Postgres for the tests of one file: started when a test first asks for it, stopped and removed after the last.
- * A run that is killed leaves no server either, since it ends with its owner.
- */
-let starting: Promise<EmbeddedPostgres> | null = null;
-let dataDirectory = '';
-let databaseCount = 0;
+type OwnServer = { readonly directory: string; starting?: Promise<EmbeddedPostgres> };
 
-/** The server itself: its superuser's URL and its pid. */
-export function testPostgres(): Promise<EmbeddedPostgres> {
-  starting ??= startNew();
-  return starting;
+let own: OwnServer | null = null;
+let sharedUrl: Promise<string> | undefined;
+
+/** Gives the calling file a server of its own in place of the run's, to stop, to reconfigure, or to have no other sessions on. */
+export function useOwnPostgres(): void {
+  beforeAll(() => {
+    fileCleanups.push(async () => {
+      const starting = own?.starting;
+      own = null;
+      await starting?.then(discardPostgres, () => undefined);
+    });
+    own = { directory: join(scratchDirectory(), 'postgres') };
+  });
 }
 
-/** Makes a new, empty database. @returns its URL */
+/** The superuser's URL of the current file's server, which starts when a test first asks for it. */
+export async function testPostgres(): Promise<{ readonly url: string }> {
+  return own === null ? { url: await (sharedUrl ??= askRun('server')) } : started(own);
+}
+
+/** Starts an empty server, which the caller stops. */
+export async function startNewPostgres(directory: string): Promise<EmbeddedPostgres> {
+  await copyData(await askRun('template'), directory);
+  return startPostgres(directory);
+}
+
+/** Makes a new, empty database, which is dropped after the test file. @returns its URL */
 export async function createDatabase(): Promise<string> {
   const { url } = await testPostgres();
-  databaseCount += 1;
-  const name = `test_${databaseCount}`;
+  const name = `test_${randomBytes(6).toString('hex')}`;
   await queryOnce(url, `CREATE DATABASE ${name}`);
+  // This only frees space. Drops that run together share the checkpoint that each waits for, and the next file need not wait.
+  if (own === null)
+    fileCleanups.push(async () => void queryOnce(url, `DROP DATABASE ${name} WITH (FORCE)`).catch(() => undefined));
   return urlOfDatabase(url, name);
 }
 
 /** Stops the server and starts it again on the same data and port. */
 export async function restartPostgres(): Promise<void> {
-  const { port, stop } = await testPostgres();
+  const server = ownServer();
+  const { port, stop } = await started(server);
   await stop();
-  starting = start(dataDirectory, port);
-  await starting;
+  await (server.starting = startPostgres(server.directory, port));
 }
 
 export function urlOfDatabase(url: string, name: string): string {
@@ -71,7 +85,7 @@ export async function endSessions(databaseUrl: string): Promise<void> {
 
 /** Changes a setting for the server's new sessions while `story` runs. */
 export async function withServerSetting(setting: string, value: string, story: () => Promise<void>): Promise<void> {
-  const { url } = await testPostgres();
+  const { url } = await started(ownServer());
   await queryOnce(url, `ALTER SYSTEM SET ${setting} = ${value}`);
   await queryOnce(url, 'SELECT pg_reload_conf()');
   try {
@@ -82,36 +96,17 @@ export async function withServerSetting(setting: string, value: string, story: (
   }
 }
 
-async function startNew(): Promise<EmbeddedPostgres> {
-  fileCleanups.push(discard);
-  dataDirectory = join(inject('runDirectory'), randomUUID());
-  // `cp` keeps the owner, which is another user when the tests run as root.
-  if (process.platform !== 'win32') await promisify(execFile)('cp', ['-a', await template(), dataDirectory]);
-  return start(dataDirectory);
+function ownServer(): OwnServer {
+  if (own === null) throw new Error('other test files share this server; call useOwnPostgres() at the top of the file');
+  return own;
 }
 
-/** Data that `initdb` made once for the whole run, because that takes seconds. */
-async function template(): Promise<string> {
-  const path = join(inject('runDirectory'), 'template');
-  if (existsSync(path)) return path;
-  const draft = `${path}-${process.pid}`;
-  await (await start(draft)).stop();
-  // Another worker may have been faster.
-  return rename(draft, path).then(
-    () => path,
-    () => draft,
-  );
+function started(server: OwnServer): Promise<EmbeddedPostgres> {
+  return (server.starting ??= startNewPostgres(server.directory));
 }
 
-async function discard(): Promise<void> {
-  const server = await starting?.catch(() => null);
-  starting = null;
-  // Immediate shutdown: nobody reads the data again.
-  if (server) process.kill(server.pid, 'SIGQUIT');
-  await server?.exited;
-  await rm(dataDirectory, { recursive: true, force: true });
-}
-
-function start(directory: string, port = 0): Promise<EmbeddedPostgres> {
-  return startEmbeddedPostgres({ dataDirectory: directory, port, log: () => undefined });
+async function askRun(what: 'server' | 'template'): Promise<string> {
+  const response = await fetch(inject('runPostgres') + what);
+  if (!response.ok) throw new Error(`cannot start Postgres: ${await response.text()}`);
+  return response.text();
 }

@@ -10,6 +10,8 @@ import { waitFor } from './wait-for.js';
 
 const OUTPUT_KEPT_CHARACTERS = 20_000;
 const OUTPUT_QUOTED_CHARACTERS = 1_000;
+/** Fewer collections while the bundle loads. A test that sets `NODE_OPTIONS` gets only what it sets. */
+const QUICK_START = ['--min-semi-space-size=16'];
 
 type TestNode = NodePlace & {
   /** The latest, also after it has ended. */
@@ -31,7 +33,7 @@ export type ServerClusterOptions = {
   /** Default: Postgres if the machine has it, otherwise the embedded store. */
   readonly storage?: 'postgres' | 'embedded' | 'memory';
   readonly settings?: Variables;
-  /** By node. Default: an empty database on the server that the tests of the file share. */
+  /** By node. Default: an empty database on the server of `testPostgres`. */
   readonly databaseUrls?: ReadonlyMap<string, string>;
 };
 
@@ -127,7 +129,9 @@ export class ServerCluster extends Cluster implements AsyncDisposable {
       onOutput?.(text);
       node.output = (node.output + text).slice(-OUTPUT_KEPT_CHARACTERS);
     };
-    const program = launchNode({ ...node.settings, ...settings }, { entry, onOutput: keep });
+    const variables = { ...node.settings, ...settings };
+    const nodeFlags = 'NODE_OPTIONS' in variables ? [] : QUICK_START;
+    const program = launchNode(variables, { entry, nodeFlags, onOutput: keep });
     node.program = program;
     program.child.on('exit', (code, signal) => {
       if (!program.wasStopped) node.unaskedEnd = `${id} ended by itself (${signal ?? code}): ${node.output}`;

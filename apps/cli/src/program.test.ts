@@ -1,8 +1,6 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { processOutput, type Output } from './output/output.js';
 import { createProgram, runProgram } from './program.js';
-
-afterEach(() => vi.restoreAllMocks());
 
 type Ended = { readonly stderr: string; readonly exitCode: number | undefined };
 
@@ -17,10 +15,6 @@ async function run(...words: readonly string[]): Promise<Ended> {
     note: (text) => (stderr += `${text}\n`),
     exitWith: (code) => (exitCode = code),
   };
-  vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
-    stderr += String(text);
-    return true;
-  });
   await runProgram(['node', 'latchkey', ...words], output);
   return { stderr, exitCode };
 }

@@ -64,7 +64,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
     await createProgram(output, json, argv).parseAsync(argv);
   } catch (error) {
     if (error instanceof CommanderError) {
-      // Commander has said it already.
+      // Commander has already printed the message.
       output.exitWith(error.exitCode === 0 ? EXIT_CODE.ok : EXIT_CODE.usage);
       return;
     }
@@ -80,7 +80,7 @@ export function createProgram(output: Output, json: boolean, argv: readonly stri
     .description('Distributed locks and live configuration.')
     .version(VERSION, '--version', 'print the version')
     .exitOverride()
-    .configureOutput({ outputError: (text, write) => write(`${usageLine(text, json)}\n`) })
+    .configureOutput({ outputError: (text) => output.note(usageLine(text, json)) })
     .configureHelp({ showGlobalOptions: true })
     .addHelpText('after', EXIT_CODE_HELP);
   addGlobalOptions(program, argv);
@@ -88,12 +88,12 @@ export function createProgram(output: Output, json: boolean, argv: readonly stri
     program.commandsGroup(heading);
     for (const add of adders) add(program, output);
   }
-  // It joins the last group.
+  // The help command is listed in the last group.
   program.helpCommand(true);
   return program;
 }
 
-/** Known before the command line is understood, for it may be wrong. What follows "--" belongs to another program. */
+/** Detects `--json` before parsing, so that usage errors are JSON too. Arguments after "--" belong to another program. */
 function asksForJson(argv: readonly string[]): boolean {
   const end = argv.indexOf('--');
   return argv.slice(0, end === -1 ? argv.length : end).includes('--json');
@@ -103,7 +103,7 @@ function failureLine({ code, message, details }: Omit<FailureReport, 'exitCode'>
   return json ? printableJson({ error: { code, message, details } }) : `${NAME}: ${printable(message)}`;
 }
 
-/** Commander's words as one of our lines, its suggestion included. */
+/** Formats a Commander error, with its suggestion, as one error line of the CLI. */
 function usageLine(text: string, json: boolean): string {
   const message = messageOf(text)
     .replace(/^error: /, '')

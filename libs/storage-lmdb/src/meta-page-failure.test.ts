@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { logIndex, nodeId, term } from '@latchkey/raft';
 import { expect, it } from 'vitest';
 import { scratchDirectory } from '../../../test/support/scratch.js';
-import { MAX_CHANGES_PER_TURN } from './file/gather-changes.js';
+import { MAX_INLINE_CHANGES } from './file/gather-changes.js';
 import { createLmdbStores, type LmdbStores } from './lmdb-stores.js';
 
 /** LMDB writes meta pages through a descriptor of their own, which this replaces with a read-only one. */
@@ -44,7 +44,7 @@ it.each([
     retry: (stores: LmdbStores) => stores.logStore.load(),
   },
   { file: 'state.mdb', write: save, retry: save },
-  { file: 'state.mdb', write: (stores: LmdbStores) => save(stores, MAX_CHANGES_PER_TURN), retry: save },
+  { file: 'state.mdb', write: (stores: LmdbStores) => save(stores, MAX_INLINE_CHANGES), retry: save },
 ])(
   'stops the node after a meta page of $file could not be written, and opens again (%#)',
   async ({ file, write, retry }) => {

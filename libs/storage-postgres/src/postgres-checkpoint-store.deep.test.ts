@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { nodeId } from '@latchkey/raft';
 import { LogStoreError, type CheckpointStore, type LogStore, type StateRow } from '@latchkey/replica';
-import { createDatabase, queryOnce, restartPostgres } from '../../../test/support/postgres.js';
+import { createDatabase, queryOnce, restartPostgres, useOwnPostgres } from '../../../test/support/postgres.js';
 import { TcpProxy } from '../../../test/support/tcp-proxy.js';
 import { CreateCheckpoint1764500000000 } from './migrations/1764500000000-create-checkpoint.js';
 import { MAX_OPEN_VIEWS, PostgresCheckpointStore } from './postgres-checkpoint-store.js';
@@ -11,6 +11,8 @@ import { createPostgresStores, type PostgresStores } from './postgres-stores.js'
 import { STORE_FORMAT } from './schema-names.js';
 import { failureOf, command, meta, row } from './test-support/log-stores.js';
 import { revertMigrations } from './test-support/older-database.js';
+
+useOwnPostgres();
 
 const IDENTITY = { nodeId: nodeId('n1'), clusterId: 'orders' };
 const ENTRIES = 9;

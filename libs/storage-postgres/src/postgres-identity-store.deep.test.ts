@@ -3,7 +3,7 @@ import { Client } from 'pg';
 import { afterEach, describe, expect, it } from 'vitest';
 import { InvariantViolation, logIndex, nodeId, term } from '@latchkey/raft';
 import { LogStoreError, type LogStore } from '@latchkey/replica';
-import { createDatabase, queryOnce, restartPostgres } from '../../../test/support/postgres.js';
+import { createDatabase, queryOnce, restartPostgres, useOwnPostgres } from '../../../test/support/postgres.js';
 import { TcpProxy } from '../../../test/support/tcp-proxy.js';
 import { CreateIdentity1765300000000 } from './migrations/1765300000000-create-identity.js';
 import { AddClaims1765800000000 } from './migrations/1765800000000-add-claims.js';
@@ -13,6 +13,8 @@ import { STORE_FORMAT } from './schema-names.js';
 import { failureOf, command, meta, row } from './test-support/log-stores.js';
 import { revertMigrations } from './test-support/older-database.js';
 import { PEER } from './test-support/peer-record.js';
+
+useOwnPostgres();
 
 const IDENTITY = { nodeId: nodeId('n1'), clusterId: 'orders' };
 const N2 = nodeId('n2');

@@ -7,6 +7,7 @@ import {
   restartPostgres,
   testPostgres,
   urlOfDatabase,
+  useOwnPostgres,
 } from '../../../test/support/postgres.js';
 import { TcpProxy } from '../../../test/support/tcp-proxy.js';
 import {
@@ -19,6 +20,8 @@ import {
   N1,
   storeAt,
 } from './test-support/log-stores.js';
+
+useOwnPostgres();
 
 /** Long enough for a write that nothing holds up. */
 const SHORT_PERSIST_TIMEOUT_MS = 1_000;

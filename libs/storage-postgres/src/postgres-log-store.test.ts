@@ -1,7 +1,7 @@
 // @module-tag postgres
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '@latchkey/raft';
-import { createDatabase, queryOnce, withServerSetting } from '../../../test/support/postgres.js';
+import { createDatabase, queryOnce, withServerSetting, useOwnPostgres } from '../../../test/support/postgres.js';
 import { DropLogChecks1766000000000 } from './migrations/1766000000000-drop-log-checks.js';
 import {
   append,
@@ -14,6 +14,8 @@ import {
   storeAt,
 } from './test-support/log-stores.js';
 import { revertMigrations } from './test-support/older-database.js';
+
+useOwnPostgres();
 
 const LONG_LOG_ROWS = 700;
 const LONG_LOG_BATCH = 30;

@@ -11,10 +11,19 @@ import {
   revoke,
 } from '../../state-machine/src/test-support/commands.js';
 import { TestMachine } from '../../state-machine/src/test-support/test-machine.js';
-import { createDatabase, queryOnce, testPostgres, urlOfDatabase } from '../../../test/support/postgres.js';
+import {
+  createDatabase,
+  queryOnce,
+  testPostgres,
+  urlOfDatabase,
+  useOwnPostgres,
+} from '../../../test/support/postgres.js';
 import { createPostgresStores } from './postgres-stores.js';
 import { StateDatabase } from './test-support/state-database.js';
 import { nodeId } from '@latchkey/raft';
+
+// A test drops the role latchkey_reader, which belongs to the whole server.
+useOwnPostgres();
 
 const FIRST_WALL_CLOCK_MS = 1_700_000_000_000;
 /** More than a sweep frees with one entry. */

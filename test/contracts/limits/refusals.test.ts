@@ -19,6 +19,9 @@ const MODES = [
   ['with TLS', await authority.node()],
 ] as const;
 
+/** TLS changes how connections are counted and how bytes are buffered, so only such limits are repeated with it. */
+const TRANSPORT_ROW = /connections|Unauthenticated|Unread responses|Data queued/i;
+
 /** By mode and row. They start first and are awaited last, so that their waiting costs no time. */
 const timeouts = new Map<string, Promise<void>>();
 
@@ -41,11 +44,15 @@ describe.each(MODES)('a limit %s', (_mode, tls) => {
     return () => bench.target.stop();
   });
 
-  it.each([...REQUEST_CASES, ...STATE_CASES])('$row: $limit', (limitCase) => check(bench, limitCase));
+  const isRun = (row: string): boolean => tls === null || TRANSPORT_ROW.test(row);
 
-  it.each([...TRANSPORT_CASES, ...LOAD_CASES, ...UPLOAD_CASES])('%s', (_row, run) => run(bench.target));
+  if (tls === null) it.each([...REQUEST_CASES, ...STATE_CASES])('$row: $limit', (limitCase) => check(bench, limitCase));
 
-  it.each(SETTING_CASES)('%s, on a node of its own', async (_row, run, settings) => {
+  it.each([...TRANSPORT_CASES, ...LOAD_CASES.filter(([row]) => isRun(row)), ...UPLOAD_CASES])('%s', (_row, run) =>
+    run(bench.target),
+  );
+
+  it.each(SETTING_CASES.filter(([row]) => isRun(row)))('%s, on a node of its own', async (_row, run, settings) => {
     const target = await Target.start(tls, { ...SECURED, ...settings });
     onTestFinished(() => target.stop());
     await run(await benchOf(target, tokenFile));

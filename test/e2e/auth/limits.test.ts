@@ -4,10 +4,14 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { connect, type ConnectOptions, type Latchkey } from '@latchkey/sdk';
+import { callNode } from '../../../apps/server/src/test-support/http-call.js';
+import { startMemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
+import { holdTimeouts } from '../../support/held-timeouts.js';
 import { LONG_MS, PATIENT, StockClient } from '../socket-api/stock-client.js';
 import { bearer, SecuredCluster } from '../../support/secured-cluster.js';
 
 const MAX = { connections: 6, leases: 5, watches: 2, requestRate: 50, unauthenticated: 8 };
+const UNAUTHENTICATED_TIMEOUT_MS = 10_000;
 const BURST = 20 * MAX.requestRate;
 const GRANT = { ttlMs: LONG_MS };
 const WITHIN_RATE = { ...PATIENT, interval: 100 };
@@ -45,8 +49,8 @@ function httpClient(token: string) {
   };
 }
 
-const socketClient = (token: string): Promise<StockClient> =>
-  StockClient.connect(cluster.url, { auth: { token }, transports: ['websocket'], forceNew: true, reconnection: false });
+const socketClient = (token: string, url = cluster.url): Promise<StockClient> =>
+  StockClient.connect(url, { auth: { token }, transports: ['websocket'], forceNew: true, reconnection: false });
 
 async function sdkClient(token: string, options: Partial<ConnectOptions> = {}): Promise<Latchkey> {
   const client = await connect({ endpoints: [cluster.url], token, requestTimeoutMs: LONG_MS, ...options });
@@ -182,16 +186,30 @@ describe('an identity over its request rate', () => {
 });
 
 it('caps unauthenticated connections and times them out, and serves valid tokens meanwhile', async () => {
-  const member = await socketClient(await tokenOf('member'));
+  const token = 't'.repeat(32);
+  const node = await startMemoryNode({
+    LATCHKEY_BOOTSTRAP_TOKEN: token,
+    LATCHKEY_MAX_UNAUTHENTICATED_CONNECTIONS: String(MAX.unauthenticated),
+  });
+  onTestFinished(() => node.stop());
+  const { url } = node;
+  const status = async (headers = {}) =>
+    (await callNode(url, 'GET', '/v1/status', undefined, { ...headers, connection: 'close' })).status;
+  await expect.poll(() => status()).toBe(401);
+  using timeouts = holdTimeouts(UNAUTHENTICATED_TIMEOUT_MS);
+  const member = await socketClient(token, url);
   const idle: Socket[] = [];
   for (let count = 0; count < 2 * MAX.unauthenticated; count += 1) {
-    const socket = connectTcp(cluster.nodes.clientPort('n1'), '127.0.0.1').on('error', () => undefined);
+    const socket = connectTcp(Number(new URL(url).port), '127.0.0.1').on('error', () => undefined);
     await once(socket.resume(), 'connect');
     idle.push(socket);
   }
   const open = (): boolean[] => idle.map(({ closed }) => !closed);
   await expect.poll(open, PATIENT).toEqual(idle.map((_, position) => position >= MAX.unauthenticated));
-  expect(await httpClient(cluster.adminToken)('GET', '/v1/status')).toMatchObject({ status: 200 });
+  expect(await status(bearer(token))).toBe(200);
+  timeouts.fire();
   await expect.poll(open, PATIENT).not.toContain(true);
+  // The time-out for headers would close them too, but with a response.
+  expect(idle.filter(({ bytesRead }) => bytesRead > 0)).toHaveLength(0);
   await member.lease();
 });

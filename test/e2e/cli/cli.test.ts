@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CLI_ENTRY, run, start } from '../../support/cli.js';
+import { CLI_ENTRY, run, runProcess, start } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
@@ -130,6 +130,16 @@ describe('latchkey on a cluster', () => {
     expect((await latchkey('lease', 'revoke', id)).code).toBe(4);
   });
 
+  it.each(['status', 'kv put exit a', 'config set exit/a 1', 'member list'])(
+    'leaves nothing open that keeps its process alive: %s',
+    async (line) => {
+      expect(await runProcess(line.split(' '), environment)).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(/.\n$/),
+      });
+    },
+  );
+
   it('answers errors as JSON when asked for JSON', async () => {
     const { code, stderr } = await latchkey('kv', 'get', 'nothing', '--json');
     expect(code).toBe(4);
@@ -159,7 +169,7 @@ describe('latchkey without a cluster', () => {
       /^latchkey: no connection within[^\n]*\n$/,
     ],
   ])('says what is wrong on one line: %s', async (_situation, args, code, line) => {
-    const ended = await run(args);
+    const ended = await runProcess(args);
     expect(ended.code).toBe(code);
     expect(ended.stderr).toMatch(line);
   });

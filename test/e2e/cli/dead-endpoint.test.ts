@@ -3,10 +3,9 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { runProgram } from '../../../apps/cli/src/program.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { TestAuthority } from '../../support/certificates.js';
-import { runCli } from '../../support/cli.js';
+import { runCli, runProcess } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
 
 async function portThat(onConnection: (socket: Socket) => void): Promise<number> {
@@ -64,21 +63,9 @@ describe.each(['http', 'https'])('over %s, an endpoint that', (scheme) => {
     authority.remove();
   });
 
-  async function run(endpoints: readonly string[], args: readonly string[]): Promise<{ code: number; notes: string }> {
-    const ended = { code: 0, notes: '' };
-    await runProgram(['node', 'latchkey', ...args, ...flags, '--endpoints', endpoints.join()], {
-      line: () => undefined,
-      note: (text) => void (ended.notes += text),
-      json: () => undefined,
-      bytes: () => undefined,
-      exitWith: (code) => void (ended.code = code),
-    });
-    return ended;
-  }
-
   it.each(DEAD)('%s is passed over by every kind of command', async (_, deadPort) => {
     const dead = `${scheme}://127.0.0.1:${await deadPort()}`;
-    const endpoints = [dead, node.url];
+    const run = (args: readonly string[]) => runCli([dead, node.url], [...args, ...flags]);
     // The SDK begins at a random endpoint.
     const random = vi.spyOn(Math, 'random').mockReturnValue(0);
     onTestFinished(() => random.mockRestore());
@@ -88,16 +75,21 @@ describe.each(['http', 'https'])('over %s, an endpoint that', (scheme) => {
       ['member', 'list'],
       ['kv', 'put', 'a', '1'],
     ];
-    for (const args of commands) expect(await run(endpoints, args), args.join(' ')).toMatchObject({ code: 0 });
+    // Side by side, because each waits for the dead endpoint.
+    const [removal, backup, ...others] = await Promise.all(
+      [['member', 'remove', 'n9'], ['backup', join(scratchDirectory(), 'a.backup')], ...commands].map(run),
+    );
+    expect(others).toMatchObject(commands.map(() => ({ code: 0 })));
     // The node's refusal is the result: no write has reached the dead endpoint.
-    expect(await run(endpoints, ['member', 'remove', 'n9'])).toMatchObject({ code: 4 });
-    const backup = await run(endpoints, ['backup', join(scratchDirectory(), 'a.backup')]);
-    expect(backup).toEqual({ code: 0, notes: expect.stringContaining(dead) });
+    expect(removal).toMatchObject({ code: 4 });
+    expect(backup).toMatchObject({ code: 0, stderr: expect.stringContaining(dead) });
   });
 
   it.each(DEAD)('%s ends a write with exit code 3 if there is no other', async (_, deadPort) => {
     const dead = `${scheme}://127.0.0.1:${await deadPort()}`;
-    const ended = await runCli([dead], ['token', 'create', 't', '--role', 'admin', '--timeout', '500ms', ...flags]);
+    const ended = await runProcess(['token', 'create', 't', '--role', 'admin', '--timeout', '500ms', ...flags], {
+      LATCHKEY_ENDPOINTS: dead,
+    });
     expect(ended).toMatchObject({ code: 3, stderr: expect.stringContaining(dead) });
   });
 });

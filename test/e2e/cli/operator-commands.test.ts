@@ -5,7 +5,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import * as http from '../../../apps/cli/src/client/fetch-with-credentials.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { REENCRYPTION_COMMENT } from '../../../libs/node-service/src/secrets/key-rotation.js';
-import { callCli, type CliResult } from '../../support/in-process-cli.js';
+import { callCli } from '../../support/in-process-cli.js';
+import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';
 
 const file = join(scratchDirectory(), 'settings.json');
@@ -23,7 +24,7 @@ afterAll(async () => {
   await node.stop();
 });
 
-const latchkey = (words: string): Promise<CliResult> => callCli([node.url], words.split(' '));
+const latchkey = (words: string): Promise<Ended> => callCli([node.url], words.split(' '));
 const json = async (words: string): Promise<unknown> => JSON.parse((await latchkey(`${words} --json`)).stdout);
 const valuesOf = async (namespace: string): Promise<object> =>
   Object.fromEntries(

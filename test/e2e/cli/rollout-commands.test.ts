@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { connect, type ConfigClient, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
-import { callCli, type CliResult } from '../../support/in-process-cli.js';
+import { callCli } from '../../support/in-process-cli.js';
+import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { LATCHKEY, startShell } from '../../support/shell.js';
 import { ServerCluster } from '../../support/server-cluster.js';
@@ -32,7 +33,7 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-const latchkey = (words: string): Promise<CliResult> => callCli(cluster.endpoints, words.split(' '));
+const latchkey = (words: string): Promise<Ended> => callCli(cluster.endpoints, words.split(' '));
 const json = async (words: string): Promise<unknown> => JSON.parse((await latchkey(`${words} --json`)).stdout);
 const failure = (code: number, text: string): object => ({ code, stderr: expect.stringContaining(text) });
 
@@ -123,7 +124,7 @@ describe('--check', () => {
     const { config } = await fleetOf('check');
     const stored = async (): Promise<unknown> => (await config.get('limits/max'))?.value;
     const { revision: first } = await config.set('limits/max', 1);
-    const check = (words: string): Promise<CliResult> => latchkey(`config ${words} --check ${PATIENT}`);
+    const check = (words: string): Promise<Ended> => latchkey(`config ${words} --check ${PATIENT}`);
     writeFileSync(file, '[{"key": "limits/max", "value": -1}]');
     for (const words of ['set check/limits/max 0', 'delete check/limits/max', `apply check ${file}`, 'undo check']) {
       const { code, stdout, stderr } = await check(words);

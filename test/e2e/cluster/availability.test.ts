@@ -3,12 +3,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
-describe('three real nodes on real Postgres', () => {
+describe('three real nodes on Postgres', { tags: ['postgres'] }, () => checkCluster('postgres'));
+describe('three real nodes on the embedded store', () => checkCluster('embedded'));
+
+function checkCluster(storage: 'postgres' | 'embedded'): void {
   let cluster: ServerCluster;
   let client: Latchkey;
 
   beforeAll(async () => {
-    cluster = await ServerCluster.start();
+    cluster = await ServerCluster.start({ storage });
     client = await connect({ endpoints: cluster.endpoints });
   });
   afterAll(async () => {
@@ -91,4 +94,4 @@ describe('three real nodes on real Postgres', () => {
     await cluster.leader();
     expect(await client.kv.get('minority')).toBeNull();
   });
-});
+}

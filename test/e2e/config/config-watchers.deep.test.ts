@@ -14,7 +14,10 @@ const TIMEOUT_MS = 300_000;
 
 it('keeps 200 watchers exact through 500 changes, two leader kills and a compaction', async () => {
   // Few log entries are kept, so a restarted node gets history and schema in a snapshot.
-  await using cluster = await ServerCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: '20' } });
+  await using cluster = await ServerCluster.start({
+    storage: 'embedded',
+    settings: { LATCHKEY_SNAPSHOT_ENTRIES: '20' },
+  });
   const open = (endpoints = cluster.endpoints) =>
     connect({ endpoints, sessionTtlMs: TIMEOUT_MS, requestTimeoutMs: 60_000 });
   await using writer = await open();

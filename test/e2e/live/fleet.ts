@@ -1,3 +1,4 @@
+import { seededRandom } from '@latchkey/raft';
 import type {
   ConfigClient,
   Latchkey,
@@ -59,8 +60,7 @@ export class Fleet {
   ) {}
 
   static async start(options: TestClusterOptions = { nodes: 1 }): Promise<Fleet> {
-    let seed = 1;
-    const random = (): number => (seed = (seed * 48_271) % 2_147_483_647) / 2_147_483_647;
+    const random = seededRandom(1, 'fleet');
     const cluster = await startCluster(options, { time: 'manual', random });
     onTestFinished(() => cluster.close());
     const operator = await cluster.connect();

@@ -1,8 +1,10 @@
 // @module-tag postgres
 import { beforeAll, describe, expect, it } from 'vitest';
-import { withServerSetting, endSessions } from '../../support/postgres.js';
+import { withServerSetting, endSessions, useOwnPostgres } from '../../support/postgres.js';
 import { RecordedLoad } from '../../support/recorded-load.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+
+useOwnPostgres();
 
 /** docs/reference/node-settings.md, `node`: it cannot use its database. */
 const DATABASE_EXIT_CODE = 4;

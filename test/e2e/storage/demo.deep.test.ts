@@ -14,7 +14,10 @@ async function runDemo(environment: NodeJS.ProcessEnv, args: readonly string[] =
   // Under root, Postgres runs as another user.
   await chmod(cwd, 0o755);
   const env = { ...process.env, ...environment };
-  return (await promisify(execFile)(process.execPath, [DEMO_ENTRY, ...args], { cwd, env })).stdout;
+  const { stdout } = await promisify(execFile)(process.execPath, [DEMO_ENTRY, ...args], { cwd, env }).catch((error) => {
+    throw new Error(`${error.message}${error.stdout}`);
+  });
+  return stdout;
 }
 
 describe('npm run demo', () => {

@@ -92,7 +92,10 @@ describe('a node whose database, FAILURE-MODES 29, 32,', () => {
       await cluster.kill(harmed);
       cluster.forgetOutput();
       await harm(cluster, harmed);
-      const load = await WriteLoad.start(others.map((id) => cluster.url(id)));
+      const load = await WriteLoad.start(
+        others.map((id) => cluster.url(id)),
+        { pauseMs: 10 },
+      );
       cluster.startNode(harmed);
       await expectRejoined({ cluster, client, load }, harmed, reason);
       expect(cluster.output(harmed)).toContain(reason);

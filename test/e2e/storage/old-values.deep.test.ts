@@ -116,7 +116,7 @@ describe('history that nodes keep in their databases only', () => {
         const name = `latchkey ${id} history`;
         await queryOnce(
           cluster.databaseUrl(id),
-          `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '${name}'`,
+          `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = '${name}'`,
         );
       }
       await allIsRead();

@@ -8,10 +8,9 @@ import { pipeline } from 'node:stream';
 import { logIndex, nodeId, term } from '@latchkey/raft';
 import { createPostgresStores } from '@latchkey/storage-postgres';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { startEmbeddedPostgres } from '../../../apps/cli/src/postgres/embedded-postgres.js';
 import { accountFor } from '../../../apps/cli/src/postgres/postgres-account.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
-import { queryOnce, urlOfDatabase } from '../../support/postgres.js';
+import { queryOnce, startNewPostgres, urlOfDatabase } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { waitFor } from '../../support/wait-for.js';
 
@@ -27,7 +26,7 @@ const urlWith = (query: string): string => `postgres://${LOGIN}@127.0.0.1:${port
 beforeAll(async () => {
   folder = scratchDirectory();
   chmodSync(folder, 0o755);
-  const server = await startEmbeddedPostgres({ dataDirectory: join(folder, 'data'), log: () => undefined });
+  const server = await startNewPostgres(join(folder, 'data'));
   adminUrl = server.url;
   [port, database] = [new URL(adminUrl).port, new URL(adminUrl).pathname.slice(1)];
   await queryOnce(

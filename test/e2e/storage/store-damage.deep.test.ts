@@ -36,6 +36,8 @@ describe('a running node with a flipped bit in its database, FAILURE-MODES 29, 3
   /** The state as it was saved has all the writes of the test in it. */
   async function isSaved(id: string): Promise<void> {
     const { appliedIndex } = await cluster.status(id);
+    // A backup saves a checkpoint now, instead of at the next interval.
+    await (await fetch(`${cluster.url(id)}/v1/backup`)).arrayBuffer();
     await waitFor('a checkpoint', async () =>
       (await cluster.status(id)).checkpointIndex >= appliedIndex ? true : null,
     );

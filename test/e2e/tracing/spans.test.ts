@@ -111,10 +111,10 @@ describe('the holder on the span of a wait', () => {
     ['lockAll', () => [a.lock('y'), a.lock('x')] as const],
   ])('is the one that released last, of %s', async (_, locks) => {
     const [long, short] = [await locks()[0].acquire(), await locks()[1].acquire()];
-    const waits = [start(b.lockAll(['x', 'y']).acquire({ waitMs: 500 })), start(b.lockAll(['x', 'y']).acquire())];
+    const waits = [start(b.lockAll(['x', 'y']).acquire({ waitMs: 5_000 })), start(b.lockAll(['x', 'y']).acquire())];
     await settle();
     await short.release();
-    await cluster.advanceTime(1_000);
+    await cluster.advanceTime(6_000);
     await long.release();
     await Promise.all(waits);
     const [ofLong, ofShort, ...waiters] = telemetry.spans(WAIT);

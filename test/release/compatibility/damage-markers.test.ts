@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { WitnessFile } from '../../../apps/server/src/node/witness-file.js';
 import { ROOT } from '../../repo/rules/source-files.js';
-import { createDatabase, queryOnce, testPostgres } from '../../support/postgres.js';
+import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { withStores, type StoreKind, type StorePlace } from './build-stores.js';
 import type { StoredWitness } from './capture/damage-markers.js';
@@ -24,7 +24,6 @@ describe('the damage that 0.3.0 has recorded', () => {
   });
 
   it('is still found in Postgres', { tags: ['postgres'] }, async () => {
-    await queryOnce((await testPostgres()).url, 'CREATE ROLE latchkey_reader');
     const databaseUrl = await createDatabase();
     await queryOnce(databaseUrl, DAMAGE.text('lost-postgres.sql'));
     await expectLost('postgres', { databaseUrl });

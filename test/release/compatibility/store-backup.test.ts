@@ -2,9 +2,9 @@ import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { readBackup } from '@latchkey/backup';
 import { StateMachine } from '@latchkey/state-machine';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
-import { createDatabase, queryOnce, testPostgres } from '../../support/postgres.js';
+import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { awkwardDirectory } from '../../support/scratch.js';
 import { EMBEDDED_CLUSTERS, RELEASES, type Fixtures } from './fixture.js';
 
@@ -31,8 +31,6 @@ describe('backup --from-store', () => {
   });
 
   describe('on Postgres', { tags: ['postgres'] }, () => {
-    beforeAll(async () => void (await queryOnce((await testPostgres()).url, 'CREATE ROLE latchkey_reader')));
-
     it.each(RELEASES)('reads the database of $name', async (fixtures) => {
       const url = await createDatabase();
       await queryOnce(url, fixtures.text('n1.sql'));

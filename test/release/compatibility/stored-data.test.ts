@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ROOT } from '../../repo/rules/source-files.js';
-import { queryOnce, testPostgres } from '../../support/postgres.js';
+import { queryOnce } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 import { keyValueSettings } from './build-stores.js';
@@ -27,7 +27,6 @@ async function startOn(fixtures: Fixtures): Promise<ServerCluster> {
 }
 
 describe('the current build on Postgres', { tags: ['postgres'] }, () => {
-  beforeAll(async () => void (await queryOnce((await testPostgres()).url, 'CREATE ROLE latchkey_reader')));
   describe.each(RELEASES)('with the databases of $name', checkStores);
 });
 describe.each([...EMBEDDED_CLUSTERS, ...KEY_VALUE_CLUSTERS])('the current build on the files of $name', checkStores);

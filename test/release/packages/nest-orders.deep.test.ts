@@ -21,7 +21,7 @@ let replicas: readonly [Replica, Replica];
 beforeAll(async () => {
   project = await PackageProject.create({ copy: 'examples/nest-orders' });
   await project.run('tsc');
-  cluster = await ServerCluster.start();
+  cluster = await ServerCluster.start({ storage: 'embedded' });
   admin = await connect({ endpoints: cluster.endpoints });
   databaseUrl = await createDatabase();
   replicas = await Promise.all([startReplica(), startReplica()]);

@@ -14,7 +14,10 @@ describe.each(RELEASES)('the SDK of $version against the current server', async 
   let client: Latchkey;
   let other: Latchkey;
   beforeAll(async () => {
-    cluster = await ServerCluster.start({ settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() } });
+    cluster = await ServerCluster.start({
+      storage: 'embedded',
+      settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() },
+    });
     client = await sdk.connect({ endpoints: cluster.endpoints, ...PATIENT });
     other = await sdk.connect({ endpoints: [cluster.url(await cluster.follower())], ...PATIENT });
   });

@@ -1,8 +1,11 @@
 // @module-tag postgres
 import type { StateRowChange } from '@latchkey/replica';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { queryOnce } from '../../../../test/support/postgres.js';
+import { queryOnce, useOwnPostgres } from '../../../../test/support/postgres.js';
 import { keyOf, metaOf, RowDatabase, version, VERSIONS } from '../test-support/row-database.js';
+
+// A transaction in any database of the server can keep VACUUM from removing rows.
+useOwnPostgres();
 
 /** Removing this many versions triggers a vacuum. */
 const MANY_VERSIONS = 100_000;

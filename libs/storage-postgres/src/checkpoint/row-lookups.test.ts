@@ -29,7 +29,7 @@ const hexOf = (rows: readonly StateRow[]): string[] => rows.map(({ value }) => B
 async function connections(): Promise<number> {
   const rows = await queryOnce(
     database.url,
-    `SELECT pid FROM pg_stat_activity WHERE application_name = 'latchkey n1 history'`,
+    `SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'latchkey n1 history'`,
   );
   return rows.length;
 }
@@ -73,7 +73,7 @@ describe('single rows in the database', () => {
     expect(await connections()).toBe(1);
     await queryOnce(
       database.url,
-      `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'latchkey n1 history'`,
+      `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'latchkey n1 history'`,
     );
     const [first] = await Promise.allSettled([found([keyOf(VERSIONS, 1)])]);
     if (first.status === 'rejected') expect(first.reason).toMatchObject({ code: 'unavailable' });

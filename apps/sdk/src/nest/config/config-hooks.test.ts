@@ -161,6 +161,7 @@ describe('hooks in Nest', () => {
     await cluster.advanceTime(2_000);
     const closing = replica.close();
     await draining.reachedBy(1);
+    await cluster.advanceTime(11_000);
     await expect(rollout.done()).rejects.toMatchObject({ details: { cause: 'instancesLeft' } });
     expect([(await client.config('app').status()).instances, replica.get(Pool).calls]).toEqual([[], ['init', 1, 3]]);
     draining.open();
