@@ -50,9 +50,8 @@ export const PRODUCT_FIGURES: Readonly<Record<string, readonly unknown[]>> = {
   'Config: Diffs, rollbacks': service('config/handlers', 'MAX_RUNNING_REQUESTS'),
   'Config: Exported file': libs('config/src/jobs/file-jobs', 'MAX_EXPORT_BYTES'),
   'Config: Reading or writing': [
-    shared(server('config/forked-config-jobs', 'slow:.* limitMs', 'whole:.* limitMs')),
-    server('config/forked-config-jobs', 'slow:.* heapMib'),
-    server('config/forked-config-jobs', 'whole:.* heapMib').map((size) => size * MIB),
+    server('config/forked-config-jobs', 'slow:.* limitMs', 'slow:.* heapMib'),
+    server('config/forked-config-jobs', 'MAX_HEAP_MIB').map((size) => size * MIB),
   ],
   'Config: Schemas': machine('config/config-schemas', 'MAX_SCHEMAS'),
   'Config: Values that wait': [

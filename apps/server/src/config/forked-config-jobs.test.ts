@@ -18,57 +18,84 @@ function scheduler(residentMib: number) {
       get isAlive() {
         return heaps.has(heap);
       },
-      run: ({ input }: { input: string }) => new Promise((resolve) => running.set(input, { heap, resolve })),
+      run: ({ input }: { input: string }) =>
+        new Promise((resolve, reject) => running.set(input, { heap, resolve, reject })),
       end: () => heaps.delete(heap),
     } as never;
   };
-  const jobs = new ForkedConfigJobs({ quotaBytes: 256 * MIB, residentBytes: () => residentMib * MIB, startProcess });
+  const node = { residentMib };
+  const jobs = new ForkedConfigJobs({
+    quotaBytes: 256 * MIB,
+    residentBytes: () => node.residentMib * MIB,
+    startProcess,
+  });
   onTestFinished(() => jobs.onApplicationShutdown());
   return {
-    run: (name: JobName, label: string, { group = 'app', isLarge = false } = {}) =>
-      jobs.run({ name, group, isLarge, input: () => label as never }),
+    node,
+    heaps,
+    run: (name: JobName, label: string, options: { schemaPrefix?: string; isLarge?: boolean } = {}) =>
+      jobs.run({ name, ...options, input: () => label as never }),
     async running() {
       await nextTurn();
       return Object.fromEntries([...running].map(([label, { heap }]) => [label, heap.heapMib]));
     },
-    async end(label: string, reply: { type: string } = DONE) {
+    async end(label: string, reply: { type: string } | Error = DONE) {
       await nextTurn();
-      const { heap, resolve } = running.get(label);
+      const { heap, resolve, reject } = running.get(label);
       running.delete(label);
-      if (reply.type === 'outOfMemory') heaps.delete(heap);
-      resolve(reply);
+      if (reply instanceof Error || reply.type === 'outOfMemory') heaps.delete(heap);
+      (reply instanceof Error ? reject : resolve)(reply);
     },
   };
 }
 
 describe('the scheduling of jobs', () => {
-  it('runs exports, small imports and schemas beside large imports', async () => {
-    const jobs = scheduler(150);
-    for (let count = 0; count < 14; count += 1) void jobs.run('importSettings', `large${count}`, { isLarge: true });
-    void jobs.run('exportSettings', 'export', { isLarge: true });
-    void jobs.run('importSettings', 'small');
-    void jobs.run('checkSchema', 'schema');
-    expect(await jobs.running()).toEqual({ large0: 128, large1: 128, export: 128, small: 64 });
-    await jobs.end('small');
-    expect(await jobs.running()).toHaveProperty('schema');
-  });
-
-  it('runs one slow job at a time on a full node, in turns, and quick ones beside it', async () => {
+  it('runs large jobs one at a time in order, and quick ones beside them', async () => {
     const jobs = scheduler(700);
     for (const label of ['first', 'second']) void jobs.run('importSettings', label, { isLarge: true });
-    void jobs.run('exportSettings', 'large', { isLarge: true });
     void jobs.run('exportSettings', 'small');
+    void jobs.run('checkSchema', 'schema', { schemaPrefix: 'app' });
     expect(await jobs.running()).toEqual({ first: 128, small: 64 });
     await jobs.end('first');
-    expect(await jobs.running()).toEqual({ large: 128, small: 64 });
+    await jobs.end('small');
+    expect(await jobs.running()).toEqual({ second: 128, schema: 64 });
   });
 
-  it('moves a slow schema out of the way, and serves another before its further values', async () => {
+  it.each(['timedOut', 'outOfMemory'])('moves all values of a schema out of the way after %s', async (type) => {
     const jobs = scheduler(150);
-    for (const label of ['slow1', 'slow2']) void jobs.run('validateValues', label, { group: 'slow' });
-    void jobs.run('validateValues', 'other', { group: 'other' });
-    await jobs.end('slow1', { type: 'timedOut' });
-    expect(await jobs.running()).toEqual({ slow1: 128, other: 64 });
+    for (const label of ['slow1', 'slow2']) void jobs.run('validateValues', label, { schemaPrefix: 'slow' });
+    void jobs.run('validateValues', 'other', { schemaPrefix: 'other' });
+    await jobs.end('slow1', { type });
+    expect(await jobs.running()).toEqual({ slow1: 512, other: 64 });
+  });
+
+  it('uses the schema that the slow process has compiled, unless another job occupies it', async () => {
+    const jobs = scheduler(150);
+    void jobs.run('checkSchema', 'schema', { schemaPrefix: 'app', isLarge: true });
+    await jobs.end('schema');
+    await jobs.running();
+    void jobs.run('validateValues', 'first', { schemaPrefix: 'app' });
+    expect(await jobs.running()).toEqual({ first: 512 });
+    await jobs.end('first');
+    await jobs.running();
+    void jobs.run('importSettings', 'file', { isLarge: true });
+    void jobs.run('validateValues', 'second', { schemaPrefix: 'app' });
+    expect(await jobs.running()).toEqual({ file: 512, second: 64 });
+  });
+
+  it('replaces the slow process when the node has grown, and after a failure', async () => {
+    const jobs = scheduler(150);
+    const [, failed] = ['first', 'second', 'third'].map((label) =>
+      jobs.run('importSettings', label, { isLarge: true }),
+    );
+    expect(await jobs.running()).toEqual({ first: 512 });
+    jobs.node.residentMib = 700;
+    await jobs.end('first');
+    expect(await jobs.running()).toEqual({ second: 128 });
+    await jobs.end('second', new Error('killed'));
+    await expect(failed).rejects.toThrow('killed');
+    expect(await jobs.running()).toEqual({ third: 128 });
+    expect(jobs.heaps.size).toBe(1);
   });
 
   it.each([
@@ -78,7 +105,7 @@ describe('the scheduling of jobs', () => {
   ])('on a node of %i MiB gives a job up to %i MiB, then names that limit', async (residentMib, heapMib) => {
     const jobs = scheduler(residentMib);
     const result = jobs.run('importSettings', 'file', { isLarge: true });
-    while ('file' in (await jobs.running())) await jobs.end('file', { type: 'outOfMemory' });
+    await jobs.end('file', { type: 'outOfMemory' });
     expect(await result).toEqual({ type: 'exceeded', limit: `${heapMib} MiB of memory` });
   });
 

@@ -1,42 +1,28 @@
 import { existsSync } from 'node:fs';
 import type { ConfigJob, ConfigJobs, JobName, JobResult } from '@latchkey/config/jobs';
 import { ForkedProcess, processFailure, WORKER_FILE, type JobProcess, type ProcessReply } from './job-process.js';
-import { TurnQueue } from './turn-queue.js';
 
 const MIB = 1024 * 1024;
-/** Every job is tried at these levels in order, until one is enough. `whole` gets the room that is left, up to its heap. */
-const LEVELS = {
+const LIMITS = {
   quick: { limitMs: 300, heapMib: 64, idleMs: 60_000 },
   slow: { limitMs: 30_000, heapMib: 128, idleMs: 10_000 },
-  whole: { limitMs: 30_000, heapMib: 512, idleMs: 10_000 },
 } as const;
+/** The slow process gets more than its own heap while the node leaves room, up to this. */
+const MAX_HEAP_MIB = 512;
+/** A process is replaced, and loses its compiled schemas, only if the room has changed by more than this. */
+const HEAP_TOLERANCE_MIB = 32;
 /** What a process needs beside its heap. */
 const PROCESS_MIB = 72;
 /** For the node to take the results. */
 const RESERVE_MIB = 64;
-const MAX_SLOW_PROCESSES = 4;
-/** So that a burst of imports leaves a process for exports, and for schemas. */
-const MAX_SLOW_PROCESSES_PER_KIND = 2;
 
-type Level = keyof typeof LEVELS;
-type Kind = 'schema' | 'importSettings' | 'exportSettings';
-/** `group` is that of the job that runs or ran last. */
-type Worker = {
-  readonly process: JobProcess;
-  readonly level: Level;
-  readonly heapMib: number;
-  readonly kind: Kind;
-  group: string;
-  isBusy: boolean;
+/** One process, which runs jobs in the order of their arrival. */
+type Lane = {
+  readonly limits: (typeof LIMITS)[keyof typeof LIMITS];
+  worker: { readonly process: JobProcess; readonly heapMib: number } | null;
+  /** Settles when the last queued job has ended. */
+  tail: Promise<unknown>;
   idleTimer?: NodeJS.Timeout;
-};
-/** `start` gets null if there is no room for the level. */
-type Claim = {
-  readonly level: Level;
-  readonly kind: Kind;
-  readonly group: string;
-  readonly start: (worker: Worker | null) => void;
-  readonly fail: (error: unknown) => void;
 };
 type Options = {
   readonly quotaBytes: number;
@@ -45,147 +31,97 @@ type Options = {
 };
 
 /**
- * Runs jobs in child processes, within what the node leaves of the memory that docs/operate/quota.md allows it. One process takes the jobs
- * that end quickly, and gives up on any other, so a slow job delays a quick one only briefly.
+ * Runs jobs in two child processes, within the memory that docs/operate/quota.md allows the node. The quick one passes on any job that
+ * exceeds its limits, so a slow job delays a quick one only briefly.
  */
 export class ForkedConfigJobs implements ConfigJobs {
   /** False when the node runs from TypeScript sources, which a child process cannot load. */
   readonly canFork: boolean = existsSync(WORKER_FILE);
-  private workers: Worker[] = [];
-  private readonly quickClaims = new TurnQueue<Claim>();
-  private readonly slowClaims = new TurnQueue<Claim>();
+  private readonly quick: Lane = { limits: LIMITS.quick, worker: null, tail: Promise.resolve() };
+  private readonly slow: Lane = { limits: LIMITS.slow, worker: null, tail: Promise.resolve() };
+  /** The jobs that run in the slow process or wait for it. */
+  private readonly slowJobs = new Set<ConfigJob<JobName>>();
+  /** The schema of the slow process's last job, which it has compiled. */
+  private compiledPrefix: string | undefined;
   private isClosed = false;
 
   constructor(private readonly options: Options) {}
 
   async run<Name extends JobName>(job: ConfigJob<Name>): Promise<JobResult<Name>> {
-    const kind: Kind = job.name === 'importSettings' || job.name === 'exportSettings' ? job.name : 'schema';
-    const group = `${kind} ${job.group}`;
-    // That process has compiled the schema, which the quick one could not.
-    const isCompiled = kind === 'schema' && this.idleSlowWorker(group) !== undefined;
-    const levels: readonly Level[] =
-      job.isLarge === true || isCompiled ? ['slow', 'whole'] : ['quick', 'slow', 'whole'];
-    let heapMib = 0;
-    for (const level of levels) {
-      const worker = await this.claim({ level, kind, group });
-      if (worker === null) break;
-      const reply = await this.runOn(worker, job);
-      if (reply.type !== 'timedOut' && reply.type !== 'outOfMemory') return reply;
-      if (reply.type === 'timedOut' && level !== 'quick')
-        return { type: 'exceeded', limit: `${LEVELS[level].limitMs / 1_000} s` };
-      ({ heapMib } = worker);
-      if (heapMib > LEVELS.slow.heapMib) break;
-    }
-    return { type: 'exceeded', limit: `${heapMib} MiB of memory` };
+    const result = job.isLarge === true ? null : await enqueue(this.quick, () => this.tryQuickly(job));
+    if (result !== null) return result;
+    this.slowJobs.add(job);
+    return enqueue(this.slow, () => this.runSlowly(job).finally(() => this.slowJobs.delete(job)));
   }
 
   onApplicationShutdown(): void {
     this.isClosed = true;
-    for (const worker of this.workers) this.retire(worker);
+    for (const lane of [this.quick, this.slow]) retire(lane);
   }
 
-  private claim(wanted: Pick<Claim, 'level' | 'kind' | 'group'>): Promise<Worker | null> {
-    return new Promise((start, fail) => {
-      (wanted.level === 'quick' ? this.quickClaims : this.slowClaims).push(wanted.group, { ...wanted, start, fail });
-      this.dispatch();
-    });
-  }
-
-  private async runOn<Name extends JobName>(worker: Worker, job: ConfigJob<Name>): Promise<ProcessReply<Name>> {
-    const { limitMs, idleMs } = LEVELS[worker.level];
-    try {
-      return await worker.process.run({ name: job.name, input: await job.input(), limitMs });
-    } finally {
-      worker.isBusy = false;
-      worker.idleTimer = setTimeout(() => this.retire(worker), idleMs).unref();
-      (worker.level === 'quick' ? this.quickClaims : this.slowClaims).endTurn(worker.group);
-      this.dispatch();
+  /** Returns null if the job needs the slow process. */
+  private async tryQuickly<Name extends JobName>(job: ConfigJob<Name>): Promise<JobResult<Name> | null> {
+    if (!this.hasSlowSchema(job)) {
+      const { reply } = await this.runIn(this.quick, job, LIMITS.quick.heapMib);
+      if (reply.type !== 'timedOut' && reply.type !== 'outOfMemory') return reply;
     }
+    // Before the next quick job starts, which may have the same schema.
+    this.slowJobs.add(job);
+    return null;
   }
 
-  private dispatch(): void {
-    for (const worker of this.workers) if (!worker.isBusy && !worker.process.isAlive) this.retire(worker);
-    this.serve(this.quickClaims, (claim) => this.quickWorker(claim));
-    this.serve(this.slowClaims, (claim) => this.slowWorker(claim));
+  /** Each value under a slow schema would otherwise hold the quick process up to its time limit. */
+  private hasSlowSchema({ schemaPrefix }: ConfigJob<JobName>): boolean {
+    if (schemaPrefix === undefined) return false;
+    if (this.slowJobs.size === 0) return this.slow.worker !== null && this.compiledPrefix === schemaPrefix;
+    return [...this.slowJobs].some((other) => other.schemaPrefix === schemaPrefix);
   }
 
-  /** @param workerFor undefined if the claim must wait */
-  private serve(claims: TurnQueue<Claim>, workerFor: (claim: Claim) => Worker | null | undefined): void {
-    claims.offer((claim) => {
-      try {
-        const worker = workerFor(claim);
-        if (worker === undefined) return false;
-        if (worker !== null) {
-          clearTimeout(worker.idleTimer);
-          Object.assign(worker, { isBusy: true, group: claim.group });
-        }
-        claim.start(worker);
-      } catch (error) {
-        claim.fail(error);
-      }
-      return true;
-    });
+  private async runSlowly<Name extends JobName>(job: ConfigJob<Name>): Promise<JobResult<Name>> {
+    this.compiledPrefix = job.schemaPrefix;
+    const { reply, heapMib } = await this.runIn(this.slow, job, this.slowHeapMib());
+    if (reply.type === 'timedOut') return { type: 'exceeded', limit: `${LIMITS.slow.limitMs / 1_000} s` };
+    return reply.type === 'outOfMemory' ? { type: 'exceeded', limit: `${heapMib} MiB of memory` } : reply;
   }
 
-  private quickWorker(claim: Claim): Worker | undefined {
-    const worker = this.workers.find(({ level }) => level === 'quick') ?? this.start(claim, LEVELS.quick.heapMib);
-    return worker.isBusy ? undefined : worker;
-  }
-
-  private slowWorker(claim: Claim): Worker | null | undefined {
-    const { level, kind, group } = claim;
-    const busy = this.slowWorkers().filter(({ isBusy }) => isBusy);
-    const rivals = busy.filter((worker) => worker.kind === kind);
-    // One schema gets one process, which then has it compiled.
-    if (kind === 'schema' && rivals.some((worker) => worker.group === group)) return undefined;
-    if (rivals.length >= MAX_SLOW_PROCESSES_PER_KIND || busy.length >= MAX_SLOW_PROCESSES) return undefined;
-    const roomMib = this.roomMib(busy);
-    const wantedMib = LEVELS[level].heapMib + PROCESS_MIB;
-    // One process runs in any case: the resident memory of an embedded node includes that of its application.
-    // A second one of a kind must leave room for another kind.
-    if (busy.length > 0 && roomMib < wantedMib * (1 + rivals.length)) return undefined;
-    const heapMib = level === 'slow' ? LEVELS.slow.heapMib : Math.min(wantedMib, roomMib) - PROCESS_MIB;
-    if (level === 'whole' && heapMib <= LEVELS.slow.heapMib) return null;
-    const idle = this.idleSlowWorker(group);
-    const canReuse =
-      idle !== undefined && idle.heapMib >= heapMib && (idle.level === 'slow' || roomMib >= idle.heapMib + PROCESS_MIB);
-    const worker = canReuse ? idle : this.start(claim, heapMib);
-    for (const other of this.slowWorkers().filter((each) => !each.isBusy && each !== worker)) {
-      const all = this.slowWorkers();
-      if (all.length > MAX_SLOW_PROCESSES || this.roomMib(all) < 0) this.retire(other);
-    }
-    if (roomMib < wantedMib)
-      for (const other of this.workers) if (!other.isBusy && other !== worker) this.retire(other);
-    return worker;
-  }
-
-  /** What is left beside these processes. The quick one always counts, because it starts without asking. */
-  private roomMib(workers: readonly Worker[]): number {
+  private slowHeapMib(): number {
     const { quotaBytes, residentBytes = (): number => process.memoryUsage.rss() } = this.options;
     const allowedBytes = quotaBytes === 0 ? Infinity : Math.max(1024 * MIB, 4 * quotaBytes);
-    const takenMib = [LEVELS.quick, ...workers].reduce((sum, { heapMib }) => sum + heapMib + PROCESS_MIB, 0);
-    return Math.floor((allowedBytes - residentBytes()) / MIB) - RESERVE_MIB - takenMib;
+    const takenMib = RESERVE_MIB + LIMITS.quick.heapMib + 2 * PROCESS_MIB;
+    const roomMib = Math.floor((allowedBytes - residentBytes()) / MIB) - takenMib;
+    // It runs even without room: the resident memory of an embedded node includes that of its application.
+    return Math.max(LIMITS.slow.heapMib, Math.min(roomMib, MAX_HEAP_MIB));
   }
 
-  private slowWorkers(): Worker[] {
-    return this.workers.filter(({ level }) => level !== 'quick');
-  }
-
-  private idleSlowWorker(group: string): Worker | undefined {
-    return this.slowWorkers().find((worker) => !worker.isBusy && worker.group === group);
-  }
-
-  private start({ level, kind, group }: Claim, heapMib: number): Worker {
+  private async runIn<Name extends JobName>(
+    lane: Lane,
+    job: ConfigJob<Name>,
+    wantedMib: number,
+  ): Promise<{ readonly reply: ProcessReply<Name>; readonly heapMib: number }> {
     const { startProcess = (mib) => new ForkedProcess(mib) } = this.options;
+    const { limitMs, idleMs } = lane.limits;
     if (this.isClosed) throw processFailure('the node is stopping');
-    const worker = { process: startProcess(heapMib), level, heapMib, kind, group, isBusy: false };
-    this.workers.push(worker);
-    return worker;
+    clearTimeout(lane.idleTimer);
+    if (lane.worker?.process.isAlive !== true || Math.abs(lane.worker.heapMib - wantedMib) > HEAP_TOLERANCE_MIB)
+      retire(lane);
+    const { process, heapMib } = (lane.worker ??= { process: startProcess(wantedMib), heapMib: wantedMib });
+    try {
+      return { reply: await process.run({ name: job.name, input: await job.input(), limitMs }), heapMib };
+    } finally {
+      lane.idleTimer = setTimeout(() => retire(lane), idleMs).unref();
+    }
   }
+}
 
-  private retire(worker: Worker): void {
-    clearTimeout(worker.idleTimer);
-    worker.process.end();
-    this.workers = this.workers.filter((each) => each !== worker);
-  }
+function enqueue<Result>(lane: Lane, work: () => Promise<Result>): Promise<Result> {
+  const result = lane.tail.then(work);
+  // Holds neither the result nor the error, which are the caller's.
+  lane.tail = Promise.allSettled([result]).then(() => undefined);
+  return result;
+}
+
+function retire(lane: Lane): void {
+  clearTimeout(lane.idleTimer);
+  lane.worker?.process.end();
+  lane.worker = null;
 }

@@ -19,8 +19,8 @@ export type JobResult<Name extends JobName> =
 
 export type ConfigJob<Name extends JobName> = {
   readonly name: Name;
-  /** The schema's prefix or the file's namespace. Groups take turns. */
-  readonly group: string;
+  /** Where the schema applies, for a job that compiles or evaluates one. */
+  readonly schemaPrefix?: string;
   /** The job is known to take long. */
   readonly isLarge?: boolean;
   /** Called when the job starts, so that a waiting job holds no copy of its data. May be called again. */

@@ -54,7 +54,6 @@ export async function importFile(
   const hidesValues = request.secret === true || secretKeys.length > 0;
   const result = await parts.jobs.run({
     name: 'importSettings',
-    group: namespace,
     isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
     input: async () => ({
       file: { name, format, bytes, documents, depth, prefix, hidesValues, prune },
@@ -207,7 +206,6 @@ export async function exportFile(
   };
   const result = await parts.jobs.run({
     name: 'exportSettings',
-    group: namespace,
     isLarge: (await schedulerOf(parts.clock).run(surveyOf(stored))).isLarge,
     input: async () => ({ settings: await packed(parts, stored, secretOf), format, names }),
   });

@@ -158,7 +158,7 @@ export class SchemaChecker {
   ): Promise<readonly (SchemaProblem | null)[] | null> {
     const result = await this.parts.jobs.run({
       name: 'validateValues',
-      group: prefix,
+      schemaPrefix: prefix,
       input: () => ({ schema, values: packValues(batch.map(({ plain }) => plain)) }),
     });
     if (result.type === 'done') return result.output;

@@ -48,7 +48,7 @@ function nameSchemaLimit(error: unknown): never {
 }
 
 async function checkedSchema({ jobs }: ConfigParts, prefix: string, schema: Uint8Array): Promise<string> {
-  return outputOf(await jobs.run({ name: 'checkSchema', group: prefix, input: () => ({ schema }) }), {
+  return outputOf(await jobs.run({ name: 'checkSchema', schemaPrefix: prefix, input: () => ({ schema }) }), {
     field: 'schema',
     refused: (cause) => `schema: ${cause}`,
     exceeded: (limit) => `schema: cannot be compiled within ${limit}; simplify it`,
