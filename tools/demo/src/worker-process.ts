@@ -22,7 +22,7 @@ export class WorkerProcess {
       execArgv: ['--enable-source-maps'],
       detached: true,
     });
-    this.#exited = once(this.#child, 'exit');
+    this.#exited = once(this.#child, 'close');
     // The worker sends nothing but FromWorker.
     this.#child.on('message', (message) => this.#messages.emit((message as FromWorker).type, message));
   }

@@ -9,6 +9,9 @@ import { identityOf, signalProcess, type ProcessIdentity } from './process-ident
 /** Relative to this file in the build: dist/cli/apps/cli/src/supervisor → dist/server/bundle. */
 const SERVER_ENTRY = '../../../../../server/bundle/main.js';
 
+/** A process that the node has started may keep its output open after it has exited. */
+export const MAX_OUTPUT_WAIT_MS = 1_000;
+
 /** @throws CliError when the server was not built. */
 export function serverEntry(override: string | undefined): string {
   const path = override ?? fileURLToPath(new URL(SERVER_ENTRY, import.meta.url));
@@ -21,6 +24,7 @@ export type ServerExit = { readonly code: number | null; readonly signal: NodeJS
 /** One run of a node's server process, as a child of this one but in a process group of its own. */
 export class ServerProcess {
   readonly identity: ProcessIdentity;
+  /** Resolves once the process has exited and its output has been read. */
   readonly exited: Promise<ServerExit>;
   readonly #child: ChildProcess;
   #running = true;
@@ -31,7 +35,12 @@ export class ServerProcess {
     this.exited = new Promise((resolve) => {
       child.once('exit', (code, signal) => {
         this.#running = false;
-        resolve({ code, signal });
+        // The reason for the exit may still be in the pipes.
+        const timer = setTimeout(() => resolve({ code, signal }), MAX_OUTPUT_WAIT_MS);
+        child.once('close', () => {
+          clearTimeout(timer);
+          resolve({ code, signal });
+        });
       });
     });
   }
@@ -55,8 +64,7 @@ export class ServerProcess {
     if (identity === null) throw failure(`cannot start ${process.execPath}`);
     const server = new ServerProcess(child, identity);
     // If `up` dies, its databases stop. An orphaned node would then only block the ports of the next `up`.
-    const endWatch = watchOverOrphan(identity.pid, null);
-    void server.exited.then(endWatch);
+    child.once('exit', watchOverOrphan(identity.pid, null));
     return server;
   }
 
