@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import type { StateChanges } from './rows/state-rows.js';
-import { live, lives, type LifeStep } from './test-support/arbitrary-life.js';
+import { applyStep, workloads, type WorkloadStep } from './test-support/arbitrary-workload.js';
 import { everythingReadable } from './test-support/everything-readable.js';
 import { expectSame } from './test-support/expect-same.js';
 import { RowStore } from './test-support/row-store.js';
@@ -17,17 +17,18 @@ type Position = { readonly index: number; readonly term: number };
 class LateSaver {
   private readonly machine = new TestMachine();
   private readonly store = new RowStore();
-  private readonly appliedSteps: LifeStep[] = [];
-  private pending: { readonly changes: StateChanges; readonly at: Position; readonly since: LifeStep[] } | null = null;
+  private readonly appliedSteps: WorkloadStep[] = [];
+  private pending: { readonly changes: StateChanges; readonly at: Position; readonly since: WorkloadStep[] } | null =
+    null;
 
-  step(step: LifeStep): void {
+  step(step: WorkloadStep): void {
     if (step.type === 'take') {
       this.save();
       const at = { index: this.machine.state.lastApplied, term: this.machine.term };
       this.pending = { changes: this.machine.state.takeChanges(), at, since: [] };
       return;
     }
-    live(this.machine, step);
+    applyStep(this.machine, step);
     this.appliedSteps.push(step);
     this.pending?.since.push(step);
   }
@@ -39,22 +40,22 @@ class LateSaver {
     const restarted = new TestMachine();
     this.store.save(changes).restoreInto(restarted.state, at);
     const twin = this.twinAt(at);
-    for (const step of since) expectSame(live(restarted, step), live(twin, step));
+    for (const step of since) expectSame(applyStep(restarted, step), applyStep(twin, step));
     expectSame(everythingReadable(restarted.state), everythingReadable(this.machine.state));
   }
 
   /** Builds a second machine by replaying the steps up to this position. */
   private twinAt({ index }: Position): TestMachine {
     const twin = new TestMachine();
-    for (const step of this.appliedSteps) if (twin.state.lastApplied < index) live(twin, step);
+    for (const step of this.appliedSteps) if (twin.state.lastApplied < index) applyStep(twin, step);
     return twin;
   }
 }
 
-describe('changes that are gone through later than they were taken', () => {
-  it('make, with the entries since, the state that went on living, though what these have compacted is missing', () => {
+describe('changes that are iterated some time after they were taken', () => {
+  it('restore the original state once later entries are replayed, though they omit what those compacted', () => {
     fc.assert(
-      fc.property(lives(STEPS), (steps) => {
+      fc.property(workloads(STEPS), (steps) => {
         const node = new LateSaver();
         for (const step of steps) node.step(step);
         node.save();

@@ -3,7 +3,7 @@ import { describe, it, vi } from 'vitest';
 import type * as Limits from './limits.js';
 import type { ApplyResult } from './state-machine-api.js';
 import type { StateChanges } from './rows/state-rows.js';
-import { live, lives, type LifeStep } from './test-support/arbitrary-life.js';
+import { applyStep, workloads, type WorkloadStep } from './test-support/arbitrary-workload.js';
 import { rawReadResults, everythingReadable } from './test-support/everything-readable.js';
 import { expectSame, withPlainRecords } from './test-support/expect-same.js';
 import { RowStore, rowsOf, withoutPositions } from './test-support/row-store.js';
@@ -50,8 +50,8 @@ class Log {
   readonly machine = new TestMachine();
   readonly results: (ApplyResult | null)[];
 
-  constructor(readonly entries: readonly LifeStep[]) {
-    this.results = entries.map((entry) => live(this.machine, entry));
+  constructor(readonly entries: readonly WorkloadStep[]) {
+    this.results = entries.map((entry) => applyStep(this.machine, entry));
   }
 }
 
@@ -69,7 +69,7 @@ class CrashingNode {
     this.machine = new TestMachine({ maxHotHistoryBytes });
   }
 
-  live(event: NodeEvent): void {
+  handle(event: NodeEvent): void {
     switch (event.type) {
       case 'apply':
         return this.apply(event.entries);
@@ -104,7 +104,7 @@ class CrashingNode {
   private apply(count: number): void {
     const { lastApplied } = this.machine.state;
     for (const [at, entry] of this.log.entries.slice(lastApplied, lastApplied + count).entries())
-      expectSame(live(this.machine, entry), this.log.results[lastApplied + at]);
+      expectSame(applyStep(this.machine, entry), this.log.results[lastApplied + at]);
   }
 
   private save(): void {
@@ -124,12 +124,12 @@ class CrashingNode {
 }
 
 describe('a node that crashes again and again, FAILURE-MODES 25', () => {
-  it('does the same at every entry each time, whenever its checkpoints were taken and saved', () => {
+  it('gives the same result for every replayed entry, regardless of when checkpoints were taken and saved', () => {
     fc.assert(
-      fc.property(lives(ENTRIES), nodeEvents, fc.constantFrom(0, 500, Infinity), (steps, events, maxHotBytes) => {
+      fc.property(workloads(ENTRIES), nodeEvents, fc.constantFrom(0, 500, Infinity), (steps, events, maxHotBytes) => {
         const log = new Log(steps.filter(({ type }) => type !== 'take'));
         const node = new CrashingNode(log, maxHotBytes);
-        for (const event of events) node.live(event);
+        for (const event of events) node.handle(event);
         node.expectSameInTheEnd();
       }),
       { seed: SEED, numRuns: PROPERTY_RUNS },

@@ -30,7 +30,7 @@ describe('state hash', () => {
     );
   });
 
-  it('tells texts and byte strings apart that only differ in where they are cut', () => {
+  it('distinguishes sequences of strings or byte arrays that differ only in their boundaries', () => {
     const texts = (...parts: string[]) => hashOf((hash) => parts.forEach((part) => hash.mixText(part)));
     expect(texts('ab', 'c')).not.toBe(texts('a', 'bc'));
     expect(texts('abcd', '')).not.toBe(texts('', 'abcd'));

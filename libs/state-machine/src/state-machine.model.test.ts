@@ -116,7 +116,7 @@ describe('key space against the naive model', () => {
   });
 });
 
-describe('queues against what the keys say', () => {
+describe('queues compared with their keys', () => {
   it('hold, wait and are granted in the order of createRevision, each token once and ever higher', () => {
     fc.assert(
       fc.property(lockHistories, (commands) => {
@@ -145,7 +145,7 @@ describe('queues against what the keys say', () => {
     );
   });
 
-  it('are listed as the keys stand', () => {
+  it('are listed in agreement with the stored keys', () => {
     fc.assert(
       fc.property(lockHistories, (commands) => {
         const machine = new TestMachine();

@@ -99,7 +99,7 @@ describe('apply', () => {
     );
   });
 
-  it('takes an entry out of order for a bug', () => {
+  it('treats an out-of-order entry as a bug', () => {
     const machine = new StateMachine();
     machine.advance(1, 1);
     expect(() => machine.advance(1, 1)).toThrow('entry 1 applied after 1');

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { prefixRange, type Key, type StateMachine } from '@latchkey/state-machine';
-import { live, lives, type LifeStep } from '../../state-machine/src/test-support/arbitrary-life.js';
+import { applyStep, workloads, type WorkloadStep } from '../../state-machine/src/test-support/arbitrary-workload.js';
 import { TestMachine } from '../../state-machine/src/test-support/test-machine.js';
 import { HoldHistory } from './test-support/hold-history.js';
 import { StateDatabase } from './test-support/state-database.js';
@@ -15,7 +15,7 @@ let database: StateDatabase | null = null;
 afterAll(() => database?.end());
 
 /** One step for each command, so that what holds after a step is what holds after a revision. */
-function oneByOne(step: LifeStep): LifeStep[] {
+function oneByOne(step: WorkloadStep): WorkloadStep[] {
   switch (step.type) {
     case 'plain':
     case 'old':
@@ -100,18 +100,18 @@ async function expectSameInSql(sql: StateDatabase, machine: StateMachine, writte
 }
 
 describe('the views of a database that a node saves to', () => {
-  it('say what the state machine says, whatever has happened, and who held which lock when', async () => {
+  it('agree with the state machine after any workload, including the lock history', async () => {
     const sql = await StateDatabase.create();
     database = sql;
     await fc.assert(
-      fc.asyncProperty(lives(STEPS), async (steps) => {
+      fc.asyncProperty(workloads(STEPS), async (steps) => {
         await sql.startAnew();
         const machine = new TestMachine();
         const holds = new HoldHistory(machine.state);
         const written = new Set<Key>();
         for (const step of steps.flatMap(oneByOne)) {
           if (step.type === 'take') await sql.save(machine.state);
-          const result = live(machine, step);
+          const result = applyStep(machine, step);
           for (const { events } of result?.revisions ?? []) {
             for (const event of events) {
               const name = event.type === 'put' ? event.record.key : event.previous?.key;

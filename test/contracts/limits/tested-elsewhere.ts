@@ -52,7 +52,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Cluster: Leases', 'libs/node-service/src/requests/lease-grant', 'that found no room'],
   ['Cluster: Members', 'libs/raft/src/membership/membership-plan', 'tooManyMembers'],
   ['Cluster: Remembered', 'libs/state-machine/src/sessions/idempotency-keys', 'forget the oldest first'],
-  ['Cluster: Responses kept', 'libs/state-machine/src/sessions/sessions', 'forget those that hold most'],
+  ['Cluster: Responses kept', 'libs/state-machine/src/sessions/sessions', 'evict from the largest sessions first'],
   ['Cluster: Uncommitted', 'libs/raft/src/replication/proposals', 'too much is uncommitted'],
   ['Cluster: Entries that the leader', 'libs/replica/src/proposals/proposals', 'while the leader has too much to'],
   ["Node: Time for a client's TLS", 'test/e2e/tls/client-port', 'stall before or during the handshake'],

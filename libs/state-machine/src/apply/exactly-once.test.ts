@@ -35,7 +35,7 @@ describe('command of a session, FAILURE-MODES 38', () => {
     expect(machine.apply(origin, [put('a', '1')])).toMatchObject({ revisions: [], grants: [], leaseChanges: [] });
   });
 
-  it('in a batch with others is answered from memory by itself, while the new ones take effect', () => {
+  it('that is repeated in a batch gets its cached response, while the new commands take effect', () => {
     const machine = machineWithSession();
     machine.session(SESSION, 0, sequences([2, put('b', '')]));
     const outcomes = machine.session(SESSION, 0, sequences([1, put('a', '')], [2, put('b', '')], [3, put('c', '')]));
@@ -43,7 +43,7 @@ describe('command of a session, FAILURE-MODES 38', () => {
     expect(version(machine, 'b')).toBe(1);
   });
 
-  it('keeps its refusal: the retry is refused too, though it would be taken by now', () => {
+  it('keeps its refusal: the retry is refused too, even if it would now succeed', () => {
     const machine = machineWithSession();
     const create = put('a', '', { expected: 5 });
     expect(machine.session(SESSION, 0, sequences([1, create]))).toMatchObject([{ code: 'REVISION_MISMATCH' }]);
@@ -51,7 +51,7 @@ describe('command of a session, FAILURE-MODES 38', () => {
     expect(machine.session(SESSION, 0, sequences([1, create]))).toMatchObject([{ code: 'REVISION_MISMATCH' }]);
   });
 
-  it('repeats a lock that was granted with the token of then, though it was given up since', () => {
+  it('gets the original fencing token when a lock request is repeated, even after the release', () => {
     const machine = machineWithSession();
     const [acquired] = machine.session(SESSION, 0, sequences([1, enter('x', SESSION)]));
     machine.session(SESSION, 0, sequences([2, leave('x', SESSION)]));
@@ -81,7 +81,7 @@ describe('command of a session, FAILURE-MODES 38', () => {
     ]);
   });
 
-  it('may be acknowledged by any number at all without the node counting up to it', () => {
+  it('accepts an arbitrarily large acknowledgement without iterating up to it', () => {
     const machine = machineWithSession();
     machine.session(SESSION, 0, sequences([1, put('a', '')], [9, put('a', '')]));
     const far = Number.MAX_SAFE_INTEGER;
@@ -104,7 +104,7 @@ describe('command of a session, FAILURE-MODES 38', () => {
     expect(version(machine, 'b')).toBe(1);
   });
 
-  it('that ends its own session is answered, and those behind it in the batch find none', () => {
+  it('that ends its own session succeeds, and later commands in the batch get SESSION_NOT_FOUND', () => {
     const machine = machineWithSession();
     expect(machine.session(SESSION, 0, sequences([1, revoke(SESSION)], [2, put('a', '')]))).toMatchObject([
       { type: 'leaseEnded' },
@@ -152,7 +152,7 @@ describe('command of a session, FAILURE-MODES 38', () => {
   });
 });
 
-describe('answers of many sessions that keep too many bytes alive together', () => {
+describe('cached responses that exceed the byte limit for all sessions', () => {
   const SESSIONS = 10;
   const LARGE_VALUES = 31;
   const SMALL_SESSION = SESSIONS + 1;
@@ -183,7 +183,7 @@ describe('answers of many sessions that keep too many bytes alive together', () 
     return byteCount;
   }
 
-  it('are forgotten, those of the sessions that hold most, and what they answered stays done once', () => {
+  it('are evicted from the largest sessions, and their commands are not applied again', () => {
     const machine = machineWithLargeAnswers(CURRENT_BEHAVIOUR);
     expect(machine.session(1, 0, sequences([1, readAll]))).toMatchObject([{ code: 'ANSWER_FORGOTTEN' }]);
     expect(reads(machine)).toBe(SESSIONS);
@@ -193,7 +193,7 @@ describe('answers of many sessions that keep too many bytes alive together', () 
     expect(answerBytes(machine)).toBeLessThan(MAX_ALL_SESSIONS_OUTCOME_BYTES);
   });
 
-  it('are all kept while entries come from before that limit, as when these were new', () => {
+  it('are all kept while the entries use a behaviour that predates the limit', () => {
     const machine = machineWithLargeAnswers(BEHAVIOURS.limitedReads);
     expect(machine.session(1, 0, sequences([1, readAll]))).toMatchObject([{ succeeded: true }]);
     expect(answerBytes(machine)).toBeGreaterThan(MAX_ALL_SESSIONS_OUTCOME_BYTES);

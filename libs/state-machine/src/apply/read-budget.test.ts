@@ -27,7 +27,7 @@ function machineWithKeys(count: number): TestMachine {
   return machine;
 }
 
-describe('a transaction that would take the memory or the time of every node', () => {
+describe('a transaction that would use too much memory or time on every node', () => {
   const TOO_LARGE = { type: 'refused', code: 'TOO_LARGE' };
 
   it.each([
@@ -70,7 +70,7 @@ describe('a transaction that would take the memory or the time of every node', (
     }
   });
 
-  it('reads again and again what it has just put', () => {
+  it('is refused when it repeatedly reads what it has just put', () => {
     const machine = new TestMachine();
     expect(machine.do(txn([], [putLarge('k/1'), ...times(TOO_MANY_LARGE, readPrefix('k/'))]))).toMatchObject(TOO_LARGE);
     expect(machine.do(txn([], [putLarge('k/1'), ...times(TOO_MANY_LARGE, readPrefix('j/'))]))).toMatchObject({
@@ -78,7 +78,7 @@ describe('a transaction that would take the memory or the time of every node', (
     });
   });
 
-  it('deletes the small values at the front, so that a read with a limit comes to the large ones', () => {
+  it('is refused when deleting small values makes a limited read reach large ones', () => {
     const machine = machineWithKeys(1);
     machine.run(putLarge('k/large'));
     const reads = times(TOO_MANY_LARGE, readPrefix('k/', 1));
@@ -86,7 +86,7 @@ describe('a transaction that would take the memory or the time of every node', (
     expect(machine.do(txn([], [del('k/00000'), ...reads]))).toMatchObject(TOO_LARGE);
   });
 
-  it('deletes elsewhere what is done: a read with a limit comes no further by that, and is not refused', () => {
+  it('is accepted when its deletions bring no further values into a limited read', () => {
     const machine = machineWithKeys(KEYS);
     for (let index = 0; index < TOO_MANY_LARGE; index += 1) machine.run(putLarge(`large/${index}`));
     const readFirst = readPrefix('large/', 1);
@@ -96,7 +96,7 @@ describe('a transaction that would take the memory or the time of every node', (
 });
 
 describe('a deletion of very many keys', () => {
-  it('is refused when it is to answer with all of them, and done when not', () => {
+  it('is refused if it must return all deleted records, and succeeds otherwise', () => {
     const machine = machineWithKeys(MAX_READ_RECORDS + 1);
     expect(machine.do(delPrefix('k/'))).toMatchObject({ code: 'TOO_LARGE' });
     expect(machine.do(delPrefix('k/', false))).toMatchObject({ deletedCount: MAX_READ_RECORDS + 1 });
@@ -104,7 +104,7 @@ describe('a deletion of very many keys', () => {
 });
 
 describe('an entry from before reads had a limit', () => {
-  it('is applied as it was when it was new', () => {
+  it('is applied without the limit, as it was originally', () => {
     const machine = machineWithKeys(KEYS);
     machine.behaviour = BEHAVIOURS.first;
     const outcome = machine.do(txn([], [put('flag', ''), ...times(READS_OF_EACH, readKeys('k/'))]));
@@ -112,7 +112,7 @@ describe('an entry from before reads had a limit', () => {
     expect(machine.do(delPrefix(''))).toMatchObject({ deletedCount: KEYS + 1 });
   });
 
-  it('leads to the same state hash, and its idempotency key is known to a repeat of today', () => {
+  it('gives the same state hash, and a retry under a newer behaviour matches its idempotency key', () => {
     const machine = new TestMachine();
     machine.behaviour = BEHAVIOURS.first;
     const answered = machine.withKey('first', put('a', '1'));

@@ -105,7 +105,7 @@ describe('transaction that writes one key twice, as etcd refuses it', () => {
     expect(machine.do(txn([], [del('a'), delPrefix('')]))).toMatchObject({ type: 'transaction' });
   });
 
-  it('counts two places in one queue as such: they would have the same fencing token', () => {
+  it('counts two entries in one queue as a duplicate write: they would share a fencing token', () => {
     const machine = new TestMachine();
     machine.run(grant(1), grant(2));
     const places = [1, 2].map((number) => put(`locks/x/${number}`, '', { leaseId: lease(number) }));

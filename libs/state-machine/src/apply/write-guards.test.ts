@@ -55,7 +55,7 @@ describe('delete', () => {
     expect(machine.do(del('a', { expected: 0 }))).toMatchObject({ type: 'deleted', deletedCount: 0 });
   });
 
-  it('with an expected modRevision over more than one key makes no sense', () => {
+  it('with an expected modRevision is refused for a range of more than one key', () => {
     const machine = new TestMachine();
     const many = { ...del('a', { expected: 2 }), range: prefixRange('a') };
     expect(machine.do(many)).toMatchObject({ code: 'MALFORMED' });

@@ -9,7 +9,7 @@ import { raiseRevisions, RESTORE_REVISION_STEP } from './raise-revisions.js';
 import { decodeMeta } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import type { StateMachine } from '../state-machine.js';
-import { live, lives } from '../test-support/arbitrary-life.js';
+import { applyStep, workloads } from '../test-support/arbitrary-workload.js';
 import { LEASES } from '../test-support/arbitrary-history.js';
 import { del, enter, grant, lease, put, revoke, text } from '../test-support/commands.js';
 import { everythingReadable } from '../test-support/everything-readable.js';
@@ -92,11 +92,11 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     expect([1, 2].map((number) => instances.lastKnown(lease(number))?.name)).toEqual([undefined, 'orders']);
   });
 
-  it('has every key that no lease held, as it was; everything else of the leases is gone', () => {
+  it('keeps every key without a lease unchanged, and drops the leases and their keys', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), (steps) => {
+      fc.property(workloads(STEPS_BEFORE), (steps) => {
         const old = new TestMachine();
-        for (const step of steps) live(old, step);
+        for (const step of steps) applyStep(old, step);
         const { state } = newMachine(newRowsOf(rowsOf(old.state)));
         expectSame(
           recordsOf(state),
@@ -124,19 +124,19 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
 
   it('is the same on every node, whatever comes afterwards', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), (before, after) => {
+      fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const old = new TestMachine();
-        for (const step of before) live(old, step);
+        for (const step of before) applyStep(old, step);
         const rows = rowsOf(old.state);
         const [one, two] = [newMachine(newRowsOf(rows)), newMachine(newRowsOf(rows, rows.length))];
-        for (const step of after) expectSame(live(one, step), live(two, step));
+        for (const step of after) expectSame(applyStep(one, step), applyStep(two, step));
         expectSame(everythingReadable(one.state), everythingReadable(two.state));
       }),
       { numRuns: PROPERTY_RUNS },
     );
   });
 
-  it('brings no key back that a lease has taken over from a time without one', () => {
+  it('drops a key that was attached to a lease later, instead of restoring its earlier value', () => {
     const old = new TestMachine();
     old.run(grant(1), put('a', 'free'), put('b', 'free'), put('a', 'held', { leaseId: lease(1) }));
     old.run(put('c', 'held', { leaseId: lease(1) }), put('c', 'free again'));
@@ -160,7 +160,7 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     expect(next.state.get(key('a'))?.modRevision).toBe(next.state.revision);
   });
 
-  it('answers for the revisions of the old cluster, also for its later ones, that they are compacted', () => {
+  it('reports every revision of the old cluster as compacted, including those after the backup', () => {
     const old = new TestMachine();
     old.run(put('a', '1'), put('a', '2'), del('a'));
     const backedUp = rowsOf(old.state);
@@ -182,7 +182,7 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     }
   });
 
-  it('remembers no more ended leases than a state does: the last ones, by the numbers that they have', () => {
+  it('keeps only the newest ended leases, up to the limit, with their original numbers', () => {
     const old = new TestMachine();
     const count = MAX_ENDED_LEASES + 5;
     old.run(grant(1), grant(2), revoke(1), revoke(2));

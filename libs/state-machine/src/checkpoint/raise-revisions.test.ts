@@ -14,7 +14,7 @@ const META: StateMeta = {
 const RESTORES_THAT_FIT = 8_190;
 
 describe('the numbers of a restored state', () => {
-  it('lie above all that the old cluster can have given out, with nothing readable below them', () => {
+  it('exceed any that the old cluster can have issued, and lower revisions are unreadable', () => {
     const raised = raiseRevisions(META);
     expect(raised).toEqual({
       position: { index: RESTORE_REVISION_STEP + 900, term: 8 },

@@ -50,7 +50,7 @@ const rewriteOn = (machine: TestMachine) =>
   machine.run(...Array.from({ length: VERSIONS }, (_, at) => put(`key/${at % SOME_KEYS}`, 'again')));
 
 describe('changes of the state', () => {
-  it('come in pages that end in time, and come again with the same rows', () => {
+  it('come in pages of bounded size, and yield the same rows when iterated again', () => {
     const machine = machineWithKeys(MANY_KEYS);
     machine.run(...Array.from({ length: BIG_RECORDS }, (_, at) => put(`big/${at}`, 'x'.repeat(MAX_VALUE_BYTES))));
     const changes = machine.state.takeChanges();
@@ -64,7 +64,7 @@ describe('changes of the state', () => {
     expectSame([...changes], pages);
   });
 
-  it('are as many as what was done since, not as what there is', () => {
+  it('grow with the writes since the last checkpoint, not with the size of the state', () => {
     const machine = machineWithKeys(MANY_KEYS);
     machine.state.takeChanges();
     machine.run(put('key/7', 'new'), del('key/8'), put('another', ''));
@@ -73,7 +73,7 @@ describe('changes of the state', () => {
     expect(tally(rowsIn(machine.state.takeChanges()))).toEqual({ written: META_ROWS, gone: 0 });
   });
 
-  it('say nothing of what came and went in between', () => {
+  it('omit what was created and removed between two checkpoints', () => {
     const machine = machineWithKeys(1);
     machine.state.takeChanges();
     machine.run(...Array.from({ length: VERSIONS }, () => put('key/0', 'again')), grant(2));
@@ -113,7 +113,7 @@ describe('changes of the state', () => {
     expect(store.rows).toHaveLength(atTheEnd);
   });
 
-  it('have only what was current, when everything else was compacted before they are gone through', () => {
+  it('contain only the current versions if the others are compacted before iteration', () => {
     const machine = machineWithKeys(SOME_KEYS);
     const store = new RowStore().save(machine.state.takeChanges());
     rewriteOn(machine);
@@ -144,7 +144,7 @@ describe('changes of the state', () => {
     expect(tally(rowsIn(machine.state.takeChanges())).gone).toBe(MANY_WRITES - atOnce);
   });
 
-  it('delete no more rows with one entry when all the versions are of one key, and can be restored from in between', () => {
+  it('delete a bounded number of rows per entry for a single key too, and can be restored mid-sweep', () => {
     const machine = new TestMachine();
     const store = new RowStore();
     for (let number = 0; number < WRITES_OF_ONE_KEY; number += HOT_WRITES_PER_ENTRY)
@@ -228,7 +228,7 @@ describe('changes of the state', () => {
     expect(rowsIn(second.state.takeChanges())).toEqual(rowsIn(machine.state.takeChanges()));
   });
 
-  it('cut an answer that holds much into rows of bounded size, which all go when it is acknowledged', () => {
+  it('split a large response into rows of bounded size, and delete them all when it is acknowledged', () => {
     const machine = machineWithKeys(1);
     machine.run(...Array.from({ length: BIG_RECORDS }, (_, at) => put(`big/${at}`, 'x'.repeat(MAX_VALUE_BYTES))));
     const store = new RowStore().save(machine.state.takeChanges());
@@ -247,7 +247,7 @@ describe('changes of the state', () => {
     expect(tally(ofSection(after, SECTIONS.sessionOutcomes))).toEqual({ written: 0, gone: parts.length });
   });
 
-  it('keep the order of queues, by creation and not by the last write, and who holds', () => {
+  it('preserve lock holders and queue order, which is by creation and not by last write', () => {
     const machine = new TestMachine();
     machine.run(grant(1), grant(2), grant(3), enter('x', 3), enter('x', 1), enter('x', 2));
     machine.run(put(`locks/x/${lease(3)}`, 'renamed', { keepLease: true }));

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import type { StateRow } from '../rows/state-rows.js';
-import { live, lives } from '../test-support/arbitrary-life.js';
+import { applyStep, workloads } from '../test-support/arbitrary-workload.js';
 import { everythingReadable } from '../test-support/everything-readable.js';
 import { expectSame } from '../test-support/expect-same.js';
 import { RowStore, rowsOf, withoutPositions } from '../test-support/row-store.js';
@@ -27,23 +27,23 @@ function sweptRows(machine: TestMachine, store: RowStore): StateRow[] {
 }
 
 describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () => {
-  it('reads like the one that went on living, and answers all that comes later in the same way', () => {
+  it('reads like the original, and gives the same results for all later entries', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), (before, after) => {
+      fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const machine = new TestMachine();
         const store = new RowStore();
         for (const step of before) {
           if (step.type === 'take') store.save(machine.state.takeChanges());
-          else live(machine, step);
+          else applyStep(machine, step);
         }
         store.save(machine.state.takeChanges());
         const second = new TestMachine();
-        live(second, { type: 'bulk', keys: 2 });
+        applyStep(second, { type: 'bulk', keys: 2 });
         store.restoreInto(second.state, positionOf(machine));
         expectSame(everythingReadable(second.state), everythingReadable(machine.state));
         for (const step of after) {
           if (step.type === 'take') store.save(second.state.takeChanges());
-          else expectSame(live(second, step), live(machine, step));
+          else expectSame(applyStep(second, step), applyStep(machine, step));
         }
         expectSame(everythingReadable(second.state), everythingReadable(machine.state));
         store.save(second.state.takeChanges());
@@ -55,16 +55,16 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
     );
   });
 
-  it('has the rows that a machine has which is asked for them only at the end', () => {
+  it('has the same rows as a machine that takes a single checkpoint at the end', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), (steps) => {
+      fc.property(workloads(STEPS_BEFORE), (steps) => {
         const machine = new TestMachine();
         const withoutCheckpoints = new TestMachine();
         const store = new RowStore();
         for (const step of steps) {
-          live(withoutCheckpoints, step);
+          applyStep(withoutCheckpoints, step);
           if (step.type === 'take') store.save(machine.state.takeChanges());
-          else live(machine, step);
+          else applyStep(machine, step);
         }
         store.save(machine.state.takeChanges());
         const { compactRevision } = machine.state;
@@ -77,29 +77,34 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
     );
   });
 
-  it('is the same beside whatever other state, of which nothing is left', () => {
+  it('is the same when restored over a diverged state, of which nothing remains', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), lives(STEPS_AFTER), (common, after, diverging) => {
-        const [machine, other] = [new TestMachine(), new TestMachine()];
-        for (const step of common) expectSame(live(other, step), live(machine, step));
-        for (const step of after) live(machine, step);
-        for (const step of diverging) live(other, step);
-        const rows = rowsOf(machine.state);
-        new RowStore().save([rows]).restoreInto(other.state, positionOf(machine));
-        expectSame(everythingReadable(other.state), everythingReadable(machine.state));
-        for (const step of diverging) expectSame(live(other, step), live(machine, step));
-        expectSame(everythingReadable(other.state), everythingReadable(machine.state));
-      }),
+      fc.property(
+        workloads(STEPS_BEFORE),
+        workloads(STEPS_AFTER),
+        workloads(STEPS_AFTER),
+        (common, after, diverging) => {
+          const [machine, other] = [new TestMachine(), new TestMachine()];
+          for (const step of common) expectSame(applyStep(other, step), applyStep(machine, step));
+          for (const step of after) applyStep(machine, step);
+          for (const step of diverging) applyStep(other, step);
+          const rows = rowsOf(machine.state);
+          new RowStore().save([rows]).restoreInto(other.state, positionOf(machine));
+          expectSame(everythingReadable(other.state), everythingReadable(machine.state));
+          for (const step of diverging) expectSame(applyStep(other, step), applyStep(machine, step));
+          expectSame(everythingReadable(other.state), everythingReadable(machine.state));
+        },
+      ),
       { seed: SEED, numRuns: DIVERGED_STATE_RUNS },
     );
   });
 
-  it('gives out none of its rows again, and ends with those of the one that went on living', () => {
+  it('does not report restored rows as changes, and ends with the same rows as the original', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), (before, after) => {
+      fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const machine = new TestMachine();
         const store = new RowStore();
-        for (const step of before) if (step.type !== 'take') live(machine, step);
+        for (const step of before) if (step.type !== 'take') applyStep(machine, step);
         store.save(machine.state.takeChanges());
         const second = new TestMachine();
         const secondStore = new RowStore().save([store.rows]);
@@ -107,7 +112,7 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
         expectSame([...second.state.takeChanges()].flat().length, META_ROWS);
         for (const step of after) {
           if (step.type === 'take') secondStore.save(second.state.takeChanges());
-          else expectSame(live(second, step), live(machine, step));
+          else expectSame(applyStep(second, step), applyStep(machine, step));
         }
         const { compactRevision } = machine.state;
         const expected = withoutPositions(sweptRows(machine, store), compactRevision);
@@ -119,19 +124,19 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
 
   it('is what was there when the changes were taken, whatever happens before they are read', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), lives(STEPS_AFTER), (before, after) => {
+      fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const machine = new TestMachine();
         const store = new RowStore();
         for (const step of before) {
           if (step.type === 'take') store.save(machine.state.takeChanges());
-          else live(machine, step);
+          else applyStep(machine, step);
         }
         const then = everythingReadable(machine.state);
         const position = positionOf(machine);
         const changes = machine.state.takeChanges();
         const atOnce = [...changes];
         for (const step of after) {
-          live(machine, step);
+          applyStep(machine, step);
           if (step.type === 'take') machine.state.takeChanges();
         }
         expectSame([...changes], atOnce);

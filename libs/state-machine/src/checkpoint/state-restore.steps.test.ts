@@ -52,7 +52,7 @@ const missing = (): never => {
   throw new Error('nobody stands in this queue');
 };
 
-describe('a restore of much', () => {
+describe('a restore of a large state', () => {
   it('is prepared step by step, and is the same as one that is finished at once', () => {
     const prepared = new StateMachine();
     const restore = prepared.beginRestore();
@@ -81,14 +81,14 @@ describe('a restore of much', () => {
     expect(() => restore.add([])).toThrow('rows after the last one');
   });
 
-  it('is over when a step finds that something is missing', () => {
+  it('fails when a step finds that something is missing', () => {
     const restore = new StateMachine().beginRestore();
     expect(() => restore.prepare()).toThrow(CorruptStateRows);
     expect(() => restore.prepare()).toThrow('after the end');
   });
 });
 
-describe('a restore beside another state', () => {
+describe('a restore over an existing state', () => {
   it('shares the records that are the same in both, and no others', () => {
     const machine = new TestMachine();
     machine.run(put('same', 'old'), put('changed', 'old'), put('gone', 'old'));
@@ -103,7 +103,7 @@ describe('a restore beside another state', () => {
     for (const name of ['changed', 'gone', 'fresh']) expectSame(present.get(key(name)), machine.state.get(key(name)));
   });
 
-  it('takes nothing from one that went another way, though keys and revisions are the same', () => {
+  it('reuses no record of a diverged state, even if keys and revisions match', () => {
     const [right, wrong] = [new TestMachine(), new TestMachine()];
     right.run(put('a', 'right'), put('b', 'b'.repeat(MAX_WORK_PER_STEP)));
     wrong.run(put('a', 'wrong'), put('b', 'x'.repeat(MAX_WORK_PER_STEP)));

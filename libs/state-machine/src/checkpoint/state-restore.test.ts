@@ -193,7 +193,7 @@ const DAMAGES: readonly (readonly [string, Damage, string])[] = [
 ];
 
 describe('restore', () => {
-  it('gives a machine that reads like the one whose rows they are', () => {
+  it('gives a machine that reads like the one that produced the rows', () => {
     expect(everythingReadable(restored(ROWS, POSITION))).toEqual(everythingReadable(MACHINE.state));
   });
 
@@ -203,7 +203,7 @@ describe('restore', () => {
     expect(everythingReadable(machine)).toEqual(everythingReadable(new StateMachine()));
   });
 
-  it('takes the rows of any state there can be, also those only strange clients bring about', () => {
+  it('accepts the rows of any reachable state, including those produced by unusual commands', () => {
     fc.assert(
       fc.property(fc.array(arbitraryBatch, { maxLength: 12 }), (batches) => {
         const machine = new TestMachine();
@@ -243,7 +243,7 @@ describe('restore', () => {
   });
 });
 
-describe('rows that are not those of a state', () => {
+describe('invalid state rows', () => {
   it.each(DAMAGES)('are refused when %s, and the state stays', (_name, damage, reason) => {
     const machine = new TestMachine();
     machine.run(put('mine', ''));
@@ -302,7 +302,7 @@ describe('rows that are not those of a state', () => {
     expect(() => restored([...rows, ...keyed], position)).toThrow('more idempotency keys');
   });
 
-  it('are refused as such or taken, but bring nothing down, whichever byte of them differs', () => {
+  it('either restore or throw CorruptStateRows, whichever byte is changed', () => {
     fc.assert(
       fc.property(fc.nat(ROWS.length - 1), fc.nat(), fc.integer({ min: 1, max: 255 }), (at, anywhere, change) => {
         const { key, value } = ROWS[at] ?? { key: new Uint8Array(0), value: new Uint8Array(0) };

@@ -6,7 +6,7 @@ const SIZES = [0, 1, SMALL_VALUE_BYTES, SMALL_VALUE_BYTES + 1, 300, SHARED_VALUE
 const ROUNDS = 20;
 
 describe('byte pool', () => {
-  it('gives arrays of every size, none over another, that hold on to one window at most', () => {
+  it('returns non-overlapping arrays of any size, each retaining at most one window', () => {
     const pool = new BytePool();
     const originals = Array.from({ length: ROUNDS * SIZES.length }, (_, index) =>
       new Uint8Array(SIZES[index % SIZES.length] ?? 0).fill(index),

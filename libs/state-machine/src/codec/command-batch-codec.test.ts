@@ -36,7 +36,7 @@ describe('command batch codec', () => {
     );
   });
 
-  it('tells leases and short values from those before them that are nearly the same', () => {
+  it('distinguishes lease ids and short values from similar preceding ones', () => {
     const values = ['ab', 'ab', 'ac', 'bc', 'b', '', 'b', 'bc'].map((value) => put('a', value));
     const leases = [1, 1, 2, 2 ** 56, 2 ** 57, 1].map((number) => grant(number));
     expect(roundTrip(batchOf(...values, ...leases))).toEqual(batchOf(...values, ...leases));
@@ -50,7 +50,7 @@ describe('command batch codec', () => {
     }
   });
 
-  it('takes random bytes for malformed, or for the one batch that is written with them', () => {
+  it('rejects random bytes as malformed, unless they are the exact encoding of a batch', () => {
     const noise = fc.tuple(fc.constantFrom(HEADER, [1, 1], [2, 2], []), fc.uint8Array({ maxLength: 60 }));
     fc.assert(
       fc.property(noise, ([header, tail]) => {
@@ -118,7 +118,7 @@ describe('command batch codec', () => {
     expect(() => keyed(`${longestKey}i`)).toThrow(MalformedCommandBatch);
   });
 
-  it('gives up on transactions that are nested beyond all measure, instead of running out of stack', () => {
+  it('rejects excessively nested transactions instead of overflowing the stack', () => {
     // Type, no comparisons, one success operation: the next transaction.
     const nested = Array.from({ length: ABSURD_DEPTH }, () => [3, 0, 1]).flat();
     expect(() => decodeCommandBatch(Uint8Array.from([...HEADER, ...nested]))).toThrow('nested too deep');
@@ -155,7 +155,7 @@ describe('command batch codec', () => {
       'too few sequences',
       { origin: { type: 'session', leaseId: lease(1), acknowledgedThrough: 0, sequences: [] }, commands: [grant(1)] },
     ],
-  ] satisfies [string, CommandBatch][])('takes %s for a bug of the caller', (_name, batch) => {
+  ] satisfies [string, CommandBatch][])('treats %s as a bug in the caller', (_name, batch) => {
     expect(() => encodeCommandBatch(batch)).toThrow(expect.objectContaining({ name: 'InvariantViolation' }));
   });
 

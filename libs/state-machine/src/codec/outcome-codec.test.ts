@@ -40,7 +40,7 @@ describe('outcome encoding', () => {
     );
   });
 
-  it('takes no part of an outcome for one', () => {
+  it('rejects a truncated outcome', () => {
     fc.assert(
       fc.property(arbitraryOutcome, fc.nat(), (outcome, cut) => {
         const bytes = encoded(outcome);

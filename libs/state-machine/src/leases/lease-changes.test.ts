@@ -30,7 +30,7 @@ describe('lease', () => {
     expect(leaseChanges).toMatchObject([{ type: 'granted', leaseId: lease(3) }]);
   });
 
-  it('is granted once: whoever repeats the grant learns that it is there', () => {
+  it('is granted once: a repeated grant gets LEASE_EXISTS', () => {
     const machine = new TestMachine();
     const { outcomes, leaseChanges, revisions } = machine.run(grant(1), grant(1));
     expect(outcomes).toMatchObject([{ type: 'leaseGranted', revision: 1, ttlMs: TTL_MS }, { code: 'LEASE_EXISTS' }]);
@@ -86,7 +86,7 @@ describe('lease', () => {
 });
 
 describe('expiry of a lease, FAILURE-MODES 39', () => {
-  it('ends it in the term of the leader that counted it out', () => {
+  it('ends the lease in the term of the leader that timed it out', () => {
     const machine = new TestMachine();
     machine.run(grant(1), enter('x', 1));
     expect(machine.run(expire(1, 1))).toMatchObject({

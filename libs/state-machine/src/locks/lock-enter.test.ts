@@ -18,7 +18,7 @@ function restart({ state }: TestMachine, store: RowStore = new RowStore()): void
 }
 
 describe('lockEnter', () => {
-  it('finds its ticket when repeated, and never takes a read lock for a write lock', () => {
+  it('finds its queue entry when repeated, and never mistakes a read lock for a write lock', () => {
     const machine = withLeases();
     const read = lockEnter('a', 1, { mode: 'shared', caller: '0' });
     const first = machine.do(read);
@@ -39,7 +39,7 @@ describe('lockEnter', () => {
     expect(withLeases().do(command)).toMatchObject({ code: 'MALFORMED' });
   });
 
-  it('gives no meaning to a key that merely looks like a ticket', () => {
+  it('ignores a key that only looks like a queue entry', () => {
     const machine = withLeases();
     machine.do(put(`locks/a/${lease(1)}.c`, '{"mode":"shared"}', { leaseId: lease(1) }));
     restart(machine);

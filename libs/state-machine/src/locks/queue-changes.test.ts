@@ -15,7 +15,7 @@ const machineWithLeases = (count = 4): TestMachine => {
 const padded = (name: string, number: number): string => `locks/${name}/${lease(number)}`;
 
 describe('entering a lock', () => {
-  it('takes it when it is free: the token is the revision that created the key, and a grant tells of it', () => {
+  it('acquires a free lock and reports a grant whose token is the revision that created the key', () => {
     const machine = machineWithLeases();
     const { outcomes, grants, revisions } = machine.run(enter('orders/42', 1, { value: '{"mode":"exclusive"}' }));
     expect(outcomes).toEqual([{ type: 'acquired', revision: 2, fencingToken: 2 }]);
@@ -45,7 +45,7 @@ describe('entering a lock', () => {
     expect(machine.state.queueEntry('locks', 'y', lease(2))).toBeNull();
   });
 
-  it('again finds the place that the lease has, with the same token and an unchanged value', () => {
+  it('again returns the existing queue entry of the lease, with the same token and value', () => {
     const machine = machineWithLeases();
     machine.run(enter('x', 1, { value: 'first' }), enter('x', 2));
     const repeated = machine.run(enter('x', 1, { value: 'second' }), enter('x', 2), enter('x', 1, { wait: false }));
@@ -57,7 +57,7 @@ describe('entering a lock', () => {
     expect(text(machine.state.get(key(padded('x', 1)))?.value ?? new Uint8Array(0))).toBe('first');
   });
 
-  it('keeps its token when the value of its key is written anew, as a proclamation does', () => {
+  it('keeps its token when the value of its key is overwritten, as by a proclamation', () => {
     const machine = machineWithLeases();
     machine.run(enter('x', 1, { value: 'first' }));
     machine.do(put(padded('x', 1), 'second', { leaseId: lease(1) }));
@@ -102,7 +102,7 @@ describe('leaving a lock', () => {
     expect(revisions).toHaveLength(1);
   });
 
-  it('while waiting grants nothing to anybody; of a stranger it changes nothing', () => {
+  it('as a waiter causes no grant, and changes nothing for a lease that is not queued', () => {
     const machine = machineWithLeases();
     machine.run(enter('x', 1), enter('x', 2), enter('x', 3));
     expect(machine.run(leave('x', 2, true))).toMatchObject({ outcomes: [{ left: true }], grants: [] });
@@ -113,7 +113,7 @@ describe('leaving a lock', () => {
     expect(machine.run(leave('x', 1)).grants).toMatchObject([{ leaseId: lease(3) }]);
   });
 
-  it('only if waiting is too late when the grant came first, and says which', () => {
+  it('only if still waiting keeps a lock that was already granted, and returns its token', () => {
     const machine = machineWithLeases();
     machine.run(enter('x', 1), enter('x', 2), leave('x', 1));
     expect(machine.run(leave('x', 2, true))).toMatchObject({
@@ -130,7 +130,7 @@ describe('leaving a lock', () => {
 });
 
 describe('end of a lease, FAILURE-MODES 37', () => {
-  it('passes its locks on in one revision, skipping whoever ends with it', () => {
+  it('passes its locks to the next live waiters in one revision', () => {
     const machine = machineWithLeases();
     machine.run(enter('x', 1), enter('y', 1), enter('x', 2), enter('y', 3), enter('x', 3));
     expect(machine.run(revoke(2)).grants).toEqual([]);
@@ -145,7 +145,7 @@ describe('end of a lease, FAILURE-MODES 37', () => {
 });
 
 describe('evicting the holder', () => {
-  it('removes whoever it is and grants the next; of a free lock there is none', () => {
+  it('removes the current holder and grants the lock to the next waiter; a free lock is unchanged', () => {
     const machine = machineWithLeases();
     machine.run(enter('x', 1), enter('x', 2));
     expect(machine.run(evict('x'))).toMatchObject({
@@ -159,7 +159,7 @@ describe('evicting the holder', () => {
 describe('lock key written by another etcd client', () => {
   const foreign = (number: number) => put(`locks/x/${number.toString(16)}`, '', { leaseId: lease(number) });
 
-  it('stands in the same queue: it excludes our clients, and ours exclude it', () => {
+  it('joins the same queue: it excludes our clients, and ours exclude it', () => {
     const machine = machineWithLeases();
     expect(machine.run(foreign(1)).grants).toMatchObject([{ name: 'x', leaseId: lease(1), fencingToken: 2 }]);
     expect(machine.run(enter('x', 2), foreign(3)).outcomes[0]).toMatchObject({ type: 'queued' });
@@ -170,7 +170,7 @@ describe('lock key written by another etcd client', () => {
     expect(machine.state.queueNames('locks', '')).toEqual([]);
   });
 
-  it('beside our own key of the same lease is a second place, given up with the first', () => {
+  it('is removed together with our own key of the same lease', () => {
     const machine = machineWithLeases();
     const own = put(padded('x', 1), '', { leaseId: lease(1) });
     machine.run(enter('x', 2), foreign(1), enter('y', 1), own);
@@ -181,7 +181,7 @@ describe('lock key written by another etcd client', () => {
     expect(machine.run(evict('x')).grants).toMatchObject([{ leaseId: lease(3) }]);
   });
 
-  it('beside our own key was a place of its own when entries of that time were new', () => {
+  it('is a separate queue entry from our own key of the same lease under an older behaviour', () => {
     const machine = machineWithLeases();
     machine.behaviour = BEHAVIOURS.limitedAnswers;
     machine.run(foreign(1), put(padded('x', 1), '', { leaseId: lease(1) }), enter('x', 2));
@@ -201,7 +201,7 @@ describe('lock key written by another etcd client', () => {
     expect(machine.state.get(key(padded('y', 1)))).not.toBeNull();
   });
 
-  it('that gave its place up does not come back in front of those who hold since', () => {
+  it('that lost its queue entry cannot re-enter ahead of later holders', () => {
     const machine = machineWithLeases();
     machine.run(enter('y', 1), enter('y', 2), put(padded('y', 1), ''));
     const back = put(padded('y', 1), '', { leaseId: lease(1) });
@@ -212,7 +212,7 @@ describe('lock key written by another etcd client', () => {
     expect(machine.do(enter('y', 1))).toMatchObject({ type: 'queued', position: 1 });
   });
 
-  it('changed in value, as a proclaiming leader does, keeps place and token', () => {
+  it('keeps its position and token when its value changes, as in a proclamation', () => {
     const machine = machineWithLeases();
     machine.run(enter('x', 1));
     const { grants } = machine.run(put(padded('x', 1), 'proclaimed', { keepLease: true }));
@@ -225,7 +225,7 @@ describe('lock key written by another etcd client', () => {
 });
 
 describe('queues as a whole', () => {
-  it('are listed by prefix in key order while somebody stands in them', () => {
+  it('are listed by prefix in key order while they are not empty', () => {
     const machine = machineWithLeases();
     machine.run(enter('orders/2', 1), enter('orders/1', 1), enter('other', 1), compact(3));
     expect(machine.state.queueNames('locks', 'orders/')).toEqual(['orders/1', 'orders/2']);

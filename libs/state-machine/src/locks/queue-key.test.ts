@@ -4,7 +4,7 @@ import { lease } from '../test-support/commands.js';
 
 const ENTRY_ID = { space: 'locks', name: 'orders/42', leaseId: lease(0xabc) } as const;
 
-describe('key of a place in a queue', () => {
+describe('key of a queue entry', () => {
   it('is read back in both spellings: ours, and the one of other etcd clients', () => {
     expect(queueKey(ENTRY_ID)).toBe('locks/orders/42/0000000000000abc');
     expect(unpaddedQueueKey(ENTRY_ID)).toBe('locks/orders/42/abc');

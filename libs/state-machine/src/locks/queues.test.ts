@@ -42,7 +42,7 @@ const contentsOf = (queues: Queues) =>
   }));
 
 describe('queues that are restored', () => {
-  it('are those that were entered one after the other, in whatever order their keys come', () => {
+  it('equal queues built entry by entry, in whatever order their keys arrive', () => {
     const order = fc
       .array(fc.constantFrom(...NAMES), { maxLength: MAX_ENTRIES })
       .map(recordsOf)

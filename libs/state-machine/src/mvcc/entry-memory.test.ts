@@ -41,7 +41,7 @@ function memoryPerByte(machine: StateMachine, names: readonly string[]): number 
 describe('memory of log entries', () => {
   const names = Array.from({ length: FLAGS }, (_, index) => `flag/${index}`);
 
-  it('does not stay for the small values that were written by entries with large operands', () => {
+  it('is not retained by small values that entries with large operands wrote', () => {
     const machine = new StateMachine();
     for (const name of names) applyTogether(machine, setFlag(name));
     expect(memoryPerByte(machine, names)).toBeLessThanOrEqual(MAX_ENTRY_BYTES_PER_VALUE_BYTE);
@@ -50,13 +50,13 @@ describe('memory of log entries', () => {
   it.each([
     ['before', [put('small', FLAG), setFlag('flag')]],
     ['after', [setFlag('flag'), put('small', FLAG)]],
-  ])('does not stay for a small value that came in one message %s such an entry', (_when, commands) => {
+  ])('is not retained by a small value that arrived in one message %s such an entry', (_when, commands) => {
     const machine = new StateMachine();
     applyTogether(machine, ...commands);
     expect(memoryPerByte(machine, ['small', 'flag'])).toBeLessThanOrEqual(MAX_ENTRY_BYTES_PER_VALUE_BYTE);
   });
 
-  it('stays as it is for entries that are values for the most part: copying them would cost every put', () => {
+  it('is shared when entries consist mostly of values: copying would slow down every put', () => {
     const machine = new StateMachine();
     applyTogether(machine, put('a', FLAG), put('b', FLAG));
     const [first, second] = ['a', 'b'].map((name) => machine.get(key(name))?.value.buffer);

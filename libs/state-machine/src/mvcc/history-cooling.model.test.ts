@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MAX_ALWAYS_HOT_BYTES } from './history-cooling.js';
 import { key } from '../ids.js';
 import { KEYS } from '../test-support/arbitrary-history.js';
-import { live, lives, type LifeStep } from '../test-support/arbitrary-life.js';
+import { applyStep, workloads, type WorkloadStep } from '../test-support/arbitrary-workload.js';
 import { rawReadResults, everythingReadable } from '../test-support/everything-readable.js';
 import { expectSame, withPlainRecords } from '../test-support/expect-same.js';
 import { RowStore } from '../test-support/row-store.js';
@@ -56,10 +56,10 @@ function hotBytesIn({ machine }: Node): number {
 }
 
 /** Applies the steps to both machines, and checks that every entry has the same result. */
-function applyToBoth(node: Node, hot: TestMachine, steps: readonly LifeStep[]): void {
+function applyToBoth(node: Node, hot: TestMachine, steps: readonly WorkloadStep[]): void {
   for (const step of steps) {
     if (step.type === 'take') node.take();
-    else expectSame(live(node.machine, step), live(hot, step));
+    else expectSame(applyStep(node.machine, step), applyStep(hot, step));
   }
 }
 
@@ -69,8 +69,8 @@ describe('a state of which old values are in the checkpoint only', () => {
     fc.assert(
       fc.property(
         hotHistoryLimits,
-        lives(STEPS_BEFORE),
-        lives(STEPS_AFTER),
+        workloads(STEPS_BEFORE),
+        workloads(STEPS_AFTER),
         (maxHotHistoryBytes, before, [, ...after]) => {
           const node = new Node(maxHotHistoryBytes);
           const hot = new TestMachine();
@@ -103,14 +103,14 @@ describe('a state of which old values are in the checkpoint only', () => {
 
   it('gives out the same rows as one that has all of them in memory', () => {
     fc.assert(
-      fc.property(lives(STEPS_BEFORE), (steps) => {
+      fc.property(workloads(STEPS_BEFORE), (steps) => {
         const node = new Node(0);
         const hot = new Node(Infinity);
         for (const step of steps) {
           if (step.type === 'take') {
             node.take();
             hot.take();
-          } else expectSame(live(node.machine, step), live(hot.machine, step));
+          } else expectSame(applyStep(node.machine, step), applyStep(hot.machine, step));
         }
         node.take();
         hot.take();

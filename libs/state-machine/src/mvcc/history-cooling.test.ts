@@ -91,7 +91,7 @@ describe('values of old versions', () => {
     expect(machine.state.hotHistoryBytes).toBe(0);
   });
 
-  it('stay when another checkpoint than the one that was saved has them', () => {
+  it('stay in memory while the checkpoint that contains them is not yet saved', () => {
     const machine = new TestMachine({ maxHotHistoryBytes: 0 });
     machine.run(put('a', LONG));
     const savedAt = machine.state.lastApplied;
@@ -109,7 +109,7 @@ describe('values of old versions', () => {
     ]);
   });
 
-  it('stay while whatever can be seen from the checkpoint on needs them', () => {
+  it('stay in memory if they were still current at the last checkpoint', () => {
     const machine = new TestMachine({ maxHotHistoryBytes: 0 });
     machine.run(put('a', LONG));
     machine.run(put('b', LONG));
@@ -132,7 +132,7 @@ describe('values of old versions', () => {
     expect(hotVersions(machine, key('b'))).toEqual([[3, true]]);
   });
 
-  it('stay, the newest of them, as far as there is room', () => {
+  it('stay in memory up to the byte limit, newest first', () => {
     const machine = new TestMachine({ maxHotHistoryBytes: 2 * LONG.length });
     for (let count = 0; count < 5; count += 1) machine.run(put('a', LONG));
     checkpoint(machine);
@@ -159,7 +159,7 @@ describe('values of old versions', () => {
     ]);
   });
 
-  it('stay in answers that were given and may be asked for again', () => {
+  it('stay in cached responses that a retry may need', () => {
     const machine = new TestMachine({ maxHotHistoryBytes: 0 });
     machine.run(grant(1), put('a', LONG));
     const overwrite = new Map([[1, put('a', LONG, { wantPrevious: true })]]);
@@ -173,7 +173,7 @@ describe('values of old versions', () => {
     expect(answer).toMatchObject({ previous: { value: bytes(LONG) } });
   });
 
-  it('of deleted keys leave as others do, and a new key of that name has its own', () => {
+  it('are evicted for deleted keys too, while a recreated key keeps its current value', () => {
     const machine = new TestMachine({ maxHotHistoryBytes: 0 });
     machine.run(put('a', LONG));
     machine.run(del('a'));
@@ -185,7 +185,7 @@ describe('values of old versions', () => {
     expect(machine.state.get(A)?.value).toEqual(bytes(LONG));
   });
 
-  it('leave little by little, also when one revision has made a great many of them old', () => {
+  it('are evicted gradually, even when one revision supersedes many of them', () => {
     const machine = new TestMachine({ maxHotHistoryBytes: 0 });
     const names = Array.from({ length: MANY_KEYS }, (_, at) => `k/${at}`);
     for (let at = 0; at < names.length; at += 100)
@@ -212,7 +212,7 @@ describe('values of old versions', () => {
     expect(machine.state.hotHistoryBytes).toBe(0);
   });
 
-  it('are not read into memory again by a restart, but for those that there is room for', () => {
+  it('are loaded by a restart only up to the memory limit', () => {
     const machine = new TestMachine();
     for (let count = 0; count < 10; count += 1) machine.run(put('a', LONG), put('b', LONG));
     const store = checkpoint(machine);

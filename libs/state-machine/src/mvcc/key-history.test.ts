@@ -79,7 +79,7 @@ describe('history of a key', () => {
     );
   });
 
-  it('drops no more at once than it is told to, but never leaves a deletion in front', () => {
+  it('drops versions in bounded batches, and never leaves a tombstone as the oldest version', () => {
     // Two deletions never follow one another.
     const histories = arbitraryHistory.map((versions) =>
       versions.map((version, index) =>

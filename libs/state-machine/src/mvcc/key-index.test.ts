@@ -64,7 +64,7 @@ describe('key index', () => {
     expect(new KeyIndex<string>().count(ALL)).toBe(0);
   });
 
-  it('takes a second add or a delete of a stranger for the bug that it is', () => {
+  it('treats a duplicate add, or a delete of an unknown key, as a bug', () => {
     const index = new KeyIndex<string>();
     expect(() => index.delete('a')).toThrow('empty index');
     index.add('a');

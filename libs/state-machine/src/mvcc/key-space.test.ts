@@ -119,7 +119,7 @@ describe('compaction, FAILURE-MODES 47', () => {
     expect(machine.state.getAt(key('b'), revision(7))).toMatchObject({ createRevision: 7, version: 1 });
   });
 
-  it('refuses events from the compacted revision on down, and gives those above it with what was there before', () => {
+  it('refuses events at or below the compacted revision, and returns later ones with their previous records', () => {
     const machine = machineWithHistory();
     expect(machine.state.eventsFrom(revision(0), 10)).toHaveLength(5);
     machine.run(compact(4));

@@ -15,7 +15,7 @@ const command = fc.oneof(
   { weight: 1, arbitrary: fc.constant(delPrefix('b/')) },
 );
 
-it('gives of a range at each older revision what it gave when that was the current one', () => {
+it('reads a range at each older revision as it was when that revision was current', () => {
   fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 40 }), fc.nat(), (commands, compacted) => {
       const machine = new TestMachine();

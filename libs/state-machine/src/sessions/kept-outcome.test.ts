@@ -44,7 +44,7 @@ describe('answers that are remembered for exactly-once', () => {
     expectSame(request(machine, 1), first);
   });
 
-  it('are what was answered, and count as much, however many responses they have', () => {
+  it('equal the original outcome and have the same size, for any number of responses', () => {
     const responses = fc.oneof(
       { weight: 20, arbitrary: fc.constant(nothingDeleted) },
       {

@@ -50,7 +50,7 @@ function sessionWith(...outcomes: readonly Outcome[]): Sessions {
 }
 
 describe('changes of sessions', () => {
-  it('are told once, and the outcomes are recalled before and after', () => {
+  it('are reported once, and outcomes can be recalled before and after', () => {
     const sessions = sessionWith(SMALL, SMALL);
     expect(sessions.takeChanges()).toMatchObject({
       sessions: [],
@@ -67,7 +67,7 @@ describe('changes of sessions', () => {
     expect(sessions.takeChanges()).toEqual({ sessions: [], gone: [], outcomes: [] });
   });
 
-  it('leave out what was acknowledged before it was ever told', () => {
+  it('omit outcomes that were acknowledged before they were reported', () => {
     const sessions = sessionWith(SMALL, SMALL);
     sessions.acknowledge(ID, 1);
     expect(sessions.takeChanges()).toMatchObject({
@@ -100,7 +100,7 @@ describe('changes of sessions', () => {
     });
   });
 
-  it('put a note in the place of an answer that is forgotten, and no row is written and deleted at once', () => {
+  it('replace an evicted response with ANSWER_FORGOTTEN, and never write and delete the same row', () => {
     const sessions = sessionWith(SMALL, deletedWith(RECORDS_TOO_MANY));
     sessions.takeChanges();
     expect(sessions.forgetLargest()).toEqual([ID]);
@@ -136,7 +136,7 @@ describe('changes of sessions', () => {
   });
 });
 
-describe('sessions that hold too much together', () => {
+describe('sessions whose outcomes together exceed the byte limit', () => {
   const THIRD = Math.ceil(RECORDS_TOO_MANY / 3);
   const sessionsLosingOutcomes = (...held: readonly (readonly [number, number])[]): readonly LeaseId[] => {
     const sessions = new Sessions();
@@ -148,13 +148,13 @@ describe('sessions that hold too much together', () => {
     expect(sessionsLosingOutcomes([1, THIRD], [2, THIRD])).toEqual([]);
   });
 
-  it('forget those that hold most first, whoever came first', () => {
+  it('evict from the largest sessions first, regardless of insertion order', () => {
     expect(sessionsLosingOutcomes([1, 1], [2, THIRD], [3, 2 * THIRD])).toEqual([lease(3)]);
     expect(sessionsLosingOutcomes([3, THIRD], [1, THIRD], [2, THIRD])).toEqual([lease(1)]);
     expect(sessionsLosingOutcomes([1, THIRD], [2, THIRD], [3, THIRD])).toEqual([lease(1)]);
   });
 
-  it('count long keys, too, which a checkpoint has in full', () => {
+  it('count long keys too, because a checkpoint stores them in full', () => {
     const record = { ...recordOf(0), key: key('k'.repeat(MAX_KEY_BYTES)) };
     const sessions = new Sessions();
     for (let bytes = 0, number = 1; bytes <= MAX_ALL_SESSIONS_OUTCOME_BYTES; number += 1) {
@@ -165,7 +165,7 @@ describe('sessions that hold too much together', () => {
     expect(sessions.forgetLargest()).not.toEqual([]);
   });
 
-  it('forget little at one entry, for which all nodes stand still', () => {
+  it('evict a bounded amount per entry, because applying it blocks every node', () => {
     const held = Array.from({ length: RECORDS_TOO_MANY }, (_, index) => [index + 1, 1] as const);
     const forgotten = sessionsLosingOutcomes(...held).length * MAX_VALUE_BYTES;
     expect(forgotten).toBeGreaterThanOrEqual(FORGOTTEN_OUTCOME_BYTES);

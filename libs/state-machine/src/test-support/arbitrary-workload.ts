@@ -8,7 +8,7 @@ import { compact, grant, lease, put, txn } from './commands.js';
 import type { TestMachine } from './test-machine.js';
 
 /** One step of a generated workload: an entry of any origin, an entry without a command, or a checkpoint (`take`). */
-export type LifeStep =
+export type WorkloadStep =
   | { readonly type: 'plain'; readonly commands: readonly Command[] }
   /** Commands proposed under `BEHAVIOURS.first`. */
   | { readonly type: 'old'; readonly commands: readonly Command[] }
@@ -35,7 +35,7 @@ const MAX_SEQUENCE = 8;
 const sequences = fc.integer({ min: 1, max: MAX_SEQUENCE });
 const idempotencyKeys = fc.constantFrom('k1', 'k2', 'k3', 'k4');
 
-const step: fc.Arbitrary<LifeStep> = fc.oneof(
+const step: fc.Arbitrary<WorkloadStep> = fc.oneof(
   {
     weight: 8,
     arbitrary: fc.record({
@@ -71,7 +71,7 @@ const step: fc.Arbitrary<LifeStep> = fc.oneof(
     weight: 2,
     arbitrary: fc
       .integer({ min: LEASES.length + 1, max: LEASES.length + 6 })
-      .map((number): LifeStep => ({ type: 'plain', commands: [grant(number)] })),
+      .map((number): WorkloadStep => ({ type: 'plain', commands: [grant(number)] })),
   },
   { weight: 1, arbitrary: fc.constant({ type: 'noCommand' as const }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('bulk' as const), keys: fc.integer({ min: 1, max: 9 }) }) },
@@ -91,13 +91,13 @@ const step: fc.Arbitrary<LifeStep> = fc.oneof(
 );
 
 /** Generates workloads. Each grants the leases first, so that most of its commands are not refused. */
-export const lives = (maxLength: number): fc.Arbitrary<readonly LifeStep[]> =>
+export const workloads = (maxLength: number): fc.Arbitrary<readonly WorkloadStep[]> =>
   fc
     .array(step, { maxLength, size: 'max' })
     .map((steps) => [{ type: 'plain', commands: LEASES.map((number) => grant(number)) }, ...steps]);
 
 /** Applies the step to the machine. Returns null for `noCommand`, and for `take`, which the caller must handle. */
-export function live(machine: TestMachine, step: LifeStep): ApplyResult | null {
+export function applyStep(machine: TestMachine, step: WorkloadStep): ApplyResult | null {
   switch (step.type) {
     case 'plain':
       return machine.run(...step.commands);
