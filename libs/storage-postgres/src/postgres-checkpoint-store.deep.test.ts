@@ -167,7 +167,7 @@ describe('connection lost in the middle of a save, FAILURE-MODES 27', () => {
   });
 });
 
-describe('persists beside checkpoints', () => {
+describe('log writes concurrent with checkpoints', () => {
   it('do not wait for a save, a view, or a compaction that is held up in the middle', async () => {
     const url = await createDatabase();
     const stores = await filledStores(url);
@@ -193,7 +193,7 @@ describe('persists beside checkpoints', () => {
     expect(entries.map(({ index }) => index)).toEqual(Array.from({ length: next - 6 }, (_, at) => at + 6));
   });
 
-  it('find the row of the store again after a person had its table rewritten', async () => {
+  it('find the store row again after VACUUM FULL has rewritten its table', async () => {
     const url = await createDatabase();
     const stores = await filledStores(url);
     await stores.checkpoints.save({ meta: meta(4), changes: [[row('a', 1)]] });
@@ -244,7 +244,7 @@ describe('views', () => {
     expect(new Set(turns).size).toBe(turns.length);
   });
 
-  it('that nobody reads are ended by the server, so that vacuum can go on, and say so', async () => {
+  it('are ended by the server when idle, so that vacuum can proceed, and then fail as unavailable', async () => {
     const url = await createDatabase();
     const logStore = new PostgresLogStore({ ...IDENTITY, url });
     const checkpoints = new PostgresCheckpointStore(logStore, SHORT_IDLE_MS);
@@ -270,7 +270,7 @@ describe('views', () => {
 });
 
 describe('compaction', () => {
-  it('leaves no row behind that nothing refers to: neither log, nor replaced states, nor stagings that were left', async () => {
+  it('leaves no unreferenced rows of the log, of replaced states or of abandoned stagings', async () => {
     const url = await createDatabase();
     const first = await filledStores(url);
     await first.checkpoints.save({ meta: meta(4), changes: [[row('old', 1)]] });
@@ -288,7 +288,7 @@ describe('compaction', () => {
     expect(await queryOnce(url, 'SELECT first_index FROM latchkey.log_batch')).toEqual([]);
   });
 
-  it('leaves a replaced state to the next one as soon as somebody waits for its end', async () => {
+  it('leaves a replaced state to the next compaction when it is aborted', async () => {
     const url = await createDatabase();
     const { checkpoints } = await filledStores(url);
     await checkpoints.save({ meta: meta(4), changes: [[row('old', 1)]] });
@@ -301,7 +301,7 @@ describe('compaction', () => {
     expect(await queryOnce(url, rows)).toEqual([]);
   });
 
-  it('drops what an earlier one could not, after it had moved the base', async () => {
+  it('drops the rows left by an earlier compaction that failed after moving the log base', async () => {
     const url = await createDatabase();
     const first = await filledStores(url);
     await first.checkpoints.save({ meta: meta(ENTRIES), changes: [[row('a', 1)]] });
@@ -321,7 +321,7 @@ describe('compaction', () => {
   });
 });
 
-describe('database of a Latchkey without checkpoints', () => {
+describe('a database from a version without checkpoints', () => {
   it('is brought up to date by its first load, with its log as it was', async () => {
     const url = await createDatabase();
     const { logStore } = await filledStores(url);
@@ -339,7 +339,7 @@ describe('database of a Latchkey without checkpoints', () => {
 });
 
 describe('closing', () => {
-  it('ends views and a save under way, which fails, and leaves no session on the server', async () => {
+  it('ends open views, fails a save in flight, and leaves no session on the server', async () => {
     const url = await createDatabase();
     const { logStore, checkpoints } = await filledStores(url);
     await checkpoints.save({ meta: meta(4), changes: [[row('a', 1)]] });

@@ -19,7 +19,7 @@ import type { PostgresLogStore } from './postgres-log-store.js';
 import { RowLookups } from './checkpoint/row-lookups.js';
 import { GENERATION_SEQUENCE } from './schema-names.js';
 import { PostgresStaging, type RunStatements } from './checkpoint/snapshot-staging.js';
-import { dropOtherGenerations, GenerationSweep } from './checkpoint/state-waste.js';
+import { dropOtherGenerations, GenerationSweep } from './checkpoint/state-garbage.js';
 import { StoreConnection } from './connection/store-connection.js';
 
 /** Each view holds a connection, and keeps the database from reusing the space of rows deleted while it is open. */

@@ -55,7 +55,7 @@ async function rowCount(url: string, table: string): Promise<unknown> {
   return (await queryOnce(url, `SELECT count(*)::int AS count FROM latchkey.${table}`))[0]?.['count'];
 }
 
-describe('database of a Latchkey without identity', () => {
+describe('a database from a version without store identity', () => {
   it('is taken over by the first load: it keeps its name, log and checkpoint, and is not new', async () => {
     const url = await createDatabase();
     const older = await filledStores(url);
@@ -75,8 +75,8 @@ describe('database of a Latchkey without identity', () => {
   });
 });
 
-describe('database of a Latchkey without marks', () => {
-  it('is taken over by the first load: what it remembers of others has none, and its claims begin', async () => {
+describe('a database from a version without claim marks', () => {
+  it('is migrated by the first load: remembered peers have no mark, and its first claim is recorded', async () => {
     const url = await createDatabase();
     const older = await filledStores(url);
     const unmarked = { ...PEER, mark: null, knownIndex: logIndex(0) };
@@ -98,8 +98,8 @@ describe('database of a Latchkey without marks', () => {
   });
 });
 
-describe('database of a Latchkey that did not remember of which memberships it knew', () => {
-  it('is taken over by the first load: it knew of none', async () => {
+describe('a database from a version without the known index of peers', () => {
+  it('is migrated by the first load: the known index is 0', async () => {
     const url = await createDatabase();
     const older = await filledStores(url);
     const unplaced = { ...PEER, knownIndex: logIndex(0) };
@@ -116,8 +116,8 @@ describe('database of a Latchkey that did not remember of which memberships it k
   });
 });
 
-describe('who the store is cannot be read, FAILURE-MODES 29', () => {
-  it('without its row a store is damaged and not new; nothing says any more whose it is', async () => {
+describe('an unreadable store identity, FAILURE-MODES 29', () => {
+  it('without its row a store is reported as corrupt, not as new, and cannot be reset', async () => {
     const url = await createDatabase();
     await (await filledStores(url)).logStore.close();
     await queryOnce(url, 'DELETE FROM latchkey.store');
@@ -179,7 +179,7 @@ describe('who the store is cannot be read, FAILURE-MODES 29', () => {
     },
   );
 
-  it('with damaged claims a claim is not kept, and they are gone with the history that is given up', async () => {
+  it('with damaged claims keepClaim fails, and a reset discards them', async () => {
     const url = await createDatabase();
     const { logStore, identity } = await filledStores(url);
     await queryOnce(url, 'UPDATE latchkey.claim SET mark = mark + 1');
@@ -190,7 +190,7 @@ describe('who the store is cannot be read, FAILURE-MODES 29', () => {
     expect(claims.map((claim) => claim.epoch)).toEqual([epoch - 1, epoch]);
   });
 
-  it('founders that are written once more are no harm, others are a bug', async () => {
+  it('writing the same initial members again is harmless, and writing different ones is a bug', async () => {
     const { identity } = await filledStores(await createDatabase());
     await identity.rememberFounders([IDENTITY.nodeId, N2]);
     await identity.rememberFounders([IDENTITY.nodeId, N2]);
@@ -198,8 +198,8 @@ describe('who the store is cannot be read, FAILURE-MODES 29', () => {
   });
 });
 
-describe('giving up a history', () => {
-  it('leaves no row of it, and its owner must load before it writes', async () => {
+describe('resetting a store', () => {
+  it('leaves no row of the old history, and requires a load before the next write', async () => {
     const url = await createDatabase();
     const stores = await filledStores(url);
     await stores.identity.startAnew(NEW_HISTORY);
@@ -245,7 +245,7 @@ describe('giving up a history', () => {
     await view?.close();
   });
 
-  it('does not wait for a person who looks at the tables: what cannot be emptied at once is waste', async () => {
+  it('does not wait for another session that reads the tables: a later compaction removes the garbage', async () => {
     const url = await createDatabase();
     const { logStore, checkpoints, identity } = await filledStores(url);
     const person = new Client({ connectionString: url });
@@ -290,7 +290,7 @@ async function corruptTableFile(url: string, table: string): Promise<void> {
 }
 
 describe('closing', () => {
-  it('ends a call under way, which fails, and leaves no session on the server', async () => {
+  it('fails a call in flight, and leaves no session on the server', async () => {
     const url = await createDatabase();
     const { logStore, identity } = await filledStores(url);
     const call = identity.identify();

@@ -52,7 +52,7 @@ describe('database that cannot be reached', () => {
     expect(error.message).toBe('database user@127.0.0.1:1/name: connection refused (ECONNREFUSED)');
   });
 
-  it('does not repeat an address that is none, since the password could be anywhere in it', async () => {
+  it('does not echo an invalid address, since the password could be anywhere in it', async () => {
     const error = await failureOf(storeAt('secret').load());
     expect(error).toMatchObject({ code: 'unavailable' });
     expect(error.message).not.toContain('secret');
@@ -109,7 +109,7 @@ describe('connection lost while a batch is written, FAILURE-MODES 27', () => {
     await store.persist(append(command(2)));
   });
 
-  it('refuses to write on before it has loaded again', async () => {
+  it('refuses further writes until it has loaded again', async () => {
     const url = new URL(await createDatabase());
     await using proxy = await TcpProxy.into(url);
     const store = await loadedStoreAt(url.href);
@@ -120,7 +120,7 @@ describe('connection lost while a batch is written, FAILURE-MODES 27', () => {
 });
 
 describe('write that the server does not answer, FAILURE-MODES 30', () => {
-  it('is given up as unknown after its time; a load waits for what the old session still does, and reads it', async () => {
+  it('times out with an unknown outcome; a load waits for the old session to finish, and reads its write', async () => {
     const url = await createDatabase();
     const store = storeAt(url, { nodeId: N1, clusterId: CLUSTER, persistTimeoutMs: SHORT_PERSIST_TIMEOUT_MS });
     await store.load();

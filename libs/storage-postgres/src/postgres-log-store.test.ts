@@ -122,8 +122,8 @@ describe('two processes on one database, FAILURE-MODES 33', () => {
   });
 });
 
-describe('database of a Latchkey that had Postgres check each row of the log', () => {
-  it('is taken over by the first load, which ends that', async () => {
+describe('a database from a version with CHECK constraints on the log', () => {
+  it('is migrated by the first load, which drops the constraints', async () => {
     const url = await createDatabase();
     const older = await loadedStoreAt(url);
     await older.persist(append(command(1)));

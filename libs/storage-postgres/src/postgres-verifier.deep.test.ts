@@ -64,7 +64,7 @@ async function verified(
 const damageFoundIn = (stores: PostgresStores) => failureOf(verified(stores, LARGE_PAGE_BYTES));
 
 describe('verifying a store that is as it was written', () => {
-  it('looks at every row once, in pages of the size that was asked for', async () => {
+  it('checks every row once, in pages of the requested size', async () => {
     const stores = await filledStores(await createDatabase());
     const large = await verified(stores, LARGE_PAGE_BYTES);
     expect(large).toEqual([
@@ -88,7 +88,7 @@ describe('verifying a store that is as it was written', () => {
     expect(pages.reduce((sum, { rowCount }) => sum + rowCount, 0)).toBe(2);
   });
 
-  it('takes nothing for damage that is written, truncated, compacted, or replaced as a whole between two pages', async () => {
+  it('does not report writes, truncation, compaction or replacement between two pages as damage', async () => {
     const stores = await filledStores(await createDatabase());
     let next = ENTRIES + 1;
     const replaced: number[] = [];
@@ -128,7 +128,7 @@ describe('verifying a store that is as it was written', () => {
     expect(pages.filter(({ table }) => table === STATE_TABLES)).toHaveLength(2);
   });
 
-  it('takes versions for moved, and not for there twice, whose checkpoint is saved again after its answer was lost', async () => {
+  it('does not count versions twice when a repeated save of their checkpoint moves them', async () => {
     await using database = await RowDatabase.create();
     const rows = [rowOf(META, 0), ...Array.from({ length: STATE_ROWS }, (_, at) => version(at))];
     await database.save(3, rows);
@@ -143,7 +143,7 @@ describe('verifying a store that is as it was written', () => {
     expect(stateRowCount).toBe(rows.length);
   });
 
-  it('goes on with the new log after the history was given up in the middle', async () => {
+  it('continues with the new log when the store is reset during the pass', async () => {
     const stores = await filledStores(await createDatabase());
     const pages = await verified(stores, SMALL_PAGE_BYTES, async (pageNumber) => {
       if (pageNumber !== 4) return;
@@ -155,7 +155,7 @@ describe('verifying a store that is as it was written', () => {
   });
 });
 
-describe('damage that nobody has read yet, FAILURE-MODES 29 and 34', () => {
+describe('damage in rows that have not been read yet, FAILURE-MODES 29 and 34', () => {
   it.each([
     [
       'a flipped bit in a log row',
@@ -231,7 +231,7 @@ describe('damage that nobody has read yet, FAILURE-MODES 29 and 34', () => {
     expect(error.message).toMatch(message);
   });
 
-  it('a row that fits its checksum, but that no node has saved, is one too many', async () => {
+  it('an extra row that no node saved is found, even with a valid checksum', async () => {
     const url = await createDatabase();
     const stores = await filledStores(url);
     const { key, value } = row('key/new', 1);
@@ -262,7 +262,7 @@ describe('a pass that cannot go on', () => {
     while ((await queryOnce(url, sessions)).length > 0);
   });
 
-  it('that is left in the middle gives its connection back', async () => {
+  it('releases its connection when the caller abandons it', async () => {
     const url = await createDatabase();
     const { verifier } = await filledStores(url);
     for await (const page of verifier.verify({ maxBytesPerPage: SMALL_PAGE_BYTES })) {

@@ -46,7 +46,7 @@ async function savedBy(machine: TestMachine): Promise<StateDatabase> {
 const at = (index: number): Date => new Date(FIRST_WALL_CLOCK_MS + index);
 
 describe('latchkey.keys and latchkey.key_history', () => {
-  it('show text as text and bytes that are none in hexadecimal, and never fail', async () => {
+  it('show text as text and other bytes in hexadecimal, and never fail', async () => {
     const machine = new TestMachine();
     machine.run(put('plain', 'value'));
     machine.run(put(Buffer.from('schlüssel/🔑').toString('latin1'), Buffer.from('größe').toString('latin1')));
@@ -122,7 +122,7 @@ describe('latchkey.keys and latchkey.key_history', () => {
 });
 
 describe('latchkey.config', () => {
-  it('shows JSON as JSON, and what is none as the text that it is', async () => {
+  it('shows JSON as JSON, and other values as text', async () => {
     const machine = new TestMachine();
     machine.run(
       put('config/payments/limits/max', '100'),
@@ -298,7 +298,7 @@ describe('the role latchkey_reader', () => {
     await expect(database.select('CREATE TABLE latchkey.mine ()')).rejects.toThrow(REFUSED);
   });
 
-  it('is done without where the node may not make it', async () => {
+  it('is skipped when the node lacks the privilege to create it', async () => {
     const { url: serverUrl } = await testPostgres();
     const databases = await queryOnce(serverUrl, `SELECT datname FROM pg_database WHERE datname LIKE 'test_%'`);
     for (const { datname } of databases) {

@@ -26,7 +26,7 @@ async function searchesOfWholeTable(url: string): Promise<unknown> {
   return found?.['seq_scan'];
 }
 
-it('finds its row at once in a table that a long transaction of somebody has left full of dead ones', async () => {
+it('finds its row without a sequential scan in a table that a long transaction has filled with dead tuples', async () => {
   const database = await RowDatabase.create();
   await database.close();
   await queryOnce(database.url, WRITE_OFTEN);

@@ -68,7 +68,7 @@ async function readRows(checkpoints: CheckpointStore): Promise<number[]> {
 }
 
 describe('a node whose database has no connection left for others', () => {
-  it('saves its checkpoints on the one that it has had since it started', async () => {
+  it('saves its checkpoints on the connection that it opened at startup', async () => {
     const url = new URL(await createDatabase());
     await queryOnce(url.href, `CREATE ROLE node LOGIN PASSWORD 'secret'`);
     await queryOnce(url.href, `GRANT CREATE ON DATABASE ${url.pathname.slice(1)} TO node`);
@@ -81,7 +81,7 @@ describe('a node whose database has no connection left for others', () => {
   });
 });
 
-describe('a save whose commit is still at work when the node gives it up', () => {
+describe('a save that is still committing when the node abandons it', () => {
   const changes: StateRowChange[] = [{ key: keyOf(META, 1), value: Buffer.alloc(8, 2) }];
   const saveAgain = () => database.save(3, changes);
   const compact = () => database.checkpoints.compactLog(metaOf(1));
@@ -89,7 +89,7 @@ describe('a save whose commit is still at work when the node gives it up', () =>
   it.each([
     ['the same save once more', saveAgain],
     ['a compaction of the log', compact],
-  ])('is not undone in part by %s, which has looked before the first had ended', async (_, next) => {
+  ])('is not partly undone by %s that started before the commit finished', async (_, next) => {
     await database.save(2, [rowOf(META, 1)]);
     const letCommitsEnd = await holdCommits();
     const first = outcomeOf(saveAgain());

@@ -9,17 +9,17 @@ function slicesOf(parts: readonly (readonly Uint8Array[])[], keyCount: number): 
   return [...gone.slices(keyCount)].map((slice) => [...slice]);
 }
 
-describe('keys that are taken out of pages', () => {
-  it('go in their own order, in whichever order they come', () => {
+describe('keys to delete from pages', () => {
+  it('are returned sorted, whatever the input order', () => {
     const parts = [keysOf('m'), keysOf('z', 'ab', 'y'), [], keysOf('zz', 'b'), keysOf(''), keysOf('a', 'n')];
     expect(slicesOf(parts, 4)).toEqual([keysOf('', 'a', 'ab', 'b'), keysOf('m', 'n', 'y', 'z'), keysOf('zz')]);
   });
 
-  it('go as they came when that was their order, and none is left out at the end of a part', () => {
+  it('keep their order if already sorted, and none is lost at the end of a part', () => {
     expect(slicesOf([keysOf('a', 'b'), keysOf('c'), keysOf('d', 'e')], 5)).toEqual([keysOf('a', 'b', 'c', 'd', 'e')]);
   });
 
-  it('are none when none came', () => {
+  it('are empty when none were added', () => {
     expect(slicesOf([[]], 5)).toEqual([]);
   });
 

@@ -28,7 +28,7 @@ function pages(change: (number: number) => StateRowChange): StateRowChange[][] {
 }
 
 describe('a vacuum that takes minutes', () => {
-  it('keeps neither a compaction waiting, nor the next checkpoint, nor the end of the node', async () => {
+  it('does not block a compaction, the next checkpoint or shutdown', async () => {
     // Slows the vacuum to one table page per 100 ms.
     const name = new URL(database.url).pathname.slice(1);
     await queryOnce(database.url, `ALTER DATABASE ${name} SET vacuum_cost_delay = 100`);

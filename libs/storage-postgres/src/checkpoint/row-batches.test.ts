@@ -23,7 +23,7 @@ describe('batches of rows for one statement', () => {
     expect(sizesOf([rows(3, 2 * MAX_STATEMENT_BYTES)])).toEqual([1, 1, 1]);
   });
 
-  it('ask for a page only when it is needed, so that it is made late', () => {
+  it('request each page only when it is needed, so that it is built lazily', () => {
     const made: number[] = [];
     const pages = (function* () {
       for (let page = 1; page <= 3; page += 1) {
@@ -36,7 +36,7 @@ describe('batches of rows for one statement', () => {
     expect(made).toEqual([1]);
   });
 
-  it('call a state machine that cannot give its rows a bug, which no retry would help', () => {
+  it('treat a state machine that fails to produce rows as a bug, not as a retryable error', () => {
     const broken = (function* (): Iterable<StateRow[]> {
       yield rows(1);
       throw new Error('no rows');

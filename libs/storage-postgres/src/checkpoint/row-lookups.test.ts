@@ -35,7 +35,7 @@ async function connections(): Promise<number> {
 }
 
 describe('single rows in the database', () => {
-  it('are found in every place of a page, in rows of their own, and between pages there is nothing', async () => {
+  it('are found at any position in a page or stored separately, and absent keys give null', async () => {
     const even = Array.from({ length: MANY }, (_, at) => version(2 * (at + 1)));
     await database.save(1, [rowOf(META, 0), ...even, version(2 * MANY + 2, LONG_VALUE_BYTES)]);
     // Updating a paged row moves it to `state_row`.
@@ -50,7 +50,7 @@ describe('single rows in the database', () => {
     expect(await found([keyOf(VERSIONS, 2 * MANY + 3), keyOf(VERSIONS + 1, 0)])).toEqual([null, null]);
   });
 
-  it('that are damaged are told from those that are not there', async () => {
+  it('that are damaged are distinguished from missing ones', async () => {
     await database.save(1, [version(1), version(2)]);
     await queryOnce(database.url, `UPDATE latchkey.state_page SET row_values[2] = '\\x00'`);
     expect(await found([keyOf(VERSIONS, 1)])).toEqual(hexOf([version(1)]));
@@ -59,14 +59,14 @@ describe('single rows in the database', () => {
     expect(error).toMatchObject({ code: 'corrupt' });
   });
 
-  it('are given to whoever asked for them, though many share a statement', async () => {
+  it('are returned to the right caller when many lookups share a statement', async () => {
     const all = Array.from({ length: 500 }, (_, at) => version(at + 1, at));
     await database.save(1, all);
     const asked = all.map((row, at) => found([keyOf(VERSIONS, 10_000 + at), row.key]));
     expect(await Promise.all(asked)).toEqual(hexOf(all).map((value) => [null, value]));
   });
 
-  it('are looked for on one connection, however many ask, and on a new one after it was lost', async () => {
+  it('are read on one connection for all callers, and on a new one after it is lost', async () => {
     await database.save(1, [version(1)]);
     expect(await connections()).toBe(0);
     await Promise.all(Array.from({ length: 50 }, () => found([keyOf(VERSIONS, 1)])));
@@ -81,7 +81,7 @@ describe('single rows in the database', () => {
     expect(await connections()).toBe(1);
   });
 
-  it('are refused to whoever comes when too many wait already, and to all once the store is closed', async () => {
+  it('are refused when too many lookups are waiting, and after the store is closed', async () => {
     await database.save(1, [version(1)]);
     // The first lookup is in flight, and does not count as waiting.
     const asked = Array.from({ length: 1 + MAX_WAITING_LOOKUPS + 1 }, () => found([keyOf(VERSIONS, 1)]));

@@ -112,7 +112,7 @@ export class RowLookups {
   private async readNow(calls: readonly Lookup[]): Promise<readonly (Uint8Array | null)[]> {
     const { url, nodeId } = this.options;
     const [first] = calls;
-    invariant(first !== undefined, 'nobody asks');
+    invariant(first !== undefined, 'a batch of lookups must not be empty');
     try {
       this.assertOpen();
       if (this.connection?.lostReason !== null) {

@@ -49,7 +49,7 @@ describe('totals of rows', () => {
     expect(totals).toEqual(NO_ROWS);
   });
 
-  it('tell a row that was exchanged for another', () => {
+  it('detect a row that was replaced by another', () => {
     expect(isSame(totalsOf([1, 2, 3]), totalsOf([1, 2, 4]))).toBe(false);
     expect(isSame(totalsOf([1, 2, 0]), totalsOf([1, 2]))).toBe(false);
   });

@@ -84,7 +84,7 @@ function shuffled<Item>(items: readonly Item[]): Item[] {
     .map(({ item }) => item);
 }
 
-describe('versions that go in no order, from all over the pages', () => {
+describe('versions deleted in random order across many pages', () => {
   it('are taken out by statements that write few pages each, and hardly a page twice', async () => {
     const rows = Array.from({ length: PAGES * ROWS_PER_PAGE }, (_, at) => version(at, LONG_VALUE_BYTES));
     await database.save(3, rows);
@@ -98,7 +98,7 @@ describe('versions that go in no order, from all over the pages', () => {
     expect(written.reduce((sum, pages) => sum + pages, 0)).toBeLessThan(PAGES + written.length);
   });
 
-  it('all go, though they are more than are gathered at once', async () => {
+  it('are all deleted, even when they exceed what is buffered at once', async () => {
     const rows = Array.from({ length: 1 + Math.ceil(MAX_GONE_BYTES / LONG_KEY_BYTES) }, (_, at): StateRow => {
       const key = Buffer.alloc(LONG_KEY_BYTES, keyOf(VERSIONS, at));
       return { key, value: Buffer.alloc(1) };

@@ -16,8 +16,8 @@ beforeEach(async () => {
 
 afterEach(() => database.close());
 
-describe('a staging whose rows take minutes to go', () => {
-  it('keeps a node from loading its log no longer than it takes to say that it is discarded', async () => {
+describe('a staged snapshot whose rows take minutes to delete', () => {
+  it('does not block loading the log once it is discarded', async () => {
     const { checkpoints, stores } = database;
     const staging = await checkpoints.stageSnapshot(metaOf(5));
     await staging.append(Array.from({ length: MANY_ROWS }, (_, number) => rowOf(META, number)));

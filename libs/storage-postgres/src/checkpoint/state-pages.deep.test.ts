@@ -76,7 +76,7 @@ async function pagesSeen(): Promise<number> {
 }
 
 describe('versions of keys', () => {
-  it('leave the event loop free between a thousand keys that go and the next thousand', async () => {
+  it('yield to the event loop after every thousand deleted keys', async () => {
     let turn = 0;
     let isSaved = false;
     const count = (): void => {
@@ -99,7 +99,7 @@ describe('versions of keys', () => {
     expect(new Set(turns).size).toBe(PAGES_OF_GONE);
   });
 
-  it('lie many to a row, among the other rows in the order of their keys', async () => {
+  it('are packed many to a row, and read in key order with the other rows', async () => {
     const versions = numbers(1, MANY).map((number) => version(number));
     await database.save(3, [rowOf(META, 0), ...versions, rowOf(OUTCOMES, 1)]);
     expect(await readRows()).toEqual([rowOf(META, 0), ...versions, rowOf(OUTCOMES, 1)]);
@@ -122,7 +122,7 @@ describe('versions of keys', () => {
     await verify();
   });
 
-  it('leave their page when they go, which goes with the last of them', async () => {
+  it('are removed from their page when deleted, and the page is deleted with the last one', async () => {
     await database.save(
       3,
       numbers(0, MANY).map((number) => version(number)),
@@ -170,7 +170,7 @@ describe('versions of keys', () => {
     expect(await readRows()).toEqual([1, 2, 3].map((number) => version(number)));
   });
 
-  it('may come in any order and change, which no state machine does, and are what was saved last', async () => {
+  it('may be saved in any order and overwritten, though no state machine does so: the last save wins', async () => {
     const random = chances(SEED);
     const model = new Map<number, StateRow>();
     let next = 1;
@@ -195,7 +195,7 @@ describe('versions of keys', () => {
     await verify();
   });
 
-  it('are no samples for statistics, which no statement rests on', async () => {
+  it('are not sampled for planner statistics, which no statement needs', async () => {
     await database.save(
       3,
       numbers(1, MANY).map((number) => version(number)),
@@ -226,7 +226,7 @@ describe('versions of keys', () => {
     expect(seen).toBeLessThan(3 * pages);
   });
 
-  it('take the space of those that went, whether the server looks after that or not', async () => {
+  it('reuse the space of deleted versions, even with autovacuum off', async () => {
     await queryOnce(database.url, 'ALTER TABLE latchkey.state_page SET (autovacuum_enabled = off)');
     const sizeOf = async (): Promise<number> => {
       const [row] = await queryOnce(database.url, `SELECT pg_relation_size('latchkey.state_page')::int AS size`);
@@ -254,7 +254,7 @@ describe('versions of keys', () => {
 });
 
 describe('a snapshot', () => {
-  it('is staged in pages, which take the place of those before it and go on growing', async () => {
+  it('is staged in pages, which replace the previous ones and accept later saves', async () => {
     await database.save(3, [version(1), version(2)]);
     const staging = await database.checkpoints.stageSnapshot(metaOf(5));
     const rows = [rowOf(META, 0), ...numbers(1, MANY).map((number) => version(number)), rowOf(OUTCOMES, 1)];
@@ -308,7 +308,7 @@ describe('damaged page, FAILURE-MODES 29', () => {
        row_checksums[3] = row_checksums[4], row_checksums[4] = row_checksums[3]`,
       /out of order/,
     ],
-  ])('with %s is never read to its end, and is found by a look for damage', async (_damage, change, message) => {
+  ])('with %s is never read to its end, and is found by a scrub', async (_damage, change, message) => {
     await database.save(
       3,
       numbers(1, MANY + 1)
@@ -352,8 +352,8 @@ describe('damaged page, FAILURE-MODES 29', () => {
   });
 });
 
-describe('a database of a Latchkey that knew no pages', () => {
-  it('keeps its versions where they are until they go; new ones lie in pages', async () => {
+describe('a database from a version without pages', () => {
+  it('keeps its versions in place until they are deleted; new ones are stored in pages', async () => {
     const rows = [rowOf(META, 0), ...numbers(1, MANY).map((number) => version(number))];
     await database.save(3, rows);
     await database.close();

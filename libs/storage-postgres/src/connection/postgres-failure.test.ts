@@ -66,7 +66,7 @@ describe('failure text', () => {
     ['the database refused the connection', Object.assign(new Error('10.0.0.1'), { code: 'ECONNREFUSED' })],
     ['the database does not answer', new Error('timeout exceeded when trying to connect')],
     ['there is no connection to the database', new Error('getaddrinfo ENOTFOUND db.internal')],
-  ])('has a short form that tells nobody where the database is: %s', (summary, error) => {
+  ])('has a short form that does not reveal the database address: %s', (summary, error) => {
     expect(failure(error, 'reading')).toMatchObject({ summary });
   });
 

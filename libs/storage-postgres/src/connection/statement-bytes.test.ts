@@ -46,14 +46,14 @@ describe('a statement on its way to the server', () => {
     }
   });
 
-  it('is written where the last one was', () => {
+  it('reuses the buffer of the previous statement', () => {
     const statement = new StatementBytes();
     const first = statement.write(NAME, [Buffer.alloc(100_000)]);
     const second = statement.write(NAME, [Buffer.alloc(100_000)]);
     expect(second.buffer).toBe(first.buffer);
   });
 
-  it('keeps no place for one that is very long', () => {
+  it('does not retain the buffer of a very long statement', () => {
     const statement = new StatementBytes();
     const usual = statement.write(NAME, ['a']);
     const long = statement.write(NAME, [Buffer.alloc(MAX_KEPT_BYTES)]);

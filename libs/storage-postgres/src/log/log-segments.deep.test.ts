@@ -92,7 +92,7 @@ const copyOfLastRow = (index: number): string => `
   FROM latchkey.log_segment_1 WHERE first_index = ${index - 1}`;
 
 describe('log in segments', () => {
-  it('goes on in the next one after a compaction; the one before is emptied when nothing of it is needed', async () => {
+  it('continues in the next segment after a compaction, and empties the previous one once it is not needed', async () => {
     await append(1, 6);
     expect(await rowsByTable()).toEqual({ log_segment_1: numbers(1, 6) });
     await compact(4);
@@ -169,8 +169,8 @@ describe('log in segments', () => {
   });
 });
 
-describe('a segment that is waste', () => {
-  it('stays while somebody reads the log, who misses nothing; the next compaction empties it', async () => {
+describe('a segment that holds only garbage', () => {
+  it('is kept while another session reads the log, and emptied by the next compaction', async () => {
     await append(1, 4);
     const reader = new Client({ connectionString: url });
     await reader.connect();
@@ -184,7 +184,7 @@ describe('a segment that is waste', () => {
     expect(await rowsByTable()).toEqual({ log_segment_2: [5] });
   });
 
-  it('stays when a write into it was under way', async () => {
+  it('is kept if a write to it was in flight', async () => {
     await append(1, 3);
     const late = new Client({ connectionString: url });
     await late.connect();
@@ -197,7 +197,7 @@ describe('a segment that is waste', () => {
     expect(await rowsByTable()).toEqual({ log_segment_1: numbers(1, 4), log_segment_2: [4] });
   });
 
-  it('stays when a row has come into it by the time that it is locked', async () => {
+  it('is kept if a row was inserted before it was locked', async () => {
     await append(1, 3);
     const own = await claim();
     const client = new Client({ connectionString: url });
@@ -233,8 +233,8 @@ describe('a segment that is waste', () => {
   });
 });
 
-describe('a look for damage', () => {
-  it('finds none while the log grows and is compacted all the time', async () => {
+describe('a scrub', () => {
+  it('finds no damage while the log is continuously appended to and compacted', async () => {
     const over = new AbortController();
     const write = async () => {
       for (let last = ROWS_PER_ROUND; last <= ROUNDS * ROWS_PER_ROUND; last += ROWS_PER_ROUND) {
@@ -255,8 +255,8 @@ describe('a look for damage', () => {
   });
 });
 
-describe('database of a Latchkey that knew no segments', () => {
-  it('has its rows read where they are, and emptied when they are waste; new ones go into a segment', async () => {
+describe('a database from a version without segments', () => {
+  it('has its rows read in place and removed once they are garbage; new rows go into a segment', async () => {
     await append(1, 3);
     await stores.logStore.close();
     await revertMigrations(url, CreateLogSegments1766200000000);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { MAX_KEPT_ROW_BYTES, RowBytes } from './row-bytes.js';
 
-describe('where rows are encoded', () => {
-  it('those of one write do not touch each other', () => {
+describe('the buffer for encoding rows', () => {
+  it('gives the rows of one write non-overlapping ranges', () => {
     const rowBytes = new RowBytes();
     const sizes = [100, 50, 40, 30_000, 10];
     rowBytes.begin();
@@ -13,7 +13,7 @@ describe('where rows are encoded', () => {
     });
   });
 
-  it('is the same place for the next write', () => {
+  it('is reused for the next write', () => {
     const rowBytes = new RowBytes();
     const first = rowBytes.take(20_000);
     rowBytes.begin();
