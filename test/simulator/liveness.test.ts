@@ -28,16 +28,16 @@ function chain(entryCounts: readonly number[]): World {
   return world;
 }
 
-describe('who can be elected in a chain (Raft §5.4.1)', () => {
-  it('is somebody in the middle whose neighbours have nothing newer', () => {
+describe('electable nodes in a chain (Raft §5.4.1)', () => {
+  it('include an inner node whose neighbours have no newer log', () => {
     expect(isSomebodyElectable(chain([1, 2, 2, 1, 3]))).toBe(true);
   });
 
-  it('is nobody when each node in the middle is behind a neighbour', () => {
+  it('do not exist when each inner node is behind a neighbour', () => {
     expect(isSomebodyElectable(chain([5, 4, 3, 2, 1]))).toBe(false);
   });
 
-  it('is nobody when those who run are no majority', async () => {
+  it('do not exist when the running nodes are not a majority', async () => {
     const world = chain([1, 1, 1, 1, 1]);
     await world.runUntil(A_MOMENT_MS);
     for (const node of world.nodes.slice(2)) node.crash({ peersLearn: true });
@@ -73,7 +73,7 @@ async function firstLeader(seed: number, profile: 'calm' | 'secure') {
 }
 
 describe('the wait for the bootstrap token', () => {
-  it('lasts until the cluster version is raised, also while nobody leads', async () => {
+  it('lasts until the cluster version is raised, even while there is no leader', async () => {
     const { world, leader } = await firstLeader(1, 'secure');
     expect(canInstallTokens([])).toBe(false);
     expect(canInstallTokens([leader])).toBe(false);
@@ -129,7 +129,7 @@ describe('the final probe', () => {
 });
 
 describe('settings that name no member any more', () => {
-  it('are rewritten for a member, which starts again to read them, and those of the others are left alone', async () => {
+  it('are rewritten for the affected member, which restarts to read them; other members are unchanged', async () => {
     const world = chain([1, 1, 1]);
     await world.runUntil(A_MOMENT_MS);
     const [lost, ...others] = world.nodes;

@@ -69,7 +69,7 @@ describe('a client’s connection', () => {
     expect(dying.heard.filter((line) => line.startsWith('answer')).length).toBeLessThan(ENOUGH_FRAMES);
   });
 
-  it('still brings to the node what was under way when its client closed it, and nothing to the client', async () => {
+  it('still delivers in-flight frames to the node after the client closes it, and nothing to the client', async () => {
     const { world, connection, heard, pass } = await connected({ late: 1 });
     const leases = () => [...(world.nodes[0]?.incarnation?.reader.leases() ?? [])].length;
     connection.send([0, null, [[1, { op: 'leaseGrant', id: '00000000000000aa', ttlMs: 60_000 }]]]);
@@ -80,7 +80,7 @@ describe('a client’s connection', () => {
     expect(heard).toEqual(['opened']);
   });
 
-  it('tells a client that stands still nothing until it goes on', async () => {
+  it('delivers nothing to a paused client until it resumes', async () => {
     const { machine, connection, heard, pass } = await connected();
     connection.send([0, null, [[1, STATUS_REQUEST]]]);
     machine.process.pause();

@@ -5,7 +5,7 @@ import { DiskImage } from './disk-image.js';
 import { EntryChains } from './entry-chain.js';
 
 describe('the disks of a world', () => {
-  it('come to the same chain for the same log, whoever computed it first', () => {
+  it('compute the same chain for the same log, whichever disk computes it first', () => {
     const chains = new EntryChains();
     const [one, other] = [new DiskImage(chains), new DiskImage(chains)];
     const log = [entry(1, 1), entry(2, 1), entry(3, 2)];
@@ -24,7 +24,7 @@ describe('the disks of a world', () => {
     expect(other.chainAt(2)).not.toBe(one.chainAt(2));
   });
 
-  it('notice an entry that somebody has changed in memory since', () => {
+  it('detect an entry that was later mutated in memory', () => {
     const image = new DiskImage();
     const log = [entry(1, 1), entry(2, 1), entry(3, 1)];
     writeLog(image, log);

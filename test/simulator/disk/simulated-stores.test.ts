@@ -65,15 +65,15 @@ describe('a damaged row', () => {
   });
 });
 
-describe('a caller of the stores that breaks its own promises', () => {
-  it('by two writes of the log at once is told so', async () => {
+describe('a caller that violates the contract of the stores', () => {
+  it('gets an error for two concurrent log writes', async () => {
     const { logStore } = await withThreeEntries();
     const first = logStore.persist(batch(entry(4, 1)));
     await expect(logStore.persist(batch(entry(5, 1)))).rejects.toBeInstanceOf(InvariantViolation);
     await first;
   });
 
-  it('by an installation beside a write of the log is told so', async () => {
+  it('gets an error for installing a snapshot during a log write', async () => {
     const { logStore, checkpoints } = await withThreeEntries();
     const staging = await checkpoints.stageSnapshot(metaAt(9));
     const write = logStore.persist(batch(entry(4, 1)));
@@ -82,7 +82,7 @@ describe('a caller of the stores that breaks its own promises', () => {
     await write;
   });
 
-  it('by dropping the log beyond the checkpoint, or a checkpoint beyond the log, is told so', async () => {
+  it('gets an error for compacting beyond the checkpoint, or saving a checkpoint beyond the log', async () => {
     const { checkpoints } = await withThreeEntries();
     await expect(checkpoints.compactLog({ index: logIndex(1), term: term(1) })).rejects.toBeInstanceOf(
       InvariantViolation,

@@ -13,7 +13,7 @@ const neighbours = (node: string, cut: readonly string[]) =>
   IDS.filter((other) => other !== node && !cut.includes(`${node}>${other}`) && !cut.includes(`${other}>${node}`));
 
 describe('partitions', () => {
-  it.each(SEEDS)('isolate leaves one node without anybody and the others together, seed %i', (seed) => {
+  it.each(SEEDS)('isolate cuts one node off and leaves the others connected, seed %i', (seed) => {
     const degrees = IDS.map((node) => neighbours(node, cuts('isolate', seed)).length);
     expect(degrees.toSorted((left, right) => left - right)).toEqual([0, 3, 3, 3, 3]);
   });

@@ -46,7 +46,7 @@ describe('what a cluster can lose', () => {
   });
 });
 
-describe('a node that may forget everything, FAILURE-MODES 32', () => {
+describe('a node that may be wiped, FAILURE-MODES 32', () => {
   it('is not a voter, nor one that may still be one', () => {
     expect(mayBeWiped(worldWith([], 0), N5)).toBe(false);
     expect(mayBeWiped(worldWith([[of([N1, N2, N3, N4], ALL), ALL]], 1), N5)).toBe(false);
@@ -61,7 +61,7 @@ describe('a node that may forget everything, FAILURE-MODES 32', () => {
     expect(mayBeWiped(worldWith(removal, 2), N5)).toBe(true);
   });
 
-  it('is not one whose vote could make a leader of one who knows of no removal', () => {
+  it('is not one whose vote could elect a node that is unaware of the removal', () => {
     // n4 and n5 were removed, which n3 and n5 do not know. Under the initial membership, n3 could be elected by itself,
     // n5 and a wiped n4.
     const three = [N1, N2, N3];
@@ -72,7 +72,7 @@ describe('a node that may forget everything, FAILURE-MODES 32', () => {
     expect(mayBeWiped(worldWith(removals, 2), N4)).toBe(false);
   });
 
-  it('is not one who could help others that came back without anything, and are sent the old log first', () => {
+  it('is not one that could form a majority with replaced nodes that are still replaying the old log', () => {
     // n3 to n5 were removed, and n3 and n4 are new machines. While they hold only an old part of the log, in which all
     // five are voters, they and a wiped n5 could elect a leader.
     const two = [N1, N2];

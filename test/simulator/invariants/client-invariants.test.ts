@@ -33,7 +33,7 @@ describe('invariants of locks', () => {
     ],
   });
 
-  it('one lock holder: objects to a grant of a lock that nobody has left', () => {
+  it('one lock holder: objects to a grant of a lock that is still held', () => {
     const { invariant, reports } = watched((report) => new OneLockHolder(report));
     invariant.applied(applied(1, { did: { grants: [grant(1, 2)] } }));
     invariant.applied(applied(2, { did: { revisions: [leaves(1)], grants: [grant(2, 3)] } }));
@@ -77,21 +77,21 @@ describe('invariants of locks', () => {
       return reports;
     };
 
-    it('objects to a grant while somebody else still counts on the lock', () => {
+    it('objects to a grant while another client still believes that it holds the lock', () => {
       expect(granting(SURE)).toHaveLength(1);
     });
 
-    it('objects when the deadline has passed and nobody has told the program, unless that stands still', () => {
+    it('objects when the deadline has passed and the holder was not notified, unless it is paused', () => {
       expect(granting({ ...TOLD, isAborted: false })).toHaveLength(1);
       expect(granting({ ...TOLD, isAborted: false, isPaused: true })).toEqual([]);
     });
 
-    it('lets the lock go on when its holder knows that it is lost, and tells a holder its own grant', () => {
+    it('allows a grant once the holder knows that the lock is lost, or if the grant is its own', () => {
       expect(granting(TOLD)).toEqual([]);
       expect(granting(SURE, SURE.fencingToken)).toEqual([]);
     });
 
-    it('excuses what the clocks of the run make unavoidable, and no more', () => {
+    it('tolerates the clock error of the run, and no more', () => {
       expect(granting({ ...SURE, toleranceMs: TTL_MS })).toEqual([]);
       expect(granting({ ...SURE, toleranceMs: TTL_MS - 1 })).toHaveLength(1);
     });
@@ -116,7 +116,7 @@ describe('invariants of leases and sessions', () => {
     expect(reports).toHaveLength(1);
   });
 
-  it('lease lifetime: objects to an owner who is told that an ended lease lives', () => {
+  it('lease lifetime: objects when an owner is told that an ended lease is alive', () => {
     const session = { remainingMs: 0 };
     const beliefs = () => ({ ...NO_BELIEFS, sessions: () => [{ leaseId: lease(1), toleranceMs: 0, ...session }] });
     const { invariant, reports } = watched((report) => new LeaseLifetime(report, beliefs));
@@ -127,7 +127,7 @@ describe('invariants of leases and sessions', () => {
     expect(reports).toHaveLength(1);
   });
 
-  it('lease lifetime: lets a lease end that nobody counts on, or no more than the clocks excuse', () => {
+  it('lease lifetime: lets a lease end if no client relies on it beyond the clock tolerance', () => {
     for (const session of [null, { remainingMs: 5, toleranceMs: 5 }, { leaseId: lease(2), remainingMs: 9 }]) {
       const { invariant, reports } = lifetime(session);
       invariant.applied(applied(1, { did: expired }));
@@ -167,7 +167,7 @@ describe('invariants of watches', () => {
     return subject;
   }
 
-  it('watch order: lets a watcher follow, and go on after a compaction where it says', () => {
+  it('watch order: accepts events in order, and a restart at the stated revision after a compaction', () => {
     const { invariant, reports } = following('');
     invariant.watched(told(2, 'kv/1', 'v2'));
     invariant.restarted('w', { prefix: '', nextRevision: 4 });
@@ -175,7 +175,7 @@ describe('invariants of watches', () => {
     expect(reports).toEqual([]);
   });
 
-  it('watch order: lets a watcher of a part miss what is none of it, and nothing else', () => {
+  it('watch order: lets a prefix watcher skip only events outside its prefix', () => {
     const { invariant, reports } = following('kv/');
     invariant.watched(told(2, 'kv/1', 'v2'));
     invariant.watched(told(3, 'kv/1', 'v3'));
@@ -203,7 +203,7 @@ describe('invariants of watches', () => {
     expect([4, 5].map((revision) => invariant.awaited(revision))).toEqual([[], ['w waits for revision 5 of "kv/"']]);
   });
 
-  it('watch order: objects to a revision that is told twice', () => {
+  it('watch order: objects to a revision that is delivered twice', () => {
     const { invariant, reports } = following('kv/');
     for (let time = 0; time < 2; time += 1) invariant.watched(told(2, 'kv/1', 'v2'));
     expect(reports).toHaveLength(1);

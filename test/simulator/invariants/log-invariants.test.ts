@@ -112,7 +112,7 @@ describe('invariants of the log, Raft Figure 3', () => {
     expect(reports).toEqual(['n2 removed entry 1, which was committed (up to 1)']);
   });
 
-  it('committed immutable: lets a slow disk be told what was decided before, while a quorum does without it', () => {
+  it('committed immutable: lets a slow disk apply a stale overwrite while a quorum still has the entry', () => {
     const disks = new Disks();
     const { invariant, reports } = watched((report) => new CommittedImmutable(report, disks.committed));
     for (const node of [N1, N2, N3]) disks.write(node, [entry(1, 1)]);
@@ -136,7 +136,7 @@ describe('invariants of the log, Raft Figure 3', () => {
     expect(reports).toEqual(['n1 applied entry 2, which is on 1 disks (n1)']);
   });
 
-  it('durable acknowledgement: objects to entries that are not on the disk, or are others there (ABA)', () => {
+  it('durable acknowledgement: objects to entries that are missing from the disk or differ there (ABA)', () => {
     const disks = new Disks();
     const { invariant, reports } = watched((report) => new DurableAcknowledgement(report, disks.committed));
     const append = (entries: readonly ReturnType<typeof entry>[]) =>
@@ -206,7 +206,7 @@ describe('invariants of the log, Raft Figure 3', () => {
     expect(reports).toHaveLength(2);
   });
 
-  it('bounded resources: objects to more appends on their way than the window has room for', () => {
+  it('bounded resources: objects to more appends in flight than the window allows', () => {
     const { invariant, reports } = watched(
       (report) => new BoundedResources(report, { maxInFlightAppends: 2, maxAppendBytes: 100 }),
     );

@@ -46,7 +46,7 @@ describe('quorums, Raft §6', () => {
     ['three to one of them', members([N1, N2, N3]), members([N1]), false],
     ['three to joint', members([N1, N2, N3]), members([N4], [N1, N2, N3]), true],
     ['joint to its incoming set', members([N4], [N1, N2, N3]), members([N4]), true],
-  ])('of %s have somebody in common or not', (_, one, other, doOverlap) => {
+  ])('of %s overlap or not, as expected', (_, one, other, doOverlap) => {
     expect(doQuorumsOverlap(one, other)).toBe(doOverlap);
     expect(doQuorumsOverlap(other, one)).toBe(doOverlap);
   });
@@ -58,7 +58,7 @@ describe('membership overlap, FAILURE-MODES 16 and 17', () => {
     return { disks, ...watched((report) => new MembershipOverlap(report, disks.committed)) };
   };
 
-  it('lets voters change by way of a joint membership, each step when the one before is decided', () => {
+  it('lets voters change via a joint membership, each step after the previous one is committed', () => {
     const { disks, invariant, reports } = judged();
     invariant.diskWritten(disks.write(N1, [changeAt(1, JOINT)]));
     disks.write(N2, [changeAt(1, JOINT)]);
@@ -107,7 +107,7 @@ describe('durable quorum, of the membership in force', () => {
     expect(told(disks, 1)).toEqual([]);
   });
 
-  it('is enough in a later membership: who left may forget', () => {
+  it('is satisfied by a quorum of a later membership: removed nodes may lose their data', () => {
     const disks = new Disks();
     committedOn(disks, [N1, N2], entry(1, 1), changeAt(2, JOINT));
     committedOn(disks, [N1], changeAt(3, ALONE));
@@ -127,7 +127,7 @@ describe('silence of a node whose disk has lost something, FAILURE-MODES 32', ()
   const LEARNER = members([N1, N2], [], [N3]);
   const PASSING = members([N1, N2], [N1, N2, N3], [N3]);
 
-  it('is asked of it as long as it has a vote, also in a joint membership', () => {
+  it('is required while it is a voter, also in a joint membership', () => {
     const { disks, invariant, reports } = judged();
     invariant.sent(vote);
     expect(reports).toEqual([]);
@@ -140,7 +140,7 @@ describe('silence of a node whose disk has lost something, FAILURE-MODES 32', ()
     expect(reports).toEqual(Array(2).fill('n3 sent a voteResponse, and its disk has lost what it held'));
   });
 
-  it('is asked of it no more once it has taken part without a vote, until it loses something again', () => {
+  it('is no longer required once it has taken part as a learner, until it loses data again', () => {
     const { disks, invariant, reports } = judged();
     disks.image(N3).lose(() => disks.image(N3).wipe());
     committedOn(disks, [N1, N2], changeAt(1, LEARNER));
@@ -153,7 +153,7 @@ describe('silence of a node whose disk has lost something, FAILURE-MODES 32', ()
     expect(reports).toHaveLength(1);
   });
 
-  it('is asked of it with or without a vote when its store says itself that it is lost', () => {
+  it('is required even of a learner when its store is marked as lost', () => {
     const { disks, invariant, reports } = judged();
     const image = disks.image(N3);
     image.identity.lost = 'diverged';

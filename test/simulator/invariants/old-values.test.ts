@@ -28,7 +28,7 @@ describe('old values', () => {
     ['that was compacted', { isReadable: false }],
     ['whose node is about to be restored by a later state', { disk: { checkpoint: checkpointAt(11), damage: null } }],
     ['whose disk was taken away', { disk: { checkpoint: null, damage: { type: 'lost' } } }],
-  ] as const)('does not miss one %s', (_name, change) => {
+  ] as const)('does not report a missing value %s', (_name, change) => {
     const { invariant, reports } = watched((report) => new OldValues(report));
     invariant.valueMissing({ ...missing, ...change });
     expect(reports).toEqual([]);

@@ -59,7 +59,7 @@ describe('checkpoint committed', () => {
     expect(reports).toHaveLength(1);
   });
 
-  it('objects to a checkpoint on a log that is another one', () => {
+  it('objects to a checkpoint whose term differs from that of the committed entry', () => {
     const { disks, invariant, reports } = judged();
     invariant.checkpointWritten(disks.save(N3, 1, { inTerm: 2 }));
     expect(reports).toHaveLength(1);
@@ -74,7 +74,7 @@ describe('checkpoint committed', () => {
     expect(reports).toHaveLength(1);
   });
 
-  it('objects to a checkpoint that names other members than there were', () => {
+  it('objects to a checkpoint with the wrong membership', () => {
     const { disks, invariant, reports } = judged();
     invariant.checkpointWritten(disks.save(N1, 3, { membership: { ...FIRST_MEMBERSHIP, voters: [] } }));
     expect(reports).toHaveLength(1);
@@ -134,7 +134,7 @@ describe('what snapshots must not undo', () => {
     expect(reports).toHaveLength(2);
   });
 
-  it('state machine safety: objects to a restored state that nobody came to', () => {
+  it('state machine safety: objects to a restored state that no node reached by applying the log', () => {
     const { invariant, reports } = watched((report) => new StateMachineSafety(report));
     invariant.applied(applied(1, { stateHash: 'first' }));
     const restored = (index: number, stateHash: string) =>
@@ -157,7 +157,7 @@ describe('what snapshots must not undo', () => {
   });
 });
 
-describe('what a checkpoint holds in the place of entries', () => {
+describe('a checkpoint that replaces log entries', () => {
   it('durable quorum: counts, unless it is of another log', () => {
     const disks = threeCommitted();
     const { invariant, reports } = watched((report) => new DurableQuorum(report, disks.committed));

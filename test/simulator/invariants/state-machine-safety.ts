@@ -29,7 +29,8 @@ export class StateMachineSafety implements Invariant {
   restored({ node, position: { index, term }, stateHash }: RestoredFact): void {
     const reference = this.references[index];
     if (reference?.term !== term || reference.stateHash !== stateHash) {
-      const expected = reference === undefined ? 'nobody was there' : `it is ${reference.stateHash}/${reference.term}`;
+      const expected =
+        reference === undefined ? 'no node has applied that index' : `it is ${reference.stateHash}/${reference.term}`;
       this.report(`${node} was restored to state ${stateHash}/${term} at ${index}; ${expected}`);
     }
   }

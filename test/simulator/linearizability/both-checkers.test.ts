@@ -65,7 +65,7 @@ describe('both checkers on executions of a store with one fault, against all ord
   });
 });
 
-describe('the search on anything at all, against all orders tried', () => {
+describe('the search on arbitrary histories, compared with trying all orders', () => {
   const values = fc.constantFrom('1', '2', null);
   const intervals = fc.tuple(fc.nat(9), fc.nat(6)).map(([atMs, forMs]) => [atMs, atMs + forMs] as const);
   const writes = fc

@@ -21,7 +21,7 @@ describe('check by revision: bad histories that clients can tell, each rejected'
 });
 
 describe('check by revision: bad histories that only revisions and the watch can tell, each rejected', () => {
-  it('an acknowledged write that is nowhere', () => {
+  it('an acknowledged write that is missing from the store', () => {
     expect(rulesBroken([put('1', [0, 1], 2)], [])).toEqual(['acknowledgedWriteLost']);
   });
 
@@ -29,7 +29,7 @@ describe('check by revision: bad histories that only revisions and the watch can
     expect(rulesBroken([put('1', [0, 1], 3)], applied('1'))).toEqual(['acknowledgedWriteLost']);
   });
 
-  it('an acknowledged delete that is nowhere', () => {
+  it('an acknowledged delete that is missing from the store', () => {
     expect(rulesBroken([put('1', [0, 1], 2), remove([2, 3], 3)], applied('1'))).toEqual(['acknowledgedWriteLost']);
   });
 
@@ -50,11 +50,11 @@ describe('check by revision: bad histories that only revisions and the watch can
     expect(rulesBroken(operations, applied('1', null))).toEqual(['failedWriteTookEffect']);
   });
 
-  it('a write that nobody made', () => {
+  it('a write that no client sent', () => {
     expect(rulesBroken([], applied('1'))).toEqual(['writeFromNowhere']);
   });
 
-  it('a delete that nobody made', () => {
+  it('a delete that no client sent', () => {
     expect(rulesBroken([put('1', [0, 1], 2)], applied('1', null))).toEqual(['writeFromNowhere']);
   });
 

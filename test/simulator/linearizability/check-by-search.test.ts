@@ -24,7 +24,7 @@ describe('check by search: histories that are linearizable', () => {
     expect(checkRegistersBySearch(operations).verdict).toBe('linearizable');
   });
 
-  it('lets an unanswered write of a value that someone else wrote too never take effect', () => {
+  it('allows an unanswered write never to take effect when another client wrote the same value', () => {
     const operations = [
       put('1', [0, 1], 2),
       read('1', [2, 10], 2),
@@ -55,8 +55,8 @@ describe('check by search: bad histories, each rejected without a look at revisi
   });
 });
 
-describe('check by search: what it tells', () => {
-  it('tells the longest order, the state after it, and what could not come next', () => {
+describe('check by search: its report', () => {
+  it('gives the longest order, the state after it, and what could not come next', () => {
     const operations = [
       put('1', [0, 1], 2),
       unanswered(put('2', [2, 3], 3)),
@@ -76,7 +76,7 @@ describe('check by search: what it tells', () => {
     );
   });
 
-  it('tells only the end of a long order', () => {
+  it('gives only the end of a long order', () => {
     const writes = Array.from({ length: 30 }, (_, count) => put(`${count}`, [2 * count, 2 * count + 1], count + 2));
     const [finding] = checkRegistersBySearch([...writes, read('0', [90, 91], 2)]).findings;
     expect(finding?.message).toContain('has 30 of 31 operations:\n  … 10 before\n  a: put "10"');
