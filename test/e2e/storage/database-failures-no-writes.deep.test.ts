@@ -32,7 +32,7 @@ describe('a leader whose Postgres answers, but takes no writes, under load', () 
     };
   });
 
-  it('which is made read-only: another leads, and it follows as soon as it may write again', async () => {
+  it('which is made read-only: another node leads, and the old leader catches up after writes are allowed again', async () => {
     const leader = await cluster.nodes.leader();
     const database = cluster.database(leader);
     await cluster.survive(leader, async () => {
@@ -60,7 +60,7 @@ describe('a leader whose Postgres answers, but takes no writes, under load', () 
     });
   });
 
-  it('whose disk is full: another leads, and it follows as soon as there is room (FAILURE-MODES 31)', async (context) => {
+  it('whose disk is full: another node leads, and the old leader catches up after space is freed (FAILURE-MODES 31)', async (context) => {
     if (!('directory' in disk)) return context.skip(disk.missing);
     const database = cluster.database(ON_SMALL_DISK);
     await cluster.letLead(ON_SMALL_DISK);

@@ -22,7 +22,7 @@ describe('a leader whose Postgres goes away and comes back, under load', () => {
     ['fast', 'is stopped in order'],
     ['immediate', 'is stopped at once'],
     ['kill', 'loses its postmaster to the OOM killer'],
-  ])('(%s) which %s: another leads, and it follows as soon as the server is back', async (mode) => {
+  ])('(%s) which %s: another node leads, and the old leader catches up after the server is back', async (mode) => {
     const leader = await cluster.nodes.leader();
     const database = cluster.database(leader);
     await cluster.survive(leader, async () => {
@@ -63,7 +63,7 @@ describe('a leader whose Postgres goes away and comes back, under load', () => {
     });
   });
 
-  it('at the same moment as those of all others: somebody leads again as soon as the servers are back', async () => {
+  it('at the same moment as those of all others: the cluster recovers after the servers restart', async () => {
     const databases = cluster.nodes.ids.map((id) => cluster.database(id));
     const leader = await cluster.nodes.leader();
     await cluster.survive(leader, async () => {

@@ -14,7 +14,7 @@ describe('replacing pods', () => {
     [null, 'RollingUpdate'],
     [{ automatic: true }, 'RollingUpdate'],
     [{ automatic: false }, 'OnDelete'],
-  ])('with rollout %j is by %s, behind the hook', async (rollout, strategy) => {
+  ])('with rollout %j uses the %s strategy and the preStop hook', async (rollout, strategy) => {
     const manifests = await render({ ...PLAIN, rollout, terminationGracePeriodSeconds: null });
     expect(strategyOf(manifests)).toBe(strategy);
     expect(podOf(manifests).terminationGracePeriodSeconds).toBe(3600);
@@ -22,7 +22,7 @@ describe('replacing pods', () => {
     expect(manifests.some(({ kind }) => kind === 'Role')).toBe(strategy === 'RollingUpdate');
   });
 
-  it('needs only to read its own objects, and is followed by a pod that no Service selects', async () => {
+  it('grants read access only to its StatefulSet and namespace, and keeps the rollout pod out of the Service', async () => {
     const manifests = await render(PLAIN);
     const { labels } = find(manifests, 'Deployment', 'latchkey-rollout').spec.template.metadata;
     expect(labels).not.toMatchObject(find(manifests, 'Service').spec.selector);

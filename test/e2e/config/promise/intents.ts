@@ -57,8 +57,8 @@ export type Intent = {
   readonly send: (config: ConfigClient, options: SendOptions) => Promise<Sent>;
 };
 
-/** A namespace as an author finds it. */
-export type Desk = {
+/** The inputs for generating an intent: the state of a namespace and the sources of random values. */
+export type IntentContext = {
   readonly random: Random;
   readonly markers: Markers;
   readonly settings: Settings;
@@ -72,18 +72,18 @@ export type Desk = {
 
 const DRY_RUN = { dryRun: true, check: true } as const;
 
-export function drawIntent(desk: Desk): Intent {
-  const { random, files, history } = desk;
+export function drawIntent(context: IntentContext): Intent {
+  const { random, files, history } = context;
   const kind = random.pick([...KINDS, 'set', 'set', 'apply'] as const);
   if (kind === 'import' || kind === 'prune') {
-    const file = files.length > 0 && random.chance(0.4) ? random.pick(files) : drawFile(desk);
-    return importOf(desk, file, kind);
+    const file = files.length > 0 && random.chance(0.4) ? random.pick(files) : drawFile(context);
+    return importOf(context, file, kind);
   }
-  if (kind !== 'rollback' && kind !== 'rollbackAll' && kind !== 'undo') return drawDirect(desk, kind);
-  return history.length > 1 ? drawReturn(desk, kind) : drawDirect(desk, 'apply');
+  if (kind !== 'rollback' && kind !== 'rollbackAll' && kind !== 'undo') return drawDirect(context, kind);
+  return history.length > 1 ? drawReturn(context, kind) : drawDirect(context, 'apply');
 }
 
-function drawValue({ random, markers, isForRollout = false }: Desk, key: string): Value {
+function drawValue({ random, markers, isForRollout = false }: IntentContext, key: string): Value {
   const flaw = (): string =>
     isForRollout && random.chance(0.2) ? random.pick(HIDDEN_FLAWS) : random.chance(0.08) ? random.pick(FLAWS) : '';
   const text = (): string => markers.next() + flaw();
@@ -96,27 +96,30 @@ function drawValue({ random, markers, isForRollout = false }: Desk, key: string)
   return Object(object);
 }
 
-const drawFile = (desk: Desk): string => JSON.stringify(drawValue(desk, ''));
+const drawFile = (context: IntentContext): string => JSON.stringify(drawValue(context, ''));
 
-function drawKey({ random, settings }: Desk, storedChance: number): string {
+function drawKey({ random, settings }: IntentContext, storedChance: number): string {
   if (settings.size > 0 && random.chance(storedChance)) return random.pick([...settings.keys()]);
   return random.pick(random.chance(0.3) ? OBJECT_KEYS : LEAVES);
 }
 
-function drawSetting(desk: Desk, key: string): Setting {
-  const { random, settings } = desk;
+function drawSetting(context: IntentContext, key: string): Setting {
+  const { random, settings } = context;
   const held = settings.get(key);
   if (held?.secret === false && random.chance(0.15)) return held;
-  return { value: drawValue(desk, key), secret: random.chance(key === 'db/password' ? 0.8 : key === 'db' ? 0.2 : 0) };
+  return {
+    value: drawValue(context, key),
+    secret: random.chance(key === 'db/password' ? 0.8 : key === 'db' ? 0.2 : 0),
+  };
 }
 
-function drawDirect(desk: Desk, kind: 'set' | 'replace' | 'delete' | 'apply'): Intent {
-  const { random, settings } = desk;
+function drawDirect(context: IntentContext, kind: 'set' | 'replace' | 'delete' | 'apply'): Intent {
+  const { random, settings } = context;
   const named = new Map<string, Setting | null>();
   for (let left = kind === 'apply' ? random.integer(2, 4) : 1; left > 0; left -= 1) {
     const deletes = kind === 'delete' || (kind === 'apply' && random.chance(0.25));
-    const key = kind === 'replace' ? random.pick(OBJECT_KEYS) : drawKey(desk, deletes ? 0.8 : 0.3);
-    named.set(key, deletes ? null : drawSetting(desk, key));
+    const key = kind === 'replace' ? random.pick(OBJECT_KEYS) : drawKey(context, deletes ? 0.8 : 0.3);
+    named.set(key, deletes ? null : drawSetting(context, key));
   }
   const optionsOf = (key: string, { secret }: Setting): { secret?: boolean; replace?: true } => ({
     ...(secret || settings.get(key)?.secret === true ? { secret } : {}),
@@ -146,8 +149,8 @@ function drawDirect(desk: Desk, kind: 'set' | 'replace' | 'delete' | 'apply'): I
   };
 }
 
-function drawReturn(desk: Desk, kind: 'rollback' | 'rollbackAll' | 'undo'): Intent {
-  const { random, settings, history } = desk;
+function drawReturn(context: IntentContext, kind: 'rollback' | 'rollbackAll' | 'undo'): Intent {
+  const { random, settings, history } = context;
   const { revision: toRevision, settings: past } = random.pick(kind === 'undo' ? history.slice(-2, -1) : history);
   const all = writesTo(past, settings);
   const common = { kind, scope: kind === 'rollbackAll' ? '' : null, placeholders: [] };
@@ -156,7 +159,7 @@ function drawReturn(desk: Desk, kind: 'rollback' | 'rollbackAll' | 'undo'): Inte
     const text = `undo, to ${describeWrites(writes)}`;
     return { ...common, text, writes, plan: (config) => config.undo(DRY_RUN), send: (config, how) => config.undo(how) };
   }
-  const key = kind === 'rollback' ? drawKey(desk, 1) : undefined;
+  const key = kind === 'rollback' ? drawKey(context, 1) : undefined;
   const writes = key === undefined ? all : new Map([[key, past.get(key) ?? null]]);
   return {
     ...common,
@@ -168,12 +171,12 @@ function drawReturn(desk: Desk, kind: 'rollback' | 'rollbackAll' | 'undo'): Inte
   };
 }
 
-export function importOf(desk: Desk, file: string, kind: 'import' | 'prune'): Intent {
-  const { settings } = desk;
+export function importOf(context: IntentContext, file: string, kind: 'import' | 'prune'): Intent {
+  const { settings } = context;
   const prune = kind === 'prune';
   const writes = new Map<string, Setting | null>(prune ? writesTo(new Map(), settings) : []);
   const placeholders: string[] = [];
-  for (const [key, value] of settingsOfFile(desk, JSON.parse(file), '')) {
+  for (const [key, value] of settingsOfFile(context, JSON.parse(file), '')) {
     const held = settings.get(key);
     // A new key below a secret is a secret too.
     const secret = held?.secret ?? [...settings].some(([above, each]) => each.secret && isBelow(key, above));
@@ -198,12 +201,12 @@ export function importOf(desk: Desk, file: string, kind: 'import' | 'prune'): In
 }
 
 /** A map stays whole if the namespace holds it so, or a schema wants an object. A key with slashes overrides a nested one. */
-function settingsOfFile(desk: Desk, value: Value, key: string): (readonly [string, Value])[] {
-  const wantsObject = desk.schemaPrefixes.has('flags/') && key.startsWith('flags/');
-  if (typeof value === 'string' || desk.settings.has(key) || wantsObject) return [[key, value]];
+function settingsOfFile(context: IntentContext, value: Value, key: string): (readonly [string, Value])[] {
+  const wantsObject = context.schemaPrefixes.has('flags/') && key.startsWith('flags/');
+  if (typeof value === 'string' || context.settings.has(key) || wantsObject) return [[key, value]];
   const names = Object.keys(value);
   return Object.entries(value).flatMap(([name, field]) =>
-    settingsOfFile(desk, field, key === '' ? name : `${key}/${name}`).filter(
+    settingsOfFile(context, field, key === '' ? name : `${key}/${name}`).filter(
       ([found]) => !names.some((other) => isBelow(other, name) && isWithin(found, other)),
     ),
   );

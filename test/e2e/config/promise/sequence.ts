@@ -79,7 +79,7 @@ async function reimport(world: World, namespace: Namespace): Promise<void> {
   if (file instanceof LatchkeyError) throw file;
   world.files.push(file);
   world.count('export');
-  const intent = importOf(world.desk(namespace), file, world.random.pick(['import', 'prune']));
+  const intent = importOf(world.intentContext(namespace), file, world.random.pick(['import', 'prune']));
   const changed = changesOf(world.store[namespace], intent.writes);
   check(changed.size === 0, 'wrongStore', `importing the export ${file} would write ${describeWrites(changed)}`);
   await write(world, namespace, () => intent);

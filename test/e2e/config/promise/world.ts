@@ -3,7 +3,7 @@ import { accepts, usedOf } from './application.js';
 import { Caller, Markers, ROLES, type Role } from './callers.js';
 import { Cluster } from './cluster.js';
 import { Fleet, type Reader } from './fleet.js';
-import type { Desk } from './intents.js';
+import type { IntentContext } from './intents.js';
 import { checkInEffect, type Change } from './oracle.js';
 import {
   canonical,
@@ -33,7 +33,7 @@ export class World {
   running: Trial | null = null;
   /** The last write, if it had no warning. */
   promised: Change | null = null;
-  private readonly history: Record<Namespace, Desk['history']>;
+  private readonly history: Record<Namespace, IntentContext['history']>;
   private readonly callers = new Map<Role | 'observer', Caller>();
   private callerCount = 0;
 
@@ -70,7 +70,7 @@ export class World {
     await this.cluster.revoke(credential, what);
   }
 
-  desk(namespace: Namespace): Desk {
+  intentContext(namespace: Namespace): IntentContext {
     const { random, markers, files } = this;
     const [settings, history] = [this.store[namespace], this.history[namespace]];
     return { random, markers, files, settings, history, schemaPrefixes: this.schemas[namespace] };
@@ -112,7 +112,7 @@ export class World {
     checkInEffect(promised, readers, store);
   }
 
-  private async read(namespace: Namespace): Promise<Desk['history'][number]> {
+  private async read(namespace: Namespace): Promise<IntentContext['history'][number]> {
     const { latchkey } = await this.caller('observer');
     const settings = new Map<string, Setting>();
     for (const { key, value, secret } of await latchkey.config(namespace).getAll<Value>('', { reveal: true })) {

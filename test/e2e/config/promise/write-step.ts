@@ -1,6 +1,6 @@
 import { LatchkeyError, type ConfigWarning, type RolloutPlan } from '@latchkey/sdk';
 import type { Caller } from './callers.js';
-import type { Desk, Intent, SendOptions, Sent } from './intents.js';
+import type { IntentContext, Intent, SendOptions, Sent } from './intents.js';
 import { changeOf, checkNothingLost, checkWarnings, readsAny, type Change } from './oracle.js';
 import { announcesAbort, checkPredicted, describeWarning, planned } from './plans.js';
 import { canonical, isBelow, type Namespace } from './settings.js';
@@ -18,12 +18,19 @@ export function drawAuthor(world: World, namespace: Namespace): Promise<Caller> 
 }
 
 /** Plans a write, makes it, and judges the outcome. */
-export async function write(world: World, namespace: Namespace, intentOf: (desk: Desk) => Intent): Promise<void> {
+export async function write(
+  world: World,
+  namespace: Namespace,
+  intentOf: (context: IntentContext) => Intent,
+): Promise<void> {
   const { random } = world;
   const author = await drawAuthor(world, namespace);
   const mode = random.pick(world.running === null ? MODES : (['plain', 'plain', 'plain', 'check', 'rollout'] as const));
   const options = drawOptions(world, mode);
-  const intent = intentOf({ ...world.desk(namespace), isForRollout: mode === 'rollout' || mode === 'background' });
+  const intent = intentOf({
+    ...world.intentContext(namespace),
+    isForRollout: mode === 'rollout' || mode === 'background',
+  });
   const change = changeOf(namespace, intent, world.store);
   world.log.push(`${author.role} in ${namespace}: ${intent.text}; ${mode} ${JSON.stringify(options)}`);
   world.count(intent.kind, mode);
