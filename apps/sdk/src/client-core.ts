@@ -213,7 +213,8 @@ export class ClientCore {
     this.config.readers.close();
     this.watches.close();
     const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
-    // What cannot be revoked in time ends by its TTL: nobody renews it any longer. More than once, because a grant may be answered meanwhile.
+    // A lease that is not revoked in time expires by its TTL, because it is no longer renewed.
+    // Loop, because a grant in flight may add a lease meanwhile.
     while (this.granter.live.length > 0)
       await Promise.allSettled(this.granter.live.map((lease) => this.granter.revoke(lease, deadlineMs)));
     this.#shutDown();
@@ -318,9 +319,9 @@ export class ClientCore {
 
   #sessionLost(lease: KeptLease, error: SessionLostError): void {
     this.requests.endSession(lease.id, error);
-    // Nothing has used this session, and a listener that is being added must not hear of it.
+    // The application has not used this session. Adding a listener may replace it, which must not notify that listener.
     if (!this.heartbeatStarter.isStarted) return;
-    // After the signals of all that was held under it.
+    // Deferred, so that the abort signals of everything held under the session fire first.
     void Promise.resolve().then(() => this.events.emit('sessionLost', { error }));
   }
 
@@ -360,7 +361,8 @@ export class ClientCore {
     if (end.error !== null && isHopeless) this.#rejectOpening(errorFromBody(end.error));
     if (this.#failures.size < this.settings.endpoints.length) return;
     const refusals = [...this.#failures].filter(([, { error }]) => error?.code === 'UNAUTHENTICATED');
-    // The nodes of a cluster share the tokens, so a refusal speaks for those that are down, unless it may be another cluster's.
+    // All nodes of a cluster share the auth tokens, so one refusal also holds for the nodes that are down.
+    // An untrusted endpoint may belong to another cluster: its refusal counts only if every endpoint refuses.
     const isUnanimous = refusals.length === this.#failures.size;
     const refusal = refusals.find(([each]) => isUnanimous || this.#identity.trusts(each))?.[1].error ?? null;
     this.#refuseAll(refusal === null ? null : errorFromBody(refusal));

@@ -6,8 +6,8 @@ import { CHECK_INTERVAL_MS, PROBE_AFTER_SILENCE_MS, PROBE_TIMEOUT_MS } from './l
 
 const VALUE = new TextEncoder().encode('blue');
 
-/** The client begins at node 1, and the leader is the one that is said. */
-async function clientBeside(leader: string | null) {
+/** Connects a client to node 1 of a cluster with the given leader. */
+async function clientWithLeader(leader: string | null) {
   const world = new ClientWorld();
   world.cluster.leader = leader;
   const { core, client } = await world.connect();
@@ -17,7 +17,7 @@ async function clientBeside(leader: string | null) {
 
 describe('a client that asks for what only the leader can give', () => {
   it('goes to the leader, asking node after node, and leaves no other connection behind', async () => {
-    const { world, core, client, connectionsTo } = await clientBeside(NODE_3);
+    const { world, core, client, connectionsTo } = await clientWithLeader(NODE_3);
     const before = NODE_1;
     expect(core.endpoint).toBe(before);
     const renewals = connectionsTo(NODE_1) - 1;
@@ -27,8 +27,8 @@ describe('a client that asks for what only the leader can give', () => {
     expect([connectionsTo(NODE_1), connectionsTo(NODE_2), connectionsTo(NODE_3)]).toEqual([renewals, 0, 1]);
   });
 
-  it('waits for a slow refusal before it goes, which a repeat would turn into an unknown outcome', async () => {
-    const { world, core, client } = await clientBeside(NODE_2);
+  it('waits for a slow refusal before it moves, because resending would make the outcome unknown', async () => {
+    const { world, core, client } = await clientWithLeader(NODE_2);
     const denial = refusal('PERMISSION_DENIED');
     world.cluster.node(NODE_2).refuse = () => denial;
     // The follower confirms a denial with the leader first.
@@ -43,7 +43,7 @@ describe('a client that asks for what only the leader can give', () => {
   });
 
   it('stays when it is with the leader', async () => {
-    const { world, core, client, connectionsTo } = await clientBeside(NODE_1);
+    const { world, core, client, connectionsTo } = await clientWithLeader(NODE_1);
     await world.finish(client.kv.put('colour', VALUE));
     await world.clock.advance(A_MOMENT_MS);
     expect(core.endpoint).toBe(NODE_1);
@@ -51,14 +51,14 @@ describe('a client that asks for what only the leader can give', () => {
   });
 
   it('stays when the nodes say nothing of a leader, as older ones do', async () => {
-    const { world, core, client } = await clientBeside(null);
+    const { world, core, client } = await clientWithLeader(null);
     await world.finish(client.kv.put('colour', VALUE));
     await world.clock.advance(ANNOUNCEMENT_TIMEOUT_MS);
     expect(core.endpoint).toBe(NODE_1);
   });
 
   it('stays when none of its endpoints is the leader’s, and asks each only once', async () => {
-    const { world, core, client, connectionsTo } = await clientBeside('http://elsewhere');
+    const { world, core, client, connectionsTo } = await clientWithLeader('http://elsewhere');
     for (let count = 0; count < 5; count += 1) {
       await world.finish(client.kv.put('colour', VALUE));
       await world.clock.advance(A_MOMENT_MS);
@@ -68,7 +68,7 @@ describe('a client that asks for what only the leader can give', () => {
   });
 
   it('passes over a node that says nothing, and works on meanwhile', async () => {
-    const { world, core, client } = await clientBeside(NODE_3);
+    const { world, core, client } = await clientWithLeader(NODE_3);
     world.cluster.node(NODE_2).state = 'silent';
     await world.finish(client.kv.put('colour', VALUE));
     await world.finish(client.kv.put('colour', VALUE));
@@ -78,7 +78,7 @@ describe('a client that asks for what only the leader can give', () => {
   });
 
   it('follows when another node becomes the leader', async () => {
-    const { world, core, client } = await clientBeside(NODE_2);
+    const { world, core, client } = await clientWithLeader(NODE_2);
     await world.finish(client.kv.put('colour', VALUE));
     await world.clock.advance(A_MOMENT_MS);
     expect(core.endpoint).toBe(NODE_2);
@@ -88,7 +88,7 @@ describe('a client that asks for what only the leader can give', () => {
   });
 
   it('goes on at the others when the leader is killed, and to the one that comes after it', async () => {
-    const { world, core, client } = await clientBeside(NODE_2);
+    const { world, core, client } = await clientWithLeader(NODE_2);
     await world.finish(client.kv.put('colour', VALUE));
     await world.clock.advance(A_MOMENT_MS);
     world.cluster.kill(NODE_2);
@@ -100,7 +100,7 @@ describe('a client that asks for what only the leader can give', () => {
   });
 
   it('loses nothing on its way: writes take effect once, a place in a queue is kept, a watch has no gap', async () => {
-    const { world, core, client } = await clientBeside(null);
+    const { world, core, client } = await clientWithLeader(null);
     const other = await world.connect();
     const held = await world.finish(other.client.lock('l').acquire());
     const waiting = track(client.lock('l').acquire());
@@ -127,9 +127,9 @@ describe('a client that asks for what only the leader can give', () => {
 });
 
 describe('a client whose leader hangs while it owes answers', () => {
-  /** It has just been asked, in vain. */
+  /** Returns a client whose leader has not responded to a write or to the liveness probe that followed. */
   async function clientOfHungLeader() {
-    const { world, core, client, connectionsTo } = await clientBeside(NODE_1);
+    const { world, core, client, connectionsTo } = await clientWithLeader(NODE_1);
     await world.finish(client.kv.put('colour', VALUE));
     world.cluster.node(NODE_1).state = 'silent';
     const write = track(client.kv.put('colour', VALUE));
@@ -146,7 +146,7 @@ describe('a client whose leader hangs while it owes answers', () => {
     await world.clock.advance(A_MOMENT_MS);
     expect(core.endpoint).toBe(NODE_3);
     expect(write.state).toBe('resolved');
-    // It had asked node 2, and is there at once.
+    // The client first moves to node 2, which named the new leader, and then straight on to node 3.
     expect(reasons).toEqual([`the node is unresponsive and ${NODE_3} is the leader`, `the leader is at ${NODE_3}`]);
   });
 
@@ -178,7 +178,7 @@ describe('a client whose leader hangs while it owes answers', () => {
 
 describe('a client that only watches, or reads what may be old', () => {
   it('stays where it is, so that the watches of a cluster stay spread over its nodes', async () => {
-    const { world, core, client } = await clientBeside(NODE_3);
+    const { world, core, client } = await clientWithLeader(NODE_3);
     const stream = client.kv.watch({ prefix: 'k' });
     await world.finish(client.kv.get('k1', { consistency: 'serializable' }));
     await world.clock.advance(ANNOUNCEMENT_TIMEOUT_MS);

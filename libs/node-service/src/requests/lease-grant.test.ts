@@ -15,7 +15,7 @@ const LEASE = leaseIdOfKey(KEY);
 /** After the first grant, when little is left of the lease. */
 const LATE_MS = 9_000;
 
-/** A node beside the leader: what it knows of leases is what it was told. */
+/** Sets up a node that must ask the leader how long a lease has left. */
 function world() {
   const clock = new VirtualClock();
   const log = new LocalLog();
@@ -99,7 +99,7 @@ describe('a grant of a lease', () => {
     expect(await grant()).toMatchObject([{ id: LEASE, ttlMs: TTL_MS, remainingMs: TTL_MS - 1 }]);
   });
 
-  it('that is repeated while no leader can say what is left may be repeated once more', async () => {
+  it('that is repeated while there is no leader fails with UNAVAILABLE, and is safe to retry', async () => {
     const { leader, grant } = world();
     await grant();
     leader.isThere = false;

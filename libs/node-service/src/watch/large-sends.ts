@@ -3,7 +3,7 @@ import { LARGE_MESSAGE_BYTES, type SharedMessage } from './shared-message.js';
 import type { WatchSink } from './watch.js';
 
 export const MAX_LARGE_SEND_BYTES = 64 * 1024 * 1024;
-/** A client that reads slower no longer holds up the others. */
+/** An unread message stops counting against the limit after this long, so that a slow client cannot block others. */
 const MAX_HOLD_MS = 5_000;
 
 type Hold = { readonly sink: WatchSink; readonly message: SharedMessage; readonly untilMs: number };
@@ -13,7 +13,7 @@ type Hold = { readonly sink: WatchSink; readonly message: SharedMessage; readonl
  * take gigabytes. Small messages never wait.
  */
 export class LargeSends {
-  /** By sink where that copies; otherwise by message, with the last sink that got it. */
+  /** Keyed by sink if the sink copies messages. Otherwise keyed by the shared message, with the last sink it was sent to. */
   private readonly holds = new Map<WatchSink | SharedMessage, Hold>();
 
   constructor(private readonly clock: Pick<Clock, 'nowMs'>) {}

@@ -14,13 +14,13 @@ import type { ByteWriter } from './byte-writer.js';
 import { CodecError } from './codec-error.js';
 import { membershipByteLength, readMembership, readNode, writeMembership } from './membership-codec.js';
 
-/** Longer names of stores are damage. */
+/** The decoder rejects a longer store id as corrupt. */
 const maxStoreIdBytes = 128;
 
-/** More claims than a store remembers are damage. */
+/** The most claims that a store can hold. The decoder rejects a higher count as corrupt. */
 const maxClaims = MAX_REMEMBERED_CLAIMS + MAX_KEPT_CLAIMS;
 
-/** Numbers on the wire after that of the message: never reuse one for another meaning. */
+/** Wire tags that follow the outer message tag. Never reuse a number for another meaning. */
 const identityTag = {
   storeClaim: 0,
   storeVerdict: 1,
@@ -30,7 +30,7 @@ const identityTag = {
   voteGiven: 5,
 } as const satisfies Record<IdentityMessage['type'], number>;
 
-/** Their places are on the wire: append only. */
+/** A verdict is encoded as its index in this array, so only append to it. */
 const verdicts = [
   'welcome',
   'replaced',
@@ -42,7 +42,7 @@ const verdicts = [
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** At least what a message takes, after its first tag. */
+/** Returns an upper bound on the encoded size of the message, excluding the outer message tag. */
 export function maxIdentityMessageBytes(message: IdentityMessage): number {
   const { storeId } = message.type === 'storeClaim' ? message.claim : message;
   const claimCount = message.type === 'storeClaim' ? message.claim.claims.length : 0;

@@ -5,9 +5,9 @@ const OP_SYNC = 9;
 const OP_DELETE = 2;
 
 /**
- * ZooKeeper's `sync`: what is read on this connection afterwards is at least as new as the leader was when the sync reached it. The
- * client has no such method and drops the connection at an answer to an operation it does not know, so it is told, once the
- * request has been written, that it was a delete, whose answer it reads without a body.
+ * Sends ZooKeeper's `sync`: later reads on this connection see everything the leader had committed when the sync reached it.
+ * The client library has no `sync`, and drops the connection on a response to an unknown operation. So once the request is
+ * serialized, its type is changed to delete, whose response the library reads without a body.
  */
 export function sync(client: Client, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
