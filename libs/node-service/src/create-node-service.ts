@@ -217,7 +217,7 @@ function attachLocks({ node, access, clock, proposer }: Core, leases: LeaseClien
   const { reader } = node.state;
   const times = new QueueTimes();
   node.state.onApplyInParts((result, proposedAtMs) => times.applied(result, proposedAtMs));
-  node.state.onReplaced(() => times.replaced(reader));
+  node.state.onReplaced(() => void schedulerOf(clock).share(times.replaced(reader), 'background'));
   const waiters = new Waiters();
   node.state.onApplyInParts((result) => waiters.applied(result));
   node.state.onReplaced(() => void schedulerOf(clock).share(waiters.recheckAll(), 'apply'));
@@ -234,11 +234,11 @@ function attachLocks({ node, access, clock, proposer }: Core, leases: LeaseClien
   };
 }
 
-function attachEvictions({ node, access }: Core): EvictionWatches {
+function attachEvictions({ node, access, clock }: Core): EvictionWatches {
   const evictions = new EvictionWatches(node.state.reader);
   node.state.onApply((result) => evictions.applied(result));
-  node.state.onReplaced(() => evictions.replaced());
-  access.onChange(() => evictions.endDenied());
+  node.state.onReplaced(() => void schedulerOf(clock).share(evictions.replaced()));
+  access.onChange(() => void schedulerOf(clock).share(evictions.accessChanged()));
   node.awaitCommitsWhile(() => !evictions.isEmpty);
   return evictions;
 }
@@ -276,7 +276,7 @@ function attachWatchHub({ node, access, clock }: Core, past: PastValues): WatchH
   const hub = new WatchHub({ clock, reader: node.state.reader, past });
   node.state.onApply((result) => hub.applied(result));
   node.state.onReplaced(() => hub.replaced());
-  access.onChange(() => hub.endDenied());
+  access.onChange(() => hub.accessChanged());
   node.awaitCommitsWhile(() => hub.size > 0);
   return hub;
 }

@@ -6,6 +6,7 @@ export {
   compareText,
   eachInSteps,
   mapInSteps,
+  MESSAGE_WORK,
   oneStep,
   sortInSteps,
   WORK_PER_STEP,

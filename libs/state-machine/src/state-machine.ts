@@ -195,14 +195,19 @@ export class StateMachine implements StateReader {
     this.#state.keySpace.sweep();
   }
 
+  /** True if `tidy` and `reclaim` have nothing to free. */
+  get isTidy(): boolean {
+    return this.#state.keySpace.isSwept;
+  }
+
   /** Frees a few milliseconds' worth of compacted history while no entries arrive. Returns false if there was none. */
   reclaim(): boolean {
     return this.#unfinished === null && this.#state.keySpace.reclaim();
   }
 
-  /** Runs one step of evicting all saved old values, regardless of the limit. Returns true if more steps remain. */
+  /** Runs one step of evicting all saved old values, regardless of the limit. Returns true if it can run another now. */
   evictHistory(): boolean {
-    return this.#unfinished !== null || this.#state.keySpace.evictHistory();
+    return this.#unfinished === null && this.#state.keySpace.evictHistory();
   }
 
   /** Compacted versions that have left this node's memory since its state was last replaced. */

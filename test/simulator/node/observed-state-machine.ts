@@ -40,6 +40,10 @@ export class ObservedStateMachine implements CheckpointedStateMachine<ApplyResul
     this.onApplied({ index, term, command: null, result: null });
   }
 
+  get isTidy(): boolean | undefined {
+    return this.machine.isTidy;
+  }
+
   tidy(): void {
     this.machine.tidy?.();
   }

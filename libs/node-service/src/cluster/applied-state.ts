@@ -82,6 +82,10 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
     this.machine.advance(index, term);
   }
 
+  get isTidy(): boolean | undefined {
+    return this.machine.isTidy;
+  }
+
   tidy(): void {
     this.machine.tidy?.();
   }

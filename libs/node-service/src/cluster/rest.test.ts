@@ -64,15 +64,12 @@ describe('a node at rest', () => {
   });
 
   it('evicts the history that it started with, in steps that end with the node', async () => {
-    const { intervals, clock, machine, rest, rested } = world(minBytes);
-    machine.evictHistory.mockReturnValue(true);
-    await intervals(quietIntervals, 0);
-    expect(machine.evictHistory).toHaveBeenCalledOnce();
-    await clock.advance(100);
-    const stepCount = machine.evictHistory.mock.calls.length;
-    expect(stepCount).toBeGreaterThan(1);
-    rest.stop();
-    await intervals(10, 0);
-    expect([machine.evictHistory.mock.calls.length, rested.mock.calls.length]).toEqual([stepCount, 0]);
+    const { intervals, machine, rest, rested } = world(minBytes);
+    machine.evictHistory.mockImplementation(() => {
+      if (machine.evictHistory.mock.calls.length === 5) rest.stop();
+      return true;
+    });
+    await intervals(quietIntervals + 2, 0);
+    expect([machine.evictHistory.mock.calls.length, rested.mock.calls.length]).toEqual([5, 0]);
   });
 });

@@ -1,4 +1,5 @@
 import type { Clock, Replica, Timer } from '@latchkey/replica';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import type { StateMachine } from '@latchkey/state-machine';
 import { Listeners } from './listeners.js';
 
@@ -19,8 +20,6 @@ export const DEFAULT_REST: RestOptions = {
   minBytes: 8 * 1024 * 1024,
 };
 
-/** Between two steps of a few milliseconds each. */
-const STEP_PAUSE_MS = 5;
 /** What a version takes in memory besides its key and value. */
 const VERSION_BYTES = 130;
 
@@ -35,6 +34,7 @@ export class Rest {
   private readonly listeners = new Listeners<null>();
   /** Much may have become garbage. */
   readonly onRested = this.listeners.add;
+  /** Null once stopped. */
   private timer: Timer | null = null;
   private bytesSinceRest = 0;
   private bytesInInterval = 0;
@@ -53,6 +53,7 @@ export class Rest {
 
   stop(): void {
     this.timer?.cancel();
+    this.timer = null;
   }
 
   logGrew(byteCount: number): void {
@@ -66,7 +67,7 @@ export class Rest {
     this.bytesSinceRest += changedBytes;
     this.bytesInInterval = 0;
     const isWorthIt = this.bytesSinceRest + this.parts.machine.hotHistoryBytes >= minBytes;
-    if (this.quietCount >= quietIntervals && isWorthIt) this.step();
+    if (this.quietCount >= quietIntervals && isWorthIt) void schedulerOf(this.parts.clock).later(this.rest());
     else this.start();
   }
 
@@ -78,12 +79,10 @@ export class Rest {
     return Math.max(before.dataBytes - dataBytes, (freedVersionCount - before.freedVersionCount) * VERSION_BYTES);
   }
 
-  private step(): void {
-    const { clock, machine, replica } = this.parts;
-    if (machine.evictHistory()) {
-      this.timer = clock.setTimer(STEP_PAUSE_MS, () => this.step());
-      return;
-    }
+  private *rest(): Steps {
+    const { machine, replica } = this.parts;
+    while (this.timer !== null && machine.evictHistory()) yield;
+    if (this.timer === null) return;
     replica.trimLog();
     this.bytesSinceRest = 0;
     this.quietCount = 0;

@@ -1,15 +1,14 @@
 import { ReplicaError, type Clock, type Replica, type Timer } from '@latchkey/replica';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { encodeCommandBatch, type StateMachine } from '@latchkey/state-machine';
 
 const CHECK_INTERVAL_MS = 1_000;
-/** Between two steps of up to 10 ms each. */
-const STEP_PAUSE_MS = 10;
 /** A node that applies more entries than this in an interval frees its history with them. */
 const BUSY_ENTRIES = 100;
 
 export type HistoryReclaimerParts = {
   readonly clock: Clock;
-  readonly machine: Pick<StateMachine, 'reclaim' | 'hasObsoleteRows' | 'lastApplied' | 'clusterVersion'>;
+  readonly machine: Pick<StateMachine, 'isTidy' | 'reclaim' | 'hasObsoleteRows' | 'lastApplied' | 'clusterVersion'>;
   readonly replica: Pick<Replica<unknown>, 'status' | 'propose'>;
 };
 
@@ -21,7 +20,13 @@ export class HistoryReclaimer {
   constructor(private readonly parts: HistoryReclaimerParts) {}
 
   start(): void {
-    this.schedule(CHECK_INTERVAL_MS);
+    if (this.isStopped) return;
+    const { clock, machine } = this.parts;
+    const appliedBefore = machine.lastApplied;
+    this.timer = clock.setTimer(CHECK_INTERVAL_MS, () => {
+      if (machine.lastApplied - appliedBefore > BUSY_ENTRIES) this.start();
+      else void this.freeHistory().then(() => this.start());
+    });
   }
 
   stop(): void {
@@ -29,15 +34,13 @@ export class HistoryReclaimer {
     this.timer?.cancel();
   }
 
-  private schedule(delayMs: number): void {
-    if (this.isStopped) return;
-    const { clock, machine } = this.parts;
-    const appliedBefore = machine.lastApplied;
-    this.timer = clock.setTimer(delayMs, () => {
-      if (machine.lastApplied - appliedBefore > BUSY_ENTRIES) this.schedule(CHECK_INTERVAL_MS);
-      else if (machine.reclaim()) this.schedule(STEP_PAUSE_MS);
-      else void this.makeCheckpointDue().then(() => this.schedule(CHECK_INTERVAL_MS));
-    });
+  private async freeHistory(): Promise<void> {
+    if (!this.parts.machine.isTidy) await schedulerOf(this.parts.clock).later(this.reclaim());
+    if (!this.isStopped) await this.makeCheckpointDue();
+  }
+
+  private *reclaim(): Steps {
+    while (!this.isStopped && this.parts.machine.reclaim()) yield;
   }
 
   /** Only a checkpoint deletes rows, and there is at most one per log index: an empty entry allows the next periodic one. */

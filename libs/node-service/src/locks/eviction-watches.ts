@@ -1,4 +1,5 @@
 import { errorBody, type ErrorBody, type ResultOf, type WireEvent } from '@latchkey/contracts';
+import { eachInSteps, MESSAGE_WORK, type Steps } from '@latchkey/scheduler';
 import type { ApplyResult, LeaseId, StateReader } from '@latchkey/state-machine';
 import { SharedMessage } from '../watch/shared-message.js';
 import { wireRecord } from '../wire/wire-record.js';
@@ -46,7 +47,7 @@ export class EvictionWatches {
 
   applied({ evictions, leaseChanges }: ApplyResult): void {
     for (const { type, leaseId } of leaseChanges) {
-      if (type === 'granted') this.endDenied([leaseId]);
+      if (type === 'granted') this.endDenied(leaseId);
       if (type === 'ended') this.end(leaseId, errorBody('LEASE_NOT_FOUND', 'the lease has ended'));
     }
     if (evictions === undefined) return;
@@ -60,29 +61,31 @@ export class EvictionWatches {
       events.push({ type: 'delete', key: previous.key, revision, previous });
       eventsByLease.set(record.leaseId, events);
     }
-    // A lease that predates authentication may have found another owner.
-    this.endDenied(eventsByLease.keys());
     for (const [leaseId, events] of eventsByLease) {
+      // `accessChanged` may not have reached this lease, and one that predates authentication may have a new owner.
+      this.endDenied(leaseId);
       if (events.length > MAX_EVENTS) this.end(leaseId, RESYNC);
       else this.tell(leaseId, new SharedMessage({ type: 'events', revision, events }));
     }
   }
 
   /** Ends the watches whose callers have lost access. */
-  endDenied(leaseIds: Iterable<LeaseId> = this.byLease.keys()): void {
-    for (const leaseId of leaseIds) {
-      for (const watch of this.byLease.get(leaseId) ?? []) {
-        const error = watch.denial();
-        if (error === null) continue;
-        this.close(watch);
-        watch.deliver(new SharedMessage({ type: 'ended', error }));
-      }
-    }
+  accessChanged(): Steps {
+    return eachInSteps([...this.byLease.keys()], (leaseId) => this.endDenied(leaseId), MESSAGE_WORK);
   }
 
   /** A snapshot has replaced the state. */
-  replaced(): void {
-    for (const leaseId of this.byLease.keys()) this.end(leaseId, RESYNC);
+  replaced(): Steps {
+    return eachInSteps([...this.byLease.keys()], (leaseId) => this.end(leaseId, RESYNC), MESSAGE_WORK);
+  }
+
+  private endDenied(leaseId: LeaseId): void {
+    for (const watch of this.byLease.get(leaseId) ?? []) {
+      const error = watch.denial();
+      if (error === null) continue;
+      this.close(watch);
+      watch.deliver(new SharedMessage({ type: 'ended', error }));
+    }
   }
 
   private end(leaseId: LeaseId, error: ErrorBody): void {

@@ -1,3 +1,4 @@
+import { atOnce } from '@latchkey/scheduler';
 import { describe, expect, it } from 'vitest';
 import { key, leaseId, type Command, type LeaseId } from '@latchkey/state-machine';
 import { LocalLog } from '../lessor/test-support/local-log.js';
@@ -31,7 +32,7 @@ function world() {
     isAway = true;
     happening();
     isAway = false;
-    times.replaced(log.machine);
+    atOnce(times.replaced(log.machine));
   };
   for (const id of [FIRST, SECOND]) entry({ type: 'leaseGrant', leaseId: id, ttlMs: 60_000 });
   return { entry, sinceMs, jump };

@@ -1,3 +1,4 @@
+import type { Steps } from '@latchkey/scheduler';
 import {
   isLeaseId,
   type ApplyResult,
@@ -37,13 +38,14 @@ export class QueueTimes {
   }
 
   /** The state has jumped: forgets the queue entries that are gone. Of those that are new nothing is known here. */
-  replaced(reader: Pick<StateReader, 'queueEntry'>): void {
+  *replaced(reader: Pick<StateReader, 'queueEntry'>): Steps {
     for (const [key, { createRevision }] of this.times) {
       const space = key.startsWith('locks/') ? 'locks' : 'elections';
       const lastSlash = key.lastIndexOf('/');
       const [name, lease] = [key.slice(space.length + 1, lastSlash), key.slice(lastSlash + 1)];
       const entry = isLeaseId(lease) ? reader.queueEntry(space, name, lease) : null;
       if (entry?.record.createRevision !== createRevision) this.times.delete(key);
+      yield 1;
     }
   }
 

@@ -1,4 +1,5 @@
 import type { Clock } from '@latchkey/replica';
+import { schedulerOf } from '@latchkey/scheduler';
 import { leaseId, type LeaseId } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
@@ -20,7 +21,7 @@ export const healthReport = (id: number, canary: LeaseId): Uint8Array => Buffer.
 export function attachRollouts({ node, events, clock, proposer }: Parts): RolloutWatches {
   const { reader } = node.state;
   const driver = new RolloutDriver({ clock, reader, propose: (commands) => proposer.propose(commands) });
-  const watches = new RolloutWatches(reader);
+  const watches = new RolloutWatches(reader, schedulerOf(clock));
   node.state.onApply((result) => {
     driver.applied();
     watches.applied(result);

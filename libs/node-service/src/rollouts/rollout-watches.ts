@@ -1,4 +1,5 @@
 import { errorBody, type ErrorBody, type ResultOf, type RolloutAssignment } from '@latchkey/contracts';
+import { eachInSteps, MESSAGE_WORK, type Scheduler } from '@latchkey/scheduler';
 import {
   isCanary,
   runningWithId,
@@ -29,7 +30,10 @@ export class RolloutWatches {
   /** By roll-out. Participants get another role only when a phase begins or a reader joins. */
   private readonly told = new Map<number, { readonly changeCount: number; readonly roles: Roles }>();
 
-  constructor(private readonly reader: Pick<StateReader, 'rollouts' | 'revision'>) {}
+  constructor(
+    private readonly reader: Pick<StateReader, 'rollouts' | 'revision'>,
+    private readonly scheduler: Scheduler,
+  ) {}
 
   /** Needs no read barrier: the client reads its assignments next, and a node that is behind signals as it catches up. */
   open(watch: RolloutWatch): ResultOf<'watchRollouts'> {
@@ -74,7 +78,7 @@ export class RolloutWatches {
 
   /** A snapshot has replaced the state. */
   replaced(): void {
-    for (const leaseId of this.byLease.keys()) this.end(leaseId, RESYNC);
+    this.forEach([...this.byLease.keys()], (leaseId) => this.end(leaseId, RESYNC));
     this.told.clear();
     this.applied({ leaseChanges: [] });
   }
@@ -82,7 +86,12 @@ export class RolloutWatches {
   /** Signals the leases whose role in `roles` is not the one in `others`. */
   private signal(roles: Roles, others: Roles): void {
     const message = new SharedMessage({ type: 'progress', revision: this.reader.revision });
-    for (const [leaseId, role] of roles) if (others.get(leaseId) !== role) this.tell(leaseId, message);
+    const changed = [...roles.keys()].filter((id) => this.byLease.has(id) && others.get(id) !== roles.get(id));
+    this.forEach(changed, (leaseId) => this.tell(leaseId, message));
+  }
+
+  private forEach(leaseIds: readonly LeaseId[], send: (leaseId: LeaseId) => void): void {
+    if (leaseIds.length > 0) void this.scheduler.share(eachInSteps(leaseIds, send, MESSAGE_WORK));
   }
 
   private end(leaseId: LeaseId, error: ErrorBody): void {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { errorBody } from '@latchkey/contracts';
 import { atOnce, SHARE_MS } from '@latchkey/scheduler';
 import { prefixRange, revision } from '@latchkey/state-machine';
 import { LocalLog } from '../lessor/test-support/local-log.js';
@@ -139,4 +140,35 @@ it('ends a watch whose sink cannot take a whole revision', () => {
   put(['a'], 100_000);
   while (turn());
   expect(messages).toMatchObject([{ type: 'created' }, { type: 'ended', error: { code: 'TOO_LARGE' } }]);
+});
+
+it('checks many watches in steps after a change of access, and gives a denied one no further event', () => {
+  const { hub, turn, put } = world(SHARE_MS);
+  let isDenied = false;
+  const received = Array.from({ length: 5_000 }, (_, id) => {
+    const types: string[] = [];
+    const sink = { isWritable: true, deliver: (_watch, { content }) => void types.push(content.type) };
+    const denial = () => (isDenied && id % 2 === 1 ? errorBody('PERMISSION_DENIED', 'revoked') : null);
+    hub.add({
+      id,
+      range: prefixRange(id < 4_990 ? 'other' : ''),
+      fromRevision: null,
+      withPrevious: false,
+      sink,
+      denial,
+    });
+    return types;
+  });
+  isDenied = true;
+  hub.accessChanged();
+  put(['a']);
+  while (!received.at(-2)?.includes('events')) turn();
+  expect(received.at(-11)).toEqual(['created']);
+  while (turn());
+  expect(received.slice(-12).map((types) => types.join())).toEqual([
+    'created',
+    'created,ended',
+    ...Array.from({ length: 5 }, () => ['created,events', 'created,ended']).flat(),
+  ]);
+  expect(hub.size).toBe(2_500);
 });

@@ -10,6 +10,7 @@ import {
 } from '@latchkey/state-machine';
 import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
 import type { PastValues, ValueOf } from '../history/past-values.js';
+import { AccessChecks } from './access-checks.js';
 import { Delivery } from './delivery.js';
 import { EventBatch } from './event-batch.js';
 import { LiveWatches, type WatchGroup } from './live-watches.js';
@@ -63,6 +64,7 @@ export class WatchHub {
   /** The revision before the batch that is being distributed; null between batches. */
   private distributingAfter: number | null = null;
   private pumpState: 'idle' | 'scheduled' | 'running' | 'runningAndDue' = 'idle';
+  private readonly access: AccessChecks;
   private readonly delivery: Delivery;
   private readonly slices: PastSlices;
   private readonly scheduler: Scheduler;
@@ -76,6 +78,7 @@ export class WatchHub {
     });
     this.slices = new PastSlices(options.reader);
     this.scheduler = schedulerOf(options.clock);
+    this.access = new AccessChecks(this.scheduler, (watch) => this.endIfDenied(watch));
   }
 
   get size(): number {
@@ -148,16 +151,18 @@ export class WatchHub {
     if (cursor >= this.distributedRevision) this.live.add(watch);
     else this.fallBehind(watch);
     this.keepHouse();
-    this.endDenied([watch]);
+    this.endIfDenied(watch);
     return watch;
   }
 
-  /** Ends the watches whose callers have lost access. */
-  endDenied(watches: readonly Watch[] = [...this.live.all(), ...this.behind]): void {
-    for (const watch of watches) {
-      const error = watch.denial?.() ?? null;
-      if (error !== null && !watch.isOver) this.end(watch, error);
-    }
+  /** Ends the watches whose callers have lost access. None of them gets another event. */
+  accessChanged(): void {
+    this.access.add([...this.live.all(), ...this.behind]);
+  }
+
+  private endIfDenied(watch: Watch): void {
+    const error = watch.isOver ? null : (watch.denial?.() ?? null);
+    if (error !== null) this.end(watch, error);
   }
 
   /** Also for one that has ended by itself. */
@@ -206,7 +211,7 @@ export class WatchHub {
     for (const watch of [...group.watches]) {
       const start = matched.findIndex((part) => part.revision > watch.cursor);
       if (start < 0 || !group.watches.has(watch)) continue;
-      const isLive = (): boolean => group.watches.has(watch);
+      const isLive = (): boolean => this.access.allows(watch) && group.watches.has(watch);
       if (watch.sink.isWritable) {
         const messages = shared.get(start) ?? (yield* eventMessages(matched.slice(start), group.withPrevious));
         shared.set(start, messages);
@@ -291,7 +296,7 @@ export class WatchHub {
 
   private *give(watch: Watch, { lastRevision }: Slice, messages: readonly SharedMessage[]): Steps {
     const { clock, reader } = this.options;
-    const isDelivered = yield* this.delivery.deliverAll(watch, messages, () => !watch.isOver);
+    const isDelivered = yield* this.delivery.deliverAll(watch, messages, () => this.access.allows(watch));
     if (watch.isOver) return;
     watch.behindSinceMs = clock.nowMs();
     if (!isDelivered) return;
@@ -341,7 +346,8 @@ export class WatchHub {
     const quiet = [...this.live.all()].filter(({ lastMessageAtMs }) => nowMs - lastMessageAtMs >= PROGRESS_INTERVAL_MS);
     for (const watch of quiet) {
       // One that waits for a revision to come has nothing behind it.
-      if (watch.isOver || watch.cursor > revision || this.behind.has(watch) || !watch.sink.isWritable) continue;
+      if (watch.cursor > revision || this.behind.has(watch) || !watch.sink.isWritable) continue;
+      if (!this.access.allows(watch)) continue;
       watch.lastMessageAtMs = nowMs;
       watch.sink.deliver(watch, progress);
       yield;

@@ -1,4 +1,4 @@
-import { schedulerOf, type Scheduler, type Steps } from '@latchkey/scheduler';
+import { oneStep, schedulerOf, type Scheduler, type Steps } from '@latchkey/scheduler';
 import type { ReplicaOptions, ReplicaStatus } from '../replica-api.js';
 import type { Applier } from './applier.js';
 
@@ -50,10 +50,12 @@ export class ApplyJob<Outcome> {
       if (this.hasWork) yield;
     }
     this.state = 'idle';
-    options.clock.defer(() => {
-      if (driver.phase === 'running') driver.guard(() => options.stateMachine.tidy?.());
-    });
+    if (options.stateMachine.isTidy !== true) void this.scheduler.later(oneStep(this.tidy));
   }
+
+  private readonly tidy = (): void => {
+    if (this.driver.phase === 'running') this.driver.guard(() => this.options.stateMachine.tidy?.());
+  };
 
   private readonly isSliceOver = (byteCount: number): boolean => {
     this.scheduler.charge(ENTRY_COST_MS + byteCount / ENTRY_BYTES_PER_MS);

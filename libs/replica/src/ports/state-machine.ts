@@ -28,6 +28,8 @@ export interface StateMachine<Outcome> {
    * Housekeeping that no outcome depends on. Called soon after entries were applied and their callers were answered.
    */
   tidy?(): void;
+  /** While this is true, `tidy` is not called. */
+  readonly isTidy?: boolean | undefined;
   /** If present, it is used instead of `apply`. */
   readonly stepwise?: StepwiseApply<Outcome> | undefined;
 }

@@ -6,6 +6,8 @@ export type Steps<Result = void> = Generator<number | undefined, Result, void>;
 
 /** A step ends after this much work, or at a bare `yield`. Loops too tight to yield every item count to it themselves. */
 export const WORK_PER_STEP = 1_024;
+/** The work of an item that ends in a write to a socket. */
+export const MESSAGE_WORK = 32;
 const MAX_SORTED_AT_ONCE = 8 * WORK_PER_STEP;
 
 /** Runs all steps without a pause. */
@@ -22,10 +24,10 @@ export function* oneStep<Result>(work: () => Result): Steps<Result> {
   return work();
 }
 
-export function* eachInSteps<Item>(items: Iterable<Item>, visit: (item: Item) => void): Steps {
+export function* eachInSteps<Item>(items: Iterable<Item>, visit: (item: Item) => void, workEach = 1): Steps {
   for (const item of items) {
     visit(item);
-    yield 1;
+    yield workEach;
   }
 }
 

@@ -330,10 +330,13 @@ export class KeySpace {
     this.#changes.swept();
   }
 
+  get isSwept(): boolean {
+    return this.#unswept.length === 0 && this.#log.oldestRevision > this.#readableFrom && !this.#cooling.isDue;
+  }
+
   /** One sweep of the largest size, outside of an entry. Returns false if there was nothing to free. */
   reclaim(): boolean {
-    if (this.#unswept.length === 0 && this.#log.oldestRevision > this.#readableFrom && !this.#cooling.isDue)
-      return false;
+    if (this.isSwept) return false;
     this.#sweepDebt = Math.max(this.#sweepDebt, MAX_SWEPT_VERSIONS_PER_ENTRY);
     this.sweep();
     return true;
