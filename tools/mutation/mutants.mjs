@@ -1258,4 +1258,11 @@ export const MUTANTS = [
     replace: 'false',
     tests: ['test/simulator/liveness.test.ts'],
   },
+  {
+    id: 'campaign-while-loading',
+    breaks: 'a node that cannot renew leases becomes leader, and sessions expire',
+    file: 'libs/raft/src/election/election.ts',
+    find: ' && !hasApplyBacklog(state)',
+    replace: '',
+  },
 ];

@@ -1,4 +1,5 @@
 import { sendNewEntriesToAll } from '../replication/append-sender.js';
+import { hasApplyBacklog } from './apply-backlog.js';
 import { isDiskStalled } from './disk-stall.js';
 import { hasLiveLeader, resetElectionTimer, resetElectionTimerForAttempt, yieldElection } from './election-timer.js';
 import { logIndex, term, type NodeId } from '../ids.js';
@@ -16,7 +17,7 @@ type PreVoteResponse = Extract<RaftMessage, { readonly type: 'preVoteResponse' }
 /** No leader was heard for an election timeout, or the last election had no winner (Raft §5.2). */
 export function handleElectionTimeout(state: RaftState): void {
   const canCampaign = mayCampaign(state);
-  if (canCampaign && !isDiskStalled(state)) {
+  if (canCampaign && !isDiskStalled(state) && !hasApplyBacklog(state)) {
     startPreVote(state);
     return;
   }

@@ -1,4 +1,5 @@
 import { sendEmptyAppend } from '../replication/append-sender.js';
+import { hasApplyBacklog } from './apply-backlog.js';
 import { isDiskStalled } from './disk-stall.js';
 import { startElection } from './election.js';
 import type { TransferFailure } from '../effects.js';
@@ -60,6 +61,7 @@ export function handleTimeoutNow(state: RaftState, from: NodeId, message: Timeou
   const isFromLeader = state.leader === null && (state.leaderId === null || state.leaderId === from);
   if (message.term < state.currentTerm || !isFromLeader) return;
   if (!state.log.membership.voters.includes(state.config.nodeId) || isDiskStalled(state)) return;
+  if (hasApplyBacklog(state)) return;
   startElection(state, { leadershipTransfer: true });
 }
 

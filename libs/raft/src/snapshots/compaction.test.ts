@@ -108,6 +108,7 @@ describe('a durable checkpoint, Raft §7', () => {
     const node = new LoneNode({ config: { trailingEntries: 0 } });
     const entries = [commandEntry(1, 1), change, commandEntry(3, 1), later];
     node.receive(N2, appendRequest({ term: 1, entries, leaderCommit: 4 }));
+    node.step({ type: 'applied', index: logIndex(3) });
     checkpoint(node, 3);
     node.becomeLeader();
     node.outcomes.length = 0;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Effect } from '../effects.js';
-import { term, type NodeId } from '../ids.js';
+import { logIndex, term, type NodeId } from '../ids.js';
 import { InvariantViolation } from '../invariant.js';
 import type { SnapshotMeta } from '../log/snapshot-meta.js';
 import { LoneNode, type LoneNodeOptions } from '../test-support/lone-node.js';
@@ -256,6 +256,7 @@ describe('the membership of a snapshot', () => {
   it('decides who must vote: of a joint one, both majorities', () => {
     const node = follower();
     receive(node, snapshotAt(9, 4, membershipOf([N1, N2, N3], { votersOutgoing: [N1, N4, N5] })));
+    node.step({ type: 'applied', index: logIndex(9) });
     node.becomeCandidate();
     const { currentTerm } = node.status;
     node.receive(N2, voteResponse(currentTerm, true));
@@ -279,6 +280,7 @@ describe('elections after a snapshot', () => {
     const node = follower({ voters: [N1, N2] });
     node.autoPersist = false;
     receive(node, snapshotAt(9, 4, membershipOf([N1, N2])));
+    node.step({ type: 'applied', index: logIndex(9) });
     node.becomeCandidate();
     node.receive(N2, voteResponse(node.status.currentTerm, true));
     node.completeWrites(1);
