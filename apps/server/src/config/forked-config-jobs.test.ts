@@ -23,9 +23,10 @@ function scheduler(residentMib: number) {
       end: () => heaps.delete(heap),
     } as never;
   };
-  const node = { residentMib };
+  const node = { residentMib, warnings: [] as unknown[] };
   const jobs = new ForkedConfigJobs({
     quotaBytes: 256 * MIB,
+    logger: { warn: (_message, details) => void node.warnings.push(details) },
     residentBytes: () => node.residentMib * MIB,
     startProcess,
   });
@@ -96,6 +97,7 @@ describe('the scheduling of jobs', () => {
     await expect(failed).rejects.toThrow('killed');
     expect(await jobs.running()).toEqual({ third: 128 });
     expect(jobs.heaps.size).toBe(1);
+    expect(jobs.node.warnings).toEqual([{ job: 'importSettings', error: 'Error: killed' }]);
   });
 
   it.each([

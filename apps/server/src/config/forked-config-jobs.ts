@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { ConfigJob, ConfigJobs, JobName, JobResult } from '@latchkey/config/jobs';
+import type { PartLogger } from '@latchkey/node-service';
 import { ForkedProcess, processFailure, WORKER_FILE, type JobProcess, type ProcessReply } from './job-process.js';
 
 const MIB = 1024 * 1024;
@@ -26,6 +27,7 @@ type Lane = {
 };
 type Options = {
   readonly quotaBytes: number;
+  readonly logger: Pick<PartLogger, 'warn'>;
   readonly residentBytes?: () => number;
   readonly startProcess?: (heapMib: number) => JobProcess;
 };
@@ -107,6 +109,10 @@ export class ForkedConfigJobs implements ConfigJobs {
     const { process, heapMib } = (lane.worker ??= { process: startProcess(wantedMib), heapMib: wantedMib });
     try {
       return { reply: await process.run({ name: job.name, input: await job.input(), limitMs }), heapMib };
+    } catch (error) {
+      if (!process.isAlive && !this.isClosed)
+        this.options.logger.warn('a child process failed', { job: job.name, error: String(error) });
+      throw error;
     } finally {
       lane.idleTimer = setTimeout(() => retire(lane), idleMs).unref();
     }

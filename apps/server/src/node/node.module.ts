@@ -67,8 +67,9 @@ const PROVIDERS: FactoryProvider[] = [
   { provide: CLOCK, useFactory: () => new SystemClock() },
   {
     provide: ForkedConfigJobs,
-    inject: [SETTINGS],
-    useFactory: ({ quotaBytes = DEFAULT_QUOTA_BYTES }: NodeSettings) => new ForkedConfigJobs({ quotaBytes }),
+    inject: [SETTINGS, LOGGERS],
+    useFactory: ({ quotaBytes = DEFAULT_QUOTA_BYTES }: NodeSettings, loggers: Loggers) =>
+      new ForkedConfigJobs({ quotaBytes, logger: loggers.part('node') }),
   },
   { provide: NODE_SERVICE, inject: [MODULE_OPTIONS_TOKEN, CLOCK, ForkedConfigJobs], useFactory: nodeServiceOf },
   servicePart(ClusterNode, 'node'),
