@@ -7,7 +7,7 @@ const MIN_PATIENCE_MS = 2_000;
 /** A leader that has died is replaced by then. */
 const PATIENCE_ELECTION_TIMEOUTS = 3;
 
-export const BEHIND = 'this node cannot keep up with the leader; check its disk, database and peer connections';
+export const BEHIND = 'this node cannot keep up with the leader; check its CPU, disk, database and peer connections';
 
 type FollowerCheckParts = {
   readonly clock: Clock;
