@@ -39,8 +39,8 @@ function project(options: TestUserConfig): ViteUserConfig {
     },
     test: {
       setupFiles: ['test/support/file-setup.ts'],
-      // Transforming the sources is most of a short run. A mutant changes them without changing the files.
-      experimental: { fsModuleCache: !isMutationRun },
+      // Transforming the sources is most of a short run.
+      experimental: { fsModuleCache: true },
       // Node loads a build as it is, without Vite.
       server: { deps: { external: [/\/dist\//] } },
       // Most objects of a test die young, if they get the time.

@@ -29,5 +29,9 @@ export function sourceUnderTest(fileName, source) {
 export const mutationPlugin = () => ({
   name: 'latchkey-mutant',
   enforce: 'pre',
+  // The cache's key is the file on disk, so the mutated one must be neither read from it nor stored in it.
+  configureVitest({ experimental_defineCacheKeyGenerator: defineCacheKey }) {
+    defineCacheKey(({ id }) => (id.split('?')[0] === `${ROOT}${wantedMutant()?.file}` ? false : undefined));
+  },
   transform: (source, id) => sourceUnderTest(id.split('?')[0], source),
 });
