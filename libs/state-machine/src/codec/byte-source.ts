@@ -23,12 +23,7 @@ export class ByteSource extends ByteReader {
   /** A copy of the batch from `#windowStart` on. */
   #window = NO_BYTES;
   #windowStart = 0;
-  /**
-   * The last lease id and small value decoded, reused if they repeat. The lock commands of a batch have one lease and
-   * usually one value, and their records retain both until compaction.
-   */
-  #lastLeaseId: LeaseId | null = null;
-  #lastLeaseIdStart = 0;
+  /** The last small value decoded, reused if it repeats. The lock commands of a batch usually have one owner. */
   #lastSmallValue = NO_BYTES;
   #lastSmallValueStart = 0;
 
@@ -54,12 +49,7 @@ export class ByteSource extends ByteReader {
   }
 
   leaseId(): LeaseId {
-    const start = this.skip(LEASE_ID_BYTES);
-    if (this.#lastLeaseId === null || !this.#repeats(this.#lastLeaseIdStart, LEASE_ID_BYTES)) {
-      this.#lastLeaseId = leaseIdAt(this.input, start);
-      this.#lastLeaseIdStart = start;
-    }
-    return this.#lastLeaseId;
+    return leaseIdAt(this.input, this.skip(LEASE_ID_BYTES));
   }
 
   text({ minLength, maxLength }: { readonly minLength: number; readonly maxLength: number }): string {
@@ -126,17 +116,29 @@ export function uint64At(bytes: Uint8Array, index: number): number {
   return value;
 }
 
+const LEASE_SLOT_BITS = 12;
+/** Recently decoded lease ids. The same string need not be built, hashed and compared again for each lookup. */
+const recentLeaseIds = Array.from({ length: 2 ** LEASE_SLOT_BITS }, (): RecentLeaseId | null => null);
+
+type RecentLeaseId = { readonly high: number; readonly low: number; readonly id: LeaseId };
+
 /** @throws MalformedCommandBatch when the eight bytes are not a valid lease id */
 export function leaseIdAt(bytes: Uint8Array, start: number): LeaseId {
+  const high = uint32At(bytes, start) | 0;
+  const low = uint32At(bytes, start + 4) | 0;
+  const slot = Math.imul(high ^ low, 0x9e3779b1) >>> (32 - LEASE_SLOT_BITS);
+  const recent = recentLeaseIds[slot];
+  if (recent?.high === high && recent.low === low) return recent.id;
   const digits = digitsOfLength(LEASE_ID_BYTES * 2);
   for (let index = 0; index < LEASE_ID_BYTES; index += 1) {
     const byte = bytes[start + index] ?? 0;
     digits[index * 2] = hexCode(byte >>> 4);
     digits[index * 2 + 1] = hexCode(byte & 15);
   }
-  const text = String.fromCharCode(...digits);
-  if (!isLeaseId(text)) throw new MalformedCommandBatch(`not a lease id: ${text}`);
-  return text;
+  const id = String.fromCharCode(...digits);
+  if (!isLeaseId(id)) throw new MalformedCommandBatch(`not a lease id: ${id}`);
+  recentLeaseIds[slot] = { high, low, id };
+  return id;
 }
 
 /** One character per byte. */
