@@ -9,6 +9,10 @@ const TWO_POW_32 = 2 ** 32;
 
 export type HashLanes = { readonly even: number; readonly odd: number };
 
+/** Copying a short value here is cheaper than making a view of it, or reading it byte by byte. */
+const staged = new Uint8Array(4_096);
+const stagedView = new DataView(staged.buffer);
+
 const FIRST_LANES: HashLanes = { even: 0x243f6a88, odd: 0x85a308d3 };
 
 /**
@@ -59,11 +63,12 @@ export class StateHash {
   mixBytes(bytes: Uint8Array): void {
     let even = this.#even;
     let odd = this.#odd;
+    const view = viewOf(bytes);
     const wholeLength = bytes.length & ~7;
     for (let index = 0; index < wholeLength; index += 8) {
-      even = Math.imul(even ^ littleEndianWord(bytes, index), EVEN_FACTOR);
+      even = Math.imul(even ^ view.getInt32(index, true), EVEN_FACTOR);
       even = (even << 13) | (even >>> 19);
-      odd = Math.imul(odd ^ littleEndianWord(bytes, index + 4), ODD_FACTOR);
+      odd = Math.imul(odd ^ view.getInt32(index + 4, true), ODD_FACTOR);
       odd = (odd << 15) | (odd >>> 17);
     }
     this.#fold(even, odd);
@@ -124,14 +129,11 @@ export class StateHash {
   }
 }
 
-/** Reads byte by byte, so that it works on unaligned data and gives the same result on a big-endian machine. */
-function littleEndianWord(bytes: Uint8Array, index: number): number {
-  return (
-    (bytes[index] ?? 0) |
-    ((bytes[index + 1] ?? 0) << 8) |
-    ((bytes[index + 2] ?? 0) << 16) |
-    ((bytes[index + 3] ?? 0) << 24)
-  );
+/** Valid until the next call. */
+function viewOf(bytes: Uint8Array): DataView {
+  if (bytes.length > staged.length) return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  staged.set(bytes);
+  return stagedView;
 }
 
 function avalanche(word: number): number {
