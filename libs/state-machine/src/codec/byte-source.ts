@@ -29,7 +29,7 @@ export class ByteSource extends ByteReader {
 
   constructor(bytes: Uint8Array) {
     // Convert to a plain Uint8Array: `slice` of a Node Buffer is a view, and would keep the whole entry alive.
-    super(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+    super(bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   }
 
   protected malformed(problem: string): Error {
