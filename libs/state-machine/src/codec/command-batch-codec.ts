@@ -100,15 +100,17 @@ function encodeCommands(sink: ByteSink, commands: readonly Command[], sequences:
 function decodeBatch(source: ByteSource, originType: CommandOrigin['type'] | undefined): CommandBatch {
   switch (originType) {
     case 'none':
-      return { origin: { type: 'none' }, commands: decodeCommands(source, null) };
+      return { origin: { type: 'none' }, commands: decodeCommands(source, source.varint(), null) };
     case 'session': {
-      const sequences: number[] = [];
-      const session = { type: originType, leaseId: source.leaseId(), acknowledgedThrough: source.varint(), sequences };
-      return { origin: session, commands: decodeCommands(source, sequences) };
+      const leaseId = source.leaseId();
+      const acknowledgedThrough = source.varint();
+      const sequences = listOf<number>(source, source.varint());
+      const commands = decodeCommands(source, sequences.length, sequences);
+      return { origin: { type: originType, leaseId, acknowledgedThrough, sequences }, commands };
     }
     case 'idempotencyKey': {
       const idempotencyKey = source.text(IDEMPOTENCY_KEY_LENGTH);
-      return { origin: { type: originType, idempotencyKey }, commands: decodeCommands(source, null) };
+      return { origin: { type: originType, idempotencyKey }, commands: decodeCommands(source, source.varint(), null) };
     }
     case undefined:
       throw new MalformedCommandBatch('unknown type of origin');
@@ -117,12 +119,18 @@ function decodeBatch(source: ByteSource, originType: CommandOrigin['type'] | und
   }
 }
 
-function decodeCommands(source: ByteSource, sequences: number[] | null): Command[] {
-  const length = source.varint();
-  const commands: Command[] = [];
-  for (let index = 0; index < length; index += 1) {
-    sequences?.push(source.varint());
-    commands.push(decodeCommand(source));
+function decodeCommands(source: ByteSource, count: number, sequences: number[] | null): Command[] {
+  const commands = listOf<Command>(source, count);
+  for (let index = 0; index < count; index += 1) {
+    if (sequences !== null) sequences[index] = source.varint();
+    commands[index] = decodeCommand(source);
   }
   return commands;
+}
+
+/** Most batches have one command, and the first `push` would allocate room for 17. */
+function listOf<Item>(source: ByteSource, length: number): Item[] {
+  if (length > source.remaining) throw new MalformedCommandBatch('the bytes end too early');
+  // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` would call a function for each slot
+  return new Array<Item>(length);
 }
