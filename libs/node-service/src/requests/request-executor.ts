@@ -1,4 +1,5 @@
 import { errorBody, warned, type ClientRequest, type ClientResult, type ErrorBody } from '@latchkey/contracts';
+import type { ProposeOptions } from '@latchkey/replica';
 import { andThen, schedulerOf } from '@latchkey/scheduler';
 import {
   leaseNeed,
@@ -165,7 +166,9 @@ export class RequestExecutor {
     const { origin, sink } = caller;
     const sentAtMs = this.parts.clock.nowMs();
     try {
-      const { outcomes, leaseChanges } = await this.propose(writes, caller);
+      const source = this.sourceOf(writes, caller);
+      const result = await this.propose(writes, source);
+      const { outcomes, leaseChanges } = mayRepeat(result) ? await this.repeat(writes, caller, source, result) : result;
       for (let index = 0; index < writes.length; index += 1) {
         const write = writes[index];
         // A batch that is refused as a whole (malformed) has one outcome for all.
@@ -224,16 +227,28 @@ export class RequestExecutor {
     return origin.type !== 'session' || this.parts.reader.leaseCount >= MAX_LEASES;
   }
 
-  private async propose(writes: readonly Prepared[], caller: Caller): Promise<ApplyResult> {
-    const { origin, principal } = caller;
-    const source = this.parts.access.originOf(principal, commandOrigin(origin, writes));
+  private sourceOf(writes: readonly Prepared[], { origin, principal }: Caller): CommandOrigin {
+    return this.parts.access.originOf(principal, commandOrigin(origin, writes));
+  }
+
+  private propose(writes: readonly Prepared[], source: CommandOrigin): Promise<ApplyResult> {
     const commands = writes.map(({ command }) => command);
-    const result = await this.parts.proposer.propose(commands, source, {
-      canWait: writes.every(mustQueue) ? () => writes.every(mustQueue) : undefined,
-    });
+    return this.parts.proposer.propose(commands, source, writes.every(mustQueue) ? whileQueued(writes) : undefined);
+  }
+
+  /** Proposes the writes again if their refusal may no longer hold. */
+  private async repeat(
+    writes: readonly Prepared[],
+    caller: Caller,
+    source: CommandOrigin,
+    result: ApplyResult,
+  ): Promise<ApplyResult> {
+    const { origin, principal } = caller;
     // A node that was replaying its log could not attach the credential. It has caught up by now.
-    if (isRefused(result, 'UNAUTHENTICATED') && (source.credential ?? '') !== principal.credential)
-      return this.propose(writes, caller);
+    if (isRefused(result, 'UNAUTHENTICATED') && (source.credential ?? '') !== principal.credential) {
+      const newSource = this.sourceOf(writes, caller);
+      return this.repeat(writes, caller, newSource, await this.propose(writes, newSource));
+    }
     const [write] = writes;
     if (origin.type !== 'idempotencyKey' || write?.request.op !== 'leaseGrant') return result;
     const hasIdOfKey = write.request.id === undefined;
@@ -291,9 +306,13 @@ export class RequestExecutor {
 const isRefused = ({ outcomes: [outcome] }: ApplyResult, code: RefusalCode): boolean =>
   outcome?.type === 'refused' && outcome.code === code;
 
+const mayRepeat = ({ outcomes }: ApplyResult): boolean => outcomes[0]?.type === 'refused';
+
 const needsOfOrigin = (origin: RequestOrigin): Need[] => (origin.type === 'session' ? [leaseNeed(origin.leaseId)] : []);
 
 const mustQueue = ({ acquisition }: Prepared): boolean => acquisition?.mustQueue === true;
+
+const whileQueued = (writes: readonly Prepared[]): ProposeOptions => ({ canWait: () => writes.every(mustQueue) });
 
 function commandOrigin(origin: RequestOrigin, writes: readonly { readonly id: number }[]): CommandOrigin {
   if (origin.type !== 'session') return origin;
