@@ -26,6 +26,11 @@ export class ByteWriter {
 
   writeBytes(bytes: Uint8Array): void {
     this.writeNumber(bytes.length);
+    this.writeRaw(bytes);
+  }
+
+  /** Without a length in front. */
+  writeRaw(bytes: Uint8Array): void {
     this.#buffer.set(bytes, this.#offset);
     this.#offset += bytes.length;
   }
@@ -39,6 +44,6 @@ export class ByteWriter {
   finish(): Buffer {
     // Writes past the end of a typed array are ignored silently, so the offset is the witness.
     invariant(this.#offset <= this.#buffer.length, 'a message grew over its computed size');
-    return this.#buffer.subarray(0, this.#offset);
+    return this.#offset === this.#buffer.length ? this.#buffer : this.#buffer.subarray(0, this.#offset);
   }
 }

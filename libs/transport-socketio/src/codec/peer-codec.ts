@@ -7,8 +7,8 @@
  * Numbers are LEB128, byte strings carry their length in front. A frame has no slack: a byte too many or too few anywhere
  * is a `CodecError`. Another layout gets another version, and peers agree on the version when they connect.
  */
-import { MAX_VARINT_BYTES } from '@latchkey/bytes';
-import { assertNever, logIndex } from '@latchkey/raft';
+import { MAX_VARINT_BYTES, varintSize } from '@latchkey/bytes';
+import { assertNever, logIndex, type RaftMessage } from '@latchkey/raft';
 import type { BulkMessage, PeerMessage } from '@latchkey/replica';
 import { bulkTag, encodeBulkHead, isBulkMessage, readBulkMessage } from './bulk-message-codec.js';
 import { FrameReader } from './frame-reader.js';
@@ -17,7 +17,7 @@ import { CodecError } from './codec-error.js';
 import { maxIdentityMessageBytes, readIdentityMessage, writeIdentityMessage } from './identity-message-codec.js';
 import { encodeLogEntries } from './log-entries-codec.js';
 import { membershipByteLength, readMembership, writeMembership } from './membership-codec.js';
-import { encodeRaftHead, maxRaftTag, readRaftMessage } from './raft-message-codec.js';
+import { maxRaftHeadBytes, maxRaftTag, readRaftMessage, writeRaftHead } from './raft-message-codec.js';
 
 export const frameVersion = 4;
 
@@ -60,32 +60,35 @@ export type EncodedMessage = {
 export function encodeMessage(message: PeerMessage): EncodedMessage {
   if (message.type !== 'raft')
     return isBulkMessage(message) ? encodeBulk(message) : withoutTail(encodeRequest(message));
-  const head = encodeStored(message.storeTag, encodeRaftHead(message.message));
+  const head = encodeRaftHead(message.storeTag, message.message);
   if (message.message.type !== 'appendRequest') return withoutTail(head);
   const tail = encodeLogEntries(message.message.entries);
   return { head, tail, byteLength: head.length + tail.length };
 }
 
-/** With whose store it is in front, if that is said. */
-function encodeStored(storeTag: number | undefined, head: Buffer): Buffer {
-  if (storeTag === undefined) return head;
-  const writer = new ByteWriter(1 + MAX_VARINT_BYTES);
-  writer.writeByte(storedTag);
-  writer.writeNumber(storeTag);
-  return Buffer.concat([writer.finish(), head]);
+/** The tag of the sender's store comes first, if there is one. */
+function encodeRaftHead(storeTag: number | undefined, message: RaftMessage): Buffer {
+  const writer = new ByteWriter(1 + MAX_VARINT_BYTES + maxRaftHeadBytes);
+  if (storeTag !== undefined) {
+    writer.writeByte(storedTag);
+    writer.writeNumber(storeTag);
+  }
+  writeRaftHead(writer, message);
+  return writer.finish();
 }
 
 /** One frame of all these messages; the only copy that an entry's bytes see for each peer. */
 export function assembleFrame(messages: readonly EncodedMessage[]): Buffer {
-  const start = new ByteWriter(maxFrameHeadBytes);
-  start.writeByte(frameVersion);
-  start.writeNumber(messages.length);
-  const parts: Buffer[] = [start.finish()];
-  for (const message of messages) {
-    parts.push(message.head);
-    if (message.tail !== null) parts.push(message.tail);
+  const writer = new ByteWriter(
+    messages.reduce((sum, { byteLength }) => sum + byteLength, 1 + varintSize(messages.length)),
+  );
+  writer.writeByte(frameVersion);
+  writer.writeNumber(messages.length);
+  for (const { head, tail } of messages) {
+    writer.writeRaw(head);
+    if (tail !== null) writer.writeRaw(tail);
   }
-  return Buffer.concat(parts);
+  return writer.finish();
 }
 
 /**

@@ -2,7 +2,7 @@ import { MAX_VARINT_BYTES } from '@latchkey/bytes';
 import type { RaftMessage, Term } from '@latchkey/raft';
 import { assertNever, logIndex, readId, term } from '@latchkey/raft';
 import type { FrameReader } from './frame-reader.js';
-import { ByteWriter } from './byte-writer.js';
+import type { ByteWriter } from './byte-writer.js';
 import { CodecError } from './codec-error.js';
 import { readLogEntries } from './log-entries-codec.js';
 
@@ -27,15 +27,13 @@ const raftTag = {
 export const maxRaftTag = 31;
 
 /** The longest is `appendRejected`: a tag and seven numbers. */
-const maxHeadBytes = 1 + 7 * MAX_VARINT_BYTES;
+export const maxRaftHeadBytes = 1 + 7 * MAX_VARINT_BYTES;
 
 /** Everything but an append's entries, which follow the head and are encoded by `encodeLogEntries`. */
-export function encodeRaftHead(message: RaftMessage): Buffer {
-  const writer = new ByteWriter(maxHeadBytes);
+export function writeRaftHead(writer: ByteWriter, message: RaftMessage): void {
   writer.writeByte(raftTag[message.type]);
   writer.writeNumber(message.term);
   writeRest(writer, message);
-  return writer.finish();
 }
 
 function writeRest(writer: ByteWriter, message: RaftMessage): void {
