@@ -11,25 +11,26 @@ const TYPE_TAG = { noop: 0, command: 1, membership: 2 } as const;
 const HEADER_BYTES = 9;
 const NO_PAYLOAD = new Uint8Array(0);
 
-function tagged(tag: number, number: number, payload: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(HEADER_BYTES + payload.length);
-  bytes[0] = tag;
-  bytes.writeDoubleBE(number, 1);
-  bytes.set(payload, HEADER_BYTES);
-  return bytes;
-}
-
 function entryKey(index: number): Buffer {
-  return tagged(ENTRY_TAG, index, NO_PAYLOAD);
+  const key = Buffer.alloc(HEADER_BYTES, ENTRY_TAG);
+  key.writeDoubleBE(index, 1);
+  return key;
 }
 
 export function entryRecord(entry: LogEntry): StoredRecord {
-  return record(entryKey(entry.index), tagged(TYPE_TAG[entry.type], entry.term, payloadOf(entry)));
+  const value = Buffer.allocUnsafe(entryByteLength(entry));
+  writeEntry(entry, value, 0);
+  return record(entryKey(entry.index), value);
 }
 
-/** The value of an entry in two parts, so that a segment copies the payload only once. */
-export function entryParts(entry: LogEntry): readonly [head: Buffer, payload: Uint8Array] {
-  return [tagged(TYPE_TAG[entry.type], entry.term, NO_PAYLOAD), payloadOf(entry)];
+export const entryByteLength = (entry: LogEntry): number => HEADER_BYTES + payloadOf(entry).length;
+
+/** Writes the value of an entry, and returns the position after it. */
+export function writeEntry(entry: LogEntry, target: Buffer, start: number): number {
+  const payload = payloadOf(entry);
+  target[start] = TYPE_TAG[entry.type];
+  target.set(payload, target.writeDoubleBE(entry.term, start + 1));
+  return start + HEADER_BYTES + payload.length;
 }
 
 function payloadOf(entry: LogEntry): Uint8Array {

@@ -2,11 +2,11 @@
 //
 // Header: 0 CRC-32 of bytes 4 to 24, 4 id of the segment (8), 12 offset of the record (4), 16 length of the body (4), 20 its CRC-32.
 // Body:   0 index of the last entry that stays (double), 8 term (double), 16 length of the vote (2), the vote in UTF-8;
-//         then each entry as its length (4) and the bytes of `entryParts`.
+//         then each entry as its length (4) and the bytes of `writeEntry`.
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { nodeId, term, type HardState, type LogEntry } from '@latchkey/raft';
-import { entryParts } from '../log/log-entries.js';
+import { entryByteLength, writeEntry } from '../log/log-entries.js';
 
 /**
  * Records start at multiples of this. The kernel writes whole pages, so an append also rewrites earlier records with the same bytes. A power
@@ -49,21 +49,15 @@ const padded = (length: number): number => Math.ceil(length / SECTOR_BYTES) * SE
 export function encodeRecord({ keptIndex, hardState, entries }: SegmentRecord<LogEntry>): Buffer {
   const vote = hardState.votedFor ?? '';
   const voteBytes = Buffer.byteLength(vote);
-  const parts = entries.map(entryParts);
   const start = HEADER_BYTES + VOTE_OFFSET + voteBytes;
-  const end = parts.reduce((sum, [head, payload]) => sum + LENGTH_BYTES + head.length + payload.length, start);
+  const end = entries.reduce((sum, entry) => sum + LENGTH_BYTES + entryByteLength(entry), start);
   const bytes = Buffer.allocUnsafe(padded(end)).fill(0, end);
   bytes.writeDoubleBE(keptIndex, HEADER_BYTES);
   bytes.writeDoubleBE(hardState.currentTerm, HEADER_BYTES + 8);
   bytes.writeUInt16BE(voteBytes, HEADER_BYTES + 16);
   bytes.write(vote, HEADER_BYTES + VOTE_OFFSET);
   let at = start;
-  for (const [head, payload] of parts) {
-    at = bytes.writeUInt32BE(head.length + payload.length, at);
-    bytes.set(head, at);
-    bytes.set(payload, at + head.length);
-    at += head.length + payload.length;
-  }
+  for (const entry of entries) at = writeEntry(entry, bytes, bytes.writeUInt32BE(entryByteLength(entry), at));
   bytes.writeUInt32BE(end - HEADER_BYTES, 16);
   bytes.writeUInt32BE(crc32(bytes.subarray(HEADER_BYTES, end)), 20);
   return bytes;
