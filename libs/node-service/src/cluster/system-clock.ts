@@ -1,3 +1,5 @@
+// The global of this name is a getter, which costs as much as reading the time.
+import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '@latchkey/replica';
 import { eventLoopScheduler, type Scheduler } from '@latchkey/scheduler';
 
