@@ -51,8 +51,15 @@ function hasMajority(voters: readonly NodeId[], has: (voter: NodeId) => boolean)
 }
 
 function majorityValue(voters: readonly NodeId[], valueOf: (voter: NodeId) => number): number {
-  const descending = voters.map(valueOf).sort((left, right) => right - left);
-  return descending[Math.floor(voters.length / 2)] ?? -Infinity;
+  // There are at most seven voters, so comparing all pairs is cheaper than a sort.
+  const values = voters.map(valueOf);
+  let highest = -Infinity;
+  for (const value of values) {
+    let count = 0;
+    for (const other of values) if (other >= value) count += 1;
+    if (count * 2 > values.length) highest = Math.max(highest, value);
+  }
+  return highest;
 }
 
 function distinctOthers(nodes: readonly NodeId[], self: NodeId): readonly NodeId[] {
