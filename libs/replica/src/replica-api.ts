@@ -103,6 +103,7 @@ export interface Replica<Outcome> {
   stop(): Promise<void>;
   /**
    * Replicates `command` and gives the outcome of its apply on *this* node. A follower forwards to the leader.
+   * The bytes are copied before this returns.
    * @throws ReplicaError
    */
   propose(command: Uint8Array, options?: ProposeOptions): Promise<Outcome>;

@@ -8,10 +8,14 @@ import {
 } from '@latchkey/state-machine';
 import type { ClusterVersion } from '../upgrade/cluster-version.js';
 
+const SCRATCH_BYTES = 64 * 1024;
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
 
 /** Puts commands into the replicated log. */
 export class Proposer {
+  /** The replica copies each batch at once, and an array of its own for each would cost more than encoding it. */
+  private readonly scratch = new Uint8Array(SCRATCH_BYTES);
+
   constructor(
     private readonly replica: () => Pick<Replica<ApplyResult>, 'propose'>,
     private readonly version: Pick<ClusterVersion, 'current' | 'require'>,
@@ -33,6 +37,9 @@ export class Proposer {
       const raised = this.version.require('this operation', versionOfCommand(gated));
       return raised.then(() => this.propose(commands, origin, options));
     }
-    return this.replica().propose(encodeCommandBatch({ origin, commands }, this.version.current), options);
+    return this.replica().propose(
+      encodeCommandBatch({ origin, commands }, this.version.current, this.scratch),
+      options,
+    );
   }
 }

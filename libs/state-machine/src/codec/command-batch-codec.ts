@@ -18,13 +18,19 @@ const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_IDEMPOTENCY_KEY_LE
  * session's batch, each command is preceded by its sequence number. A batch has exactly one valid encoding. The size is
  * computed first, so that one allocation is enough.
  * Lengths are not checked here: a key that is too long makes the whole batch MALFORMED when it is applied.
+ * @param scratch if the batch fits, the result is a view of it
  * @throws StateInvariantViolation for input that the API layer must reject: a number that is fractional, negative or
  *   above 2^53; a character above 255 in a key, name or idempotency key; a wrong number of sequences
  */
-export function encodeCommandBatch(batch: CommandBatch, behaviour: Behaviour = CURRENT_BEHAVIOUR): Uint8Array {
+export function encodeCommandBatch(
+  batch: CommandBatch,
+  behaviour: Behaviour = CURRENT_BEHAVIOUR,
+  scratch?: Uint8Array,
+): Uint8Array {
   const counter = new ByteCounter();
   encodeBatch(counter, batch, behaviour);
-  const writer = new ByteWriter(counter.size);
+  const { size } = counter;
+  const writer = new ByteWriter(scratch !== undefined && size <= scratch.length ? scratch.subarray(0, size) : size);
   encodeBatch(writer, batch, behaviour);
   return writer.finish();
 }
