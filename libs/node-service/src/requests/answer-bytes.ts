@@ -16,6 +16,7 @@ const SAMPLED_KEYS = 10_000;
 
 /** What an answer takes in its frame, roughly; 0 for one that is small whatever was asked. */
 export function answerBytes(result: ClientResult): number {
+  if (hasOnlyNumbers(result)) return 0;
   if ('record' in result) return recordBytes(result.record);
   if ('previous' in result) return previousBytes(result.previous);
   if ('responses' in result) return sum(result.responses, operationBytes);
@@ -44,6 +45,12 @@ export function answerBytes(result: ClientResult): number {
   if ('rollout' in result) return ownerBytes([result.rollout, result.candidate]);
   if ('text' in result) return result.text.length;
   return 0;
+}
+
+/** True of the results of most writes, which would otherwise fail every test for a field. */
+function hasOnlyNumbers(result: Readonly<Record<string, unknown>>): boolean {
+  for (const name in result) if (typeof result[name] === 'object' || typeof result[name] === 'string') return false;
+  return true;
 }
 
 /** The same of a refusal: who holds an election is told with what it proclaims. */
