@@ -61,9 +61,10 @@ function sizeOfObject(value: object | null, field: string, depth: number, measur
   }
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype !== Object.prototype && prototype !== null) throw unsendable(field, 'must be plain data');
-  const members = Object.entries(value);
-  if (members.length > MAX_FIELDS) throw unsendable(field, `must not have more than ${MAX_FIELDS} fields`);
-  for (const [name, member] of members) {
+  const names = Object.keys(value);
+  if (names.length > MAX_FIELDS) throw unsendable(field, `must not have more than ${MAX_FIELDS} fields`);
+  for (const name of names) {
+    const member = (value as Readonly<Record<string, unknown>>)[name];
     // The names of the request itself are ours.
     bytes += depth === 0 ? measure.headBytes + name.length : sizeOfText(name, field, measure);
     bytes += sizeOf(member, depth === 0 ? name : field, depth + 1, measure);
