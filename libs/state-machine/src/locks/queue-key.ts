@@ -12,11 +12,9 @@ export type QueueEntryId = {
   readonly caller?: string | undefined;
 };
 
-/** The key of a queue entry. */
+/** The key of a queue entry. Joined, because V8 keeps a concatenation as a tree that is slower to hash and compare. */
 export const queueKey = (id: QueueEntryId): string =>
-  id.caller === undefined
-    ? `${id.space}/${id.name}/${id.leaseId}`
-    : `${id.space}/${id.name}/${id.leaseId}.${id.caller}`;
+  [id.space, id.name, id.caller === undefined ? id.leaseId : `${id.leaseId}.${id.caller}`].join('/');
 
 /** The inverse of `queueKey`, for a key that is known to be, or to have been, in a lock's queue. */
 export function parseLockKey(key: string): QueueEntryId | null {
