@@ -145,7 +145,10 @@ export class QueueClient {
     let guard = NO_GUARD;
     let leavesMutex = true;
     try {
-      if (request.kind === undefined) guard = await this.#takeMutex(request, { waitUntilMs, deadlineMs });
+      if (request.kind === undefined)
+        guard =
+          this.parts.mutexes.tryEnter(`${request.space}/${request.name}`) ??
+          (await this.#takeMutex(request, { waitUntilMs, deadlineMs }));
       for (;;) {
         const lease = this.parts.sessions.live ?? (await this.#nextSession(request, deadlineMs));
         const outcome = await this.#askOnce({ request, lease, waitUntilMs, deadlineMs, guard });
@@ -176,13 +179,13 @@ export class QueueClient {
   }
 
   /**
-   * Takes the local mutex. If another caller of this client has it, the lock need not be held: the cluster may be down.
+   * Waits for the local mutex. Although another caller of this client has it, the lock need not be held: the cluster may be down.
    */
   async #takeMutex(request: EntryRequest, { waitUntilMs, deadlineMs }: Deadlines): Promise<MutexGuard> {
     const { mutexes, requests } = this.parts;
     const { space, name, waitMs = 0, signal } = request;
     const key = `${space}/${name}`;
-    let guard = request.waitMs === 0 ? mutexes.tryEnter(key) : await mutexes.enter(key, waitUntilMs, signal);
+    let guard = request.waitMs === 0 ? null : await mutexes.enter(key, waitUntilMs, signal);
     if (guard !== null) return guard;
     if (mutexes.stateOf(key) === 'leaving') guard = await mutexes.enterNext(key, deadlineMs, signal);
     if (guard !== null) return guard;
