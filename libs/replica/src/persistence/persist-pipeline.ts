@@ -122,10 +122,14 @@ export class PersistPipeline {
     );
   }
 
-  private async write(batch: GatheringBatch): Promise<void> {
+  private write(batch: GatheringBatch): Promise<void> {
     // A merged truncation may have removed all the entries of the batch.
-    if (batch.hardState === null && batch.truncateFrom === null && batch.entries.length === 0) return;
-    await this.options.logStore.persist(batch);
+    if (batch.hardState === null && batch.truncateFrom === null && batch.entries.length === 0) return Promise.resolve();
+    try {
+      return Promise.resolve(this.options.logStore.persist(batch));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 }
 
