@@ -25,6 +25,8 @@ export function decodeFrame(frame: Buffer, maxParts: number = Infinity): unknown
   return value;
 }
 
+/** A list gets no more room before its items have been read. */
+const MAX_RESERVED_ITEMS = 16;
 /** No field of the wire has a longer name. */
 const MAX_REPEATED_LENGTH = 16;
 /**
@@ -124,8 +126,9 @@ export class FrameReader {
     // Each element takes a byte at least.
     this.assertLeft(length);
     this.count(length);
-    const list: unknown[] = [];
-    for (let index = 0; index < length; index += 1) list.push(this.read(depth + 1));
+    // oxlint-disable-next-line unicorn/no-new-array -- most lists are short, and the first `push` would allocate room for 17
+    const list = new Array<unknown>(Math.min(length, MAX_RESERVED_ITEMS));
+    for (let index = 0; index < length; index += 1) list[index] = this.read(depth + 1);
     return list;
   }
 
