@@ -41,21 +41,25 @@ export class ReadRequests {
         void decision.then((denial) => (denial === null ? this.answer([read], reader) : reader.sink.fail(id, denial)));
     }
     if (serializable.length > 0) this.answer(serializable, reader);
-    if (linearizable.length > 0) void this.answerAfterBarrier(linearizable, reader);
+    if (linearizable.length > 0) this.answerAfterBarrier(linearizable, reader);
   }
 
-  private async answerAfterBarrier(reads: readonly Read[], reader: Reader): Promise<void> {
-    try {
-      await this.parts.readBarrier();
-    } catch (error) {
-      const body = bodyOf(error);
-      for (const { id } of reads) reader.sink.fail(id, body);
-      return;
-    }
+  private answerAfterBarrier(reads: readonly Read[], reader: Reader): void {
+    this.parts.readBarrier().then(
+      () => this.answerInTwoParts(reads, reader),
+      (error: unknown) => {
+        const body = bodyOf(error);
+        for (const { id } of reads) reader.sink.fail(id, body);
+      },
+    );
+  }
+
+  private answerInTwoParts(reads: readonly Read[], reader: Reader): void {
+    if (reads.length <= MIN_READS_IN_FIRST_PART) return this.answer(reads, reader);
     const firstPart = Math.max(MIN_READS_IN_FIRST_PART, Math.ceil(reads.length / 2));
     this.answer(reads.slice(0, firstPart), reader);
     // What was answered leaves at the end of this turn.
-    if (reads.length > firstPart) this.parts.clock.defer(() => this.answer(reads.slice(firstPart), reader));
+    this.parts.clock.defer(() => this.answer(reads.slice(firstPart), reader));
   }
 
   private answer(reads: readonly Read[], reader: Reader): void {
