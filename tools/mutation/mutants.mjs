@@ -766,10 +766,10 @@ export const MUTANTS = [
   {
     id: 'value-gone-before-it-is-saved',
     breaks: 'a reader finds an old value neither in memory nor in the database',
-    file: 'libs/state-machine/src/mvcc/history-cooling.ts',
+    file: 'libs/state-machine/src/mvcc/history-eviction.ts',
     tests: [
-      'libs/state-machine/src/mvcc/history-cooling.test.ts',
-      'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.model.test.ts',
     ],
     find: 'Math.min(this.#savedRevision, this.#log.nextRevision - 1)',
     replace: 'this.#log.nextRevision - 1',
@@ -779,8 +779,8 @@ export const MUTANTS = [
     breaks: 'as above, when a checkpoint is saved that is older than the one taken last',
     file: 'libs/state-machine/src/state-machine.ts',
     tests: [
-      'libs/state-machine/src/mvcc/history-cooling.test.ts',
-      'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.model.test.ts',
     ],
     find: 'if (index !== this.#takenAt) return;',
     replace: 'void index;',
@@ -788,10 +788,10 @@ export const MUTANTS = [
   {
     id: 'values-gone-all-at-once',
     breaks: 'the event loop stands still for as long as a million values take',
-    file: 'libs/state-machine/src/mvcc/history-cooling.ts',
+    file: 'libs/state-machine/src/mvcc/history-eviction.ts',
     tests: [
-      'libs/state-machine/src/mvcc/history-cooling.test.ts',
-      'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.model.test.ts',
     ],
     find: 'Math.min(versions.length, this.#done + left)',
     replace: 'versions.length',
@@ -799,10 +799,10 @@ export const MUTANTS = [
   {
     id: 'cold-in-the-log-only',
     breaks: 'a read at a revision keeps what events have given up',
-    file: 'libs/state-machine/src/mvcc/history-cooling.ts',
+    file: 'libs/state-machine/src/mvcc/history-eviction.ts',
     tests: [
-      'libs/state-machine/src/mvcc/history-cooling.test.ts',
-      'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.model.test.ts',
     ],
     find: 'if (entry instanceof KeyHistory) entry.replace(cold);',
     replace: '',
@@ -810,10 +810,10 @@ export const MUTANTS = [
   {
     id: 'cold-in-the-history-only',
     breaks: 'events keep in memory what reads have given up',
-    file: 'libs/state-machine/src/mvcc/history-cooling.ts',
+    file: 'libs/state-machine/src/mvcc/history-eviction.ts',
     tests: [
-      'libs/state-machine/src/mvcc/history-cooling.test.ts',
-      'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.model.test.ts',
     ],
     find: 'this.#log.replace(previous, cold);',
     replace: '',
@@ -823,10 +823,10 @@ export const MUTANTS = [
     breaks: 'memory after a restart grows with history',
     file: 'libs/state-machine/src/checkpoint/key-space-restore.ts',
     tests: [
-      'libs/state-machine/src/mvcc/history-cooling.test.ts',
-      'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.model.test.ts',
     ],
-    find: 'this.#cooling.superseded(newest);',
+    find: 'this.#eviction.superseded(newest);',
     replace: '',
   },
   {
@@ -834,10 +834,10 @@ export const MUTANTS = [
     breaks: 'values leave memory for which there is room',
     file: 'libs/state-machine/src/mvcc/key-space.ts',
     tests: [
-      'libs/state-machine/src/mvcc/history-cooling.test.ts',
-      'libs/state-machine/src/mvcc/history-cooling.model.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.test.ts',
+      'libs/state-machine/src/mvcc/history-eviction.model.test.ts',
     ],
-    find: '    this.#cooling.dropped(dropped);\n',
+    find: '    this.#eviction.dropped(dropped);\n',
     replace: '',
   },
   {

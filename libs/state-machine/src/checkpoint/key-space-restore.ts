@@ -1,6 +1,6 @@
 import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
 import { checkRows, CorruptStateRows } from '../rows/corrupt-state-rows.js';
-import { HistoryCooling } from '../mvcc/history-cooling.js';
+import { HistoryEviction } from '../mvcc/history-eviction.js';
 import { revision as toRevision, type Key } from '../ids.js';
 import { isRecord, isTombstone, KeyHistory, type KeyVersion } from '../mvcc/key-history.js';
 import { KeyIndex } from '../mvcc/key-index.js';
@@ -37,7 +37,7 @@ export class KeySpaceRestore {
   readonly #unswept: Key[] = [];
   /** Holds only the revisions after `readableFrom`, because earlier events cannot be requested. */
   readonly #log: RevisionLog;
-  readonly #cooling: HistoryCooling;
+  readonly #eviction: HistoryEviction;
   #liveBytes = 0;
   #openRevision = 0;
   #openVersions: PositionedVersion[] = [];
@@ -55,7 +55,7 @@ export class KeySpaceRestore {
     this.#present = present;
     this.#log = new RevisionLog(toRevision(Math.max(readableFrom, EMPTY_STORE_REVISION) + 1));
     const targets = { entries: this.#entries, log: this.#log };
-    this.#cooling = new HistoryCooling(targets, revision, present.hotHistory.maxHotBytes);
+    this.#eviction = new HistoryEviction(targets, revision, present.hotHistory.maxHotBytes);
   }
 
   /** @throws CorruptStateRows if the version is inconsistent with those added before */
@@ -69,7 +69,7 @@ export class KeySpaceRestore {
     const newest = entry instanceof KeyHistory ? entry.newest : (entry ?? null);
     this.#check(version, newest);
     if (newest !== null && isRecord(newest)) {
-      this.#cooling.superseded(newest);
+      this.#eviction.superseded(newest);
       this.#liveBytes -= chargedBytes(newest);
     }
     if (isRecord(version)) this.#liveBytes += chargedBytes(version);
@@ -98,7 +98,7 @@ export class KeySpaceRestore {
     return new KeySpace({
       versions,
       log: this.#log,
-      cooling: this.#cooling,
+      eviction: this.#eviction,
       unswept: this.#unswept,
       liveBytes: this.#liveBytes,
       revision,
@@ -161,7 +161,7 @@ export class KeySpaceRestore {
       this.#log.append(this.#inOrder());
       // What is left over is evicted with later entries, or when the node is idle.
       const budget = Math.min(EVICTED_VERSIONS_PER_WRITE * this.#openVersions.length, MAX_EVICTED_VERSIONS);
-      this.#cooling.evict(this.#meta.readableFrom, budget);
+      this.#eviction.evict(this.#meta.readableFrom, budget);
       this.#openVersions = [];
     }
     const { nextRevision } = this.#log;

@@ -2,7 +2,7 @@ import { atOnce } from '@latchkey/scheduler/steps';
 import type { ColdRecord } from './cold-record.js';
 import { EntryMemory } from './entry-memory.js';
 import type { KeyEvent, PastRevisionEvents, RevisionEvents } from '../events.js';
-import { HistoryCooling, MAX_HOT_HISTORY_BYTES } from './history-cooling.js';
+import { HistoryEviction, MAX_HOT_HISTORY_BYTES } from './history-eviction.js';
 import { revision as toRevision, type Key, type LeaseId, type Revision } from '../ids.js';
 import { isRecord, type KeyHistory, type KeyVersion } from './key-history.js';
 import { KeyIndex } from './key-index.js';
@@ -51,7 +51,7 @@ export type KeySpaceContent = {
   readonly versions: VersionStore;
   /** Must contain at least all revisions after `readableFrom`. */
   readonly log: RevisionLog;
-  readonly cooling: HistoryCooling;
+  readonly eviction: HistoryEviction;
   /** Keys to sweep whose revisions are not in the log. */
   readonly unswept: Key[];
   readonly liveBytes: number;
@@ -67,7 +67,7 @@ function emptyContent(maxHotHistoryBytes: number): KeySpaceContent {
   return {
     versions: new VersionStore({ entries, live: new KeyIndex() }),
     log,
-    cooling: new HistoryCooling({ entries, log }, toRevision(0), maxHotHistoryBytes),
+    eviction: new HistoryEviction({ entries, log }, toRevision(0), maxHotHistoryBytes),
     unswept: [],
     liveBytes: 0,
     revision: toRevision(EMPTY_STORE_REVISION),
@@ -85,7 +85,7 @@ export class KeySpace {
   readonly #log: RevisionLog;
   readonly #unswept: Key[];
   readonly #changes: VersionChanges;
-  readonly #cooling: HistoryCooling;
+  readonly #eviction: HistoryEviction;
   readonly #entryMemory: EntryMemory;
   #revision: Revision;
   #nextRevision: Revision;
@@ -102,7 +102,7 @@ export class KeySpace {
   constructor({
     versions,
     log,
-    cooling,
+    eviction,
     unswept,
     liveBytes,
     revision,
@@ -112,7 +112,7 @@ export class KeySpace {
     this.#liveBytes = liveBytes;
     this.#versions = versions;
     this.#log = log;
-    this.#cooling = cooling;
+    this.#eviction = eviction;
     this.#entryMemory = new EntryMemory(log);
     this.#unswept = unswept;
     this.#revision = revision;
@@ -129,7 +129,7 @@ export class KeySpace {
   /** Returns a read-only view that stays at the current revision until `thaw`. No sweep may run meanwhile. */
   freeze(): KeySpace {
     const { revision, compactRevision, readableFrom, liveBytes } = this;
-    const shared = { versions: this.#versions.freeze(revision), log: this.#log, cooling: this.#cooling, unswept: [] };
+    const shared = { versions: this.#versions.freeze(revision), log: this.#log, eviction: this.#eviction, unswept: [] };
     return new KeySpace({ ...shared, liveBytes, revision, compactRevision, readableFrom });
   }
 
@@ -138,8 +138,8 @@ export class KeySpace {
   }
 
   /** The size of the superseded values in memory, and its limit. */
-  get hotHistory(): Pick<HistoryCooling, 'maxHotBytes' | 'hotBytes'> {
-    return this.#cooling;
+  get hotHistory(): Pick<HistoryEviction, 'maxHotBytes' | 'hotBytes'> {
+    return this.#eviction;
   }
 
   /** The sum of `chargedBytes` over all current records. */
@@ -204,7 +204,7 @@ export class KeySpace {
     this.#liveBytes += chargedBytes(record) - chargedBytes(previous);
     // A put that keeps the old value does not refer to this entry's buffer.
     if (previous === null || content !== previous.content) this.#entryMemory.wrote(content);
-    if (previous !== null) this.#cooling.superseded(previous);
+    if (previous !== null) this.#eviction.superseded(previous);
     this.#recordWrite(record, { type: 'put', record, previous });
     return previous;
   }
@@ -217,7 +217,7 @@ export class KeySpace {
     const tombstone = { key: previous.key, content: null, modRevision, updatedAtMs: atMs };
     this.#versions.append(tombstone, previous);
     this.#liveBytes -= chargedBytes(previous);
-    this.#cooling.superseded(previous);
+    this.#eviction.superseded(previous);
     this.#recordWrite(tombstone, { type: 'delete', key: previous.key, modRevision, previous });
     return previous;
   }
@@ -303,7 +303,7 @@ export class KeySpace {
   sweep(): void {
     const wanted = SWEPT_VERSIONS_PER_ENTRY + this.#sweepDebt;
     let budget = Math.min(wanted, MAX_SWEPT_VERSIONS_PER_ENTRY);
-    this.#cooling.evict(this.#readableFrom, Math.max(EVICTED_VERSIONS_PER_ENTRY, budget));
+    this.#eviction.evict(this.#readableFrom, Math.max(EVICTED_VERSIONS_PER_ENTRY, budget));
     this.#sweepDebt = wanted - budget;
     this.#sweptInEntry = 0;
     while (budget > 0 && this.#unswept.length > 0) {
@@ -331,7 +331,7 @@ export class KeySpace {
   }
 
   get isSwept(): boolean {
-    return this.#unswept.length === 0 && this.#log.oldestRevision > this.#readableFrom && !this.#cooling.isDue;
+    return this.#unswept.length === 0 && this.#log.oldestRevision > this.#readableFrom && !this.#eviction.isDue;
   }
 
   /** One sweep of the largest size, outside of an entry. Returns false if there was nothing to free. */
@@ -344,7 +344,7 @@ export class KeySpace {
 
   /** One step of evicting every old value that a checkpoint holds. Returns whether more steps are needed. */
   evictHistory(): boolean {
-    return this.#cooling.evictAll(this.#readableFrom, EVICTED_VERSIONS_PER_ENTRY);
+    return this.#eviction.evictAll(this.#readableFrom, EVICTED_VERSIONS_PER_ENTRY);
   }
 
   /** Captures the versions added or freed since the last call, in time proportional to their number. */
@@ -354,7 +354,7 @@ export class KeySpace {
 
   /** Reports that the last captured changes are durable, so their superseded values may be evicted. */
   changesSaved(): void {
-    this.#cooling.saved(this.#changes.takenThrough);
+    this.#eviction.saved(this.#changes.takenThrough);
   }
 
   /** Frees compacted versions of a key, and returns how many. The rest go when the sweep reaches its next version. */
@@ -363,7 +363,7 @@ export class KeySpace {
     const dropped = this.#versions.dropBefore(key, this.#readableFrom, limit);
     this.#sweptInEntry += dropped.length;
     this.#freedVersionCount += dropped.length;
-    this.#cooling.dropped(dropped);
+    this.#eviction.dropped(dropped);
     if (dropped.length > 0) this.#changes.dropped(dropped, this.#versions.oldest(key));
     return dropped.length;
   }

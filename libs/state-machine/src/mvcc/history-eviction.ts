@@ -25,7 +25,7 @@ export type EvictionTargets = {
  * Every version that is visible at `#coldRevision` or later keeps its value, so reads from that revision on, and events
  * after it, are served from memory. Eviction is local to a node: no outcome, event or hash depends on it.
  */
-export class HistoryCooling {
+export class HistoryEviction {
   readonly #entries: EvictionTargets['entries'];
   readonly #log: RevisionLog;
   readonly maxHotBytes: number;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_ALWAYS_HOT_BYTES } from './history-cooling.js';
+import { MAX_ALWAYS_HOT_BYTES } from './history-eviction.js';
 import { key, revision } from '../ids.js';
 import { bytes, compact, del, delPrefix, grant, put } from '../test-support/commands.js';
 import { RowStore } from '../test-support/row-store.js';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MAX_ALWAYS_HOT_BYTES } from './history-cooling.js';
+import { MAX_ALWAYS_HOT_BYTES } from './history-eviction.js';
 import { key } from '../ids.js';
 import { KEYS } from '../test-support/arbitrary-history.js';
 import { applyStep, workloads, type WorkloadStep } from '../test-support/arbitrary-workload.js';
