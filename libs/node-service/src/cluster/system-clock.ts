@@ -1,16 +1,16 @@
-// The global of this name is a getter, which costs as much as reading the time.
-import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '@latchkey/replica';
 import { eventLoopScheduler, type Scheduler } from '@latchkey/scheduler';
 
 /** Real time. `nowMs` is monotonic: a step of the wall clock moves no deadline (FAILURE-MODES 42). */
 export class SystemClock implements Clock {
   readonly scheduler: Scheduler = eventLoopScheduler;
+  /** The global is a getter, which costs as much as reading the time. */
+  readonly #performance = performance;
   readonly #timers = new Set<NodeJS.Timeout>();
   #isClosed = false;
 
   nowMs(): number {
-    return performance.now();
+    return this.#performance.now();
   }
 
   wallTimeMs(): number {
