@@ -6,7 +6,7 @@ import { holdTimeouts } from '../../../../test/support/held-timeouts.js';
 import { MAX_OUTPUT_WAIT_MS, ServerProcess } from './server-process.js';
 
 /** The server exits at once. Its child keeps the pipes, prints its own pid, and runs `script` once the server is gone. */
-function startWithChild(script) {
+function startWithChild(script: string) {
   const directory = mkdtempSync(join(tmpdir(), 'latchkey-server-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const child = `process.stdin.on('end', () => { console.log(process.pid); ${script} }).resume()`;

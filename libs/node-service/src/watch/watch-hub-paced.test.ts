@@ -147,7 +147,7 @@ it('checks many watches in steps after a change of access, and gives a denied on
   let isDenied = false;
   const received = Array.from({ length: 5_000 }, (_, id) => {
     const types: string[] = [];
-    const sink = { isWritable: true, deliver: (_watch, { content }) => void types.push(content.type) };
+    const sink: WatchSink = { isWritable: true, deliver: (_watch, { content }) => void types.push(content.type) };
     const denial = () => (isDenied && id % 2 === 1 ? errorBody('PERMISSION_DENIED', 'revoked') : null);
     hub.add({
       id,

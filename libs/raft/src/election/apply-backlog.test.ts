@@ -18,9 +18,10 @@ function receiveEntries(node: LoneNode, byteCount: number, leaderCommit = LAST_I
 describe.each([
   [
     'is loading a snapshot',
-    (node) => node.step({ type: 'snapshotReceived', from: N2, term: term(1), snapshot: snapshotAt(LAST_INDEX, 1) }),
+    (node: LoneNode) =>
+      node.step({ type: 'snapshotReceived', from: N2, term: term(1), snapshot: snapshotAt(LAST_INDEX, 1) }),
   ],
-  ['has many committed entries to apply', (node) => receiveEntries(node, MAX_BYTES)],
+  ['has many committed entries to apply', (node: LoneNode) => receiveEntries(node, MAX_BYTES)],
 ])('a follower that %s', (_, fallBehind) => {
   it('asks for no vote until it has caught up', () => {
     const node = follower();
