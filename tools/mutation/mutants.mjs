@@ -122,8 +122,8 @@ export const MUTANTS = [
     id: 'commit-with-a-minority',
     breaks: 'an acknowledged entry is on too few disks (Raft §5.3)',
     file: 'libs/raft/src/membership/quorum.ts',
-    find: 'descending[Math.floor(voters.length / 2)]',
-    replace: 'descending[Math.floor(voters.length / 2) - 1]',
+    find: 'if (count * 2 > values.length) highest',
+    replace: 'if ((count + 1) * 2 > values.length) highest',
   },
   {
     id: 'leader-counts-its-memory',
@@ -918,7 +918,7 @@ export const MUTANTS = [
     breaks: 'a client is told of a watch that it has closed',
     file: 'libs/node-service/src/watch/watch-hub.ts',
     tests: ['libs/node-service/src/watch/watch-hub-past.test.ts'],
-    find: 'deliverAll(watch, messages, () => !watch.isOver)',
+    find: 'deliverAll(watch, messages, () => this.access.allows(watch))',
     replace: 'deliverAll(watch, messages, () => true)',
   },
   {
@@ -1264,5 +1264,13 @@ export const MUTANTS = [
     file: 'libs/raft/src/election/election.ts',
     find: ' && !hasApplyBacklog(state)',
     replace: '',
+  },
+  {
+    id: 'event-before-the-access-check',
+    breaks: 'a caller gets events after its grant was revoked',
+    file: 'libs/node-service/src/watch/watch-hub.ts',
+    find: 'this.access.allows(watch) && group.watches.has(watch)',
+    replace: 'group.watches.has(watch)',
+    tests: ['libs/node-service/src/watch/watch-hub-paced.test.ts'],
   },
 ];
