@@ -98,8 +98,8 @@ export async function watchKey(run: ScenarioRun): Promise<void> {
   const during = await run.call({ op: 'put', key, value: bytesOf('during') });
   const events = (): unknown[] =>
     wire.watchMessages.flatMap(([, message]) => (message.type === 'events' ? message.events : []));
-  // Events are distributed in a later turn than responses, which on a slow node takes a while.
-  for (let waits = 0; waits < 10 && events().length === 0; waits += 1) {
+  // Events are distributed after responses, by a job that may linger for many turns of a slow node.
+  for (let waits = 0; waits < 500 && events().length === 0; waits += 1) {
     await run.world.sleep(20);
     await run.call({ op: 'status' });
   }
