@@ -32,5 +32,6 @@ it('accepts every keepalive that a release accepts, and holding under an older l
     async () => (await httpCall(cluster.url('n2'), transfer)).status === 200 || null,
     60_000,
   );
-  expect((await httpCall(cluster.url('n3'), renewal)).body).toMatchObject({ lost: [1] });
+  // n3 may not have heard of the new leader yet.
+  await expect.poll(async () => (await httpCall(cluster.url('n3'), renewal)).body).toMatchObject({ lost: [1] });
 });
