@@ -1,13 +1,13 @@
 // `npm run mutate`: applies each mutant in turn and runs the suite until it fails. Exit 1 when a mutant lives.
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { mutate } from './apply-mutant.mjs';
 import { MUTANTS } from './mutants.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const VITEST = fileURLToPath(new URL('../../node_modules/.bin/vitest', import.meta.url));
+const VITEST = fileURLToPath(new URL('../../node_modules/vitest/vitest.mjs', import.meta.url));
 /** Seeds that a mutant must survive to be called alive. */
 const SIMULATION = ['tools/simulate.mjs', '--seeds', '1..60', '--seconds', '30', '--stop'];
 const USAGE = 'usage: npm run mutate -- [--only ID]… [--sample COUNT] [--sample-seed N] [--no-simulation]';
@@ -27,11 +27,14 @@ if (values.help) {
   process.exit(0);
 }
 
-const unitTestsOf = ({ file, tests }) => {
-  if (tests !== undefined) return tests;
+/** Lists of tests to try in turn. The tests beside the source kill most mutants, in a fraction of the library's time. */
+function suitesOf({ file, tests }) {
+  if (tests !== undefined) return [tests];
   const lib = file.split('/').slice(0, 2).join('/');
-  return lib === 'libs/raft' ? [lib, 'test/raft/paper', 'test/raft/scenarios'] : [lib];
-};
+  const whole = lib === 'libs/raft' ? [lib, 'test/raft/paper', 'test/raft/scenarios'] : [lib];
+  const beside = file.replace(/\.ts$/, '.test.ts');
+  return existsSync(ROOT + beside) ? [[beside], whole] : [whole];
+}
 
 /** In the output of vitest. */
 const FAILED_FILE = /FAIL.*?([\w/-]+(?:\.[\w-]+)*\.test\.ts)/;
@@ -40,12 +43,12 @@ const FAILED_FILE = /FAIL.*?([\w/-]+(?:\.[\w-]+)*\.test\.ts)/;
 const INVALID_CODE = /ReferenceError: .* is not defined|Transform failed.*/;
 
 /** A mutant that makes the suite hang is noticed too. */
-const MAX_RUN_MS = 180_000;
+const MAX_RUN_MS = 600_000;
 
-function run(command, args, mutantId) {
+function run(args, mutantId) {
   const env = { ...process.env, LATCHKEY_MUTANT: mutantId };
   // A group of its own: workers that hang are ended together with their parent.
-  const child = spawn(command, args, { cwd: ROOT, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, args, { cwd: ROOT, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   const output = [];
   child.stdout.on('data', (chunk) => output.push(chunk));
   child.stderr.on('data', (chunk) => output.push(chunk));
@@ -54,24 +57,42 @@ function run(command, args, mutantId) {
     child.once('error', reject);
     child.once('close', (status) => {
       clearTimeout(timer);
-      resolve({ passed: status === 0, output: Buffer.concat(output).toString() });
+      resolve({ passed: status === 0, isTimedOut: status === null, output: Buffer.concat(output).toString() });
     });
   });
 }
 
-const unitTests = (mutant, id) => run(VITEST, ['run', ...unitTestsOf(mutant), '--bail', '1', '--reporter', 'dot'], id);
+const vitest = (paths) => [VITEST, 'run', ...paths, '--bail', '1', '--reporter', 'dot'];
+const knownToPass = new Set();
+
+/** Tests that fail or time out anyway would kill every mutant. */
+async function requirePassing(args) {
+  const command = args.join(' ');
+  if (knownToPass.has(command)) return;
+  const { passed, output } = await run(args, '');
+  knownToPass.add(command);
+  if (passed) return;
+  console.error(`${command} fails without any mutant:\n${output}`);
+  process.exit(2);
+}
 
 /** What notices it; null when nothing does. */
 async function killerOf(mutant) {
-  const { passed, output } = await unitTests(mutant, mutant.id);
-  const invalid = passed ? null : INVALID_CODE.exec(output);
-  if (invalid !== null) {
-    console.error(`${mutant.id} is not valid code, and counts as alive: ${invalid[0]}`);
-    return null;
+  for (const paths of suitesOf(mutant)) {
+    const { passed, isTimedOut, output } = await run(vitest(paths), mutant.id);
+    if (passed) continue;
+    const invalid = INVALID_CODE.exec(output);
+    if (invalid !== null) {
+      console.error(`${mutant.id} is not valid code, and counts as alive: ${invalid[0]}`);
+      return null;
+    }
+    const failedFile = FAILED_FILE.exec(output)?.[1];
+    await requirePassing(vitest(failedFile === undefined ? paths : [failedFile]));
+    return failedFile ?? (isTimedOut ? 'unit tests hang' : 'unit tests');
   }
-  if (!passed) return FAILED_FILE.exec(output)?.[1] ?? 'unit tests';
-  if (!values['no-simulation'] && !(await run(process.execPath, SIMULATION, mutant.id)).passed) return 'simulation';
-  return null;
+  if (values['no-simulation'] || (await run(SIMULATION, mutant.id)).passed) return null;
+  await requirePassing(SIMULATION);
+  return 'simulation';
 }
 
 function chosen() {
@@ -91,13 +112,6 @@ if (mutants.length === 0 || mutants.length < new Set(values.only).size) {
 }
 // Throws for a mutant that no longer fits its source, which would otherwise fail every test and count as killed.
 for (const mutant of mutants) mutate(mutant, readFileSync(ROOT + mutant.file, 'utf8'));
-// A suite that fails anyway would kill everything.
-for (const paths of new Set(mutants.map((mutant) => unitTestsOf(mutant).join(' ')))) {
-  const { passed, output } = await unitTests({ file: '', tests: paths.split(' ') }, '');
-  if (passed) continue;
-  console.error(`${paths} fails without any mutant:\n${output}`);
-  process.exit(2);
-}
 const alive = [];
 for (const mutant of mutants) {
   const killer = await killerOf(mutant);

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 /** One each of the Raft core, the state machine and the node service. `npm run mutate` tries all. */
 const SAMPLE = ['vote-for-an-older-last-term', 'freed-values-still-count', 'watch-read-twice'];
-/** The tool allows three minutes for a run that hangs. */
+/** The tool allows ten minutes for a run that hangs. */
 const SAMPLE_TIMEOUT_MS = 900_000;
 
 describe('mutants', () => {
