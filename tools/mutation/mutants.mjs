@@ -1273,4 +1273,20 @@ export const MUTANTS = [
     replace: 'group.watches.has(watch)',
     tests: ['libs/node-service/src/watch/watch-hub-paced.test.ts'],
   },
+  {
+    id: 'identity-of-the-previous-batch',
+    breaks: 'a write is authorized as another client that shares its entry',
+    file: 'libs/state-machine/src/apply/execute-entry.ts',
+    find: 'context.actor = auth',
+    replace: 'context.actor ??= auth',
+    tests: ['test/e2e/cluster/shared-entries.test.ts'],
+  },
+  {
+    id: 'shared-entry-before-the-upgrade',
+    breaks: 'the writes of one turn are refused as malformed until every node is upgraded',
+    file: 'libs/node-service/src/cluster/proposer.ts',
+    find: 'this.version.current < BEHAVIOURS.plans',
+    replace: 'false',
+    tests: ['test/e2e/cluster/shared-entries.test.ts'],
+  },
 ];

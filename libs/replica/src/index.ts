@@ -62,5 +62,6 @@ export {
 export { createReplica } from './create-replica.js';
 export type { ReplicaErrorCode, RetryClass } from './replica-error.js';
 export { ReplicaError } from './replica-error.js';
+export { ENTRY_COST_MS } from './apply/apply-job.js';
 export { ByteSlab } from './proposals/byte-slab.js';
 export { StateRestorer } from './snapshots/state-restorer.js';

@@ -89,6 +89,8 @@ export type ProposeOptions = {
    * preserved. Called often, so it must be cheap. By default a proposal is not deferred.
    */
   readonly canWait?: (() => boolean) | undefined;
+  /** For a command that combines several: how many it counts as towards `maxPendingProposals`. Default: 1. */
+  readonly count?: number;
 };
 
 /**
@@ -107,6 +109,8 @@ export interface Replica<Outcome> {
    * @throws ReplicaError
    */
   propose(command: Uint8Array, options?: ProposeOptions): Promise<Outcome>;
+  /** Calls `action` at the start of the next turn. What it proposes is appended no later than what is proposed now. */
+  atNextTurn(action: () => void): void;
   /**
    * Resolves when this node's applied state contains everything that was acknowledged anywhere before the call
    * (ReadIndex, Raft thesis §6.4). Callers that wait at the same time share one round.

@@ -32,7 +32,10 @@ export const BEHAVIOURS = {
   clusterVersion: 5,
   /** Latchkey 0.3: instances, their reports on settings, and roll-outs. */
   fleet: 6,
-  /** Latchkey 0.4: plans, instances that join a running roll-out, and roll-outs that follow changes of grants. */
+  /**
+   * Latchkey 0.4: plans, instances that join a running roll-out, roll-outs that follow changes of grants, and several
+   * batches in one entry.
+   */
   plans: 7,
 } as const;
 

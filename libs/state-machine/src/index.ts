@@ -2,7 +2,8 @@ export { BASE_CLUSTER_VERSION, BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } f
 export { needsOfCommand, versionOfCommand } from './command-table.js';
 export { versionOfBatch, versionOfRows } from './cluster/required-version.js';
 export { isCold, pastValueBytes } from './mvcc/cold-record.js';
-export { encodeCommandBatch, decodeCommandBatch } from './codec/command-batch-codec.js';
+export { BatchGroup, decodeEntry } from './codec/batch-group.js';
+export { encodeCommandBatch } from './codec/command-batch-codec.js';
 export { MalformedCommandBatch } from './codec/byte-source.js';
 export { CorruptStateRows } from './rows/corrupt-state-rows.js';
 export type {

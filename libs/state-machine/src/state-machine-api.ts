@@ -17,8 +17,10 @@ import type { RolloutsReader } from './rollouts/rollouts.js';
 
 /** Everything one log entry did. */
 export type ApplyResult = {
-  /** One per command of the batch, in order. */
+  /** One per command, in order. */
   readonly outcomes: readonly Outcome[];
+  /** The same for each batch, if the entry has several. */
+  readonly outcomesByBatch?: readonly (readonly Outcome[])[];
   /** One per transaction that wrote, in revision order. */
   readonly revisions: readonly RevisionEvents[];
   readonly grants: readonly QueueGrant[];

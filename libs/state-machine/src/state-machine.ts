@@ -1,17 +1,15 @@
 import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
-import { emptyState, type ApplyContext, type ReplicatedState } from './apply/apply-context.js';
-import { CURRENT_BEHAVIOUR, type Behaviour } from './behaviour-flags.js';
-import { behaviourOf, decodeOrNull } from './codec/command-batch-codec.js';
+import { emptyState, type ReplicatedState } from './apply/apply-context.js';
+import { CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from './behaviour-flags.js';
+import { decodeEntry, type EntryBatches } from './codec/batch-group.js';
 import type { CommandBatch, QueueSpace } from './commands.js';
 import type { PastRevisionEvents } from './events.js';
-import { executeBatch } from './apply/exactly-once.js';
 import { revision, type Key, type LeaseId, type Revision } from './ids.js';
 import { invariant } from './invariant.js';
 import { isTombstone } from './mvcc/key-history.js';
 import { eventSteps, rangeSteps } from './mvcc/past-reads.js';
 import type { KeyRecord, PastRecord } from './mvcc/key-record.js';
-import type { Outcome, Refusal } from './outcomes.js';
-import { refusal } from './refusal.js';
+import type { Refusal } from './outcomes.js';
 import { takeStateChanges } from './checkpoint/state-changes.js';
 import type {
   ApplyResult,
@@ -32,9 +30,9 @@ import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
 import type { LockHistoryReader } from './locks/lock-history.js';
 import type { AuthReader } from './auth/auth-state.js';
-import { entryContext } from './apply/entry-context.js';
+import { entryContext, executeEntry, executeEntryInSteps } from './apply/execute-entry.js';
 import { needsSteps } from './apply/entry-work.js';
-import { finish, Pace, stepsOf, UNPACED } from './apply/steps.js';
+import { Pace, UNPACED } from './apply/steps.js';
 import { UnfinishedEntry } from './apply/unfinished-entry.js';
 import type { QueueReader } from './locks/queue-reader.js';
 import type { KeySpace } from './mvcc/key-space.js';
@@ -55,6 +53,9 @@ export type StateMachineOptions = {
 };
 
 type Entry = EntryMeta & { readonly command: Uint8Array };
+
+/** An entry with an unknown number is malformed under any behaviour. */
+const behaviourOf = ({ command }: Entry): Behaviour => (isBehaviour(command[0]) ? command[0] : CURRENT_BEHAVIOUR);
 
 /**
  * The replicated state of one node: keys with their history, leases, lock and election queues, and the outcomes cached
@@ -119,11 +120,11 @@ export class StateMachine implements StateReader {
   }
 
   /**
-   * Applies one committed entry. An entry that cannot be decoded has the single outcome MALFORMED.
+   * Applies one committed entry. A batch that cannot be decoded has the single outcome MALFORMED.
    * @throws StateInvariantViolation when the entry does not directly follow the last one.
    */
   apply(entry: Entry): ApplyResult {
-    return this.#applyAtOnce(entry, decodeOrNull(entry.command));
+    return this.#applyAtOnce(entry, decodeEntry(entry.command));
   }
 
   /**
@@ -131,12 +132,11 @@ export class StateMachine implements StateReader {
    * returns the result. Until then, reads see the state before the entry, and `takeChanges` must not be called.
    */
   beginApply(entry: Entry): ApplyResult | null {
-    const batch = decodeOrNull(entry.command);
-    if (batch === null || !needsSteps(this.#state, batch.commands, this.#workPerStep))
-      return this.#applyAtOnce(entry, batch);
+    const batches = decodeEntry(entry.command);
+    if (!needsSteps(this.#state, batches, this.#workPerStep)) return this.#applyAtOnce(entry, batches);
     this.#assertNext(entry.index);
     this.tidy();
-    this.#unfinished = new UnfinishedEntry(this.#state, this.#stepsOf(entry, batch));
+    this.#unfinished = new UnfinishedEntry(this.#state, this.#stepsOf(entry, batches));
     return null;
   }
 
@@ -150,34 +150,32 @@ export class StateMachine implements StateReader {
 
   /** As `apply`, for a decoded batch. A null batch means that decoding failed. */
   applyBatch(batch: CommandBatch | null, entry: EntryMeta, behaviour: Behaviour = CURRENT_BEHAVIOUR): ApplyResult {
-    this.tidy();
-    this.advance(entry.index, entry.term);
-    const context = entryContext(this.#state, batch, entry, { behaviour, pace: UNPACED });
-    return this.#resultOf(context, batch === null ? [refusal('MALFORMED')] : finish(executeBatch(context, batch)));
+    return this.#execute([batch], entry, behaviour);
   }
 
-  #applyAtOnce(entry: Entry, batch: CommandBatch | null): ApplyResult {
-    const result = this.applyBatch(batch, entry, batch === null ? CURRENT_BEHAVIOUR : behaviourOf(entry.command));
+  #execute(batches: EntryBatches, entry: EntryMeta, behaviour: Behaviour): ApplyResult {
+    this.tidy();
+    this.advance(entry.index, entry.term);
+    this.#needsSweep = true;
+    return executeEntry(entryContext(this.#state, entry, behaviour, UNPACED), batches);
+  }
+
+  #applyAtOnce(entry: Entry, batches: EntryBatches): ApplyResult {
+    const result = this.#execute(batches, entry, behaviourOf(entry));
     this.#state.keySpace.entryApplied(entry.command);
     return result;
   }
 
-  *#stepsOf(entry: Entry, batch: CommandBatch): Steps<ApplyResult> {
+  *#stepsOf(entry: Entry, batches: EntryBatches): Steps<ApplyResult> {
     this.#state.hash.mixNumber(entry.index);
     this.#state.hash.mixNumber(entry.term);
-    const pace = new Pace(this.#workPerStep);
-    const context = entryContext(this.#state, batch, entry, { behaviour: behaviourOf(entry.command), pace });
-    const outcomes = yield* stepsOf(executeBatch(context, batch));
+    const context = entryContext(this.#state, entry, behaviourOf(entry), new Pace(this.#workPerStep));
+    const result = yield* executeEntryInSteps(context, batches);
     this.#lastApplied = entry.index;
     this.#lastTerm = entry.term;
-    this.#state.keySpace.entryApplied(entry.command);
-    return this.#resultOf(context, outcomes);
-  }
-
-  #resultOf({ revisions, grants, leaseChanges, evictions }: ApplyContext, outcomes: readonly Outcome[]): ApplyResult {
     this.#needsSweep = true;
-    if (evictions.length > 0) return { outcomes, revisions, grants, leaseChanges, evictions };
-    return { outcomes, revisions, grants, leaseChanges };
+    this.#state.keySpace.entryApplied(entry.command);
+    return result;
   }
 
   #assertNext(index: number): void {

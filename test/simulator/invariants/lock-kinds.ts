@@ -1,10 +1,4 @@
-import {
-  decodeCommandBatch,
-  queueKey,
-  type ApplyResult,
-  type KeyEvent,
-  type LockEnterCommand,
-} from '@latchkey/state-machine';
+import { decodeEntry, queueKey, type ApplyResult, type KeyEvent, type LockEnterCommand } from '@latchkey/state-machine';
 import type { AppliedFact, Invariant, Report } from './invariant.js';
 
 /** The leader that counts a delay may have a fast clock. */
@@ -47,7 +41,9 @@ export class LockKinds implements Invariant {
 
   private enter(key: string, command: Uint8Array): void {
     const name = key.slice('locks/'.length, key.lastIndexOf('/'));
-    const requests = decodeCommandBatch(command).commands.filter((each) => each.type === 'lockEnter');
+    const requests = decodeEntry(command)
+      .flatMap((batch) => batch?.commands ?? [])
+      .filter((each) => each.type === 'lockEnter');
     const request =
       requests.find((each) => each.names.includes(name) && queueKey({ ...each, space: 'locks', name }) === key) ?? null;
     this.entries.set(key, { name, request, isGranted: false, expiredAtMs: null });

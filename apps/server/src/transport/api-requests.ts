@@ -23,7 +23,6 @@ import { eventLoopScheduler } from '@latchkey/scheduler';
 import type { Need } from '@latchkey/state-machine';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { UnreadAnswers } from './http/unread-answers.js';
-import { PutBatches } from './put-batches.js';
 
 /** An operation's request, in which an optional field may also be undefined. */
 export type RequestFields<Name extends OperationName, Request = RequestOf<Name>> = {
@@ -55,7 +54,6 @@ export class ApiRequests {
 
   constructor(
     @Inject(RequestExecutor) private readonly executor: RequestExecutor,
-    @Inject(PutBatches) private readonly puts: PutBatches,
     @Inject(SETTINGS) private readonly settings: NodeSettings,
     @Inject(UnreadAnswers) private readonly backlog: Backlog,
     @Inject(AccessControl) private readonly access: AccessControl,
@@ -63,7 +61,7 @@ export class ApiRequests {
 
   /** The same requests on behalf of a caller. Without this they are anonymous, and refused once authentication is on. */
   as(principal: Principal, backlog: Backlog = this.backlog): ApiRequests {
-    const requests = new ApiRequests(this.executor, this.puts, this.settings, backlog, this.access);
+    const requests = new ApiRequests(this.executor, this.settings, backlog, this.access);
     requests.principal = principal;
     return requests;
   }
@@ -92,8 +90,6 @@ export class ApiRequests {
     const { unread } = this.backlog;
     return new Promise((resolve, reject) => {
       const request = this.checked(op, fields);
-      if (request.op === 'put' && options.idempotencyKey === undefined)
-        return void this.puts.execute(request, this.principal).then(resolve, reject);
       this.executor.execute(
         [{ id: ONLY_ID, request }],
         originOf(options.idempotencyKey),

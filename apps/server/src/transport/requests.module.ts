@@ -8,13 +8,11 @@ import { ApiRequests } from './api-requests.js';
 import { OpenStreams } from './http/open-streams.js';
 import { UnreadAnswers } from './http/unread-answers.js';
 import { WatchStreams } from './http/watch-streams.js';
-import { PutBatches } from './put-batches.js';
 
 /** What the controllers and gateways of all features use to reach the node. */
 @Module({
   providers: [
     ApiRequests,
-    PutBatches,
     WaitingAcquires,
     WatchStreams,
     { provide: UnreadAnswers, useFactory: () => new UnreadAnswers() },

@@ -21,12 +21,12 @@ export class ElectionTerms {
       this.open.set(`${entryKey(grant)}@${fencingToken}`, { name, lease, fencingToken, acquiredAtMs: proposedAtMs });
     }
     if (this.open.size === 0) return;
-    for (const { events } of result.revisions) {
+    for (const { revision, events } of result.revisions) {
       for (const event of events) {
         if (!event.previous?.key.startsWith('elections/')) continue;
         // A put that takes the key off its lease also removes the candidate.
         if (event.type === 'delete' || event.record.leaseId !== event.previous.leaseId)
-          this.end(event.previous, result, proposedAtMs);
+          this.end(event.previous, revision, result, proposedAtMs);
       }
     }
   }
@@ -45,7 +45,7 @@ export class ElectionTerms {
       .reverse();
   }
 
-  private end(record: KeyRecord, result: ApplyResult, endedAtMs: number): void {
+  private end(record: KeyRecord, revision: number, result: ApplyResult, endedAtMs: number): void {
     const id = `${normalizeQueueKey(record.key)}@${record.createRevision}`;
     const term = this.open.get(id);
     if (term === undefined) return;
@@ -53,7 +53,7 @@ export class ElectionTerms {
     const { name, ...start } = term;
     this.ended.push({
       name,
-      hold: { ...start, owner: previewOf(record.value), endedAtMs, endReason: reasonOf(record, result) },
+      hold: { ...start, owner: previewOf(record.value), endedAtMs, endReason: reasonOf(record, revision, result) },
     });
     if (this.ended.length > MAX_TERMS) this.ended.shift();
   }
@@ -61,12 +61,15 @@ export class ElectionTerms {
 
 function reasonOf(
   record: KeyRecord,
+  revision: number,
   { leaseChanges, outcomes, evictions = [] }: ApplyResult,
 ): HoldSummary['endReason'] {
   for (const change of leaseChanges)
     if (change.type === 'ended' && change.leaseId === record.leaseId) return change.reason;
   // A resignation over HTTP has no session, and so counts among the evictions.
-  const hasResigned = outcomes.some(({ type }) => type === 'queueLeft');
+  const hasResigned = outcomes.some(
+    (outcome) => outcome.type === 'queueLeft' && outcome.left && outcome.revision === revision,
+  );
   return !hasResigned && evictedKeysOf(evictions).has(record.key) ? 'forced' : 'released';
 }
 

@@ -1,12 +1,13 @@
 import type { LogIndex, LogPosition, Term } from '@latchkey/raft';
-import type {
-  CheckpointedStateMachine,
-  Clock,
-  CommittedCommand,
-  StateChanges,
-  StateRestore,
-  StateRow,
-  StepwiseApply,
+import {
+  ENTRY_COST_MS,
+  type CheckpointedStateMachine,
+  type Clock,
+  type CommittedCommand,
+  type StateChanges,
+  type StateRestore,
+  type StateRow,
+  type StepwiseApply,
 } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
 import type { ApplyResult, StateMachine, StateReader } from '@latchkey/state-machine';
@@ -44,7 +45,7 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
       Pick<StateMachine, 'beginApply' | 'continueApply'>,
     /** Reads of this node's applied state. */
     readonly reader: StateReader,
-    clock: Pick<Clock, 'nowMs' | 'defer'>,
+    private readonly clock: Pick<Clock, 'nowMs' | 'defer'>,
   ) {
     this.parts = new ResultParts(schedulerOf(clock), (part, proposedAtMs) => {
       for (const listener of this.partListeners) listener(part, proposedAtMs);
@@ -112,6 +113,9 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
   }
 
   private tell(result: ApplyResult, proposedAtMs: number, needsParts: boolean): ApplyResult {
+    // The replica charges for one response per entry.
+    if (result.outcomesByBatch !== undefined)
+      schedulerOf(this.clock).charge((result.outcomesByBatch.length - 1) * ENTRY_COST_MS);
     const isDeferred = needsParts || !this.parts.isEmpty;
     for (const listener of this.applyListeners) {
       if (!isDeferred || !this.partListeners.has(listener)) listener(result, proposedAtMs);

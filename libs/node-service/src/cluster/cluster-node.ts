@@ -76,7 +76,8 @@ export class ClusterNode {
   readonly state: AppliedState;
   readonly replica: Replica<ApplyResult>;
   /** The replica for clients' requests, which are refused at once while this node is behind, so that they go elsewhere. */
-  readonly serving: Pick<Replica<ApplyResult>, 'propose' | 'readBarrier'> = {
+  readonly serving: Pick<Replica<ApplyResult>, 'propose' | 'atNextTurn' | 'readBarrier'> = {
+    atNextTurn: (action) => this.replica.atNextTurn(action),
     propose: (command, options) => this.refused() ?? this.explained(this.replica.propose(command, options)),
     readBarrier: () => this.refused() ?? this.explained(this.replica.readBarrier()),
   };

@@ -1,5 +1,7 @@
 import type { ProposeOptions, Replica } from '@latchkey/replica';
 import {
+  BatchGroup,
+  BEHAVIOURS,
   encodeCommandBatch,
   versionOfCommand,
   type ApplyResult,
@@ -7,17 +9,41 @@ import {
   type CommandOrigin,
 } from '@latchkey/state-machine';
 import type { ClusterVersion } from '../upgrade/cluster-version.js';
+import { batchWeight } from './batch-weight.js';
 
-const SCRATCH_BYTES = 64 * 1024;
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
+/** The responses of a group are sent in one turn, and this many fit into one share of the scheduler. */
+export const MAX_GROUP_BATCHES = 128;
+/** In the unit of `batchWeight`, which also counts what a command may read. */
+const MAX_GROUP_WEIGHT = 64 * 1024;
+/** The frequent commands. Those that change leases, access or roll-outs are rare, and listeners see each entry of them alone. */
+const SHARING_COMMANDS = new Set<Command['type']>([
+  'put',
+  'delete',
+  'transaction',
+  'queueEnter',
+  'queueLeave',
+  'lockEnter',
+  'lockLeave',
+]);
 
-/** Puts commands into the replicated log. */
+/** What one batch did. */
+export type BatchResult = Pick<ApplyResult, 'outcomes' | 'leaseChanges'>;
+
+type Caller = Pick<ProposeOptions, 'canWait'> & {
+  readonly resolve: (result: BatchResult) => void;
+  readonly reject: (error: unknown) => void;
+};
+
+/** Puts batches of commands into the replicated log, in order. The small ones of a turn share one entry (decision 1). */
 export class Proposer {
-  /** The replica copies each batch at once, and an array of its own for each would cost more than encoding it. */
-  private readonly scratch = new Uint8Array(SCRATCH_BYTES);
+  private readonly group = new BatchGroup();
+  /** One for each batch in the group. */
+  private callers: Caller[] = [];
+  private groupWeight = 0;
 
   constructor(
-    private readonly replica: () => Pick<Replica<ApplyResult>, 'propose'>,
+    private readonly replica: () => Pick<Replica<ApplyResult>, 'propose' | 'atNextTurn'>,
     private readonly version: Pick<ClusterVersion, 'current' | 'require'>,
   ) {}
 
@@ -26,20 +52,46 @@ export class Proposer {
     return versionOfCommand(command) > this.version.current;
   }
 
-  /** One log entry. Outcomes come in the order of the commands. @throws ReplicaError, or WireError if one is gated */
+  /** Outcomes come in the order of the commands. @throws ReplicaError, or WireError if one is gated */
   propose(
     commands: readonly Command[],
     origin: CommandOrigin = NO_ORIGIN,
     options?: ProposeOptions,
-  ): Promise<ApplyResult> {
+  ): Promise<BatchResult> {
     const gated = commands.find((command) => this.isGated(command));
     if (gated !== undefined) {
       const raised = this.version.require('this operation', versionOfCommand(gated));
       return raised.then(() => this.propose(commands, origin, options));
     }
-    return this.replica().propose(
-      encodeCommandBatch({ origin, commands }, this.version.current, this.scratch),
-      options,
-    );
+    const batch = { origin, commands };
+    const weight = this.version.current < BEHAVIOURS.plans ? Infinity : commands.reduce(addWeight, 0);
+    if (this.groupWeight + weight > MAX_GROUP_WEIGHT || this.callers.length === MAX_GROUP_BATCHES) this.flush();
+    if (weight > MAX_GROUP_WEIGHT || !this.group.add(batch)) {
+      this.flush();
+      return this.replica().propose(encodeCommandBatch(batch, this.version.current), options);
+    }
+    this.groupWeight += weight;
+    if (this.callers.length === 0) this.replica().atNextTurn(this.flush);
+    return new Promise((resolve, reject) => void this.callers.push({ resolve, reject, canWait: options?.canWait }));
   }
+
+  private readonly flush = (): void => {
+    const { callers } = this;
+    if (callers.length === 0) return;
+    this.callers = [];
+    this.groupWeight = 0;
+    const canWait = callers.every((caller) => caller.canWait !== undefined)
+      ? (): boolean => callers.every((caller) => caller.canWait?.() === true)
+      : undefined;
+    this.replica()
+      .propose(this.group.take(this.version.current), { canWait, count: callers.length })
+      .then(
+        ({ outcomes, outcomesByBatch, leaseChanges }) =>
+          callers.forEach(({ resolve }, at) => resolve({ outcomes: outcomesByBatch?.[at] ?? outcomes, leaseChanges })),
+        (error: unknown) => callers.forEach(({ reject }) => reject(error)),
+      );
+  };
 }
+
+const addWeight = (sum: number, command: Command): number =>
+  SHARING_COMMANDS.has(command.type) ? sum + batchWeight(command) : Infinity;

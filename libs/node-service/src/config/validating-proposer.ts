@@ -5,7 +5,6 @@ import {
   isChangeCommand,
   key,
   settingValuesOf,
-  type ApplyResult,
   type Command,
   type CommandOrigin,
   type Outcome,
@@ -13,7 +12,7 @@ import {
   type StateReader,
   type ValueCommand,
 } from '@latchkey/state-machine';
-import type { Proposer } from '../cluster/proposer.js';
+import type { BatchResult, Proposer } from '../cluster/proposer.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { errorBodyOfRefusal, errorBodyOfReplica, WireError, type ExplainedRefusal } from '../wire/wire-error.js';
 import type { SchemaChecker } from './schema-checker.js';
@@ -76,7 +75,7 @@ export class ValidatingProposer {
     commands: readonly Command[],
     origin: CommandOrigin = NO_ORIGIN,
     options?: ProposeOptions,
-  ): Promise<ApplyResult> {
+  ): Promise<BatchResult> {
     if (commands.some(writesSettings)) return this.attempt(commands, origin, MAX_ATTEMPTS);
     return origin.type === 'session' && this.order.isHeld(origin.leaseId)
       ? this.order.inTurn(origin.leaseId, null, () => this.proposer.propose(commands, origin, options))
@@ -112,9 +111,9 @@ export class ValidatingProposer {
     commands: readonly Command[],
     origin: CommandOrigin,
     attemptsLeft: number,
-  ): Promise<ApplyResult> {
+  ): Promise<BatchResult> {
     const validating = this.validate(commands, origin);
-    const propose = ({ checked }: Validated): Promise<ApplyResult> => this.proposer.propose(checked, origin);
+    const propose = ({ checked }: Validated): Promise<BatchResult> => this.proposer.propose(checked, origin);
     const result = await (origin.type === 'session' &&
     (validating instanceof Promise || this.order.isHeld(origin.leaseId))
       ? this.order.inTurn(origin.leaseId, validating, propose)

@@ -1,6 +1,7 @@
 import { ReplicaError, type Clock, type Timer } from '@latchkey/replica';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { revision, type ApplyResult, type Command, type StateReader } from '@latchkey/state-machine';
+import type { BatchResult } from '../cluster/proposer.js';
 import { RevisionAges } from './revision-ages.js';
 import { RevisionSizes } from './revision-sizes.js';
 
@@ -14,7 +15,7 @@ export type HistoryCompactorOptions = {
   /** Older revisions are compacted; 0 = no age limit. */
   readonly maxAgeMs: number;
   /** @throws ReplicaError */
-  readonly propose: (commands: readonly Command[]) => Promise<ApplyResult>;
+  readonly propose: (commands: readonly Command[]) => Promise<BatchResult>;
 };
 
 /** History may exceed `keptRevisions` by this factor, so that not every write causes a compaction. */

@@ -1,7 +1,8 @@
 import type { Clock, Timer } from '@latchkey/replica';
 import { ReplicaError } from '@latchkey/replica';
 import { schedulerOf, WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
-import type { ApplyResult, Command, LeaseChange, LeaseId, StateReader } from '@latchkey/state-machine';
+import type { Command, LeaseChange, LeaseId, StateReader } from '@latchkey/state-machine';
+import type { BatchResult } from '../cluster/proposer.js';
 import {
   begin,
   beginCheckpoint,
@@ -16,7 +17,7 @@ export type LessorOptions = {
   readonly clock: Clock;
   readonly reader: Pick<StateReader, 'leases'>;
   /** @throws ReplicaError */
-  readonly propose: (commands: readonly Command[]) => Promise<ApplyResult>;
+  readonly propose: (commands: readonly Command[]) => Promise<BatchResult>;
   /** @throws ReplicaError when this node does not lead any more */
   readonly confirmLeadership: () => Promise<void>;
 };

@@ -4,7 +4,6 @@ import { andThen, schedulerOf } from '@latchkey/scheduler';
 import {
   queueNeed,
   singleKey,
-  type ApplyResult,
   type Command,
   type KeyRecord,
   type LeaseId,
@@ -12,6 +11,7 @@ import {
   type QueueEntryInfo,
   type StateReader,
 } from '@latchkey/state-machine';
+import type { BatchResult } from '../cluster/proposer.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
 import { leaveQueue } from './leave-queue.js';
@@ -36,7 +36,7 @@ export type AcquisitionParts = {
   readonly waiters: Waiters;
   readonly view: LockView;
   /** @throws ReplicaError */
-  readonly propose: (commands: readonly Command[]) => Promise<ApplyResult>;
+  readonly propose: (commands: readonly Command[]) => Promise<BatchResult>;
   /** How long the lease lives at least; never rejects. */
   readonly remainingMs: (leaseId: LeaseId) => number | Promise<number>;
 };

@@ -1,5 +1,6 @@
 import { ReplicaError, type Clock } from '@latchkey/replica';
-import type { ApplyResult, Command, Outcome, StateReader } from '@latchkey/state-machine';
+import type { Command, Outcome, StateReader } from '@latchkey/state-machine';
+import type { BatchResult } from '../cluster/proposer.js';
 import type { QueueEntryId } from './queue-entry-key.js';
 import type { Waiters } from './waiters.js';
 import { leaveCommand } from './lock-command.js';
@@ -9,7 +10,7 @@ export type LeavingParts = {
   readonly reader: Pick<StateReader, 'lease' | 'queueEntry'>;
   readonly waiters: Pick<Waiters, 'countAt'>;
   /** @throws ReplicaError */
-  readonly propose: (commands: readonly Command[]) => Promise<ApplyResult>;
+  readonly propose: (commands: readonly Command[]) => Promise<BatchResult>;
 };
 
 const RETRY_INTERVAL_MS = 1_000;

@@ -5,7 +5,6 @@ import {
   leaseNeed,
   MAX_LEASES,
   needsOfCommand,
-  type ApplyResult,
   type Command,
   type CommandOrigin,
   type LeaseId,
@@ -18,7 +17,7 @@ import { remainingSince } from '../leases/handlers.js';
 import type { RandomSource } from '../ports/random.js';
 import type { HandlerParts } from './handler.js';
 import { leaseIdOfKey, randomLeaseId } from '../leases/new-lease-id.js';
-import type { Proposer } from '../cluster/proposer.js';
+import type { BatchResult, Proposer } from '../cluster/proposer.js';
 import { answerOf, commandOf, handlerOf, isHandledBy, needsOfRequest, type RequestWith } from './handlers.js';
 import { TOO_MANY_LEASES } from '../wire/wire-error.js';
 import { quotaExceeded } from '../quota/quota-alarm.js';
@@ -29,7 +28,7 @@ import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
 import type { ReadSink } from './read-sink.js';
 import { Review } from '../config/planner/review.js';
-import { endOfBatch } from './end-of-batch.js';
+import { endOfBatch } from '../cluster/batch-weight.js';
 import { bodyOf, keepAliveBody, leaseNotFound } from './failures.js';
 
 export type RequestOrigin =
@@ -67,7 +66,7 @@ export type ExecutorParts = HandlerParts & {
 };
 
 /**
- * Carries out the requests of one frame, which have passed validation. All writes become one log entry, all linearizable
+ * Carries out the requests of one frame, which have passed validation. All writes become one batch, all linearizable
  * reads share one read barrier: the work per request stays small.
  */
 export class RequestExecutor {
@@ -112,7 +111,7 @@ export class RequestExecutor {
         if (refusal !== null) sink.fail(id, refusal);
         else if (isSessionDenied || (access.isEnabled && access.denial(principal, needsOfCommand(write.command))))
           void this.writeIfConfirmed(write, caller);
-        // In an entry of its own, so that its refusal does not fail the other writes of the frame.
+        // In a batch of its own, so that its refusal does not fail the other writes of the frame.
         else if (this.parts.proposer.isGated(write.command)) void this.write([write], caller);
         else writes.push(write);
       } else if (isHandledBy('read', request)) reads.push({ id, request });
@@ -231,7 +230,7 @@ export class RequestExecutor {
     return this.parts.access.originOf(principal, commandOrigin(origin, writes));
   }
 
-  private propose(writes: readonly Prepared[], source: CommandOrigin): Promise<ApplyResult> {
+  private propose(writes: readonly Prepared[], source: CommandOrigin): Promise<BatchResult> {
     const commands = writes.map(({ command }) => command);
     return this.parts.proposer.propose(commands, source, writes.every(mustQueue) ? whileQueued(writes) : undefined);
   }
@@ -241,8 +240,8 @@ export class RequestExecutor {
     writes: readonly Prepared[],
     caller: Caller,
     source: CommandOrigin,
-    result: ApplyResult,
-  ): Promise<ApplyResult> {
+    result: BatchResult,
+  ): Promise<BatchResult> {
     const { origin, principal } = caller;
     // A node that was replaying its log could not attach the credential. It has caught up by now.
     if (isRefused(result, 'UNAUTHENTICATED') && (source.credential ?? '') !== principal.credential) {
@@ -259,7 +258,7 @@ export class RequestExecutor {
    * The key keeps the refusal of a grant that found no room, and there may be room by now. Without the key it is still granted once
    * only, as the id of the lease is made of the key.
    */
-  private async grantAnew(command: Command, principal: Principal): Promise<ApplyResult> {
+  private async grantAnew(command: Command, principal: Principal): Promise<BatchResult> {
     const result = await this.parts.proposer.propose([command], this.parts.access.originOf(principal));
     if (command.type !== 'leaseGrant' || !isRefused(result, 'LEASE_EXISTS')) return result;
     const { revision } = this.parts.reader;
@@ -303,10 +302,10 @@ export class RequestExecutor {
   }
 }
 
-const isRefused = ({ outcomes: [outcome] }: ApplyResult, code: RefusalCode): boolean =>
+const isRefused = ({ outcomes: [outcome] }: BatchResult, code: RefusalCode): boolean =>
   outcome?.type === 'refused' && outcome.code === code;
 
-const mayRepeat = ({ outcomes }: ApplyResult): boolean => outcomes[0]?.type === 'refused';
+const mayRepeat = ({ outcomes }: BatchResult): boolean => outcomes[0]?.type === 'refused';
 
 const needsOfOrigin = (origin: RequestOrigin): Need[] => (origin.type === 'session' ? [leaseNeed(origin.leaseId)] : []);
 

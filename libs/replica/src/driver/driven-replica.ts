@@ -51,6 +51,10 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
     return this.driver.parts.own.propose(command, this.options.clock.nowMs(), options);
   }
 
+  atNextTurn(action: () => void): void {
+    this.driver.atNextTurn(action);
+  }
+
   readBarrier(): Promise<LogIndex> {
     const refusal = this.refusalWhenNotRunning();
     if (refusal !== null) return Promise.reject(refusal);

@@ -1,4 +1,5 @@
 import { assertNever, logIndex, type Input, type NodeId, type RaftStatus, type SnapshotMeta } from '@latchkey/raft';
+import { Fifo } from '@latchkey/scheduler';
 import { ApplyJob } from '../apply/apply-job.js';
 import { CommitNotices } from './commit-notices.js';
 import {
@@ -57,6 +58,7 @@ export class ReplicaDriver<Outcome> {
   readonly everConnected = new Set<NodeId>();
   private readonly wakeUp: WakeUp;
   private readonly applyJob: ApplyJob<Outcome>;
+  private readonly firstActions = new Fifo<() => void>();
   private scope: EffectScope<Outcome> | null = null;
   private runCount = 0;
   private coreStart: CoreStart;
@@ -185,6 +187,11 @@ export class ReplicaDriver<Outcome> {
     this.options.clock.defer(() => this.turn());
   }
 
+  atNextTurn(action: () => void): void {
+    this.firstActions.push(action);
+    this.schedule();
+  }
+
   onMessage(from: NodeId, message: PeerMessage): void {
     if (message.type === 'identity') this.guard(() => this.identity?.receive(from, message.message));
     else if (mayExchange(this.phase, message)) this.enqueue({ type: 'peerMessage', from, message });
@@ -212,6 +219,7 @@ export class ReplicaDriver<Outcome> {
   }
 
   private turn(): void {
+    for (let action; (action = this.firstActions.shift()) !== undefined;) this.guard(action);
     this.isTurnScheduled = false;
     this.guard(() => {
       if (this.phase === 'starting' || hasEnded(this.phase)) return;

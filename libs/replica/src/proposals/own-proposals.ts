@@ -111,7 +111,7 @@ export class OwnProposals<Outcome> {
   }
 
   /** @throws ReplicaError (as a rejection) TOO_LARGE, OVERLOADED at once; see `Replica.propose` */
-  propose(command: Uint8Array, nowMs: number, { canWait }: ProposeOptions = {}): Promise<Outcome> {
+  propose(command: Uint8Array, nowMs: number, { canWait, count = 1 }: ProposeOptions = {}): Promise<Outcome> {
     if (command.byteLength > MAX_COMMAND_BYTES) return Promise.reject(tooLarge(command.byteLength));
     const { size, byteCount } = this.pending;
     const isFull = size >= this.options.maxPending || byteCount + command.byteLength > MAX_PENDING_BYTES;
@@ -126,6 +126,7 @@ export class OwnProposals<Outcome> {
     return new Promise<Outcome>((resolve, reject) => {
       const proposal: PendingProposal<Outcome> = {
         sequence,
+        count,
         envelope: sealProposal({ incarnation: this.options.incarnation, sequence }, command, this.slab),
         startedAtMs: nowMs,
         waitingSinceMs: nowMs,

@@ -9,6 +9,8 @@ export type ProposalRoute = { readonly leaderId: NodeId; readonly term: Term };
 /** A proposal of this node whose caller waits for the outcome. */
 export type PendingProposal<Outcome> = {
   sequence: number;
+  /** See `ProposeOptions.count`. */
+  readonly count: number;
   envelope: Uint8Array;
   readonly startedAtMs: number;
   /** When it started waiting for a leader. */
@@ -37,13 +39,14 @@ export class PendingProposals<Outcome> {
   /** Keyed by the low 32 bits: small integers make cheap keys, and those of one process differ in them. */
   private readonly byKey = new Map<number, PendingProposal<Outcome>>();
   private deadlineBoundMs = Infinity;
+  private count = 0;
   private allBytes = 0;
   private sentBytes = 0;
 
   constructor(private readonly timeoutMs: number) {}
 
   get size(): number {
-    return this.byKey.size;
+    return this.count;
   }
 
   /** Total size of the pending envelopes. */
@@ -63,6 +66,7 @@ export class PendingProposals<Outcome> {
 
   add(proposal: PendingProposal<Outcome>): void {
     this.byKey.set(keyOf(proposal.sequence), proposal);
+    this.count += proposal.count;
     this.allBytes += proposal.envelope.byteLength;
     this.deadlineBoundMs = Math.min(this.deadlineBoundMs, proposal.startedAtMs + this.timeoutMs);
   }
@@ -142,6 +146,7 @@ export class PendingProposals<Outcome> {
   private settle(proposal: PendingProposal<Outcome>): void {
     proposal.settled = true;
     this.byKey.delete(keyOf(proposal.sequence));
+    this.count -= proposal.count;
     this.allBytes -= proposal.envelope.byteLength;
     this.releaseForwardedBytes(proposal);
   }

@@ -69,11 +69,11 @@ export type ApplyContext = {
   readonly revisions: RevisionEvents[];
   readonly grants: QueueGrant[];
   readonly evictions: KeyRecord[];
-  /** The session that sent the entry. */
-  readonly session: LeaseId | null;
   readonly leaseChanges: LeaseChange[];
-  /** The credential that the entry carries; empty if it has none. */
-  readonly credential: string;
+  /** The session that sent the current batch. */
+  session: LeaseId | null;
+  /** The credential of the current batch; empty if it has none. */
+  credential: string;
   /** Null while authentication is off, or if the credential is not valid. */
   actor: Actor | null;
   readonly pace: Pace;

@@ -1,3 +1,4 @@
+import type { EntryBatches } from '../codec/batch-group.js';
 import { definitionOf } from '../command-table.js';
 import type { Command } from '../commands.js';
 import type { ReplicatedState } from './apply-context.js';
@@ -6,16 +7,17 @@ import type { ReplicatedState } from './apply-context.js';
  * Whether the commands may write or read more than `maxWork` records, and can be applied in steps. No result depends on
  * this estimate: it only decides whether the node pauses while it applies them.
  */
-export function needsSteps(state: ReplicatedState, commands: readonly Command[], maxWork: number): boolean {
+export function needsSteps(state: ReplicatedState, batches: EntryBatches, maxWork: number): boolean {
   const hasManyGroupedEntries = state.queues.groupedCount > maxWork;
   let work = 0;
-  for (const command of commands) {
-    work +=
-      hasManyGroupedEntries && mayRemoveHolder(command)
-        ? Infinity
-        : definitionOf(command.type).work(command, state, maxWork);
-    if (work > maxWork) return !commands.some(changesClusterOrAuth);
-  }
+  for (const batch of batches)
+    for (const command of batch?.commands ?? []) {
+      work +=
+        hasManyGroupedEntries && mayRemoveHolder(command)
+          ? Infinity
+          : definitionOf(command.type).work(command, state, maxWork);
+      if (work > maxWork) return !batches.some((each) => each?.commands.some(changesClusterOrAuth) === true);
+    }
   return false;
 }
 

@@ -49,10 +49,11 @@ export class ByteCounter implements ByteSink {
 
 export class ByteWriter implements ByteSink {
   readonly #target: Uint8Array;
-  #position = 0;
+  #position: number;
 
-  /** @param target the exact size of the encoding, or an array of that size to write into */
-  constructor(target: number | Uint8Array) {
+  /** @param target the exact size of the encoding, or an array to write into from `position` on */
+  constructor(target: number | Uint8Array, position: number = 0) {
+    this.#position = position;
     this.#target = typeof target === 'number' ? new Uint8Array(target) : target;
   }
 

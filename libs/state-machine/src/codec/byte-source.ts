@@ -36,6 +36,13 @@ export class ByteSource extends ByteReader {
     return new MalformedCommandBatch(problem);
   }
 
+  /** Moves forward or back to where `remaining` bytes are left. */
+  seekFromEnd(remaining: number): void {
+    this.position = this.input.length - remaining;
+    this.#window = NO_BYTES;
+    this.#windowStart = 0;
+  }
+
   uint16(): number {
     return (this.byte() << 8) | this.byte();
   }

@@ -1,9 +1,10 @@
 import { Buffer } from 'node:buffer';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
-import { KEPT_BUFFER_BYTES, MalformedCommandBatch } from './byte-source.js';
-import { behaviourOf, decodeCommandBatch, encodeCommandBatch } from './command-batch-codec.js';
+import { BEHAVIOURS, type Behaviour } from '../behaviour-flags.js';
+import { decodeEntry } from './batch-group.js';
+import { ByteSource, KEPT_BUFFER_BYTES, MalformedCommandBatch } from './byte-source.js';
+import { decodeBody, encodeCommandBatch } from './command-batch-codec.js';
 import type { Command, CommandBatch } from '../commands.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import { MAX_IDEMPOTENCY_KEY_LENGTH, MAX_KEY_BYTES } from '../limits.js';
@@ -15,16 +16,12 @@ const ABSURD_DEPTH = 100_000;
 /** Behaviour number, no origin, one command. */
 const HEADER = [1, 0, 1];
 
+const behaviourOf = (encoded: Uint8Array) => encoded[0] as Behaviour;
+/** Unlike `decodeEntry`, it throws the reason. */
+const decodeCommandBatch = (encoded: Uint8Array) => decodeBody(new ByteSource(encoded.subarray(1)), encoded.length - 1);
 const batchOf = (...commands: Command[]): CommandBatch => ({ origin: { type: 'none' }, commands });
 const roundTrip = (batch: CommandBatch): CommandBatch => decodeCommandBatch(encodeCommandBatch(batch));
-const decodeOrMalformed = (encoded: Uint8Array): CommandBatch | null => {
-  try {
-    return decodeCommandBatch(encoded);
-  } catch (error) {
-    expect(error).toBeInstanceOf(MalformedCommandBatch);
-    return null;
-  }
-};
+const decodeOrMalformed = (encoded: Uint8Array): CommandBatch | null => decodeEntry(encoded)[0] ?? null;
 
 describe('command batch codec', () => {
   it('reads back what it wrote, whatever the batch', () => {
@@ -83,8 +80,11 @@ describe('command batch codec', () => {
     expect(() => decodeCommandBatch(Uint8Array.from([...encoded, 0]))).toThrow('1 bytes too many');
   });
 
+  it('refuses an unknown behaviour number', () => {
+    expect(decodeEntry(Uint8Array.of(9, 0, 0))).toEqual([null]);
+  });
+
   it.each([
-    ['an unknown behaviour number', [9, 0, 0], 'unknown behaviour number: 9'],
     ['an unknown origin', [1, 3, 0], 'unknown type of origin'],
     ['an unknown command', [...HEADER, 99], 'unknown command: 99'],
     ['a read as a command', [...HEADER, 2], 'unknown command: 2'],

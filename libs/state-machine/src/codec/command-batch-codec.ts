@@ -1,6 +1,6 @@
-import { CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
 import { ByteCounter, ByteWriter, type ByteSink } from './byte-sink.js';
-import { ByteSource, MalformedCommandBatch } from './byte-source.js';
+import { MalformedCommandBatch, type ByteSource } from './byte-source.js';
 import { decodeCommand, encodeCommand } from '../command-table.js';
 import type { Command, CommandBatch, CommandOrigin } from '../commands.js';
 import { assertNever, invariant } from '../invariant.js';
@@ -18,60 +18,40 @@ const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_IDEMPOTENCY_KEY_LE
  * session's batch, each command is preceded by its sequence number. A batch has exactly one valid encoding. The size is
  * computed first, so that one allocation is enough.
  * Lengths are not checked here: a key that is too long makes the whole batch MALFORMED when it is applied.
- * @param scratch if the batch fits, the result is a view of it
  * @throws StateInvariantViolation for input that the API layer must reject: a number that is fractional, negative or
  *   above 2^53; a character above 255 in a key, name or idempotency key; a wrong number of sequences
  */
-export function encodeCommandBatch(
-  batch: CommandBatch,
-  behaviour: Behaviour = CURRENT_BEHAVIOUR,
-  scratch?: Uint8Array,
-): Uint8Array {
-  const counter = new ByteCounter();
-  encodeBatch(counter, batch, behaviour);
-  const { size } = counter;
-  const writer = new ByteWriter(scratch !== undefined && size <= scratch.length ? scratch.subarray(0, size) : size);
-  encodeBatch(writer, batch, behaviour);
+export function encodeCommandBatch(batch: CommandBatch, behaviour: Behaviour = CURRENT_BEHAVIOUR): Uint8Array {
+  const writer = new ByteWriter(1 + bodySize(batch));
+  writer.byte(behaviour);
+  encodeBody(writer, batch);
   return writer.finish();
 }
 
-/** The behaviour that a batch was proposed under. @throws MalformedCommandBatch if this build does not know it */
-export function behaviourOf(bytes: Uint8Array): Behaviour {
-  const behaviour = bytes[0];
-  if (isBehaviour(behaviour)) return behaviour;
-  throw new MalformedCommandBatch(`unknown behaviour number: ${behaviour}`);
+/** The body of a batch is what follows its behaviour number. */
+export function bodySize(batch: CommandBatch): number {
+  const counter = new ByteCounter();
+  encodeBody(counter, batch);
+  return counter.size;
 }
 
 /**
- * Decodes the payload of a log entry. Values may be views of `bytes`, so the caller must not modify it afterwards. In a
- * buffer above `KEPT_BUFFER_BYTES`, medium-sized values are views of shared copies of up to 16 KiB instead. Always use
- * `byteOffset` when accessing a value's `buffer`.
- * @throws MalformedCommandBatch for everything that `encodeCommandBatch` could not have written.
+ * Values may be views of the source's bytes, so the caller must not modify those afterwards. In a buffer above
+ * `KEPT_BUFFER_BYTES`, medium-sized values are views of shared copies of up to 16 KiB instead. Always use `byteOffset`
+ * when accessing a value's `buffer`.
+ * @throws MalformedCommandBatch for everything that `encodeBody` could not have written in `size` bytes
  */
-export function decodeCommandBatch(bytes: Uint8Array): CommandBatch {
-  const source = new ByteSource(bytes);
-  behaviourOf(bytes);
-  source.byte();
+export function decodeBody(source: ByteSource, size: number): CommandBatch {
+  const after = source.remaining - size;
   const tag = source.byte();
   const credential = tag === CREDENTIAL_TAG ? TEXT.decode(source) : null;
   const originType = ORIGIN_TYPES[credential === null ? tag : source.byte()];
   const batch = decodeBatch(source, originType);
-  if (source.remaining > 0) throw new MalformedCommandBatch(`${source.remaining} bytes too many`);
+  if (source.remaining !== after) throw new MalformedCommandBatch(`${source.remaining - after} bytes too many`);
   return credential === null ? batch : { origin: { ...batch.origin, credential }, commands: batch.commands };
 }
 
-/** Returns null if the bytes are not a valid batch. */
-export function decodeOrNull(command: Uint8Array): CommandBatch | null {
-  try {
-    return decodeCommandBatch(command);
-  } catch (error) {
-    if (error instanceof MalformedCommandBatch) return null;
-    throw error;
-  }
-}
-
-function encodeBatch(sink: ByteSink, { origin, commands }: CommandBatch, behaviour: Behaviour): void {
-  sink.byte(behaviour);
+export function encodeBody(sink: ByteSink, { origin, commands }: CommandBatch): void {
   if (origin.credential !== undefined) {
     sink.byte(CREDENTIAL_TAG);
     sink.text(origin.credential);

@@ -1,7 +1,7 @@
 import { MAX_REQUESTS_PER_FRAME } from '@latchkey/contracts';
 import { encodeCommandBatch, leaseId, type Command } from '@latchkey/state-machine';
 import { expect, it } from 'vitest';
-import { endOfBatch } from './end-of-batch.js';
+import { endOfBatch } from './batch-weight.js';
 
 const MAX_ENTRY_BYTES = 1_536 * 1024;
 const lease = leaseId('0000000000000001');

@@ -21,7 +21,7 @@ const OVERHEAD_BYTES = 96;
  * Bytes that a command adds to its batch, and that every node reads when it is applied, roughly: what batches are cut by. Of
  * the transactions that read as much as one may, each gets a log entry of its own.
  */
-function batchWeight(command: Command): number {
+export function batchWeight(command: Command): number {
   switch (command.type) {
     case 'put':
       return OVERHEAD_BYTES + command.key.length + command.value.byteLength;
