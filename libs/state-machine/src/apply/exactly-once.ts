@@ -1,5 +1,6 @@
 import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from './apply-context.js';
+import { at } from '../at.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import { executeCommand } from './command-execution.js';
 import { encodeCommandBatch } from '../codec/command-batch-codec.js';
@@ -21,63 +22,52 @@ type SessionOrigin = Extract<CommandOrigin, { readonly type: 'session' }>;
  */
 export function executeBatch(context: ApplyContext, batch: CommandBatch): Work<Outcome[]> {
   const { origin, commands } = batch;
-  switch (origin.type) {
-    case 'none':
-      return executeEach(
-        context,
-        commands,
-        (command) => refuseCommand(context, command) ?? executeCommand(context, command),
-      );
-    case 'session':
-      return executeForSession(context, origin, commands);
-    case 'idempotencyKey': {
-      if (commands.length !== 1) return [refusal('MALFORMED')];
-      const { idempotencyKey } = origin;
-      return executeEach(
-        context,
-        commands,
-        (command) => refuseCommand(context, command) ?? executeWithKey(context, idempotencyKey, command),
-      );
-    }
-    default:
-      return assertNever(origin);
-  }
+  if (origin.type === 'idempotencyKey' && commands.length !== 1) return [refusal('MALFORMED')];
+  const refusals = origin.type === 'session' ? admitSession(context, origin, commands.length) : null;
+  if (refusals !== null) return refusals;
+  if (context.pace !== UNPACED) return new Unfinished(executeInSteps(context, batch));
+  return commands.length === 1 ? [finish(executeAt(context, batch, 0))] : executeAll(context, batch);
 }
 
-type Execute = (command: Command, index: number) => Work<Outcome>;
-
-function executeEach(context: ApplyContext, commands: readonly Command[], execute: Execute): Work<Outcome[]> {
-  if (context.pace !== UNPACED) return new Unfinished(executeInSteps(commands, execute));
-  return commands.map((command, index) => finish(execute(command, index)));
-}
+const executeAll = (context: ApplyContext, batch: CommandBatch): Outcome[] =>
+  batch.commands.map((_, index) => finish(executeAt(context, batch, index)));
 
 /** Pauses after every command, because one may read thousands of records without counting them. */
-function* executeInSteps(commands: readonly Command[], execute: Execute): Steps<Outcome[]> {
+function* executeInSteps(context: ApplyContext, batch: CommandBatch): Steps<Outcome[]> {
   const outcomes: Outcome[] = [];
-  for (const [index, command] of commands.entries()) {
-    outcomes.push(yield* stepsOf(execute(command, index)));
+  for (const index of batch.commands.keys()) {
+    outcomes.push(yield* stepsOf(executeAt(context, batch, index)));
     yield;
   }
   return outcomes;
 }
 
-function executeForSession(
-  context: ApplyContext,
-  origin: SessionOrigin,
-  commands: readonly Command[],
-): Work<Outcome[]> {
+function executeAt(context: ApplyContext, { origin, commands }: CommandBatch, index: number): Work<Outcome> {
+  const command = at(commands, index);
+  switch (origin.type) {
+    case 'none':
+      return refuseCommand(context, command) ?? executeCommand(context, command);
+    case 'session':
+      return executeOnce(context, { leaseId: origin.leaseId, sequence: origin.sequences[index] ?? 0 }, command);
+    case 'idempotencyKey':
+      return refuseCommand(context, command) ?? executeWithKey(context, origin.idempotencyKey, command);
+    default:
+      return assertNever(origin);
+  }
+}
+
+/** Drops the outcomes that the session has acknowledged. Returns the batch's outcomes if it is refused as a whole. */
+function admitSession(context: ApplyContext, origin: SessionOrigin, commandCount: number): Outcome[] | null {
   const { leases, sessions, hash } = context.state;
   const { leaseId, acknowledgedThrough, sequences } = origin;
-  if (sequences.length !== commands.length) return [refusal('MALFORMED')];
+  if (sequences.length !== commandCount) return [refusal('MALFORMED')];
   const denied = refuseSession(context, leaseId);
-  if (denied !== null) return commands.map(() => denied);
+  if (denied !== null) return sequences.map(() => denied);
   if (leases.has(leaseId) && sessions.acknowledge(leaseId, acknowledgedThrough)) {
     hash.mixText(leaseId);
     hash.mixNumber(acknowledgedThrough);
   }
-  return executeEach(context, commands, (command, index) =>
-    executeOnce(context, { leaseId, sequence: sequences[index] ?? 0 }, command),
-  );
+  return null;
 }
 
 type SessionRequest = { readonly leaseId: LeaseId; readonly sequence: number };
