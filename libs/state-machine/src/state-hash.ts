@@ -47,15 +47,21 @@ export class StateHash {
     if (value >= TWO_POW_32) this.mixWord(Math.floor(value / TWO_POW_32));
   }
 
+  /** Mixes in the length, and then four characters at a time. */
   mixText(text: string): void {
-    let word = text.length;
-    for (let index = 0; index < text.length; index += 1) {
-      if ((index & 3) === 0) {
-        this.mixWord(word);
-        word = 0;
-      }
-      word = (word << 8) ^ text.charCodeAt(index);
-    }
+    const { length } = text;
+    this.mixWord(length);
+    let at = 0;
+    for (; at + 4 <= length; at += 4)
+      this.mixWord(
+        (text.charCodeAt(at) << 24) ^
+          (text.charCodeAt(at + 1) << 16) ^
+          (text.charCodeAt(at + 2) << 8) ^
+          text.charCodeAt(at + 3),
+      );
+    if (at === length) return;
+    let word = 0;
+    for (; at < length; at += 1) word = (word << 8) ^ text.charCodeAt(at);
     this.mixWord(word);
   }
 
