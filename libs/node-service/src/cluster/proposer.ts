@@ -48,9 +48,7 @@ export class Proposer {
   ) {}
 
   /** Whether the command needs a newer cluster version than this node has applied. */
-  isGated(command: Command): boolean {
-    return versionOfCommand(command) > this.version.current;
-  }
+  readonly isGated = (command: Command): boolean => versionOfCommand(command) > this.version.current;
 
   /** Outcomes come in the order of the commands. @throws ReplicaError, or WireError if one is gated */
   propose(
@@ -58,7 +56,7 @@ export class Proposer {
     origin: CommandOrigin = NO_ORIGIN,
     options?: ProposeOptions,
   ): Promise<BatchResult> {
-    const gated = commands.find((command) => this.isGated(command));
+    const gated = commands.find(this.isGated);
     if (gated !== undefined) {
       const raised = this.version.require('this operation', versionOfCommand(gated));
       return raised.then(() => this.propose(commands, origin, options));

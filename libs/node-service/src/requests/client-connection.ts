@@ -275,18 +275,19 @@ export class ClientConnection implements AnswerSink, WatchSink {
   private scheduleFlush(): void {
     if (this.isFlushScheduled) return;
     this.isFlushScheduled = true;
-    this.link.scheduleFlush(() => this.flush());
+    this.link.scheduleFlush(this.flush);
   }
 
-  private flush(): void {
+  private readonly flush = (): void => {
     this.isFlushScheduled = false;
     if (this.isClosed) return;
     if (this.responses.length > 0) this.sendResponses();
     const { watchEntries } = this;
+    if (watchEntries.length === 0) return;
     this.watchEntries = [];
     this.gatheredWatchBytes = 0;
-    if (watchEntries.length > 0) this.link.sendWatch(watchEntries);
-  }
+    this.link.sendWatch(watchEntries);
+  };
 
   private sendResponses(): void {
     const { responses } = this;

@@ -157,57 +157,62 @@ export class RequestExecutor {
     const denial = await this.parts.access.confirm(caller.principal, needs);
     if (denial === null) return this.write([write], caller);
     this.parts.quotas?.settle([write]);
-    if (write.acquisition === null) caller.sink.fail(write.id, denial);
-    else write.acquisition.fail(denial);
+    failAll([write], denial, caller.sink);
   }
 
   private async write(writes: readonly Prepared[], caller: Caller): Promise<void> {
-    const { origin, sink } = caller;
     const sentAtMs = this.parts.clock.nowMs();
     try {
       const source = this.sourceOf(writes, caller);
       const result = await this.propose(writes, source);
-      const { outcomes, leaseChanges } = mayRepeat(result) ? await this.repeat(writes, caller, source, result) : result;
-      for (let index = 0; index < writes.length; index += 1) {
-        const write = writes[index];
-        // A batch that is refused as a whole (malformed) has one outcome for all.
-        const outcome = outcomes[index] ?? outcomes[0];
-        if (write === undefined || outcome === undefined) continue;
-        const { id, request, command, acquisition, review } = write;
-        if (outcome.type === 'refused' && outcome.code === 'QUOTA_EXCEEDED') {
-          const error = quotaExceeded(this.parts.reader);
-          if (acquisition === null) sink.fail(id, error);
-          else acquisition.fail(error);
-          continue;
-        }
-        if (request.op === 'acquire') {
-          if (origin.type === 'idempotencyKey') acquisition?.enteredWithKey(outcome, command);
-          else acquisition?.entered(outcome);
-          continue;
-        }
-        if (outcome.type === 'leaseGranted') {
-          const { leaseId: granted, ttlMs } = outcome;
-          if (leaseChanges.some((change) => change.type === 'granted' && change.leaseId === granted))
-            this.parts.leases.granted(granted, ttlMs, sentAtMs);
-          else if (request.op === 'leaseGrant') {
-            answerWith(this.grantedBefore(outcome), id, sink, keepAliveBody);
-            continue;
-          }
-        }
-        const answer = answerOf(request, outcome, (ttlMs) => remainingSince(this.parts.clock, sentAtMs, ttlMs));
-        if ('error' in answer)
-          sink.fail(id, this.isLeaseLimit(request, answer.error, origin) ? TOO_MANY_LEASES : answer.error);
-        else if (review === null) sink.succeed(id, answer.result);
-        else this.succeedWithWarnings({ id, result: answer.result, review }, sink);
-      }
+      this.answer(
+        writes,
+        mayRepeat(result) ? await this.repeat(writes, caller, source, result) : result,
+        caller,
+        sentAtMs,
+      );
     } catch (error) {
-      const body = bodyOf(error);
-      for (const { id, acquisition } of writes) {
-        if (acquisition === null) sink.fail(id, body);
-        else acquisition.fail(body);
-      }
+      failAll(writes, bodyOf(error), caller.sink);
     } finally {
       this.parts.quotas?.settle(writes);
+    }
+  }
+
+  private answer(
+    writes: readonly Prepared[],
+    { outcomes, leaseChanges }: BatchResult,
+    { origin, sink }: Caller,
+    sentAtMs: number,
+  ): void {
+    for (let index = 0; index < writes.length; index += 1) {
+      const write = writes[index];
+      // A batch that is refused as a whole (malformed) has one outcome for all.
+      const outcome = outcomes[index] ?? outcomes[0];
+      if (write === undefined || outcome === undefined) continue;
+      const { id, request, command, acquisition, review } = write;
+      if (outcome.type === 'refused' && outcome.code === 'QUOTA_EXCEEDED') {
+        failAll([write], quotaExceeded(this.parts.reader), sink);
+        continue;
+      }
+      if (request.op === 'acquire') {
+        if (origin.type === 'idempotencyKey') acquisition?.enteredWithKey(outcome, command);
+        else acquisition?.entered(outcome);
+        continue;
+      }
+      if (outcome.type === 'leaseGranted') {
+        const { leaseId: granted, ttlMs } = outcome;
+        if (leaseChanges.some((change) => change.type === 'granted' && change.leaseId === granted))
+          this.parts.leases.granted(granted, ttlMs, sentAtMs);
+        else if (request.op === 'leaseGrant') {
+          answerWith(this.grantedBefore(outcome), id, sink, keepAliveBody);
+          continue;
+        }
+      }
+      const answer = answerOf(request, outcome, (ttlMs) => remainingSince(this.parts.clock, sentAtMs, ttlMs));
+      if ('error' in answer)
+        sink.fail(id, this.isLeaseLimit(request, answer.error, origin) ? TOO_MANY_LEASES : answer.error);
+      else if (review === null) sink.succeed(id, answer.result);
+      else this.succeedWithWarnings({ id, result: answer.result, review }, sink);
     }
   }
 
@@ -299,6 +304,13 @@ export class RequestExecutor {
     const decision = access.admit(principal, request);
     if (decision === null) decided(null);
     else void decision.then(decided);
+  }
+}
+
+function failAll(writes: readonly Prepared[], error: ErrorBody, sink: AnswerSink): void {
+  for (const { id, acquisition } of writes) {
+    if (acquisition === null) sink.fail(id, error);
+    else acquisition.fail(error);
   }
 }
 
