@@ -312,15 +312,13 @@ export class RequestPipeline implements RequestPort {
   #scheduleFlush(): void {
     if (this.#flushDeferred || !this.#connected) return;
     this.#flushDeferred = true;
-    this.parts.clock.defer(() => {
-      this.#flushDeferred = false;
-      if (this.#connected) this.#flush();
-    });
+    this.parts.clock.defer(this.#flush);
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
+    this.#flushDeferred = false;
     const outbox = this.#outbox;
-    if (outbox.length === 0 && this.#followUps.size === 0) return;
+    if (!this.#connected || (outbox.length === 0 && this.#followUps.size === 0)) return;
     const acknowledgedThrough = this.#advanceAcknowledged();
     if (this.#followUps.size > 0) for (const due of this.#followUps.takeDue(acknowledgedThrough)) this.#admit(due);
     const windowEnd = acknowledgedThrough + MAX_ID_WINDOW;
@@ -338,7 +336,7 @@ export class RequestPipeline implements RequestPort {
     this.#looksBeyondWindow = false;
     this.#outbox = next < outbox.length ? [...kept, ...outbox.slice(next)] : kept;
     for (const frame of buildFrames(acknowledgedThrough, ready)) this.parts.send(frame);
-  }
+  };
 
   /** Marks as sent; false while it has to wait for a session. */
   #makeReady(pending: PendingRequest): boolean {
