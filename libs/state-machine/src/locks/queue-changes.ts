@@ -15,7 +15,7 @@ import { finish, stepsOf, type Work } from '../apply/steps.js';
 
 export function executeQueueEnter(context: ApplyContext, command: CommandOf<'queueEnter'>): Outcome {
   const { keySpace, leases, queues } = context.state;
-  const { leaseId, value } = command;
+  const { space, name, leaseId, value } = command;
   const queuedKey = key(queueKey(command));
   if (command.name === '') return refusal('MALFORMED');
   if (queuedKey.length > MAX_KEY_BYTES || value.length > MAX_VALUE_BYTES) return refusal('TOO_LARGE');
@@ -29,6 +29,7 @@ export function executeQueueEnter(context: ApplyContext, command: CommandOf<'que
   if (entry !== null) return outcomeOf(context, entry);
   if (keySpace.get(queuedKey) !== null) return refusal('QUEUE_PLACE_LOST');
   if (isOverQuota(context.state)) return refusal('QUOTA_EXCEEDED');
+  queues.expect(null, [{ space, name, leaseId }]);
   keySpace.put(queuedKey, { content: value, leaseId }, context.proposedAtMs);
   finish(commitRevision(context));
   const entered = queues.queue(command.space, command.name)?.tail;

@@ -29,7 +29,7 @@ export class Queues extends QueueReader {
   readonly nestedWaits = new NestedWaits();
   readonly restoredEntries = new RestoredEntries();
   readonly #changedRows = new ChangedEntries();
-  #entering: { readonly request: LockRequest; readonly ids: readonly QueueEntryId[] } | null = null;
+  #entering: { readonly request: LockRequest | null; readonly ids: readonly QueueEntryId[] } | null = null;
   /** Requests for several locks that lost a key in this revision. */
   readonly #broken = new Set<LockRequest>();
   readonly #entries = new KeyMap<string, QueueEntry>();
@@ -88,8 +88,8 @@ export class Queues extends QueueReader {
     return this.#entries.get(record.key === padded ? unpaddedQueueKey(id) : padded) ?? null;
   }
 
-  /** Announces that the next revision creates the keys of this request, in this order, and nothing else. */
-  expect(request: LockRequest, ids: readonly QueueEntryId[]): void {
+  /** Announces that the next revision creates the keys of these entries, in this order, and nothing else. */
+  expect(request: LockRequest | null, ids: readonly QueueEntryId[]): void {
     this.#entering = { request, ids };
   }
 
@@ -228,7 +228,7 @@ export class Queues extends QueueReader {
 
   #enter(record: KeyRecord, leaseId: LeaseId): void {
     const request = this.#entering?.request ?? null;
-    const id = this.#entering?.ids[this.#entering.request.entries.length] ?? entryIdOfKey(record.key, leaseId);
+    const id = this.#entering?.ids[request?.entries.length ?? 0] ?? entryIdOfKey(record.key, leaseId);
     if (id === null) return;
     const lastEntered = this.#queues[id.space].get(id.name)?.tail?.record.createRevision ?? 0;
     if (record.createRevision <= lastEntered) {
