@@ -14,7 +14,8 @@ const SAMPLED_CHARACTERS = 8;
  * The last lookup is cached, because callers read a key, often several times, before they change it.
  */
 export class KeyMap<Text extends string, Value> {
-  readonly #shards: readonly Map<Text, Value>[] = Array.from({ length: SHARD_COUNT }, () => new Map<Text, Value>());
+  /** Created on first use, because every entry that is applied in steps makes several of these maps. */
+  readonly #shards: Map<Text, Value>[] = [];
   #lastKey: Text | null = null;
   #lastShard = new Map<Text, Value>();
   #lastValue: Value | undefined = undefined;
@@ -42,7 +43,7 @@ export class KeyMap<Text extends string, Value> {
 
   #seek(key: Text): void {
     this.#lastKey = key;
-    this.#lastShard = this.#shards[shardIndex(key)] ?? this.#lastShard;
+    this.#lastShard = this.#shards[shardIndex(key)] ??= new Map();
     this.#lastValue = this.#lastShard.get(key);
   }
 }
