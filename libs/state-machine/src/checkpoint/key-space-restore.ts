@@ -90,7 +90,7 @@ export class KeySpaceRestore {
     const isAllLive = this.#deletedKeys.isEmpty;
     let count = 0;
     for (const key of this.#keys.inOrder()) {
-      if (isAllLive || this.#deletedKeys.get(key) === undefined) live.add(key);
+      if (isAllLive || this.#deletedKeys.get(key) === undefined) live.append(key);
       count += 1;
       if (count % WORK_PER_STEP === 0) yield;
     }

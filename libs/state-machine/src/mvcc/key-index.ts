@@ -62,6 +62,14 @@ export class KeyIndex<Text extends string = Key> {
     if (chunk.length > MAX_CHUNK_KEYS) this.#insertChunk(chunkIndex + 1, chunk.splice(MAX_CHUNK_KEYS / 2));
   }
 
+  /** As `add`, without a search, for a key that is greater than all others. */
+  append(key: Text): void {
+    const last = this.#chunks.at(-1);
+    if (last === undefined || last.length === MAX_CHUNK_KEYS || this.#copied !== null) return this.add(key);
+    this.#size += 1;
+    last.push(key);
+  }
+
   /** @throws StateInvariantViolation when the key is not there. */
   delete(key: Text): void {
     invariant(this.#size > 0, 'delete from an empty index');

@@ -14,7 +14,12 @@ const INITIAL_MAP_BYTES = 2 ** 30;
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
 
-const pooledCopy = (source: Uint8Array, start: number, end: number): Buffer => Buffer.from(source.subarray(start, end));
+function pooledCopy(source: Uint8Array, start: number, end: number): Buffer {
+  const copy = Buffer.allocUnsafe(end - start);
+  copy.set(source.subarray(start, end));
+  return copy;
+}
+
 /** Stores the same bytes as the encoding `binary`, which allocates an ArrayBuffer for each key and value that it reads. */
 const POOLED_BINARY = {
   encoder: { encode: (value: Buffer) => value, decode: (bytes: Uint8Array) => pooledCopy(bytes, 0, bytes.length) },
