@@ -74,7 +74,7 @@ export class RecordFile {
       this.findDamage = this.guard.released();
       const closing = this.opened?.close();
       this.opened = null;
-      this.queue = Promise.allSettled([closing]);
+      void this.exclusive(() => Promise.allSettled([closing]));
       return true;
     });
   }
@@ -139,15 +139,23 @@ export class RecordFile {
     if (this.snapshots.delete(snapshot)) snapshot.transaction.done();
   }
 
-  /** Runs read-modify-write sequences one at a time. Every `commit` belongs inside one. */
-  exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
+  /**
+   * Runs read-modify-write sequences one at a time. Every `commit` belongs inside one. If none is running, `work` starts at once, so
+   * that the disk writes while the node applies entries.
+   */
+  async exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
+    const previous = this.queue;
+    let done: (() => void) | undefined;
+    this.queue = new Promise<void>((resolve) => (done = resolve));
     this.queuedCount += 1;
-    const result = this.queue.then(() => {
+    try {
+      if (this.queuedCount > 1) await previous;
       this.assertOpen();
-      return work();
-    });
-    this.queue = result.catch(() => undefined).then(() => (this.queuedCount -= 1));
-    return result;
+      return await work();
+    } finally {
+      this.queuedCount -= 1;
+      done?.();
+    }
   }
 
   /** One durable transaction on LMDB's writer thread, which checks the owner inside the transaction. */
