@@ -6,7 +6,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 const LARGE_HEAP_BYTES = 256 * 1024 * 1024;
 const CHECK_INTERVAL_MS = 1_000;
-/** A starting node without data stays below this. */
+/** A starting node without data stays below this, with its buffers. */
 const RESTORING_HEAP_BYTES = 80 * 1024 * 1024;
 const START_CHECK_INTERVAL_MS = 100;
 /** V8 starts an incremental collection when array buffers have grown by 64 MiB. Pages that are never touched cost nothing. */
@@ -56,7 +56,9 @@ async function startInSmallHeap(start: () => Promise<void>): Promise<void> {
     setFlag('optimize-for-size', false);
   };
   const timer = setInterval(() => {
-    if (getHeapStatistics().used_heap_size >= RESTORING_HEAP_BYTES) end();
+    // The log is loaded first, into buffers.
+    const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+    if (heapBytes + bufferBytes >= RESTORING_HEAP_BYTES) end();
   }, START_CHECK_INTERVAL_MS).unref();
   setFlag('optimize-for-size', true);
   await start().finally(end);

@@ -90,6 +90,19 @@ for (const { name, node, tags } of NODES) {
       expect(kinds.join(' ')).toMatch(/^size speed( size)+ speed$/);
       for (const line of collections) expect(line).toContain('since start of marking');
     });
+
+    it('stops optimizing for size once a start has loaded a long log', async () => {
+      const script = `
+        await start(async () => {
+          const flags = v8.cachedDataVersionTag();
+          await sleep(150);
+          const whileEmpty = v8.cachedDataVersionTag();
+          globalThis.log = Buffer.alloc(80 * 2 ** 20);
+          await sleep(150);
+          console.log(whileEmpty === flags, v8.cachedDataVersionTag() === flags);
+        })`;
+      expect(await outputOf(node, script)).toBe('true false');
+    });
   });
 
   describe(`V8 tuning of the compiler, on ${name}`, { tags, concurrent: true }, () => {
