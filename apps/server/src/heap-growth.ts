@@ -30,6 +30,7 @@ export async function startTuned(start: () => Promise<void>): Promise<void> {
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
   await startInSmallHeap(start);
   restrainLargeHeap();
+  compileEarly();
 }
 
 /**
@@ -74,6 +75,16 @@ function restrainLargeHeap(): void {
     setFlag('heap-growing-percent', 25);
     clearInterval(timer);
   }, CHECK_INTERVAL_MS).unref();
+}
+
+/**
+ * V8 waits for 400 calls before Maglev compiles a function, and 500 after each new type that it meets: minutes, at a few locks per
+ * second. This comes after the start, whose code does not run again. Earlier versions of Node do not use Maglev.
+ */
+function compileEarly(): void {
+  if (NODE_VERSION < 24) return;
+  setFlag('invocation-count-for-maglev', 20);
+  setFlag('minimum-invocations-after-ic-update', 10);
 }
 
 function isHeapLarge(): boolean {

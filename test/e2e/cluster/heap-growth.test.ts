@@ -118,6 +118,16 @@ for (const { name, node, tags } of NODES) {
   });
 }
 
+it('compiles a function within 100 calls on Node 24, but not during the start', { tags: ['node24'] }, async () => {
+  const script = `
+    const repeat = (run) => Array.from({ length: 100 }, run);
+    await start(async () => repeat(function duringStart(_, index) { return String(index).length; }));
+    repeat(function afterStart(_, index) { return String(index).length; })`;
+  const trace = await outputOf('node24', script, ['--trace-opt']);
+  expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
+  expect(trace).not.toContain('duringStart');
+});
+
 describe('V8 flags', () => {
   /** The tag is a hash of V8's version and flags. */
   const changesFlags = (script: string): Promise<string> =>
