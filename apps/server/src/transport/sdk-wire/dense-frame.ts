@@ -16,6 +16,8 @@ const MAX_REQUEST_PARTS = 60_000;
 /** Of a request that has too many parts, so many of its own fields are still read, so that its refusal can name the cause. */
 const MAX_REQUEST_FIELDS = 64;
 const REQUEST_DEPTH = 3;
+/** The rest of a list or map of this size is jumped over. */
+const LARGE_BYTES = 4_096;
 
 const tooManyParts = (): InvalidRequest =>
   new InvalidRequest('TOO_LARGE', 'request', `must not have more than ${MAX_REQUEST_PARTS} values`);
@@ -52,6 +54,9 @@ export function* readDenseFrame(
 
 /** Passes over what exceeds its budget, without building it. A list keeps its length. */
 class SkippingReader extends FrameReader {
+  /** Where each large list and map ends, by the position of its first member. */
+  private readonly ends = new Map<number, number>();
+
   constructor(frame: Buffer) {
     super(frame, 0);
   }
@@ -82,19 +87,22 @@ class SkippingReader extends FrameReader {
   protected override count(): void {}
 
   protected override list(length: number, depth: number): unknown[] {
+    const start = this.position;
     const list: unknown[] = [];
     while (list.length < length && --this.partsLeft >= 0) list.push(this.read(depth + 1));
-    this.skip(length - list.length);
+    this.skipRest(start, length - list.length);
     list.length = length;
     return list;
   }
 
   protected override fields(count: number, depth: number): Record<string, unknown> {
+    const start = this.position;
     const ownCount = depth === REQUEST_DEPTH ? MAX_REQUEST_FIELDS : 0;
-    const readCount = Math.min(count, Math.max(this.partsLeft, ownCount));
-    this.partsLeft -= count;
-    const fields = super.fields(readCount, depth);
-    this.skip(2 * (count - readCount));
+    const fields = {};
+    let readCount = 0;
+    for (; readCount < count && (--this.partsLeft >= 0 || readCount < ownCount); readCount += 1)
+      super.fields(1, depth, fields);
+    this.skipRest(start, 2 * (count - readCount));
     return fields;
   }
 
@@ -118,7 +126,9 @@ class SkippingReader extends FrameReader {
   }
 
   /** Only for what `check` has passed. */
-  private skip(count: number): void {
+  private skipRest(start: number, count: number): void {
+    const end = count === 0 ? this.position : this.ends.get(start);
+    if (end !== undefined) return void (this.position = end);
     for (let left = count; left > 0; left -= 1) {
       const tag = this.frame[this.position] ?? 0;
       if (tag >= 0xa0 && tag <= 0xbf) this.position += 1 + (tag & 0x1f);
@@ -133,10 +143,11 @@ class SkippingReader extends FrameReader {
 
   /** Passes one request, and refuses what `read` would. */
   private *check(): Steps {
-    const levels = [{ left: 1, isMap: false }];
+    const levels = [{ left: 1, isMap: false, start: this.position }];
     for (let count = 1, level = levels.at(-1); level !== undefined; count += 1, level = levels.at(-1)) {
       if (count % WORK_PER_STEP === 0) yield;
       if (level.left === 0) {
+        if (this.position - level.start >= LARGE_BYTES) this.ends.set(level.start, this.position);
         levels.pop();
         continue;
       }
@@ -148,7 +159,8 @@ class SkippingReader extends FrameReader {
       const memberCount = this.memberCount();
       const value = memberCount === null ? this.read(0) : null;
       if (isName && typeof value !== 'string') throw new MalformedFrame('a field name is not text');
-      if (memberCount !== null && memberCount > 0) levels.push({ left: memberCount, isMap: isMap(tag) });
+      if (memberCount !== null && memberCount > 0)
+        levels.push({ left: memberCount, isMap: isMap(tag), start: this.position });
     }
     yield;
   }

@@ -132,10 +132,9 @@ export class FrameReader {
     return list;
   }
 
-  protected fields(count: number, depth: number): Record<string, unknown> {
+  protected fields(count: number, depth: number, fields: Record<string, unknown> = {}): Record<string, unknown> {
     this.assertLeft(2 * count);
     this.count(count);
-    const fields: Record<string, unknown> = {};
     for (let index = 0; index < count; index += 1) {
       const name = this.read(depth + 1);
       if (typeof name !== 'string') throw new MalformedFrame('a field name is not text');
