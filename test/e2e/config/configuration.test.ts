@@ -160,6 +160,18 @@ describe('a schema', () => {
     await config.setSchema('limits/', null);
     await config.set('limits/max', 11);
   });
+
+  it('give a repeated request a list of violations, also once the schema is gone', async () => {
+    const config = latchkey.config('repeated-violation');
+    const write = () =>
+      http('PUT', '/v1/config/repeated-violation/a', { value: 'x' }, { 'idempotency-key': 'violation' });
+    await config.setSchema('', { type: 'integer' });
+    expect(await write()).toMatchObject({ status: 422, body: { details: { violations: [{ key: 'a' }] } } });
+    await config.setSchema('', null);
+    // A read brings that node up to date.
+    await http('GET', '/v1/config/repeated-violation');
+    expect(await write()).toMatchObject({ status: 422, body: { details: { violations: [] } } });
+  });
 });
 
 describe('files', () => {

@@ -1,7 +1,7 @@
 import type { ErrorBody } from '@latchkey/contracts';
 import type { PendingRequest } from './pending-request.js';
 import { isWrite } from './pending-request.js';
-import { throttleDelayMs } from '../errors/latchkey-error.js';
+import { OutcomeUnknownError, throttleDelayMs } from '../errors/latchkey-error.js';
 
 /** INTERNAL is a fault of the node that a repeat may pass by, or a bug that every repeat meets. */
 export const MAX_INTERNAL_ERROR_RETRIES = 3;
@@ -17,6 +17,9 @@ export type AnswerDecision =
   | 'outcomeUnknown'
   | 'sessionLost'
   | 'fail';
+
+export const unknownAfterRefusal = ({ request }: PendingRequest, { message, details }: ErrorBody): Error =>
+  new OutcomeUnknownError(`${request.op}: ${message}; an earlier attempt may have taken effect`, { details });
 
 /** What follows from a node's refusal: the whole retry policy by class (FAILURE-MODES 38). */
 export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): AnswerDecision {

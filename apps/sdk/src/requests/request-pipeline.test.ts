@@ -106,6 +106,7 @@ describe('exactly once (FAILURE-MODES 38)', () => {
     cluster.kill(NODE_1);
     await world.clock.advance(A_MOMENT_MS);
     expect(put.value).toBeInstanceOf(OutcomeUnknownError);
+    expect(String(put.value)).toContain('an earlier attempt may have taken effect');
     expect(cluster.executed.filter(({ op }) => op === 'put')).toHaveLength(1);
   });
 

@@ -2,12 +2,11 @@ import { OPERATIONS, type ClientRequest, type ErrorBody, type ResponseFrame, typ
 import {
   ClientClosedError,
   type LatchkeyError,
-  OutcomeUnknownError,
   SessionLostError,
   UnavailableError,
   errorFromBody,
 } from '../errors/latchkey-error.js';
-import { decideOnRefusal } from './answer-decision.js';
+import { decideOnRefusal, unknownAfterRefusal } from './answer-decision.js';
 import { DelayedRetries } from './delayed-retries.js';
 import { DeadlineSweep } from './deadline-sweep.js';
 import { FollowUps } from './follow-ups.js';
@@ -271,10 +270,7 @@ export class RequestPipeline implements RequestPort {
         this.#outbox.push(pending);
         return;
       case 'outcomeUnknown':
-        this.#fail(
-          pending,
-          new OutcomeUnknownError(`${pending.request.op}: ${body.message}`, { details: body.details }),
-        );
+        this.#fail(pending, unknownAfterRefusal(pending, body));
         break;
       case 'sessionLost':
         this.#fail(pending, new SessionLostError(body.message, { details: body.details }));

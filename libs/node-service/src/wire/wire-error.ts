@@ -150,6 +150,8 @@ export function errorBodyOfRefusal(refusal: ExplainedRefusal): ErrorBody {
 function detailsOf({ code, revisionDetail }: Refusal): Readonly<Record<string, unknown>> {
   if (code === 'TOO_MANY') return { limit: 'sessionWrites', max: MAX_SESSION_OUTCOMES };
   if (code === 'INVALID_TTL') return { field: 'ttlMs' };
+  // The remembered refusal of a repeated request, which this node's schemas do not explain.
+  if (code === 'SCHEMA_VIOLATION') return { violations: [], violationCount: 0 };
   if (revisionDetail === null) return {};
   if (code === 'ROLLOUT_RUNNING') return { rolloutId: revisionDetail };
   return code === 'COMPACTED' ? { compactRevision: revisionDetail } : { currentRevision: revisionDetail };
