@@ -2,7 +2,6 @@ import type { Clock, Timer } from '@latchkey/replica';
 import { ReplicaError } from '@latchkey/replica';
 import { schedulerOf, WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
 import type { Command, LeaseChange, LeaseId, StateReader } from '@latchkey/state-machine';
-import type { BatchResult } from '../cluster/proposer.js';
 import {
   begin,
   beginCheckpoint,
@@ -17,7 +16,7 @@ export type LessorOptions = {
   readonly clock: Clock;
   readonly reader: Pick<StateReader, 'leases'>;
   /** @throws ReplicaError */
-  readonly propose: (commands: readonly Command[]) => Promise<BatchResult>;
+  readonly propose: (commands: readonly Command[]) => Promise<unknown>;
   /** @throws ReplicaError when this node does not lead any more */
   readonly confirmLeadership: () => Promise<void>;
 };

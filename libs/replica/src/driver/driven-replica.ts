@@ -52,7 +52,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
   }
 
   atNextTurn(action: () => void): void {
-    this.driver.atNextTurn(action);
+    this.driver.turns.atNext(action);
   }
 
   readBarrier(): Promise<LogIndex> {

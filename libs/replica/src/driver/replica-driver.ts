@@ -1,5 +1,4 @@
 import { assertNever, logIndex, type Input, type NodeId, type RaftStatus, type SnapshotMeta } from '@latchkey/raft';
-import { Fifo } from '@latchkey/scheduler';
 import { ApplyJob } from '../apply/apply-job.js';
 import { CommitNotices } from './commit-notices.js';
 import {
@@ -32,6 +31,7 @@ import type { ReplicaOptions, ReplicaStatus } from '../replica-api.js';
 import { RunReports } from './run-reports.js';
 import { createStateCheckpoints, type StateCheckpoints } from './state-checkpoints.js';
 import { isRecoverable } from '../persistence/store-reload.js';
+import { Turns } from './turns.js';
 import { WakeUp } from './wake-up.js';
 
 /**
@@ -56,20 +56,24 @@ export class ReplicaDriver<Outcome> {
   /** The connected peers. Updated only when the input is handled, in order with the messages. */
   readonly connected = new Set<NodeId>();
   readonly everConnected = new Set<NodeId>();
+  readonly turns: Turns;
   private readonly wakeUp: WakeUp;
   private readonly applyJob: ApplyJob<Outcome>;
-  private readonly firstActions = new Fifo<() => void>();
   private scope: EffectScope<Outcome> | null = null;
   private runCount = 0;
   private coreStart: CoreStart;
   private lastStatus: RaftStatus | null = null;
-  private isTurnScheduled = false;
   private isRemoved = false;
 
   constructor(
     private readonly options: ReplicaOptions<Outcome>,
     private readonly createCore: CreateCore,
   ) {
+    this.turns = new Turns(
+      options.clock,
+      (action) => this.guard(action),
+      () => this.turn(),
+    );
     this.loss = new HistoryLoss(this, options);
     this.parts = createDriverParts(options, {
       send: (to, message) => this.sendUnlessSilent(to, message),
@@ -182,14 +186,7 @@ export class ReplicaDriver<Outcome> {
   }
 
   schedule(): void {
-    if (this.isTurnScheduled) return;
-    this.isTurnScheduled = true;
-    this.options.clock.defer(() => this.turn());
-  }
-
-  atNextTurn(action: () => void): void {
-    this.firstActions.push(action);
-    this.schedule();
+    this.turns.schedule();
   }
 
   onMessage(from: NodeId, message: PeerMessage): void {
@@ -219,22 +216,18 @@ export class ReplicaDriver<Outcome> {
   }
 
   private turn(): void {
-    for (let action; (action = this.firstActions.shift()) !== undefined;) this.guard(action);
-    this.isTurnScheduled = false;
-    this.guard(() => {
-      if (this.phase === 'starting' || hasEnded(this.phase)) return;
-      this.takeInputs();
-      this.drive();
-      if (hasEnded(this.phase)) return;
-      const nowMs = this.options.clock.nowMs();
-      this.identity?.advance(nowMs);
-      if (this.isRemoved) return this.leave();
-      expireCallers(this.parts, nowMs);
-      const raftDeadlineMs = this.run?.core.nextDeadlineMs() ?? Infinity;
-      this.wakeUp.armFor(
-        Math.min(raftDeadlineMs, nextCallerDeadlineMs(this.parts), this.identity?.nextDeadlineMs() ?? Infinity),
-      );
-    });
+    if (this.phase === 'starting' || hasEnded(this.phase)) return;
+    this.takeInputs();
+    this.drive();
+    if (hasEnded(this.phase)) return;
+    const nowMs = this.options.clock.nowMs();
+    this.identity?.advance(nowMs);
+    if (this.isRemoved) return this.leave();
+    expireCallers(this.parts, nowMs);
+    const raftDeadlineMs = this.run?.core.nextDeadlineMs() ?? Infinity;
+    this.wakeUp.armFor(
+      Math.min(raftDeadlineMs, nextCallerDeadlineMs(this.parts), this.identity?.nextDeadlineMs() ?? Infinity),
+    );
   }
 
   private takeInputs(): void {
