@@ -1,6 +1,8 @@
 import { LogStoreError, MAX_READ_ROWS } from '@latchkey/replica';
 import { key, revision, versionKey, type KeyRecord, type PastRecord } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
+import { readHistory } from '../kv/reads.js';
+import type { HandlerParts } from '../requests/handler.js';
 import { ColdLog, longValue, nameOf } from '../test-support/cold-log.js';
 import { PastValues } from './past-values.js';
 
@@ -69,6 +71,18 @@ describe('values of the past', () => {
     log.apply([{ type: 'compact', revision: revision(4) }]);
     log.save();
     await expect(asked).rejects.toMatchObject({ body: { code: 'COMPACTED', details: { compactRevision: 4 } } });
+  });
+
+  it('that are compacted during a history read, which names no revision, make the caller retry', async () => {
+    const { log, past } = world();
+    const history = () => readHistory({ reader: log.machine, past } as unknown as HandlerParts, { key: 'a' });
+    for (let count = 0; count < 3; count += 1) log.put('a');
+    log.save();
+    const asked = history();
+    log.apply([{ type: 'compact', revision: revision(3) }]);
+    log.save();
+    await expect(asked).rejects.toMatchObject({ body: { code: 'UNAVAILABLE', retry: 'safe' } });
+    expect(await history()).toMatchObject({ versions: [{ revision: 3 }, { revision: 4 }] });
   });
 
   it('that are still there and in no row cannot be read now, as while the rows are those of a later state already', async () => {

@@ -4,7 +4,7 @@ import { pastValueBytes, revision, type PastRecord, type StateReader } from '@la
 import { heldVersions } from '../config/setting-history.js';
 import type { HandlerParts, Result } from '../requests/handler.js';
 import { keyOfText, rangeOfWire } from '../wire/key-text.js';
-import { errorBodyOfRefusal, WireError } from '../wire/wire-error.js';
+import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { wireRecord } from '../wire/wire-record.js';
 
 /** The answer to a range or a history stops here with `more`, whatever limit was asked for: it has to fit in a frame. */
@@ -28,7 +28,7 @@ export function readHistory(
   const held = heldVersions(reader, keyOfText(key)).filter((version) => version.revision < beforeRevision);
   const newestFirst = held.map(({ record }) => record).reverse();
   const versions = held.slice(held.length - countThatFits(newestFirst));
-  return past.with(
+  const result = past.with(
     versions.map(({ record }) => record),
     (valueOf) => ({
       revision: now,
@@ -39,6 +39,13 @@ export function readHistory(
       more: versions.length < held.length,
     }),
   );
+  return result instanceof Promise ? result.catch(asRetryable) : result;
+}
+
+/** A history request names no revision that could be compacted, so a retry gets the versions that remain. */
+function asRetryable(error: unknown): never {
+  const isCompacted = error instanceof WireError && error.body.code === 'COMPACTED';
+  throw isCompacted ? wireError('UNAVAILABLE', 'the history was compacted while it was being read') : error;
 }
 
 export function* readRange({ reader, past }: HandlerParts, request: RangeRequest): Steps<Result<'range'>> {
