@@ -5,7 +5,7 @@ import type { SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
-import { hasQuorumWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
+import { isSafeToDamage, possibleMemberships } from './possible-memberships.js';
 
 const ROLL_BACK_CHANCE = 0.8;
 const BACK_UP_INTERVAL_MS = 2_000;
@@ -35,11 +35,16 @@ export class Amnesia {
     const node = random.pick(world.nodes.filter(({ id }) => members.has(id)));
     const { image } = node.disk;
     const copy = this.copies.get(node.id);
-    const lost = new Set([...damagedNodes(world), node.id]);
     const memberships = possibleMemberships(world, operator.possibleTargets);
     // A node that has never participated has nothing to lose.
     const isUsed = image.identity.founders !== null && image.hardState.currentTerm > 0;
-    if (operator.isBusy || image.damage !== null || !isUsed || !hasQuorumWithout(memberships, lost)) return;
+    if (
+      operator.isBusy ||
+      image.damage !== null ||
+      !isUsed ||
+      !isSafeToDamage(world, node.id, operator.possibleTargets)
+    )
+      return;
     node.crash({ peersLearn: random.chance(0.5) });
     if (copy !== undefined && random.chance(ROLL_BACK_CHANCE) && this.isNoticed(node, copy)) {
       world.note(node, 'rolled back', `to ${copy.lastIndex}`);

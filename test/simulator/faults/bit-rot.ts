@@ -4,7 +4,7 @@ import type { SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
-import { hasQuorumWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
+import { damagedNodes, isSafeToDamage } from './possible-memberships.js';
 
 /** The mean time between two scrubs of a disk. */
 const SCRUB_MEAN_MS = 1_500;
@@ -57,10 +57,11 @@ export class BitRot {
     const { world, random, operator } = this.context;
     const members = membersOf(world.committed.membership);
     const node = random.pick(world.nodes.filter(({ id }) => members.has(id)));
-    const lost = new Set([...damagedNodes(world), node.id]);
-    const memberships = possibleMemberships(world, operator.possibleTargets);
     const isUsed = node.disk.image.identity.founders !== null && node.disk.image.hardState.currentTerm > 0;
-    return operator.isBusy || !isUsed || damagedNodes(world).has(node.id) || !hasQuorumWithout(memberships, lost)
+    return operator.isBusy ||
+      !isUsed ||
+      damagedNodes(world).has(node.id) ||
+      !isSafeToDamage(world, node.id, operator.possibleTargets)
       ? null
       : node;
   }

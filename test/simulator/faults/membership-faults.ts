@@ -6,7 +6,7 @@ import { hasAuthentication } from '../plan.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
-import { hasQuorumWithout, damagedNodes, possibleMemberships } from './possible-memberships.js';
+import { isSafeToDamage } from './possible-memberships.js';
 
 /** A cluster with this many voters or fewer is rarely shrunk. */
 const USUAL_VOTERS_MIN = 3;
@@ -42,9 +42,7 @@ export function transferLeadership({ world, random, operator }: MembershipFaultW
 export function damageDisk({ world, random, operator }: MembershipFaultWorld): void {
   const node = random.pick(nodesOf(world, [...membersOf(world.committed.membership)]));
   const { image } = node.disk;
-  const lost = new Set([...damagedNodes(world), node.id]);
-  const memberships = possibleMemberships(world, operator.possibleTargets);
-  if (operator.isBusy || image.damage !== null || !hasQuorumWithout(memberships, lost)) return;
+  if (operator.isBusy || image.damage !== null || !isSafeToDamage(world, node.id, operator.possibleTargets)) return;
   // The node may never start again, and a bootstrap token needs every member until the cluster version is raised.
   const isRaised = world.nodes.some(
     ({ incarnation }) => (incarnation?.reader.clusterVersion ?? 0) >= BEHAVIOURS.clusterVersion,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { planFor } from '../plan.js';
 import { entry, writeLog } from '../test-support/facts.js';
 import { World } from '../world/world.js';
-import { hasQuorumWithout, isSafeToWipe, possibleMemberships } from './possible-memberships.js';
+import { hasQuorumWithout, isSafeToDamage, isSafeToWipe, possibleMemberships } from './possible-memberships.js';
 
 const SEED = 1;
 const [N1, N2, N3, N4, N5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId, NodeId];
@@ -43,6 +43,15 @@ describe('what a cluster can lose', () => {
     expect(hasQuorumWithout(possible, new Set([N4, N5]))).toBe(true);
     expect(hasQuorumWithout(possible, new Set([N1]))).toBe(false);
     expect(hasQuorumWithout(possibleMemberships(world, [of([N4])]), new Set([N4, N5]))).toBe(false);
+  });
+
+  it('is less while a damaged learner is about to get its vote back', () => {
+    const world = worldWith([[{ ...of([N1, N2, N4]), learners: [N3, N5] }, ALL]], 1);
+    const { image } = world.nodes[2]!.disk;
+    image.lose(() => undefined);
+    expect(isSafeToDamage(world, N4, [])).toBe(true);
+    image.identity.wantsVoteBack = true;
+    expect(isSafeToDamage(world, N4, [])).toBe(false);
   });
 });
 

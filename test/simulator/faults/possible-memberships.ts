@@ -38,6 +38,22 @@ export function hasQuorumWithout(memberships: readonly Membership[], lost: Reado
 }
 
 /**
+ * Whether a quorum remains if `node` loses its data too. A rejoining learner with undetected damage counts as a voter,
+ * because the leader promotes it without an operator.
+ */
+export function isSafeToDamage(world: World, node: NodeId, asked: readonly Membership[]): boolean {
+  const lost = new Set([...damagedNodes(world), node]);
+  const returning = world.nodes
+    .filter(({ id, disk }) => lost.has(id) && disk.image.identity.wantsVoteBack)
+    .map(({ id }) => id);
+  const memberships = possibleMemberships(world, asked).map((membership) => ({
+    ...membership,
+    voters: [...membership.voters, ...membership.learners.filter((id) => returning.includes(id))],
+  }));
+  return hasQuorumWithout(memberships, lost);
+}
+
+/**
  * Whether the removed `node` can safely be wiped and return under the same id. That requires that the nodes which have
  * not learned of the removal cannot elect a leader among themselves (FAILURE-MODES 32).
  */
