@@ -28,12 +28,7 @@ export class ClientMachine implements Clock {
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
-    const event = this.queue.schedule(this.queue.nowMs + delayMs / this.rate, () => this.process.run(callback));
-    return {
-      cancel: () => {
-        event.run = null;
-      },
-    };
+    return this.process.setTimer(this.queue, this.queue.nowMs + delayMs / this.rate, callback);
   }
 
   defer(callback: () => void): void {

@@ -51,12 +51,7 @@ export class NodeClock implements Clock {
   setTimer(delayMs: number, callback: () => void): Timer {
     if (!this.process.portCalled()) return { cancel: () => undefined };
     const dueMs = this.queue.nowMs + delayMs / this.machine.rate;
-    const event = this.queue.schedule(dueMs, () => this.process.run(callback));
-    return {
-      cancel: () => {
-        event.run = null;
-      },
-    };
+    return this.process.setTimer(this.queue, dueMs, callback);
   }
 
   defer(callback: () => void): void {

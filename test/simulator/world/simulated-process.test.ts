@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { ClientMachine } from '../clients/client-machine.js';
+import { EventQueue } from './event-queue.js';
 import { SimulatedProcess } from './simulated-process.js';
 
 describe('a simulated process', () => {
@@ -20,6 +22,19 @@ describe('a simulated process', () => {
     expect(done).toEqual([]);
     process.resume();
     expect(done).toEqual(['a', 'b']);
+  });
+
+  it('can still cancel a timer that became due during a pause', () => {
+    const queue = new EventQueue();
+    const machine = new ClientMachine(queue, 1);
+    const fired: string[] = [];
+    machine.setTimer(1, () => cancelled.cancel());
+    const cancelled = machine.setTimer(2, () => fired.push('cancelled'));
+    machine.setTimer(3, () => fired.push('kept'));
+    machine.process.pause();
+    queue.schedule(4, () => machine.process.resume());
+    while (queue.runNext(5));
+    expect(fired).toEqual(['kept']);
   });
 
   it('does nothing after a crash, also not what had waited for the end of a pause', () => {

@@ -1,3 +1,6 @@
+import type { Timer } from '@latchkey/replica';
+import type { EventQueue } from './event-queue.js';
+
 /** A simulated process. A pause defers its callbacks; after a crash, nothing that it does has any effect. */
 export class SimulatedProcess {
   isAlive = true;
@@ -22,6 +25,19 @@ export class SimulatedProcess {
     if (!this.isAlive) return;
     if (this.isPaused) this.held.push(callback);
     else callback();
+  }
+
+  /** As in Node, a timer that became due during a pause can be cancelled until it runs. */
+  setTimer(queue: EventQueue, dueMs: number, callback: () => void): Timer {
+    const fire = (): void => {
+      if (event.run !== null) callback();
+    };
+    const event = queue.schedule(dueMs, () => this.run(fire));
+    return {
+      cancel: () => {
+        event.run = null;
+      },
+    };
   }
 
   pause(): void {
