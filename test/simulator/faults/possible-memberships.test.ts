@@ -47,7 +47,7 @@ describe('what a cluster can lose', () => {
 
   it('is less while a damaged learner is about to get its vote back', () => {
     const world = worldWith([[{ ...of([N1, N2, N4]), learners: [N3, N5] }, ALL]], 1);
-    const { image } = world.nodes[2]!.disk;
+    const image = world.nodes[2]?.disk.image ?? expect.unreachable();
     image.lose(() => undefined);
     expect(isSafeToDamage(world, N4, [])).toBe(true);
     image.identity.wantsVoteBack = true;
