@@ -34,6 +34,7 @@ export function resultMarkdown(report: ComparisonReport): string {
 }
 
 function isShown({ workload, quantity }: ResultRow): boolean {
+  if (workload === WORKLOAD_NAMES.everyday) return true;
   if (quantity === 'p50Ms') return workload.endsWith(' 1 in flight') || workload.includes('watchers');
   if (quantity === 'serverCpuMicros') return workload === WORKLOAD_NAMES.fleet('put', 64);
   return !DETAILS.has(quantity);
