@@ -123,7 +123,8 @@ function isUpToDate({ disk: { image: candidate } }: SimulatedNode, { disk: { ima
 async function checkConvergence(world: World, workload: Workload): Promise<void> {
   world.network.healAll();
   rewriteSettings(world);
-  for (const node of membersOfCluster(world)) node.start();
+  const members = membersOfCluster(world);
+  for (const node of members) node.start();
   world.trace.note(world.nowMs, null, 'healAll');
   await world.runUntil(world.nowMs + SERVE_AGAIN_MS);
   await checkWatchersProgress(world);
@@ -131,6 +132,8 @@ async function checkConvergence(world: World, workload: Workload): Promise<void>
   if (world.violation !== null) return;
   workload.end();
   await world.runUntil(world.nowMs + DRAIN_MS, () => workload.runningCount === 0);
+  // A change that was pending when the network healed may have added a node that is down.
+  for (const node of membersOfCluster(world)) if (!members.includes(node)) node.start();
   await withinConvergence(world, 'the nodes did not come to one state');
   const isResolved = (): boolean =>
     membersOfCluster(world).every(({ incarnation }) => incarnation !== null && incarnation.reader.leases().next().done);
