@@ -176,6 +176,7 @@ export class LiveConfig<Value extends object> implements Disposable {
     const attempted = isClusterUp ? this.#registration?.attempted : undefined;
     await (attempted && this.parts.sleeps.outlasts(attempted, REGISTRATION_WAIT_MS));
     opened();
+    this.#views.opened();
     await this.#follow();
   }
 

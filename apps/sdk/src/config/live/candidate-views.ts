@@ -30,6 +30,7 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
   #candidates: readonly CanaryCandidate[] = [];
   /** Stored settings are held back: from the first candidate until the reader has caught up after the last. */
   #isCanary = false;
+  #isOpen = false;
   #lastRead: Promise<void> = Promise.resolve();
 
   /** @param latest the newest stored settings known, which may be those of a last-known-good file */
@@ -37,6 +38,12 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
     private readonly parts: ViewParts<Value>,
     private latest: FeedState,
   ) {}
+
+  /** Candidates wait for this call. An assignment can overtake the response to the registration, and `live` must resolve with the stored settings. */
+  opened(): void {
+    this.#isOpen = true;
+    if (this.#isCanary) this.#readAgain();
+  }
 
   hasSeen(position: Position): boolean {
     return position.historyEpoch === this.latest.historyEpoch && !isLater(position, this.latest);
@@ -134,7 +141,7 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
   }
 
   #readAgain(): void {
-    this.#lastRead = this.#reading.request();
+    if (this.#isOpen) this.#lastRead = this.#reading.request();
   }
 
   async #readUntilConfirmed(): Promise<void> {
