@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { CandidateViews } from './candidate-views.js';
 
+/** The casts leave out the members that an adoption does not use. */
 async function adoptedBeforeOpening() {
   const state = { revision: 1, historyEpoch: 0 };
   const candidate = { confirm: async () => undefined } as never;
