@@ -85,7 +85,9 @@ class EtcdCluster implements Cluster {
   }
 
   async openSession(member: Member, ttlMs: number): Promise<Session> {
-    const lease = new Etcd3({ hosts: this.#urlOf(member), grpcOptions: OWN_CONNECTIONS }).lease(ttlMs / 1000);
+    // With a URL, gRPC creates a DNS resolver for each client, which keeps a file open in some builds of Node.
+    const hosts = `ipv4:${new URL(this.#urlOf(member)).host}`;
+    const lease = new Etcd3({ hosts, grpcOptions: OWN_CONNECTIONS }).lease(ttlMs / 1000);
     await lease.grant();
     let renewedAtMs = performance.now();
     lease.on('keepaliveSucceeded', () => (renewedAtMs = performance.now()));
