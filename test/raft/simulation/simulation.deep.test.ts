@@ -17,6 +17,10 @@ describe('simulated clusters', () => {
     expect(result.lockGrantCount).toBeGreaterThan(0);
   });
 
+  it('converge when a pending change adds a stopped node after the network has healed', async () => {
+    expect((await simulate({ seed: 74_300_625, seconds: 60, profile: 'secure' })).violation).toBeNull();
+  });
+
   it.each(LYING_SEEDS)('are caught when disks call durable what they have not written, seed %i', async (seed) => {
     const result = await simulate({ seed, seconds: SECONDS, hasLyingDisks: true });
     expect(['durableAcknowledgement', 'voteDurability']).toContain(result.violation?.invariant);
