@@ -15,7 +15,7 @@ export const instructionsCommand = (): Command =>
       const [program, args] = restart === undefined ? ['calls', []] : ['restart', [String(restart)]];
       let base: readonly Count[] | undefined;
       for (const folder of folders) {
-        console.log(`Counting ${folder} on Node ${process.versions.node}, which takes a minute or two.\n`);
+        console.log(`Counting ${folder} on Node ${process.versions.node}, which takes a few minutes.\n`);
         const counts = await countBuild(folder, program, args).catch((error: Error) => command.error(error.message));
         console.log(`${describeCounts(counts, top, base)}\n`);
         base ??= counts;
