@@ -78,13 +78,15 @@ function restrainLargeHeap(): void {
 }
 
 /**
- * V8 waits for 400 calls before Maglev compiles a function, and 500 after each new type that it meets: minutes, at a few locks per
- * second. This comes after the start, whose code does not run again. Earlier versions of Node do not use Maglev.
+ * V8 waits for hundreds or thousands of calls before it optimizes a function, and again after each new type that it meets: minutes, at
+ * a few locks per second. This comes after the start, whose code does not run again.
  */
 function compileEarly(): void {
-  if (NODE_VERSION < 24) return;
-  setFlag('invocation-count-for-maglev', 20);
   setFlag('minimum-invocations-after-ic-update', 10);
+  setFlag('invocation-count-for-maglev', 20);
+  // Node 20 counts bytes of bytecode instead of calls.
+  if (NODE_VERSION < 22) setFlag('interrupt-budget', 8_000);
+  else setFlag('invocation-count-for-turbofan', 100);
 }
 
 function isHeapLarge(): boolean {

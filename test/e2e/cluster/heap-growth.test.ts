@@ -35,6 +35,15 @@ async function outputOf(node: string, script: string, flags: readonly string[] =
   return stdout.trim();
 }
 
+function optimizationsOf(node: string, calls: number): Promise<string> {
+  const body = `(_, index) { return String(index).padStart(4).trim().toUpperCase().split('').reverse().length; }`;
+  const script = `
+    const repeat = (run) => Array.from({ length: ${calls} }, run);
+    await start(async () => repeat(function duringStart${body}));
+    repeat(function afterStart${body})`;
+  return outputOf(node, script, ['--trace-opt']);
+}
+
 const NODES = [
   { name: 'this Node', node: process.execPath, tags: [] },
   { name: 'Node 24', node: 'node24', tags: ['node24'] },
@@ -106,6 +115,12 @@ for (const { name, node, tags } of NODES) {
   });
 
   describe(`V8 tuning of the compiler, on ${name}`, { tags, concurrent: true }, () => {
+    it('runs TurboFan within 300 calls of a function, but not during the start', async () => {
+      const trace = await optimizationsOf(node, 300);
+      expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*TURBOFAN/);
+      expect(trace).not.toContain('duringStart');
+    });
+
     it('keeps the optimized code of nextTick through a rest', async () => {
       const script = `
         await start();
@@ -118,14 +133,8 @@ for (const { name, node, tags } of NODES) {
   });
 }
 
-it('compiles a function within 100 calls on Node 24, but not during the start', { tags: ['node24'] }, async () => {
-  const script = `
-    const repeat = (run) => Array.from({ length: 100 }, run);
-    await start(async () => repeat(function duringStart(_, index) { return String(index).length; }));
-    repeat(function afterStart(_, index) { return String(index).length; })`;
-  const trace = await outputOf('node24', script, ['--trace-opt']);
-  expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
-  expect(trace).not.toContain('duringStart');
+it('runs Maglev within 100 calls of a function on Node 24', { tags: ['node24'] }, async () => {
+  expect(await optimizationsOf('node24', 100)).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
 });
 
 describe('V8 flags', () => {
