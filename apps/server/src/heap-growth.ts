@@ -24,13 +24,15 @@ const listedFlags: string | null =
   NODE_VERSION > NEWEST_TESTED_NODE_VERSION ? String(spawnSync(process.execPath, ['--v8-options']).stdout) : null;
 const keptTicks: object[] = [];
 
+export type StartedNode = { readonly isReady: boolean };
+
 /** Runs the start of a node, and tunes V8 for it and for what follows. */
-export async function startTuned(start: () => Promise<void>): Promise<void> {
+export async function startTuned(start: () => Promise<StartedNode>): Promise<void> {
   // A collection that finds no tick object frees their hidden class, and `nextTick` is several times slower from then on.
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
-  await startInSmallHeap(start);
+  const node = await startInSmallHeap(start);
   restrainLargeHeap();
-  compileEarly();
+  void compileEarly(node);
 }
 
 /**
@@ -51,7 +53,7 @@ export async function shrinkHeap(): Promise<void> {
  * Loading the libraries leaves some 20 MB of garbage that an idle node would keep, unless V8 optimizes for size meanwhile.
  * That ends early if there is much state to restore, which it would slow down by a third.
  */
-async function startInSmallHeap(start: () => Promise<void>): Promise<void> {
+function startInSmallHeap(start: () => Promise<StartedNode>): Promise<StartedNode> {
   const end = (): void => {
     clearInterval(timer);
     setFlag('optimize-for-size', false);
@@ -62,7 +64,7 @@ async function startInSmallHeap(start: () => Promise<void>): Promise<void> {
     if (heapBytes + bufferBytes >= RESTORING_HEAP_BYTES) end();
   }, START_CHECK_INTERVAL_MS).unref();
   setFlag('optimize-for-size', true);
-  await start().finally(end);
+  return start().finally(end);
 }
 
 /**
@@ -79,9 +81,10 @@ function restrainLargeHeap(): void {
 
 /**
  * V8 waits for hundreds or thousands of calls before it optimizes a function, and again after each new type that it meets: minutes, at
- * a few locks per second. This comes after the start, whose code does not run again.
+ * a few locks per second. This waits until the node is ready, because the extra compiling would slow its replay of the log by a quarter.
  */
-function compileEarly(): void {
+async function compileEarly(node: StartedNode): Promise<void> {
+  while (!node.isReady) await setTimeout(START_CHECK_INTERVAL_MS, undefined, { ref: false });
   setFlag('minimum-invocations-after-ic-update', 10);
   setFlag('invocation-count-for-maglev', 20);
   // Node 20 counts bytes of bytecode instead of calls.

@@ -4,5 +4,5 @@ import { startTuned } from './heap-growth.js';
 
 await startTuned(async () => {
   const { runNode } = await import('./run-node.js');
-  await runNode();
+  return runNode();
 });

@@ -1,6 +1,6 @@
 import type { PartLogger } from '@latchkey/node-service';
 import { HistoryLostError, LogStoreError } from '@latchkey/replica';
-import { shrinkHeap } from './heap-growth.js';
+import { shrinkHeap, type StartedNode } from './heap-growth.js';
 import { createLoggers } from './logging/part-logger.js';
 import { startNode, type RunningNode } from './node-process.js';
 import { readSettings } from './settings/read-settings.js';
@@ -54,7 +54,7 @@ function exitForStart(error: unknown): never {
 }
 
 /** The whole life of the process `latchkey node`: settings from the environment, start, signals, exit codes. */
-export async function runNode(): Promise<void> {
+export async function runNode(): Promise<StartedNode> {
   const settings = settingsOrExit();
   const loggers = createLoggers({ nodeId: settings.nodeId, levels: settings.logLevels });
   const logger = loggers.part('node');
@@ -93,6 +93,7 @@ export async function runNode(): Promise<void> {
   };
   process.on('SIGTERM', stop);
   process.on('SIGINT', stop);
+  return node.clusterNode;
 }
 
 /** What the others have decided. Its data is of no use to it any more; under its name it may come back as a new node only. */

@@ -13,7 +13,8 @@ const PRELUDE = `
   import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
   import v8 from 'node:v8';
   const load = () => import('data:text/javascript;base64,${Buffer.from(output[0].code).toString('base64')}');
-  const start = async (work = nextTurn) => (await load()).startTuned(work);
+  const node = { isReady: true };
+  const start = async (work = nextTurn) => (await load()).startTuned(() => work().then(() => node));
   const shrink = async () => (await load()).shrinkHeap();
   /** 16 KiB that are quick to mark. */
   const block = () => new Array(2048).fill(0.5);
@@ -39,7 +40,12 @@ function optimizationsOf(node: string, calls: number): Promise<string> {
   const body = `(_, index) { return String(index).padStart(4).trim().toUpperCase().split('').reverse().length; }`;
   const script = `
     const repeat = (run) => Array.from({ length: ${calls} }, run);
+    node.isReady = false;
     await start(async () => repeat(function duringStart${body}));
+    await sleep(150);
+    repeat(function duringReplay${body});
+    node.isReady = true;
+    await sleep(150);
     repeat(function afterStart${body})`;
   return outputOf(node, script, ['--trace-opt']);
 }
@@ -115,10 +121,10 @@ for (const { name, node, tags } of NODES) {
   });
 
   describe(`V8 tuning of the compiler, on ${name}`, { tags, concurrent: true }, () => {
-    it('runs TurboFan within 300 calls of a function, but not during the start', async () => {
+    it('runs TurboFan within 300 calls of a function, but only once the node is ready', async () => {
       const trace = await optimizationsOf(node, 300);
       expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*TURBOFAN/);
-      expect(trace).not.toContain('duringStart');
+      expect(trace).not.toMatch(/duringStart|duringReplay/);
     });
 
     it('keeps the optimized code of nextTick through a rest', async () => {
