@@ -11,7 +11,7 @@ const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = {
   everyday: 90_000,
   load: 90_000,
   rest: 400_000,
-  sessions: 120_000,
+  sessions: 400_000,
   large: 400_000,
 };
 

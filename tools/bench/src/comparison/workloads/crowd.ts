@@ -1,7 +1,7 @@
 import type { Client } from '../../peers/system.js';
 
-/** Below the accept backlog of every system; ZooKeeper's is 50. */
-const OPENS_IN_FLIGHT = 32;
+/** Few, because this process also renews the open sessions. If their renewals time out, it stalls reconnecting them all, and they expire. */
+const OPENS_IN_FLIGHT = 4;
 
 /** Opens many connections, a few at a time. */
 export async function openMany<Opened>(count: number, open: (position: number) => Promise<Opened>): Promise<Opened[]> {
