@@ -80,16 +80,15 @@ function restrainLargeHeap(): void {
 }
 
 /**
- * V8 waits for hundreds or thousands of calls before it optimizes a function, and again after each new type that it meets: minutes, at
- * a few locks per second. This waits until the node is ready, because the extra compiling would slow its replay of the log by a quarter.
+ * V8 waits for 400 calls before Maglev compiles a function, and 500 after each new type that it meets: minutes, at a few locks per
+ * second. The extra compiling must not compete with the replay of the log. TurboFan costs too much to run early (decision 21).
  */
 async function compileEarly(node: StartedNode): Promise<void> {
+  // Earlier versions do not use Maglev.
+  if (NODE_VERSION < 24) return;
   while (!node.isReady) await setTimeout(START_CHECK_INTERVAL_MS, undefined, { ref: false });
   setFlag('minimum-invocations-after-ic-update', 10);
   setFlag('invocation-count-for-maglev', 20);
-  // Node 20 counts bytes of bytecode instead of calls.
-  if (NODE_VERSION < 22) setFlag('interrupt-budget', 8_000);
-  else setFlag('invocation-count-for-turbofan', 100);
 }
 
 function isHeapLarge(): boolean {

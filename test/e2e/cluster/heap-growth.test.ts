@@ -121,10 +121,10 @@ for (const { name, node, tags } of NODES) {
   });
 
   describe(`V8 tuning of the compiler, on ${name}`, { tags, concurrent: true }, () => {
-    it('runs TurboFan within 300 calls of a function, but only once the node is ready', async () => {
-      const trace = await optimizationsOf(node, 300);
-      expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*TURBOFAN/);
-      expect(trace).not.toMatch(/duringStart|duringReplay/);
+    it('spends no time in TurboFan on a burst of 800 calls', async () => {
+      const compiled = /completed compiling.*JSFunction afterStart.*TURBOFAN/;
+      expect(await optimizationsOf(node, 800)).not.toMatch(compiled);
+      expect(await optimizationsOf(node, 50_000)).toMatch(compiled);
     });
 
     it('keeps the optimized code of nextTick through a rest', async () => {
@@ -139,8 +139,10 @@ for (const { name, node, tags } of NODES) {
   });
 }
 
-it('runs Maglev within 100 calls of a function on Node 24', { tags: ['node24'] }, async () => {
-  expect(await optimizationsOf('node24', 100)).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
+it('runs Maglev within 100 calls of a function on Node 24, once the node is ready', { tags: ['node24'] }, async () => {
+  const trace = await optimizationsOf('node24', 100);
+  expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
+  expect(trace).not.toMatch(/duringStart|duringReplay/);
 });
 
 describe('V8 flags', () => {
