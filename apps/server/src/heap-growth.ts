@@ -1,6 +1,7 @@
 // All V8 tuning of a node. Flags apply to the whole process, so only a node with a process of its own may load this file.
 import { executionAsyncResource } from 'node:async_hooks';
 import { spawnSync } from 'node:child_process';
+import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
@@ -14,6 +15,8 @@ const TRIGGER_BYTES = 65 * 1024 * 1024;
 /** The first collection finds the sparse pages, and the second empties them. */
 const COLLECTIONS = 2;
 const COLLECTION_MS = 2_000;
+const LOAD_CHECK_INTERVAL_MS = 200;
+const BUSY_UTILIZATION = 0.5;
 
 const NODE_VERSION: number = Number.parseInt(process.versions.node, 10);
 /** Raise it once heap-growth.test.ts passes on a newer one. */
@@ -32,7 +35,7 @@ export async function startTuned(start: () => Promise<StartedNode>): Promise<voi
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
   const node = await startInSmallHeap(start);
   restrainLargeHeap();
-  void compileEarly(node);
+  compileEarly(node);
 }
 
 /**
@@ -81,14 +84,21 @@ function restrainLargeHeap(): void {
 
 /**
  * V8 waits for 400 calls before Maglev compiles a function, and 500 after each new type that it meets: minutes, at a few locks per
- * second. The extra compiling must not compete with the replay of the log. TurboFan costs too much to run early (decision 21).
+ * second. A node that replays its log or is busy gets there by itself, and has no CPU to spare for the extra compiling (decision 21).
  */
-async function compileEarly(node: StartedNode): Promise<void> {
+function compileEarly(node: StartedNode): void {
   // Earlier versions do not use Maglev.
   if (NODE_VERSION < 24) return;
-  while (!node.isReady) await setTimeout(START_CHECK_INTERVAL_MS, undefined, { ref: false });
-  setFlag('minimum-invocations-after-ic-update', 10);
-  setFlag('invocation-count-for-maglev', 20);
+  let wasQuiet = false;
+  let previous = performance.eventLoopUtilization();
+  setInterval(() => {
+    const isQuiet = node.isReady && performance.eventLoopUtilization(previous).utilization < BUSY_UTILIZATION;
+    previous = performance.eventLoopUtilization();
+    if (isQuiet === wasQuiet) return;
+    wasQuiet = isQuiet;
+    setFlag('invocation-count-for-maglev', isQuiet ? 20 : 400);
+    setFlag('minimum-invocations-after-ic-update', isQuiet ? 10 : 500);
+  }, LOAD_CHECK_INTERVAL_MS).unref();
 }
 
 function isHeapLarge(): boolean {

@@ -42,10 +42,15 @@ function optimizationsOf(node: string, calls: number): Promise<string> {
     const repeat = (run) => Array.from({ length: ${calls} }, run);
     node.isReady = false;
     await start(async () => repeat(function duringStart${body}));
-    await sleep(150);
+    await sleep(500);
     repeat(function duringReplay${body});
     node.isReady = true;
-    await sleep(150);
+    await sleep(500);
+    let isBusy = true;
+    setTimeout(() => (isBusy = false), 700);
+    while (isBusy) await nextTurn();
+    repeat(function whileBusy${body});
+    await sleep(1000);
     repeat(function afterStart${body})`;
   return outputOf(node, script, ['--trace-opt']);
 }
@@ -139,11 +144,15 @@ for (const { name, node, tags } of NODES) {
   });
 }
 
-it('runs Maglev within 100 calls of a function on Node 24, once the node is ready', { tags: ['node24'] }, async () => {
-  const trace = await optimizationsOf('node24', 100);
-  expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
-  expect(trace).not.toMatch(/duringStart|duringReplay/);
-});
+it(
+  'runs Maglev within 100 calls of a function on Node 24, while the node is ready and not busy',
+  { tags: ['node24'] },
+  async () => {
+    const trace = await optimizationsOf('node24', 100);
+    expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
+    expect(trace).not.toMatch(/duringStart|duringReplay|whileBusy/);
+  },
+);
 
 describe('V8 flags', () => {
   /** The tag is a hash of V8's version and flags. */
