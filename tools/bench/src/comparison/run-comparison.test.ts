@@ -50,18 +50,21 @@ describe('comparison', () => {
     );
   });
 
-  it('runs the everyday load once, on all systems together, with no warm-up', async () => {
+  it('runs the everyday load once, on all systems together but evenly staggered, with no warm-up', async () => {
     const events: string[] = [];
     const endTurns: (() => void)[] = [];
+    const starts: number[] = [];
     const comparison = runComparison(
       {
         contests: [{ workload: everydayLock, systems: ['latchkey', 'etcd'] }],
         settings: FULL_SETTINGS,
         signal: new AbortController().signal,
         launch: (system) => ({
-          run: async ({ type }) => {
-            events.push(`${type} ${system}`);
-            if (type === 'turn') await new Promise<void>((resolve) => endTurns.push(resolve));
+          run: async (step) => {
+            events.push(`${step.type} ${system}`);
+            if (step.type !== 'turn') return [];
+            starts.push(step.startAt ?? NaN);
+            await new Promise<void>((resolve) => endTurns.push(resolve));
             return [];
           },
           stop: () => Promise.resolve(),
@@ -70,6 +73,7 @@ describe('comparison', () => {
       { began: () => undefined, warmedUp: () => undefined, measured: () => undefined, failed: () => undefined },
     );
     await expect.poll(() => events.join(', ')).toBe('start latchkey, start etcd, turn latchkey, turn etcd');
+    expect(Math.max(...starts) - Math.min(...starts)).toBe(50);
     for (const end of endTurns) end();
     await comparison;
     expect(events.slice(4)).toEqual(['close latchkey', 'close etcd']);

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { SystemName } from '../peers/system.js';
 import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
@@ -85,17 +84,19 @@ class ContestRun {
 
   async #round(systems: readonly SystemName[]): Promise<void> {
     const { turnMs = 0, callIntervalMs } = this.contest.workload;
-    const turns: Promise<void>[] = [];
-    const measure = async (system: SystemName): Promise<void> => {
-      const samples = await this.#turn(system, turnMs);
+    const measure = async (system: SystemName, startAt?: number): Promise<void> => {
+      const samples = await this.#turn(system, turnMs, startAt);
       if (samples.length > 0) this.listener.measured(system, samples);
     };
-    for (const system of systems) {
-      const turn = measure(system);
-      turns.push(turn);
-      await (callIntervalMs === undefined ? turn : sleep(callIntervalMs / systems.length));
+    if (callIntervalMs === undefined) {
+      for (const system of systems) await measure(system);
+      return;
     }
-    await Promise.all(turns);
+    // By the clock: a process that receives its turn late would otherwise make every call together with the next system.
+    const firstAt = Date.now() + callIntervalMs;
+    await Promise.all(
+      systems.map((system, slot) => measure(system, firstAt + (slot * callIntervalMs) / systems.length)),
+    );
   }
 
   async #warmUp(system: SystemName): Promise<void> {
@@ -110,8 +111,8 @@ class ContestRun {
     if (!this.#failed.has(system)) this.listener.warmedUp({ system, workload: title, ...result });
   }
 
-  #turn(system: SystemName, unscaledMs: number): Promise<readonly Sample[]> {
-    return this.#step(system, { type: 'turn', durationMs: unscaledMs * this.plan.settings.timeScale });
+  #turn(system: SystemName, unscaledMs: number, startAt?: number): Promise<readonly Sample[]> {
+    return this.#step(system, { type: 'turn', durationMs: unscaledMs * this.plan.settings.timeScale, startAt });
   }
 
   /** Returns no samples once the system has failed. */

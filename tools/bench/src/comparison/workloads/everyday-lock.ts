@@ -20,9 +20,9 @@ export const everydayLock: Workload = {
   start: async ({ client }) => {
     await client.prepareLocks([LOCK_NAME]);
     return {
-      turn: async (durationMs) => {
+      turn: async (durationMs, startAt = Date.now()) => {
         const latenciesMs: number[] = [];
-        const startMs = performance.now();
+        const startMs = performance.now() + startAt - Date.now();
         for (let dueMs = startMs; dueMs < startMs + durationMs; dueMs += CALL_INTERVAL_MS) {
           await sleep(Math.max(0, dueMs - performance.now()));
           const sentMs = performance.now();
