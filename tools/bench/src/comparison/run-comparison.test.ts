@@ -63,7 +63,7 @@ describe('comparison', () => {
           run: async (step) => {
             events.push(`${step.type} ${system}`);
             if (step.type !== 'turn') return [];
-            starts.push(step.startAt ?? NaN);
+            starts.push(step.startAtMs ?? NaN);
             await new Promise<void>((resolve) => endTurns.push(resolve));
             return [];
           },

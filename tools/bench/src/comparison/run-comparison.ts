@@ -84,8 +84,8 @@ class ContestRun {
 
   async #round(systems: readonly SystemName[]): Promise<void> {
     const { turnMs = 0, callIntervalMs } = this.contest.workload;
-    const measure = async (system: SystemName, startAt?: number): Promise<void> => {
-      const samples = await this.#turn(system, turnMs, startAt);
+    const measure = async (system: SystemName, startAtMs?: number): Promise<void> => {
+      const samples = await this.#turn(system, turnMs, startAtMs);
       if (samples.length > 0) this.listener.measured(system, samples);
     };
     if (callIntervalMs === undefined) {
@@ -93,9 +93,9 @@ class ContestRun {
       return;
     }
     // By the clock: a process that receives its turn late would otherwise make every call together with the next system.
-    const firstAt = Date.now() + callIntervalMs;
+    const firstAtMs = Date.now() + callIntervalMs;
     await Promise.all(
-      systems.map((system, slot) => measure(system, firstAt + (slot * callIntervalMs) / systems.length)),
+      systems.map((system, slot) => measure(system, firstAtMs + (slot * callIntervalMs) / systems.length)),
     );
   }
 
@@ -111,8 +111,8 @@ class ContestRun {
     if (!this.#failed.has(system)) this.listener.warmedUp({ system, workload: title, ...result });
   }
 
-  #turn(system: SystemName, unscaledMs: number, startAt?: number): Promise<readonly Sample[]> {
-    return this.#step(system, { type: 'turn', durationMs: unscaledMs * this.plan.settings.timeScale, startAt });
+  #turn(system: SystemName, unscaledMs: number, startAtMs?: number): Promise<readonly Sample[]> {
+    return this.#step(system, { type: 'turn', durationMs: unscaledMs * this.plan.settings.timeScale, startAtMs });
   }
 
   /** Returns no samples once the system has failed. */

@@ -56,6 +56,6 @@ function stepRunner(cluster: Cluster, { settings, stage }: SystemPlan): (step: S
     if (step.type === 'start') trial = await ALL_WORKLOADS.find(({ title }) => title === step.title)?.start(context);
     if (trial === undefined) throw new Error('no workload has been started');
     if (step.type === 'close') await trial.close?.();
-    return step.type === 'turn' ? trial.turn(step.durationMs, step.startAt) : [];
+    return step.type === 'turn' ? trial.turn(step.durationMs, step.startAtMs) : [];
   };
 }

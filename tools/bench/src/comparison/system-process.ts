@@ -16,7 +16,7 @@ export type SystemPlan = {
 
 export type Step =
   | { readonly type: 'start'; readonly title: string }
-  | { readonly type: 'turn'; readonly durationMs: number; readonly startAt?: number | undefined }
+  | { readonly type: 'turn'; readonly durationMs: number; readonly startAtMs?: number | undefined }
   | { readonly type: 'close' };
 
 export type StepResult = { readonly samples: readonly Sample[] } | { readonly error: string };

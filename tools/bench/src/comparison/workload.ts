@@ -22,10 +22,10 @@ export type WorkloadContext = {
 /** A workload that is set up on one system. It sends no load between its turns. */
 export type Trial = {
   /**
-   * @param startAt when the first call is due, in epoch milliseconds; only for a workload with `callIntervalMs`
+   * @param startAtMs when the first call is due, in epoch milliseconds; only for a workload with `callIntervalMs`
    * @throws if the system returns a wrong result
    */
-  turn(durationMs: number, startAt?: number): Promise<readonly Sample[]>;
+  turn(durationMs: number, startAtMs?: number): Promise<readonly Sample[]>;
   close?(): Promise<unknown>;
 };
 

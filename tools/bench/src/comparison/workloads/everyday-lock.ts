@@ -20,9 +20,9 @@ export const everydayLock: Workload = {
   start: async ({ client }) => {
     await client.prepareLocks([LOCK_NAME]);
     return {
-      turn: async (durationMs, startAt = Date.now()) => {
+      turn: async (durationMs, startAtMs = Date.now()) => {
         const latenciesMs: number[] = [];
-        const startMs = performance.now() + startAt - Date.now();
+        const startMs = performance.now() + startAtMs - Date.now();
         for (let dueMs = startMs; dueMs < startMs + durationMs; dueMs += CALL_INTERVAL_MS) {
           await sleep(Math.max(0, dueMs - performance.now()));
           const sentMs = performance.now();
