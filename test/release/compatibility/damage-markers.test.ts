@@ -7,30 +7,28 @@ import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { withStores, type StoreKind, type StorePlace } from './build-stores.js';
 import type { StoredWitness } from './capture/damage-markers.js';
-import { Fixtures } from './fixture.js';
-
-const DAMAGE = new Fixtures('0.3.0/damage');
+import { DAMAGED_STORES } from './fixture.js';
 
 async function expectLost(kind: StoreKind, place: StorePlace): Promise<void> {
   expect(await withStores(ROOT, kind, place, ({ identity }) => identity.identify())).toHaveProperty('lost', 'corrupt');
 }
 
 // A build that overlooked one of these would let a node vote with a store that has lost entries.
-describe('the damage that 0.3.0 has recorded', () => {
+describe.each(DAMAGED_STORES)('the damage recorded in $name', (damage) => {
   it.each(['embedded', 'key-value'] as const)('is still found in the %s store', (kind) => {
     const dataDir = scratchDirectory();
-    DAMAGE.copyStore(`lost-${kind}`, dataDir);
+    damage.copyStore(`lost-${kind}`, dataDir);
     return expectLost(kind, { dataDir });
   });
 
   it('is still found in Postgres', { tags: ['postgres'] }, async () => {
     const databaseUrl = await createDatabase();
-    await queryOnce(databaseUrl, DAMAGE.text('lost-postgres.sql'));
+    await queryOnce(databaseUrl, damage.text('lost-postgres.sql'));
     await expectLost('postgres', { databaseUrl });
   });
 
   it('is still found in the file outside the store', () => {
-    const { address, position, name, text } = DAMAGE.json<StoredWitness>('witness.json');
+    const { address, position, name, text } = damage.json<StoredWitness>('witness.json');
     const stateHome = scratchDirectory();
     vi.stubEnv('XDG_STATE_HOME', stateHome);
     mkdirSync(join(stateHome, 'latchkey'));

@@ -53,12 +53,18 @@ export class Fixtures {
 
 export const RELEASE_0_1 = new Fixtures('0.1.0');
 export const RELEASE_0_2 = new Fixtures('0.2.0');
-export const RELEASE_0_3 = new Fixtures('0.3.0');
+const RELEASE_0_3 = new Fixtures('0.3.0');
+export const RELEASE_0_4 = new Fixtures('0.4.0');
 /** Each has the public surface of its release, and the data of a cluster on Postgres. */
-export const RELEASES: readonly Fixtures[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3];
+export const RELEASES: readonly Fixtures[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4];
 /** These also have the chart, the Socket.IO API, all entry points, state rows and last-known-good files. */
 export const RELEASES_SINCE_0_2: readonly Fixtures[] = RELEASES.slice(1);
 /** The data of clusters on the embedded store. */
-export const EMBEDDED_CLUSTERS: readonly Fixtures[] = [new Fixtures('0.2.0/embedded'), new Fixtures('0.3.0/embedded')];
+export const EMBEDDED_CLUSTERS: readonly Fixtures[] = RELEASES_SINCE_0_2.map(
+  ({ name }) => new Fixtures(`${name}/embedded`),
+);
 /** The data of clusters on a plug-in that uses `storesFromKeyValue`. */
-export const KEY_VALUE_CLUSTERS: readonly Fixtures[] = [new Fixtures('0.3.0/key-value')];
+export const KEY_VALUE_CLUSTERS: readonly Fixtures[] = RELEASES.slice(2).map(
+  ({ name }) => new Fixtures(`${name}/key-value`),
+);
+export const DAMAGED_STORES: readonly Fixtures[] = RELEASES.slice(2).map(({ name }) => new Fixtures(`${name}/damage`));

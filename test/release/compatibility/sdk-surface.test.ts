@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ROOT } from '../../repo/rules/source-files.js';
-import { RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASES_SINCE_0_2 } from './fixture.js';
+import { RELEASE_0_1, RELEASE_0_2, RELEASE_0_4, RELEASES_SINCE_0_2 } from './fixture.js';
 import { sdkBreaks, type PackageSurface } from './surface/sdk-breaks.js';
 import {
   emitDeclarations,
@@ -21,7 +21,7 @@ const surfaceOf = (
 
 function breaksAfterEdit(from: string, to: string): string[] {
   expect(RELEASED).toContain(from);
-  return sdkBreaks(surfaceOf(RELEASED), surfaceOf(RELEASED.replace(from, to)));
+  return sdkBreaks(surfaceOf(RELEASED), surfaceOf(RELEASED.replaceAll(from, to)));
 }
 
 describe('the declarations of both packages', () => {
@@ -36,7 +36,7 @@ describe('the declarations of both packages', () => {
   });
 
   it('can be imported by every released specifier', () => {
-    expect(readSubpaths(ROOT)).toEqual(expect.arrayContaining(RELEASE_0_3.json<string[]>('subpaths.json')));
+    expect(readSubpaths(ROOT)).toEqual(expect.arrayContaining(RELEASE_0_4.json<string[]>('subpaths.json')));
   });
 
   it('are compared for every entry point, and for what a plug-in must implement', () => {

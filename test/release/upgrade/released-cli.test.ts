@@ -7,7 +7,7 @@ import { httpCall } from '../compatibility/http-call.js';
 import { shapeOf } from '../compatibility/shape.js';
 import { CLI_ENTRY, runCli, start } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
-import { importReleasedSdk, RELEASE_0_1, RELEASE_0_3 } from './released-build.js';
+import { importReleasedSdk, RELEASE_0_1, RELEASE_0_3, RELEASE_0_4 } from './released-build.js';
 
 const LEASE = '00000000000000aa';
 
@@ -49,7 +49,7 @@ const SCRIPT_SINCE_0_3: typeof SCRIPT = [
   ['unlock held', 4],
 ];
 
-describe.each([RELEASE_0_1, RELEASE_0_3])(
+describe.each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4])(
   'the CLI of $version against the current server, and the current CLI in its place',
   (release) => {
     // Three identical single-node clusters. The released CLI on the released server gives the expected output.
@@ -66,7 +66,7 @@ describe.each([RELEASE_0_1, RELEASE_0_3])(
       const url = cluster.url(await cluster.leader());
       await httpCall(url, { method: 'POST', path: '/v1/leases', body: { id: LEASE, ttlMs: 3_600_000 } });
       await httpCall(url, { method: 'POST', path: '/v1/locks/held/acquire', body: { lease: LEASE } });
-      if (release === RELEASE_0_3) {
+      if (release !== RELEASE_0_1) {
         const instance = await (
           await importReleasedSdk(release)
         ).connect({ endpoints: [url], clientName: 'orders', sessionTtlMs: 60_000 });

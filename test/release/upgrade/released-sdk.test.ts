@@ -53,12 +53,14 @@ describe.each(RELEASES)('the SDK of $version against the current server', async 
       expect((await current.config('vault').get('a', { reveal: true }))?.value).toBe('one');
     });
 
-  if (release.version === '0.3.0')
+  if (release.version >= '0.3.0')
     it('is listed as an instance, rejects a bad setting and tries a good one as a canary', async () => {
       await using service = await sdk.connect({ endpoints: cluster.endpoints, clientName: 'orders', ...PATIENT });
       using live = await service.config('fleet').live('limits', { validate: z.object({ max: z.int().default(0) }) });
       const config = other.config('fleet');
-      await expect.poll(() => config.status()).toMatchObject({ instances: [{ name: 'orders', version: '0.3.0' }] });
+      await expect
+        .poll(() => config.status())
+        .toMatchObject({ instances: [{ name: 'orders', version: release.version }] });
       const bad = await config.rollout([{ key: 'limits/max', value: 'many' }], { stages: [] });
       await expect(bad.done()).rejects.toBeInstanceOf(sdk.RolloutAbortedError);
       await (await config.rollout([{ key: 'limits/max', value: 1 }], { stages: [1], bakeMs: 0 })).done();

@@ -5,9 +5,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type * as Sdk from '@latchkey/sdk';
 import { waitFor } from '../../../support/wait-for.js';
 import type { StorePlace } from '../build-stores.js';
-import { bearer, httpCall, type RecordedCall } from '../http-call.js';
+import { bearer, httpCall, type HttpCall, type RecordedCall } from '../http-call.js';
 import { readViews } from '../sql-views.js';
 import { FLEET_READS, writeFleet } from './fleet-workload.js';
+import { writePlans, writeSharedEntries } from './plan-workload.js';
 import {
   idempotentWrite,
   invalidWrite,
@@ -17,6 +18,7 @@ import {
   SHORT_TOKEN_TTL_MS,
   writePhase,
   type Clients,
+  type Phase,
 } from './workload.js';
 
 export type RunningNode = {
@@ -49,7 +51,7 @@ export async function captureData(sdk: typeof Sdk, nodes: readonly RunningNode[]
   const compacted = await holder.kv.put('compacted', LARGE_VALUE);
   const kept = await holder.kv.put('compacted', 'kept');
   await holder.kv.compact(kept.revision);
-  const phaseReads = [...(await writePhase('checkpoint', clients)), ...(await writeFleet('checkpoint', clients))];
+  const phaseReads = await writeAll('checkpoint', clients);
   await httpCall(url, idempotentWrite('checkpoint'), token);
   const checkpointIndexes = (): Promise<number[]> =>
     Promise.all(
@@ -62,7 +64,7 @@ export async function captureData(sdk: typeof Sdk, nodes: readonly RunningNode[]
     async () => Math.min(...(await checkpointIndexes())) >= tailStart || null,
     START_TIMEOUT_MS,
   );
-  phaseReads.push(...(await writePhase('tail', clients)), ...(await writeFleet('tail', clients)));
+  phaseReads.push(...(await writeAll('tail', clients)));
   const revision = Number((await httpCall(url, idempotentWrite('tail'), token)).body['revision']);
   for (const endpoint of endpoints) await httpCall(endpoint, { path: '/v1/kv/compacted' }, token);
   const { stateHash } = await http('GET', '/v1/status');
@@ -86,6 +88,17 @@ export async function captureData(sdk: typeof Sdk, nodes: readonly RunningNode[]
   // Otherwise they would reconnect to the next cluster on these ports.
   await clients.close();
   return { ...files, 'expected.json': { revision, stateHash, token, calls } };
+}
+
+async function writeAll(phase: Phase, clients: Clients): Promise<HttpCall[]> {
+  const reads = await writePhase(phase, clients);
+  // Together, because the tail must fit between two checkpoints.
+  const [fleetReads] = await Promise.all([
+    writeFleet(phase, clients),
+    writePlans(phase, clients),
+    writeSharedEntries(phase, clients),
+  ]);
+  return [...reads, ...fleetReads];
 }
 
 async function connectClients(sdk: typeof Sdk, endpoints: readonly string[], token: string): Promise<Clients> {
