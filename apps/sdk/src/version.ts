@@ -1,2 +1,2 @@
 /** That of package.json, which a bundled application may not have at hand. */
-export const VERSION = '0.4.0';
+export const VERSION = '0.5.0';
