@@ -63,6 +63,9 @@ describe('the comparison of declarations', () => {
     ['.on(name): no longer includes "sessionLost"', 'sessionLost: {', 'lost: {'],
     ['.inspect()<>.queue<>.waitedMs: removed', 'readonly waitedMs: number;', ''],
     ['.run(work)(context).lock: changed', 'readonly lock: Lock;', 'readonly lock?: Lock;'],
+    ['.assertHeld(): changed from void to unknown', 'assertHeld(): void;', 'assertHeld(): unknown;'],
+    ['.close()<>: changed from void to boolean', 'close(): Promise<void>;', 'close(): Promise<boolean>;'],
+    ['.json(): changed from Value to unknown', 'unknown>(): Value;', 'unknown>(): unknown;'],
     ['LatchkeyError(info): removed', 'message: string, info?: ErrorInfo)', 'message: string)'],
   ])('reports %s', (problem, from, to) => {
     expect(breaksAfterEdit(from, to)).toContainEqual(expect.stringContaining(problem));

@@ -33,7 +33,10 @@ export class TypeComparison {
   }
 
   private compare(before: ts.Type, after: ts.Type, direction: Direction): string[] {
-    if (direction === 'output' ? before.flags & (Unknown | Void) : after.flags & (Any | Unknown)) return [];
+    if (after.flags & Any || (direction === 'output' ? before : after).flags & Unknown) return [];
+    // A program may return such a result from a function of its own, or use it in any way.
+    if (direction === 'output' && before.flags & (Any | Void))
+      return before.flags & Void && this.checker.isTypeAssignableTo(after, before) ? [] : this.changed(before, after);
     if (before.isUnion() || after.isUnion()) return this.compareUnions(before, after, direction);
     if (before.flags & after.flags & IndexedAccess) {
       return this.breaks(
@@ -132,7 +135,11 @@ export class TypeComparison {
       breaks.push('(): requires more arguments');
     if ((after.typeParameters?.length ?? 0) < (before.typeParameters?.length ?? 0))
       breaks.push('(): lost a type parameter');
-    return [...breaks, ...under('()', this.breaks(before.getReturnType(), after.getReturnType(), direction))];
+    // An override or a test double written for a result of `unknown` may return anything.
+    const [result, currentResult] = [before.getReturnType(), after.getReturnType()];
+    if (result.flags & Unknown && !(currentResult.flags & (Any | Unknown)))
+      breaks.push(...under('()', this.changed(result, currentResult)));
+    return [...breaks, ...under('()', this.breaks(result, currentResult, direction))];
   }
 
   private publicProperties(type: ts.Type): Map<string, ts.Symbol> {

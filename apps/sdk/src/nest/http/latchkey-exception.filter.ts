@@ -31,7 +31,8 @@ type Reply = { status(code: number): Reply; header(name: string, value: string):
 )
 export class LatchkeyExceptionFilter implements ExceptionFilter<LatchkeyError> {
   /** GraphQL, microservices and gateways get the same body as an error of their kind. */
-  catch(error: LatchkeyError, host: ArgumentsHost): unknown {
+  // oxlint-disable-next-line typescript/no-explicit-any -- as in Nest's own interface, so that an override may return this result as any type
+  catch(error: LatchkeyError, host: ArgumentsHost): any {
     const body = bodyOf(error);
     // The full message names holders, leases and endpoints, which the application's clients must not see.
     logger.warn(`${body.statusCode}: ${error.message}`);
