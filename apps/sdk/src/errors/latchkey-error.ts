@@ -1,4 +1,5 @@
 import type { ErrorBody, ErrorCode, RetryClass, SchemaViolation } from '@latchkey/contracts';
+import { brandError } from './error-brand.js';
 
 /** The server's codes, and those which only a client can have. */
 export type LatchkeyErrorCode =
@@ -26,6 +27,7 @@ export class LatchkeyError extends Error {
     this.details = info.details ?? {};
   }
 }
+brandError(LatchkeyError, 'LatchkeyError');
 
 /** Another caller holds the lock, and the wait, if any, is over. `holder` is set if it is known. */
 export class LockHeldError extends LatchkeyError {
@@ -40,6 +42,7 @@ export class LockHeldError extends LatchkeyError {
     this.holder = this.details['holder'] ?? null;
   }
 }
+brandError(LockHeldError, 'LockHeldError');
 
 /** Waiting would never end. It is a kind of `LockHeldError`, which the same call gets when its `waitMs` runs out. */
 export class DeadlockError extends LockHeldError {
@@ -54,6 +57,7 @@ export class DeadlockError extends LockHeldError {
     this.cycle = Array.isArray(cycle) ? cycle : [];
   }
 }
+brandError(DeadlockError, 'DeadlockError');
 
 /** No node responded in time, and the request was not executed. */
 export class UnavailableError extends LatchkeyError {
@@ -63,6 +67,7 @@ export class UnavailableError extends LatchkeyError {
     super(info.code ?? 'UNAVAILABLE', message, { retry: 'safe', ...info });
   }
 }
+brandError(UnavailableError, 'UnavailableError');
 
 /** The write may or may not have happened. Read before writing again, or make the write conditional. */
 export class OutcomeUnknownError extends LatchkeyError {
@@ -72,6 +77,7 @@ export class OutcomeUnknownError extends LatchkeyError {
     super('OUTCOME_UNKNOWN', message, { retry: 'onlyIfIdempotent', ...info });
   }
 }
+brandError(OutcomeUnknownError, 'OutcomeUnknownError');
 
 /** The session has expired or may be about to, so another client may hold its locks and leaderships. */
 export class SessionLostError extends LatchkeyError {
@@ -81,6 +87,7 @@ export class SessionLostError extends LatchkeyError {
     super('SESSION_LOST', message, info);
   }
 }
+brandError(SessionLostError, 'SessionLostError');
 
 /** The lock was released already, or was force-released. */
 export class LockNotHeldError extends LatchkeyError {
@@ -90,6 +97,7 @@ export class LockNotHeldError extends LatchkeyError {
     super('LOCK_NOT_HELD', message, info);
   }
 }
+brandError(LockNotHeldError, 'LockNotHeldError');
 
 /** `ifRevision` did not match. `currentRevision` is the key's `modRevision`: 0 if the key does not exist, null if unknown. */
 export class RevisionMismatchError extends LatchkeyError {
@@ -101,6 +109,7 @@ export class RevisionMismatchError extends LatchkeyError {
     this.currentRevision = numberOrNull(this.details['currentRevision']);
   }
 }
+brandError(RevisionMismatchError, 'RevisionMismatchError');
 
 /** The requested revision was compacted. `compactRevision` is the oldest that can be read, or null if unknown. */
 export class CompactedError extends LatchkeyError {
@@ -112,6 +121,7 @@ export class CompactedError extends LatchkeyError {
     this.compactRevision = numberOrNull(this.details['compactRevision']);
   }
 }
+brandError(CompactedError, 'CompactedError');
 
 /** A value breaks a schema, or a new schema is broken by present values. Nothing was written. */
 export class SchemaViolationError extends LatchkeyError {
@@ -125,6 +135,7 @@ export class SchemaViolationError extends LatchkeyError {
     this.violations = Array.isArray(violations) ? violations : [];
   }
 }
+brandError(SchemaViolationError, 'SchemaViolationError');
 
 /** An argument is invalid. `field` names it, if it is known. */
 export class InvalidArgumentError extends LatchkeyError {
@@ -137,6 +148,7 @@ export class InvalidArgumentError extends LatchkeyError {
     this.field = typeof field === 'string' ? field : null;
   }
 }
+brandError(InvalidArgumentError, 'InvalidArgumentError');
 
 /** HTTP 401: the token or certificate is missing, unknown, expired or revoked. */
 export class UnauthenticatedError extends LatchkeyError {
@@ -146,6 +158,7 @@ export class UnauthenticatedError extends LatchkeyError {
     super('UNAUTHENTICATED', message, info);
   }
 }
+brandError(UnauthenticatedError, 'UnauthenticatedError');
 
 /** HTTP 403: the credentials are valid, but no role of theirs permits the call. */
 export class PermissionDeniedError extends LatchkeyError {
@@ -155,6 +168,7 @@ export class PermissionDeniedError extends LatchkeyError {
     super('PERMISSION_DENIED', message, info);
   }
 }
+brandError(PermissionDeniedError, 'PermissionDeniedError');
 
 /** `close()` was called. */
 export class ClientClosedError extends LatchkeyError {
@@ -164,6 +178,7 @@ export class ClientClosedError extends LatchkeyError {
     super('CLIENT_CLOSED', message);
   }
 }
+brandError(ClientClosedError, 'ClientClosedError');
 
 /** The error class of a node's answer. */
 export function errorFromBody(body: ErrorBody): LatchkeyError {

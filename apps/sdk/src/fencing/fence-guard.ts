@@ -1,3 +1,4 @@
+import { brandError } from '../errors/error-brand.js';
 import { LatchkeyError } from '../errors/latchkey-error.js';
 
 /** Creates the table that remembers the newest token of each resource. Run it once, in the database that holds what the locks protect. */
@@ -30,6 +31,7 @@ export class StaleFencingTokenError extends LatchkeyError {
     });
   }
 }
+brandError(StaleFencingTokenError, 'StaleFencingTokenError');
 
 /**
  * Throws if a higher token was seen for the resource, and otherwise records this one. Call it inside the transaction that writes, before

@@ -1,5 +1,6 @@
 import { MAX_REASON_BYTES } from '@latchkey/contracts';
 import { inBackground } from '../../background.js';
+import { brandError } from '../../errors/error-brand.js';
 import { SchemaViolationError } from '../../errors/latchkey-error.js';
 import { detached } from '../../locks/call-chain.js';
 import type { Candidate, Findings } from '../readers/reader.js';
@@ -26,6 +27,7 @@ type Validated<Value> = {
 export class HookError extends Error {
   override readonly name = 'HookError';
 }
+brandError(HookError, 'HookError');
 
 /**
  * Calls the application's validator and hooks, and describes their failures for the cluster. A message can quote a secret in any

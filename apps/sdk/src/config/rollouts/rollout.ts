@@ -1,4 +1,5 @@
 import type { ConfigWarning, RolloutPlan, RolloutStatus } from '@latchkey/contracts';
+import { brandError } from '../../errors/error-brand.js';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
 import { configDiff, type ConfigChangeOptions, type ConfigDifference } from '../config-changes.js';
@@ -30,6 +31,7 @@ export class RolloutAbortedError extends LatchkeyError {
     });
   }
 }
+brandError(RolloutAbortedError, 'RolloutAbortedError');
 
 /** A handle of a running or recent roll-out. The cluster drives it, whether or not this client stays. */
 export class Rollout {

@@ -1,4 +1,5 @@
 import { DEFAULT_ROLLOUT_TIMEOUT_MS, type ReaderStatus } from '@latchkey/contracts';
+import { brandError } from '../../errors/error-brand.js';
 import { InvalidArgumentError, LatchkeyError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
 import type { ConfigParts } from '../config-parts.js';
@@ -47,6 +48,7 @@ export class NotAcceptedError extends LatchkeyError {
     });
   }
 }
+brandError(NotAcceptedError, 'NotAcceptedError');
 
 export async function waitForInstances(
   parts: ConfigParts,
