@@ -126,6 +126,7 @@ export class ClientCore {
       sessions: this.#sessions,
       sessionTtlMs,
       sessionNeeded,
+      isAbandoned: (lease) => granter.abandoned.has(lease),
       whyUnanswered: () => this.describeEndpoints(),
     });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.#sessions, sessionTtlMs });
@@ -312,6 +313,9 @@ export class ClientCore {
   }
 
   #sessionChanged(lease: KeptLease | null): void {
+    const { maxStallMs = Infinity, sessionTtlMs } = this.settings;
+    const policy = { maxStallMs, sessionTtlMs, session: lease?.id ?? null, instance: this.instance };
+    this.platform.heartbeat.setStallPolicy?.(policy);
     this.#registrar?.sessionChanged(lease?.id ?? null);
     this.requests.setSession(lease?.id ?? null);
     this.config.readers.sessionChanged(lease);

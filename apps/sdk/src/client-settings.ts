@@ -7,6 +7,7 @@ export type ClientSettings = {
   /** A function, so that logging a client does not print them. */
   readonly credentials?: () => Credentials;
   readonly sessionTtlMs: number;
+  readonly maxStallMs?: number | undefined;
   readonly clientName: string | null;
   /** Registered with each session. */
   readonly instance?: InstanceInfo;

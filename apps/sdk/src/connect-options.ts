@@ -10,6 +10,8 @@ import { optionCheck } from './option-warnings.js';
 
 export const DEFAULT_SESSION_TTL_MS = 10_000;
 export const DEFAULT_REQUEST_TIMEOUT_MS = 10_000;
+/** Catches a number of seconds. */
+const MIN_MAX_STALL_MS = 100;
 
 export type ConnectOptions = {
   /** One or more nodes: `http://host:7301`, `host:7301`, `https://proxy/path`. Any of them will do. */
@@ -20,6 +22,11 @@ export type ConnectOptions = {
   readonly tls?: TlsOptions | undefined;
   /** Time without a renewal after which this client's locks expire. Default 10,000. */
   readonly sessionTtlMs?: number;
+  /**
+   * Stops renewing once the main thread has been blocked for this long, so that others take over from a hung process.
+   * At least 100. Default: no limit, as with `Infinity`.
+   */
+  readonly maxStallMs?: number | undefined;
   /** Names this instance wherever its session appears. At most 128 characters. Default: the application's package or script name. */
   readonly clientName?: string;
   /** Up to 16 labels of this instance, such as `{ zone: 'eu-1' }`. A roll-out can choose its first canaries by them. */
@@ -39,6 +46,7 @@ const checkOptions = optionCheck<ConnectOptions>('connect', {
   token: true,
   tls: true,
   sessionTtlMs: true,
+  maxStallMs: true,
   clientName: true,
   labels: true,
   requestTimeoutMs: true,
@@ -54,6 +62,9 @@ export function readSettings(options: ConnectOptions): ClientSettings {
   if (!Number.isInteger(sessionTtlMs) || sessionTtlMs < MIN_LEASE_TTL_MS || sessionTtlMs > MAX_LEASE_TTL_MS) {
     throw invalid('sessionTtlMs', `must be whole milliseconds from ${MIN_LEASE_TTL_MS} to ${MAX_LEASE_TTL_MS}`);
   }
+  const { maxStallMs } = options;
+  if (maxStallMs !== undefined && !(typeof maxStallMs === 'number' && maxStallMs >= MIN_MAX_STALL_MS))
+    throw invalid('maxStallMs', `must be a number of milliseconds, at least ${MIN_MAX_STALL_MS}`);
   if (!Number.isFinite(requestTimeoutMs) || requestTimeoutMs <= 0)
     throw invalid('requestTimeoutMs', 'must be positive');
   if (options.platform !== undefined && typeof options.platform?.connect !== 'function')
@@ -70,6 +81,7 @@ export function readSettings(options: ConnectOptions): ClientSettings {
     credentials: () => credentials,
     endpoints,
     sessionTtlMs,
+    maxStallMs,
     requestTimeoutMs,
     waitForCluster: options.waitForCluster,
     clientName,

@@ -9,6 +9,7 @@ export {
   MAX_HELD_TOKENS,
   MAX_IDEMPOTENCY_KEY_CHARACTERS,
   MAX_KEY_BYTES,
+  MAX_LABELS,
   MAX_LAYERS,
   MAX_LEASE_TTL_MS,
   MAX_LISTED_INSTANCES,
@@ -150,7 +151,7 @@ export type {
 export { SECRET_MASK, storedSecretBytes } from './secrets.js';
 export { onlyRevision, type Precondition } from './precondition.js';
 export { isPlainWrite } from './validation/check-config.js';
-export { checkLabels, type InstanceInfo, type Labels } from './instance.js';
+export { checkLabels, STALLED_LABEL, type InstanceInfo, type Labels } from './instance.js';
 export type { INSTANCE_OPERATIONS, ListedInstance } from './operations/instances.js';
 export type {
   ParticipantState,

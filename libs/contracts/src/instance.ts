@@ -21,6 +21,9 @@ export type InstanceInfo = {
   readonly labels: Labels;
 };
 
+/** The label that an instance has while its main thread is blocked. Its value is the time since when, in ISO 8601. */
+export const STALLED_LABEL = 'latchkey/stalled-since';
+
 const LABEL_NAME = /^[A-Za-z0-9][\w./-]*$/;
 
 const INSTANCE_FIELDS = new Set(['name', 'host', 'pid', 'version', 'labels']);

@@ -1,5 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { spawn } from 'node:child_process';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type * as Sdk from '@latchkey/sdk';
+import { connect as connectHere } from '@latchkey/sdk';
+import { runCli } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 
 /** The worker must start and connect within it, also on a busy machine. */
@@ -26,5 +29,52 @@ describe('heartbeat from a worker thread', () => {
     } finally {
       await Promise.all([holder.close(), other.close()]);
     }
+  });
+});
+
+describe('a leader whose main thread hangs', () => {
+  /** It hangs until its standard input ends. */
+  async function startHungLeader(options: Sdk.ConnectOptions) {
+    const script = `
+      import { readFileSync } from 'node:fs';
+      import { connect } from '${BUILT_SDK}';
+      const client = await connect(${JSON.stringify({ ...options, clientName: 'hung', sessionTtlMs: SESSION_TTL_MS })});
+      await client.lease({ ttlMs: ${SESSION_TTL_MS} });
+      const leadership = await client.election('boss').campaign('hung');
+      console.log('leading');
+      readFileSync(0);
+      console.log(leadership.remainingMs > 0 ? 'still leading' : 'deposed');
+      await client.lock('next').acquire();
+      console.log('working');`;
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', script]);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const leader = { stdout: '', stderr: '', wake: () => child.stdin.end() };
+    for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (text) => (leader[name] += text));
+    await expect.poll(() => leader.stdout).toContain('leading');
+    return leader;
+  }
+
+  it('goes on leading by default, and is shown on stderr and by instances', async () => {
+    await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+    const { endpoints } = cluster;
+    const leader = await startHungLeader({ endpoints });
+    const listed = async () => (await runCli(endpoints, ['instances'])).stdout;
+    await expect.poll(() => leader.stderr).toMatch(/LATCHKEY_STALLED.*set maxStallMs/);
+    await expect.poll(listed).toContain('latchkey/stalled-since=');
+    leader.wake();
+    await expect.poll(() => leader.stdout).toContain('still leading');
+    await expect.poll(listed).not.toContain('stalled');
+  });
+
+  it('loses all its leases after maxStallMs, knows that on waking, and works again', async () => {
+    await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+    const { endpoints } = cluster;
+    const leader = await startHungLeader({ endpoints, maxStallMs: 1_000 });
+    await using other = await connectHere({ endpoints });
+    await other.election('boss').campaign('other', { waitMs: 30_000 });
+    expect(leader.stderr).toContain('exceeds maxStallMs');
+    await expect.poll(async () => (await fetch(`${endpoints[0]}/v1/leases`)).json()).toMatchObject({ leases: [{}] });
+    leader.wake();
+    await expect.poll(() => leader.stdout).toContain('deposed\nworking');
   });
 });

@@ -5,14 +5,15 @@ import { namesOf, type EntryRequest } from './entry-request.js';
 const MAX_SHOWN_OWNER_CHARACTERS = 200;
 
 type Refusal = Pick<LockHeldError, 'code' | 'details'>;
+type OwnLeases = { readonly ownLease: string | undefined; readonly isAbandoned: (lease: string) => boolean };
 
 /** The error for a request that was not granted, naming the lock and, if `details.holder` is given, its holder. */
-export function lockHeldError(request: EntryRequest, { code, details }: Refusal, ownLease?: string): LockHeldError {
+export function lockHeldError(request: EntryRequest, { code, details }: Refusal, own: OwnLeases): LockHeldError {
   const names = namesOf(request).map((name) => JSON.stringify(name));
   const subject = `${request.space === 'locks' ? 'lock' : 'election'} ${names.join(' or ')}`;
   // The wire contract of both codes. Nodes before 0.3 name no holder after a wait.
   const holder: Partial<WireQueueEntry> | null = details['holder'] ?? null;
-  const held = `is held by ${describeHolder(holder, ownLease)}`;
+  const held = `is held by ${describeHolder(holder, own)}`;
   const isAfterWait = code === 'LOCK_WAIT_TIMEOUT';
   return new LockHeldError(isAfterWait ? `timed out waiting: ${subject} ${held}` : `${subject} ${held}`, {
     code: isAfterWait ? code : 'LOCK_HELD',
@@ -20,14 +21,18 @@ export function lockHeldError(request: EntryRequest, { code, details }: Refusal,
   });
 }
 
-function describeHolder(holder: Partial<WireQueueEntry> | null, ownLease: string | undefined): string {
+function describeHolder(holder: Partial<WireQueueEntry> | null, { ownLease, isAbandoned }: OwnLeases): string {
   if (holder === null) return 'another caller';
   const { owner = null, instance = null, lease, fencingToken } = holder;
   // Quoted, because another client chose this text and it may end up in a log.
   const where =
     instance === null ? '' : `, instance ${JSON.stringify(`${instance.name}@${instance.host}[${instance.pid}]`)}`;
   const facts = `lease ${lease}, fencing token ${fencingToken}${where}`;
-  const caller = lease === ownLease ? 'another caller of this client' : 'another client';
+  const caller = isAbandoned(lease ?? '')
+    ? 'a session that this client has lost'
+    : lease === ownLease
+      ? 'another caller of this client'
+      : 'another client';
   // An election's owner is the leader's value, as bytes.
   if (owner === null || ArrayBuffer.isView(owner)) return `${caller} (${facts})`;
   return `${JSON.stringify(owner).slice(0, MAX_SHOWN_OWNER_CHARACTERS)}, ${caller} (${facts})`;

@@ -47,6 +47,7 @@ export type QueueClientParts = {
   readonly sessionNeeded: () => void;
   /** The state of each endpoint, for the message of a time-out. */
   readonly whyUnanswered: () => string;
+  readonly isAbandoned: (lease: string) => boolean;
   readonly sessions: Pick<SessionKeeper, 'live' | 'whenReady'>;
 };
 
@@ -197,7 +198,7 @@ export class QueueClient {
     }
     if (guard !== null) return guard;
     const code = waitMs === 0 ? 'LOCK_HELD' : 'LOCK_WAIT_TIMEOUT';
-    throw lockHeldError(request, { code, details: { holder } }, this.#lease?.id);
+    throw lockHeldError(request, { code, details: { holder } }, { ...this.parts, ownLease: this.#lease?.id });
   }
 
   #ownHolder({ space, name }: EntryTarget): WireQueueEntry | undefined {
@@ -272,7 +273,8 @@ export class QueueClient {
           `${request.name}: this kind of lock needs Latchkey 0.2 on every node`,
           { cause: error },
         );
-      if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) throw lockHeldError(request, error, lease.id);
+      if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT'))
+        throw lockHeldError(request, error, { ...this.parts, ownLease: lease.id });
       if (hasCode(error, ...CLEAN_REFUSALS)) throw error;
       if (signal?.aborted === true) throw new UnsettledEntry(lease, signal.reason);
       // Taken away while it waited; or the answer to an earlier sending was lost, and said that the wait was over.
@@ -307,6 +309,7 @@ export class QueueClient {
         grant.guard.leave();
       },
     });
+    if (request.kind?.lockDelayMs !== undefined) lease.mayHaveLockDelay = true;
     grant.guard.state = 'held';
     if (grant.guard !== NO_GUARD) grant.guard.holder = entry;
     this.#endWithLease(lease);

@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import type { FromHeartbeatWorker, HeartbeatCommand, HeartbeatTarget, ToHeartbeatWorker } from './heartbeat.worker.js';
 
 type ThreadListener = {
-  readonly gone: (leaseId: string) => void;
+  readonly gone: (leaseId: string, reason?: string) => void;
   readonly failed: (cause: unknown) => void;
 };
 
@@ -20,9 +20,10 @@ export class HeartbeatThread {
   private constructor(script: URL | string) {
     // Without the application's flags (--inspect, --import of a loader): it needs none of them.
     this.#worker = new Worker(script, { eval: typeof script === 'string', execArgv: [], name: 'latchkey-heartbeat' });
-    this.#worker.on('message', ({ clientId, goneLeaseId }: FromHeartbeatWorker) =>
-      this.#listeners.get(clientId)?.gone(goneLeaseId),
-    );
+    this.#worker.on('message', (message: FromHeartbeatWorker) => {
+      if (message === 'ping') this.#worker.postMessage('pong' satisfies ToHeartbeatWorker);
+      else this.#listeners.get(message.clientId)?.gone(message.goneLeaseId, message.reason);
+    });
     this.#worker.on('error', (error) => this.#fail(error));
     this.#worker.on('exit', (code) => this.#fail(`exit code ${code}`));
     // The client's own connection keeps the process alive, not the heartbeat.

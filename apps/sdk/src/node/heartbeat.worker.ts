@@ -1,8 +1,14 @@
+import { write } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
 import type { Credentials } from '../credentials/credentials.js';
+import type { StallPolicy } from '../ports/heartbeat.js';
 import { LeaseRenewer } from '../session/lease-renewer.js';
+import { StallGuard } from '../session/stall-guard.js';
 import { nodeClock } from './node-clock.js';
 import { createSocketConnector } from './socket-connector.js';
+
+const STANDARD_ERROR = 2;
+const PING_INTERVAL_MS = 250;
 
 /** How the heartbeat thread connects for one client. */
 export type HeartbeatTarget = {
@@ -17,20 +23,32 @@ export type HeartbeatCommand =
   | { readonly type: 'keep'; readonly leaseId: string; readonly ttlMs: number; readonly sentAt: SharedArrayBuffer }
   | { readonly type: 'credentials'; readonly credentials: Credentials }
   | { readonly type: 'history'; readonly historyId: string | null }
+  | { readonly type: 'stallPolicy'; readonly policy: StallPolicy }
   | { readonly type: 'drop'; readonly leaseId: string }
   | { readonly type: 'close' };
 
-export type ToHeartbeatWorker = HeartbeatCommand & { readonly clientId: number };
+export type ToHeartbeatWorker = (HeartbeatCommand & { readonly clientId: number }) | 'pong';
 
-export type FromHeartbeatWorker = { readonly clientId: number; readonly goneLeaseId: string };
+export type FromHeartbeatWorker =
+  { readonly clientId: number; readonly goneLeaseId: string; readonly reason: string | undefined } | 'ping';
 
-type Client = { readonly renewer: LeaseRenewer; readonly sentAt: Map<string, BigInt64Array> };
+type Client = {
+  readonly renewer: LeaseRenewer;
+  readonly sentAt: Map<string, BigInt64Array>;
+  readonly stalls: StallGuard;
+};
 
 /** Clients share only the thread: each has its own connection and credentials. */
 const clients = new Map<number, Client>();
+/** How long the last ping has been waiting for the main thread. Null if it has responded. */
+let stalledMs: number | null = null;
 
 function open(clientId: number, { endpoints, clientName, credentials }: HeartbeatTarget): void {
   const sentAt = new Map<string, BigInt64Array>();
+  const gone = (leaseId: string, reason?: string): void => {
+    sentAt.delete(leaseId);
+    parentPort?.postMessage({ clientId, goneLeaseId: leaseId, reason } satisfies FromHeartbeatWorker);
+  };
   const renewer = new LeaseRenewer({
     endpoints,
     credentials,
@@ -41,16 +59,39 @@ function open(clientId: number, { endpoints, clientName, credentials }: Heartbea
       const cell = sentAt.get(leaseId);
       if (cell !== undefined) Atomics.store(cell, 0, BigInt(Math.floor(sentAtMs * 1e6)));
     },
-    gone: (leaseId) => {
-      sentAt.delete(leaseId);
-      parentPort?.postMessage({ clientId, goneLeaseId: leaseId } satisfies FromHeartbeatWorker);
+    gone,
+  });
+  const stalls = new StallGuard({
+    // `process.stderr` goes through the main thread, and a synchronous write to a full pipe would stop the renewals.
+    print: (line) =>
+      write(STANDARD_ERROR, `(node:${process.pid}) [LATCHKEY_STALLED] LatchkeyWarning: ${line}\n`, () => undefined),
+    register: (lease, instance) => renewer.announce({ op: 'instanceRegister', lease, instance }),
+    stopRenewals: (reason) => {
+      for (const leaseId of sentAt.keys()) {
+        renewer.drop(leaseId);
+        gone(leaseId, reason);
+      }
     },
   });
-  clients.set(clientId, { renewer, sentAt });
+  clients.set(clientId, { renewer, sentAt, stalls });
   renewer.start();
 }
 
+/** Counts intervals instead of reading the clock, so a pause of the whole process is not taken for a stall. */
+function checkMainThread(): void {
+  if (stalledMs === null) {
+    stalledMs = 0;
+    return parentPort?.postMessage('ping' satisfies FromHeartbeatWorker);
+  }
+  stalledMs += PING_INTERVAL_MS;
+  for (const { stalls } of clients.values()) stalls.stalled(stalledMs, Date.now());
+}
+
 function handle(message: ToHeartbeatWorker): void {
+  if (message === 'pong') {
+    stalledMs = null;
+    return clients.forEach(({ stalls }) => stalls.resumed());
+  }
   if (message.type === 'open') return open(message.clientId, message.target);
   const client = clients.get(message.clientId);
   if (client === undefined) return;
@@ -62,6 +103,8 @@ function handle(message: ToHeartbeatWorker): void {
       return client.renewer.setCredentials(message.credentials);
     case 'history':
       return client.renewer.setHistory(message.historyId);
+    case 'stallPolicy':
+      return void (client.stalls.policy = message.policy);
     case 'drop':
       client.sentAt.delete(message.leaseId);
       return client.renewer.drop(message.leaseId);
@@ -72,3 +115,4 @@ function handle(message: ToHeartbeatWorker): void {
 }
 
 parentPort?.on('message', handle);
+setInterval(checkMainThread, PING_INTERVAL_MS);

@@ -1,5 +1,5 @@
 import type { Credentials } from '../credentials/credentials.js';
-import type { Heartbeat, RenewalClock } from '../ports/heartbeat.js';
+import type { Heartbeat, RenewalClock, StallPolicy } from '../ports/heartbeat.js';
 import { HeartbeatThread, type ThreadHandle } from './heartbeat-thread.js';
 import type { HeartbeatTarget } from './heartbeat.worker.js';
 
@@ -12,7 +12,7 @@ export type WorkerHeartbeatParts = HeartbeatTarget & {
 
 /** Renewals from the heartbeat thread, so that a busy event loop does not lose the session. */
 export class WorkerHeartbeat implements Heartbeat {
-  onGone: ((leaseId: string) => void) | null = null;
+  onGone: Heartbeat['onGone'] = null;
   readonly #worker: ThreadHandle;
   readonly #kept = new Map<string, { readonly ttlMs: number; readonly sentAt: BigInt64Array }>();
   readonly #fallbackClocks = new Map<string, RenewalClock>();
@@ -25,7 +25,7 @@ export class WorkerHeartbeat implements Heartbeat {
     this.#createFallback = fallback;
     this.#credentials = target.credentials;
     this.#worker = HeartbeatThread.join(script, target, {
-      gone: (leaseId) => this.onGone?.(leaseId),
+      gone: (leaseId, reason) => this.onGone?.(leaseId, reason),
       failed: (cause) => this.#fallBack(cause),
     });
   }
@@ -66,6 +66,10 @@ export class WorkerHeartbeat implements Heartbeat {
     this.#historyId = historyId;
     if (this.#fallback === null) this.#worker.post({ type: 'history', historyId });
     else this.#fallback.setHistory?.(historyId);
+  }
+
+  setStallPolicy(policy: StallPolicy): void {
+    if (this.#fallback === null) this.#worker.post({ type: 'stallPolicy', policy });
   }
 
   close(): void {

@@ -1,3 +1,4 @@
+import type { InstanceInfo } from '@latchkey/contracts';
 import type { Credentials } from '../credentials/credentials.js';
 
 /** When a lease was last renewed, readable at any moment, even while this thread is too busy to hear about it. */
@@ -6,16 +7,27 @@ export interface RenewalClock {
   lastSentAtMs(): number;
 }
 
+export type StallPolicy = {
+  /** Infinity if renewals never stop. */
+  readonly maxStallMs: number;
+  readonly sessionTtlMs: number;
+  /** The lease whose instance shows a stall. */
+  readonly session: string | null;
+  readonly instance: InstanceInfo | null;
+};
+
 /** Renews leases, from wherever it runs, until told to stop. */
 export interface Heartbeat {
-  /** A node answered that the lease does not exist. */
-  onGone: ((leaseId: string) => void) | null;
+  /** A node answered that the lease does not exist, or the heartbeat has given it up for `reason`. */
+  onGone: ((leaseId: string, reason?: string) => void) | null;
   keep(leaseId: string, ttlMs: number): RenewalClock;
   drop(leaseId: string): void;
   /** Reconnects with these. */
   setCredentials(credentials: Credentials): void;
   /** Renews only at nodes that serve this history. Null also allows nodes that announce none. */
   setHistory?(historyId: string | null): void;
+  /** Absent where renewals stop with the main thread anyway. */
+  setStallPolicy?(policy: StallPolicy): void;
   close(): void;
   /** Where it runs now. */
   readonly thread: 'worker' | 'main';

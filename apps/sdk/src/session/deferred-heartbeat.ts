@@ -1,12 +1,13 @@
 import type { Credentials } from '../credentials/credentials.js';
-import type { Heartbeat, RenewalClock } from '../ports/heartbeat.js';
+import type { Heartbeat, RenewalClock, StallPolicy } from '../ports/heartbeat.js';
 
 /** Stands in for a heartbeat until `start` creates it. A thread costs more than all the rest of a client. */
 export class DeferredHeartbeat implements Heartbeat {
-  onGone: ((leaseId: string) => void) | null = null;
+  onGone: Heartbeat['onGone'] = null;
   readonly #leases = new Map<string, { readonly ttlMs: number; clock: RenewalClock | undefined }>();
   #started: Heartbeat | null = null;
   #historyId: string | null = null;
+  #stallPolicy: StallPolicy | null = null;
   #isClosed = false;
 
   constructor(
@@ -27,7 +28,8 @@ export class DeferredHeartbeat implements Heartbeat {
     if (this.#started !== null || this.#isClosed) return;
     this.#started = this.create(this.credentials);
     if (this.#historyId !== null) this.#started.setHistory?.(this.#historyId);
-    this.#started.onGone = (leaseId) => this.onGone?.(leaseId);
+    if (this.#stallPolicy !== null) this.#started.setStallPolicy?.(this.#stallPolicy);
+    this.#started.onGone = (leaseId, reason) => this.onGone?.(leaseId, reason);
     for (const [leaseId, lease] of this.#leases) lease.clock = this.#started.keep(leaseId, lease.ttlMs);
   }
 
@@ -50,6 +52,11 @@ export class DeferredHeartbeat implements Heartbeat {
   setHistory(historyId: string | null): void {
     this.#historyId = historyId;
     this.#started?.setHistory?.(historyId);
+  }
+
+  setStallPolicy(policy: StallPolicy): void {
+    this.#stallPolicy = policy;
+    this.#started?.setStallPolicy?.(policy);
   }
 
   close(): void {

@@ -22,6 +22,8 @@ export type KeptLeaseParts = {
 export class KeptLease {
   readonly id: string;
   readonly ttlMs: number;
+  /** False while it is certain that no lock with a delay was held under it. */
+  mayHaveLockDelay = true;
   #state: 'live' | 'lost' | 'ended' = 'live';
   #timer: Timer | null = null;
   #jeopardyReported = false;
@@ -49,6 +51,11 @@ export class KeptLease {
     const renewedAtMs = this.#lastRenewalMs();
     const suspendedMs = this.parts.suspends.since(renewedAtMs)?.gapMs ?? 0;
     return Math.max(0, leaseDeadlineMs(renewedAtMs, this.ttlMs) - suspendedMs - this.parts.clock.nowMs());
+  }
+
+  /** The cluster keeps the lease at least until then. It is fixed when the lease is lost. */
+  get earliestExpiryMs(): number {
+    return this.#lastRenewalMs() + this.ttlMs;
   }
 
   /** Renews at once, and sets the timer again: a suspend brings the deadline forward. */
@@ -79,6 +86,7 @@ export class KeptLease {
   lose(reason: string): void {
     if (this.#state !== 'live') return;
     this.#state = 'lost';
+    this.#confirmedAtMs = this.#lastRenewalMs();
     this.#timer?.cancel();
     const error = new SessionLostError(`lease ${this.id} is lost: ${reason}`, { details: { lease: this.id } });
     this.#loss = error;

@@ -2,6 +2,7 @@ import { ClientClosedError, hasCode } from '../errors/latchkey-error.js';
 import type { Clock } from '../ports/clock.js';
 import type { Heartbeat } from '../ports/heartbeat.js';
 import type { RequestPort } from '../requests/request-port.js';
+import { AbandonedLeases } from './abandoned-leases.js';
 import { KeptLease } from './kept-lease.js';
 import { SuspendDetector } from './suspend-detector.js';
 
@@ -15,12 +16,14 @@ export type LeaseGranterParts = {
 
 /** Makes leases and keeps them alive. Knows every live one by id. */
 export class LeaseGranter {
+  readonly abandoned: AbandonedLeases;
   readonly #leases = new Map<string, KeptLease>();
   readonly #suspends: SuspendDetector;
   #closed = false;
 
   constructor(private readonly parts: LeaseGranterParts) {
-    parts.heartbeat.onGone = (leaseId) => this.gone(leaseId);
+    parts.heartbeat.onGone = (leaseId, reason) => this.gone(leaseId, reason);
+    this.abandoned = new AbandonedLeases(parts.requests, parts.clock);
     this.#suspends = new SuspendDetector(parts.clock, () => this.reconfirm());
   }
 
@@ -62,7 +65,10 @@ export class LeaseGranter {
         continue;
       }
       this.#leases.set(id, lease);
-      lease.onLost(() => this.#forget(id));
+      lease.onLost(() => {
+        this.#forget(id);
+        this.abandoned.add(lease);
+      });
       return lease;
     }
   }
@@ -85,12 +91,13 @@ export class LeaseGranter {
   close(): void {
     this.#closed = true;
     this.#suspends.stop();
+    this.abandoned.close();
     for (const lease of this.live) lease.end();
     this.#leases.clear();
   }
 
-  gone(leaseId: string): void {
-    this.#leases.get(leaseId)?.lose('lease not found or expired');
+  gone(leaseId: string, reason: string = 'lease not found or expired'): void {
+    this.#leases.get(leaseId)?.lose(reason);
   }
 
   get live(): readonly KeptLease[] {

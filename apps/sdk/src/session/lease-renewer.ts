@@ -1,4 +1,4 @@
-import { MAX_REQUESTS_PER_FRAME, type ErrorBody, type ResponseFrame } from '@latchkey/contracts';
+import { MAX_REQUESTS_PER_FRAME, type ClientRequest, type ErrorBody, type ResponseFrame } from '@latchkey/contracts';
 import { PinnedIdentity } from '../connection/cluster-identity.js';
 import { FailoverConnection } from '../connection/failover-connection.js';
 import type { Clock, Timer } from '../ports/clock.js';
@@ -50,6 +50,7 @@ export class LeaseRenewer {
   readonly #connection: FailoverConnection;
   readonly #late: LateResponses;
   readonly #identity = new PinnedIdentity();
+  #announcement: { readonly request: ClientRequest; id: number | null } | null = null;
   #connected = false;
   #lastId = 0;
   #refusals = 0;
@@ -84,6 +85,12 @@ export class LeaseRenewer {
     const lease = this.#leases.get(id);
     this.#leases.delete(id);
     if (lease !== undefined && lease.requestId !== null) this.#byRequest.delete(lease.requestId);
+  }
+
+  /** Sends an idempotent request now, and with each renewal until it succeeds or is refused. It replaces an earlier one. */
+  announce(request: ClientRequest): void {
+    this.#announcement = { request, id: null };
+    this.#sendAnnouncement();
   }
 
   setCredentials(credentials: Credentials): void {
@@ -122,6 +129,7 @@ export class LeaseRenewer {
 
   #onResponses(frame: ResponseFrame): void {
     for (const [id, ok, payload] of frame) {
+      if (id === this.#announcement?.id && (ok === 1 || payload.retry === 'never')) this.#announcement = null;
       const lease = this.#byRequest.get(id);
       if (lease === undefined) continue;
       this.#byRequest.delete(id);
@@ -179,7 +187,14 @@ export class LeaseRenewer {
     });
     for (let start = 0; start < requests.length; start += MAX_REQUESTS_PER_FRAME)
       this.#connection.send([0, null, requests.slice(start, start + MAX_REQUESTS_PER_FRAME)]);
+    this.#sendAnnouncement();
     return wakeMs;
+  }
+
+  #sendAnnouncement(): void {
+    if (this.#announcement === null || !this.#connected) return;
+    const id = (this.#announcement.id = ++this.#lastId);
+    this.#connection.send([0, null, [[id, this.#announcement.request]]]);
   }
 
   #wake(): void {

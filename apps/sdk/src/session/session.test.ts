@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SessionLostError, UnavailableError } from '../errors/latchkey-error.js';
+import type { Connector } from '../ports/connector.js';
 import {
   A_MOMENT_MS,
   ClientWorld,
@@ -10,6 +11,7 @@ import {
 } from '../test-support/client-world.js';
 import { refusal } from '../test-support/fake-store.js';
 import { leaseDeadlineMs } from './lease-deadline.js';
+import { MainThreadHeartbeat } from './main-thread-heartbeat.js';
 
 const HOURS_MS = 2 * 60 * 60 * 1000;
 /** The longest pause between two attempts to connect, and some. */
@@ -99,8 +101,30 @@ describe('session', () => {
     expect(lock.remainingMs).toBe(0);
   });
 
-  it('counts from the sending of a renewal, not from its answer', () => {
-    expect(leaseDeadlineMs(0, SESSION_TTL_MS)).toBeLessThan(SESSION_TTL_MS);
+  it('counts from the sending of a renewal, not from its answer', async () => {
+    const world = new ClientWorld();
+    const answerDelayMs = 1_000;
+    const connector: Connector = {
+      open: (endpoint, listener) =>
+        world.cluster.open(endpoint, {
+          ...listener,
+          responses: (frame) => void world.clock.setTimer(answerDelayMs, () => listener.responses(frame)),
+        }),
+    };
+    const core = world.makeCore(
+      new MainThreadHeartbeat({ endpoints: world.endpoints, clock: world.clock, connector, random: () => 0 }),
+    );
+    await world.finish(core.open());
+    await world.clock.advance(SESSION_TTL_MS);
+    let longestMs = 0;
+    for (let elapsedMs = 0; elapsedMs < SESSION_TTL_MS; elapsedMs += A_MOMENT_MS) {
+      await world.clock.advance(A_MOMENT_MS);
+      longestMs = Math.max(longestMs, core.session?.remainingMs ?? 0);
+    }
+    // Less the margin of 20 ms and 1 %.
+    const boundMs = SESSION_TTL_MS - answerDelayMs - 120;
+    expect(longestMs).toBeLessThanOrEqual(boundMs);
+    expect(longestMs).toBeGreaterThan(boundMs - 2 * A_MOMENT_MS);
   });
 
   it('is not renewed any longer once it is lost, so that nobody waits for a zombie (FAILURE-MODES 43)', async () => {

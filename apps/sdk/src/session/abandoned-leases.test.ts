@@ -1,0 +1,59 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { startCluster } from '../../../../libs/testing/src/in-process-cluster.js';
+import { CORES } from '../client-internals.js';
+
+const TTL_MS = 20_000;
+const RECOVERY_MS = 4_000;
+
+async function start() {
+  let seed = 1;
+  const cluster = await startCluster(
+    {},
+    { time: 'manual', random: () => (seed = (seed * 16_807) % 2_147_483_647) / 2 ** 31 },
+  );
+  onTestFinished(() => cluster.close());
+  const client = await cluster.connect({ sessionTtlMs: TTL_MS });
+  const outage = async () => {
+    const killed = [await cluster.killLeader(), await cluster.killLeader()];
+    await cluster.advanceTime(TTL_MS + 2_000);
+    for (const id of killed) await cluster.restart(id);
+    await cluster.advanceTime(RECOVERY_MS);
+  };
+  return { cluster, client, outage, held: async () => (await client.locks()).map(({ name }) => name) };
+}
+
+it('frees the locks, leaderships and keys of lost leases once the cluster is back', async () => {
+  const { client, outage, held } = await start();
+  await client.lock('plain').acquire();
+  await client.election('boss').campaign(1);
+  await client.kv.put('registered', '', { lease: (await client.lease({ ttlMs: TTL_MS })).id });
+  await outage();
+  expect([await held(), await client.election('boss').leader(), await client.kv.get('registered')]).toEqual([
+    [],
+    null,
+    null,
+  ]);
+});
+
+it('keeps a lock with a delay for that delay, frees the others at once, and names the lost session', async () => {
+  const { cluster, client, outage, held } = await start();
+  await client.lock('delayed', { lockDelayMs: 8_000 }).acquire();
+  await client.lock('plain').acquire();
+  await client.rwLock('shared').read();
+  await client.kv.put('registered', '', { lease: String((await client.status()).session?.id) });
+  await outage();
+  expect([await held(), await client.kv.get('registered')]).toEqual([['delayed'], null]);
+  await expect(client.lock('delayed').acquire({ waitMs: 0 })).rejects.toThrow('a session that this client has lost');
+  await cluster.advanceTime(8_000);
+  expect(await held()).toEqual([]);
+});
+
+it('leaves a holder the time that it was promised, if the session is given up early', async () => {
+  const { cluster, client, held } = await start();
+  const lock = await client.lock('plain').acquire();
+  await cluster.advanceTime(TTL_MS * 1.1);
+  const { remainingMs } = lock;
+  CORES.get(client)?.session?.lose('a release was refused');
+  await cluster.advanceTime(Math.floor(remainingMs));
+  expect(await held()).toEqual(['plain']);
+});
