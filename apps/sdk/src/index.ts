@@ -106,6 +106,7 @@ export type {
 export type {
   ConfigFileFormat,
   ConfigFormat,
+  ConfigNote,
   ConfigWarning,
   EnvNames,
   InstanceVerdict,

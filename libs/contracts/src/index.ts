@@ -148,7 +148,7 @@ export type {
   SettingSummary,
   SettingTreeEntry,
 } from './browse.js';
-export { SECRET_MASK, storedSecretBytes } from './secrets.js';
+export { SECRET_MASK, storedSecretBytes, unrevealedChanges } from './secrets.js';
 export { onlyRevision, type Precondition } from './precondition.js';
 export { isPlainWrite } from './validation/check-config.js';
 export { checkLabels, STALLED_LABEL, type InstanceInfo, type Labels } from './instance.js';
@@ -168,4 +168,4 @@ export type {
 export type { CandidateDiff, ROLLOUT_OPERATIONS } from './operations/rollouts.js';
 export { DEFAULT_BAKE_MS, DEFAULT_ROLLOUT_TIMEOUT_MS, MAX_FINDINGS_BYTES, MAX_REASON_BYTES } from './limits.js';
 export { needsReview, warned, WARNING_CODES } from './plan.js';
-export type { ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';
+export type { ConfigNote, ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';

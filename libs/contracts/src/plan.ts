@@ -31,10 +31,21 @@ export type ConfigWarning = {
   readonly message: string;
 };
 
-/** `warnings` is absent if there are none. A node before 0.4 gives none. */
-export type Warned = { readonly warnings?: readonly ConfigWarning[] };
+/**
+ * What a write did that is worth knowing, and is no mistake. `strict` ignores notes, and later releases may add codes.
+ * - `STORED_WHOLE`: a schema made an import store a map as one setting.
+ * - `SECRET_KEPT`: a value given in plain text belongs to a secret, and is not stored as plain text.
+ * - `SECRET_ENDED`: a secret becomes plain text.
+ */
+export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 
-export const warned = (warnings: readonly ConfigWarning[] = []): Warned => (warnings.length === 0 ? {} : { warnings });
+/** Each is absent if there are none. A node before 0.4 gives no warnings, and one before 0.5 no notes. */
+export type Warned = { readonly warnings?: readonly ConfigWarning[]; readonly notes?: readonly ConfigNote[] };
+
+export const warned = (warnings: readonly ConfigWarning[] = [], notes: readonly ConfigNote[] = []): Warned => ({
+  ...(warnings.length > 0 && { warnings }),
+  ...(notes.length > 0 && { notes }),
+});
 
 /** What one instance makes of a planned change. */
 export type InstanceVerdict = Pick<InstanceInfo, 'name' | 'host' | 'pid'> & {

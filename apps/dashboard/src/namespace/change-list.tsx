@@ -27,7 +27,11 @@ export function ChangeList({ edits, children }: Props): ReactNode {
               </Text>
               <ChangeTag edit={edit} />
             </Group>
-            <Diff label={`Change of ${edit.key}`} before={shownText(edit.base)} after={editedText(edit)} />
+            <Diff
+              label={`Change of ${edit.key}`}
+              before={shownText({ ...edit.base, secret: edit.base.secret || (edit.secret && edit.base.revision > 0) })}
+              after={editedText(edit)}
+            />
             <EditWarning edit={edit} />
             {children?.(edit)}
           </Stack>

@@ -114,6 +114,11 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
   return (
     <>
       {verdicts.data === undefined && <Warnings warnings={warnings} />}
+      {plan.notes.map(({ code, message }) => (
+        <Text key={code} className="wrap" role="note">
+          {message}
+        </Text>
+      ))}
       <Text c="dimmed">{edits.length === 0 ? 'The file changes nothing.' : `${summaryOf(edits)}.`}</Text>
       {!hasSecrets && warnings.some(({ code }) => code === 'ROLLOUT_RUNNING') && (
         <Text>

@@ -1,4 +1,4 @@
-import type { ConfigWarning } from '@latchkey/contracts';
+import type { ConfigNote, ConfigWarning } from '@latchkey/contracts';
 import type * as z from 'zod';
 import type { ImportNamespaceResponse } from '../../../server/src/config/config.schemas.js';
 import type { KeyList } from '../../../server/src/kv/kv.schemas.js';
@@ -28,6 +28,7 @@ export type ImportPlan = {
   readonly fields: object;
   readonly edits: readonly Edit[];
   readonly warnings: readonly ConfigWarning[];
+  readonly notes: readonly ConfigNote[];
 };
 
 type Imported = z.output<typeof ImportNamespaceResponse>;
@@ -56,7 +57,11 @@ export async function planImport(namespace: string, file: File, options: ImportO
 async function planOf(namespace: string, fields: object): Promise<ImportPlan> {
   // Read first: if a setting changes in between, its edit has an old revision, and the node refuses it.
   const { asOf, revisions } = await revisionsOf(namespace);
-  const { changes, warningDetails: warnings = [] } = await postImport(namespace, { ...fields, dryRun: true });
+  const {
+    changes,
+    warningDetails: warnings = [],
+    notes = [],
+  } = await postImport(namespace, { ...fields, dryRun: true });
   const edits = changes.map(({ key, type, before, after, secret = false }): Edit => {
     const wasSecret = secret && before === '********';
     const json = type === 'added' || wasSecret ? null : textOf({ value: before });
@@ -64,7 +69,7 @@ async function planOf(namespace: string, fields: object): Promise<ImportPlan> {
     const base = { revision: revisions.get(key) ?? 0, asOf, json, secret: wasSecret };
     return { key, base, input: type === 'removed' ? null : input, secret };
   });
-  return { fields, edits, warnings };
+  return { fields, edits, warnings, notes };
 }
 
 export async function askAboutImport(namespace: string, { fields }: ImportPlan): Promise<Plan> {

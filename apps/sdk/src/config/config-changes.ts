@@ -2,6 +2,7 @@ import type {
   ChangeContext,
   ConfigDiffResult,
   ConfigFileFormat,
+  ConfigNote,
   ConfigWarning,
   InstanceVerdict,
   RequestOf,
@@ -49,6 +50,8 @@ export type ReviewedDiff = ConfigDiff & Partial<ConfigPlan>;
 /** What a change would do. */
 export type ConfigPlan = ConfigDiff & {
   readonly warnings: readonly ConfigWarning[];
+  /** Absent if there are none. `strict` ignores them. */
+  readonly notes?: readonly ConfigNote[];
   /** Every running instance that reads the namespace. */
   readonly instances: readonly InstanceVerdict[];
   /** No instance rejects the change or stays silent and, with `strict`, there is no warning. */

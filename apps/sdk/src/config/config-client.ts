@@ -1,4 +1,5 @@
 import {
+  unrevealedChanges,
   warned,
   type ConfigFileFormat,
   type ConfigWarning,
@@ -141,7 +142,7 @@ export class ConfigClient {
   ): Promise<ConfigWritten> {
     checkConditions(options);
     const write = { key, value, replace, ...(secret === undefined ? {} : { secret }) };
-    const { revision, warnings } =
+    const { revision, warnings, notes } =
       secret !== undefined || replace || hasChangeOptions(options)
         ? await this.#applyOne(write, options)
         : await this.requests.call({
@@ -150,7 +151,7 @@ export class ConfigClient {
             value: toJsonBytes(value),
             ...plain(options),
           });
-    return { revision, ...warned(warnings) };
+    return { revision, ...warned(warnings, notes) };
   }
 
   async delete(key: string, options: ConfigWriteOptions = {}): Promise<ConfigWritten & { readonly deleted: boolean }> {
@@ -248,10 +249,15 @@ export class ConfigClient {
     const fullKey = this.#fullKey(key);
     const { toRevision } = options;
     const isPlain = !hasChangeOptions(options) && options.rollout === undefined;
-    const { revision, rollout, warnings }: Partial<ReviewedDiff> & { readonly revision: number } & StartedRollout =
+    const {
+      revision,
+      rollout,
+      warnings,
+      notes,
+    }: Partial<ReviewedDiff> & { readonly revision: number } & StartedRollout =
       (isPlain ? await rollBackOnOlderNode(this.requests, fullKey, toRevision) : null) ??
       (await this.rollbackAll({ ...(isPlain ? { toRevision } : options), key: fullKey.slice(this.#keyPrefix.length) }));
-    return { revision, ...warned(warnings), ...(rollout === undefined ? {} : { rollout }) };
+    return { revision, ...warned(warnings, notes), ...(rollout === undefined ? {} : { rollout }) };
   }
 
   /**
@@ -288,6 +294,7 @@ export class ConfigClient {
     readonly prefix?: string;
   }): Promise<ConfigDiff> {
     const result = await this.requests.call({ ...options, op: 'configDiff', namespace: this.namespace });
+    if (!reveal) return configDiff({ ...result, changes: unrevealedChanges(result) });
     const sides = result.changes.flatMap(({ key, before, after }) =>
       [before, after].flatMap((value) => (value === null ? [] : [{ key: this.#keyPrefix + key, value }])),
     );

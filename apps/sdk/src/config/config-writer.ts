@@ -36,10 +36,10 @@ export async function applyWrites(
 ): Promise<ConfigWritten & { readonly changed: number }> {
   const { strict = false, ...context } = wireOptions(options);
   const request = { ...context, namespace: target.namespace, changes: writes.map(wireWrite) };
-  const { revision, changed, warnings } = await (needsReview({ strict }, request.changes)
+  const { revision, changed, warnings, notes } = await (needsReview({ strict }, request.changes)
     ? target.requests.call({ ...request, strict, op: 'configApply' })
     : target.requests.call({ ...request, op: 'configChange' }));
-  return { revision, changed, ...warned(warnings) };
+  return { revision, changed, ...warned(warnings, notes) };
 }
 
 export async function rehearseWrites(
@@ -72,11 +72,11 @@ export async function startRollout(
   const request = { ...context, namespace, changes: writes.map(wireWrite), rollout };
   // `rolloutStart` refuses an empty list.
   if (writes.length === 0 || !needsReview({ strict }, request.changes)) {
-    const { id, warnings } = await requests.call({ ...request, op: 'rolloutStart' });
-    return new Rollout(namespace, id, target, warnings);
+    const { id, warnings, notes } = await requests.call({ ...request, op: 'rolloutStart' });
+    return new Rollout(namespace, id, target, warnings, notes);
   }
-  const { rolloutId = 0, warnings } = await requests.call({ ...request, strict, op: 'configApply' });
-  return new Rollout(namespace, rolloutId, target, warnings);
+  const { rolloutId = 0, warnings, notes } = await requests.call({ ...request, strict, op: 'configApply' });
+  return new Rollout(namespace, rolloutId, target, warnings, notes);
 }
 
 /** The result of an import, rollback or undo. */
@@ -85,11 +85,11 @@ export function reviewedDiff(
   { rollout }: { readonly rollout?: RolloutPlan },
   result: ConfigDiffResult,
 ): ReviewedDiff & StartedRollout {
-  const { rolloutId, warnings = [], instances, accepted = false } = result;
-  const started = rolloutId === undefined ? null : new Rollout(target.namespace, rolloutId, target, warnings);
+  const { rolloutId, warnings = [], notes, instances, accepted = false } = result;
+  const started = rolloutId === undefined ? null : new Rollout(target.namespace, rolloutId, target, warnings, notes);
   return {
     ...configDiff(result),
-    ...warned(warnings),
+    ...warned(warnings, notes),
     ...(instances === undefined ? {} : { instances, accepted }),
     ...(rollout === undefined ? {} : { rollout: started }),
   };

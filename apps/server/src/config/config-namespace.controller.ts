@@ -1,4 +1,5 @@
 import { Controller, Get, Post, Put } from '@nestjs/common';
+import { unrevealedChanges } from '@latchkey/contracts';
 import { ApiTags } from '@nestjs/swagger';
 import { needsReview, type ResultOf } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
@@ -43,12 +44,12 @@ export class ConfigNamespaceController {
     @IdempotencyKey() idempotencyKey?: string,
   ): Promise<Json<'ChangeSettingsResponse'>> {
     const op = needsReview({ strict }, changes) ? 'configApply' : 'configChange';
-    const { revision, changed, warnings } = await executeWrites(
+    const { revision, changed, warnings, notes } = await executeWrites(
       changes,
       (writes) => requests.parse(op, { ...context, ...(strict && { strict }), namespace, changes: writes }),
       (change) => requests.execute(op, change, { idempotencyKey }),
     );
-    return { revision, changed, warnings };
+    return { revision, changed, warnings, notes };
   }
 
   @Post('-/plan')
@@ -93,7 +94,7 @@ export class ConfigNamespaceController {
   ): Promise<Json<'Diff'>> {
     const revisions = { fromRevision: Number(from), toRevision: optionalNumber(to) };
     const result = await requests.execute('configDiff', { namespace, prefix, ...revisions });
-    if (reveal !== 'true') return diffBody(result);
+    if (reveal !== 'true') return diffBody({ ...result, changes: unrevealedChanges(result) });
     const prefixOfKeys = configPrefix(namespace);
     const secrets = result.changes.flatMap(({ key, before, after }) =>
       [before, after].filter(isSecret).map((value) => ({ key: prefixOfKeys + key, value })),

@@ -139,7 +139,9 @@ export class ConfigController {
     @WriteConditions() { precondition, idempotencyKey }: WriteOptions,
   ): Promise<Json<'RollBackSettingResponse'>> {
     const request = { ...context, namespace, key, toRevision, mustExist: true, precondition };
-    const { revision, rolloutId, warnings } = await requests.execute('configRollback', request, { idempotencyKey });
-    return { revision, rolloutId, warnings };
+    const { revision, rolloutId, warnings, notes } = await requests.execute('configRollback', request, {
+      idempotencyKey,
+    });
+    return { revision, rolloutId, warnings, notes };
   }
 }

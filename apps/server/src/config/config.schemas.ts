@@ -102,7 +102,7 @@ const accepted = z
   .boolean()
   .describe('Of a plan: none rejects it or stays silent and, with `strict`, there is no warning.');
 const changes = z.array(Difference);
-export const Plan = z.object({ revision, changes, warnings, instances, accepted });
+export const Plan = z.object({ revision, changes, warnings, notes: Written.shape.notes, instances, accepted });
 export const Diff = Plan.partial({ warnings: true, instances: true, accepted: true }).extend({ rolloutId });
 export const RollBackSettingResponse = Written.extend({ rolloutId });
 export const Purged = z.object({ revision, purged: z.int().describe('The number of versions removed.') });

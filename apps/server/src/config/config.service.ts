@@ -54,8 +54,8 @@ export class ConfigService {
     { value, ...change }: SettingWrite & { readonly value: unknown },
     options: WriteOptions,
   ): Promise<Json<'Written'>> {
-    const { revision, warnings } = await this.write(requests, { ...change, value: configBytes(value) }, options);
-    return { revision, warnings };
+    const { revision, warnings, notes } = await this.write(requests, { ...change, value: configBytes(value) }, options);
+    return { revision, warnings, notes };
   }
 
   delete(requests: ApiRequests, change: SettingChange, options: WriteOptions): Promise<Json<'Deleted'>> {
@@ -89,11 +89,11 @@ export class ConfigService {
         ...(ifRevision === undefined ? {} : { ifRevision }),
       },
     ];
-    const { revision, changed, warnings } = await requests.execute(
+    const { revision, changed, warnings, notes } = await requests.execute(
       'configApply',
       { ...context, strict, changes },
       { idempotencyKey },
     );
-    return { revision, deleted: changed, warnings };
+    return { revision, deleted: changed, warnings, notes };
   }
 }

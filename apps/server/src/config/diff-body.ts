@@ -6,7 +6,7 @@ import { shownValue, type Revealable } from './config-key.js';
 
 /** Secrets are masked unless they are among `revealed`. */
 export function diffBody(
-  { revision, changes, rolloutId, warnings, instances, accepted }: ConfigDiffResult,
+  { revision, changes, rolloutId, warnings, notes, instances, accepted }: ConfigDiffResult,
   revealed: readonly Revealable[] = [],
 ): Json<'Diff'> {
   const sides = new Map(revealed.map((side) => [side.value, side]));
@@ -22,6 +22,7 @@ export function diffBody(
     changes: differences,
     rolloutId,
     warnings,
+    notes,
     instances: instances && new LazyList(instances, (each) => each),
     accepted,
   };

@@ -39,7 +39,11 @@ export const WAITING_FIELDS = { position: z.int(), waitedMs: z.int() };
 export const SettingWarning = z
   .object({ code: z.enum(WARNING_CODES), keys: z.array(z.string()), message: z.string() })
   .describe('Why a write of settings may not do what its author expects.');
-export const Written = z.object({ revision, warnings: z.array(SettingWarning).optional() });
+const notes = z
+  .array(z.object({ code: z.string(), keys: z.array(z.string()), message: z.string() }))
+  .optional()
+  .describe('What a write of settings did that is worth knowing. `strict` ignores notes.');
+export const Written = z.object({ revision, warnings: z.array(SettingWarning).optional(), notes });
 export const Deleted = Written.extend({ deleted: z.int() });
 
 export const ApiError = z.object({

@@ -58,12 +58,12 @@ export class RolloutsController {
     // `rolloutStart` refuses an empty list.
     const isReviewed = changes.length > 0 && needsReview({ strict }, changes);
     const op = isReviewed ? 'configApply' : 'rolloutStart';
-    const { revision, warnings, ...started } = await executeWrites(
+    const { revision, warnings, notes, ...started } = await executeWrites(
       changes,
       (writes) => requests.parse(op, { ...fields, ...(isReviewed && { strict }), namespace, changes: writes }),
       (request) => requests.execute(op, request, { idempotencyKey }),
     );
-    return { id: 'id' in started ? started.id : (started.rolloutId ?? 0), revision, warnings };
+    return { id: 'id' in started ? started.id : (started.rolloutId ?? 0), revision, warnings, notes };
   }
 
   @Get('rollouts')

@@ -33,6 +33,8 @@ export type ParsedConfigFile = {
   readonly settings: Settings;
   /** Stored keys to delete, because the file gives the object that they are fields of. */
   readonly replacedKeys: readonly string[];
+  /** New settings that are one value only because of a schema. Absent if there are none. */
+  readonly wholeKeys?: readonly string[];
   readonly warnings: readonly string[];
 };
 
@@ -93,14 +95,19 @@ export function readConfigFile(
   };
   const settings = readers[syntax]();
   const wholeKeys = areFlags ? new Set(settings.keys()) : whole.atDepth;
-  const replaced = replacedKeys(file, { settings, current, wholeKeys, secretKeys: new Set(secretKeys), areFlags });
+  const replaced = replacedKeys({ settings, current, wholeKeys, secretKeys: new Set(secretKeys), areFlags });
   const kept = new Map(prune ? [...current].filter(([key]) => settings.has(key)) : current);
   for (const key of replaced) kept.delete(key);
   warnOfKeptFlagFields(file, settings, kept);
   // Clashes do not matter for flags: the OpenFeature provider keeps nested flags apart, and none is read as a variable.
   if (areFlags) warnOfPlainImport(file, settings, kept);
   else warnOfClashes(file, settings, kept);
-  return { settings, replacedKeys: replaced, warnings: file.warnings };
+  return {
+    settings,
+    replacedKeys: replaced,
+    warnings: file.warnings,
+    ...(whole.bySchema.length > 0 && { wholeKeys: whole.bySchema }),
+  };
 }
 
 function flagdSyntax(name: string, { text }: SourceFile): 'json' | 'yaml' {

@@ -14,23 +14,19 @@ type Import = {
 
 /**
  * The stored keys that are fields of a value which the file gives whole. They would override it, so the import deletes them.
- * @throws ConfigFileError if one is a secret, which the whole value would hold in plain text
+ * Secrets stay: the node takes their fields out of the value.
  */
-export function replacedKeys(file: SourceFile, from: Import): readonly string[] {
+export function replacedKeys(from: Import): readonly string[] {
   const { settings, current, wholeKeys, secretKeys, areFlags } = from;
   if (wholeKeys.size === 0) return [];
   return [...current.keys()].filter((key) => {
     const above = settings.has(key) ? undefined : keysAbove(key).findLast((each) => wholeKeys.has(each));
-    if (above === undefined) return false;
+    if (above === undefined || secretKeys.has(key)) return false;
     const names = key.slice(above.length + 1).split('/');
     if (areFlags && !FLAG_FIELDS.includes(names[0] ?? '')) return false;
     const isField = areFlags || hasField(settings.get(above), names);
-    // Splitting a map into keys yields neither non-empty objects nor secrets, so the user stored those separately.
-    if (!secretKeys.has(key)) return isField || !isTree(current.get(key)) || isEmpty(current.get(key));
-    if (!isField) return false;
-    throw file.error(
-      `${JSON.stringify(above)} cannot be one value while its field ${JSON.stringify(key)} is a secret; delete that setting first, or keep the fields apart`,
-    );
+    // Splitting a map into keys yields no non-empty objects, so the user stored those separately.
+    return isField || !isTree(current.get(key)) || isEmpty(current.get(key));
   });
 }
 

@@ -14,7 +14,7 @@ import {
   type EnvNames,
 } from '@latchkey/contracts';
 import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
-import { reconcileFields } from './object-fields.js';
+import { reconcileFields, secretFieldKeys } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
 import { ValidatorCache } from './validator-cache.js';
@@ -36,6 +36,10 @@ export type ImportedSettings = PackedSettings & {
   readonly isSame: Uint8Array;
   /** Stored keys to delete, because the file gives the object that they are fields of. */
   readonly replacedKeys: readonly string[];
+  /** New settings that are one value only because of a schema. */
+  readonly wholeKeys: readonly string[];
+  /** New keys that spell a field of a secret in another way. */
+  readonly secretFieldKeys: readonly string[];
   readonly settingCount: number;
   readonly warnings: readonly string[];
 };
@@ -53,15 +57,15 @@ export function importSettings(
   const {
     settings,
     replacedKeys,
+    wholeKeys = [],
     warnings: fileWarnings,
   } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
     schemas: namespaceSchemas(schemas, cache),
     secretKeys,
   });
   const stored = new Set(current.keys);
-  const warnings = fileWarnings.concat(
-    reconcileFields({ file, settings, stored, heldAt: (key) => heldAt(indexes.get(key) ?? 0) }),
-  );
+  const compared = { file, settings, stored, heldAt: (key: string) => heldAt(indexes.get(key) ?? 0) };
+  const warnings = fileWarnings.concat(reconcileFields(compared));
   const imported: { readonly key: string; readonly bytes: Buffer; readonly isSame: boolean }[] = [];
   const missing: string[] = [];
   const differing = { count: 0, bytes: 0 };
@@ -88,6 +92,8 @@ export function importSettings(
     values: packValues(imported.map(({ bytes }) => bytes)),
     isSame: Uint8Array.from(imported, ({ isSame }) => Number(isSame)),
     replacedKeys,
+    wholeKeys,
+    secretFieldKeys: secretFieldKeys(compared, secretKeys),
     settingCount: settings.size,
     warnings: missing.length === 0 ? warnings : [...warnings, skipped],
   };

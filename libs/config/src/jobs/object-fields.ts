@@ -1,5 +1,6 @@
 import { keysAbove, MergedLayers, variableName, type LayerSetting } from '@latchkey/config/rules';
 import type { ConfigFile } from '@latchkey/config/files';
+import { MAX_KEY_BYTES } from '@latchkey/contracts';
 import { isSameJson } from './setting-json.js';
 
 type Fields = Record<string, unknown>;
@@ -93,4 +94,21 @@ function* namesOfFields({ file, settings, stored, heldAt }: Import): Generator<s
         yield `${JSON.stringify(key)} becomes a setting of its own, and does not change a field of ${JSON.stringify(object)}`;
     }
   }
+}
+
+/** The new keys such as `DB_PASSWORD` and `db.password`, if `db` is a secret that has the field `password`. */
+export function secretFieldKeys(
+  { settings, stored, heldAt }: Import,
+  secretKeys: readonly string[],
+): readonly string[] {
+  const names = new Set<string>();
+  const addFields = (key: string, value: unknown): void => {
+    if (!hasFields(value) || key.length > MAX_KEY_BYTES) return;
+    for (const [name, field] of Object.entries(value)) {
+      names.add(variableName(`${key}/${name}`));
+      addFields(`${key}/${name}`, field);
+    }
+  };
+  for (const key of secretKeys) addFields(key, heldAt(key));
+  return names.size === 0 ? [] : [...settings.keys()].filter((key) => !stored.has(key) && names.has(variableName(key)));
 }

@@ -222,7 +222,10 @@ export const CONFIG_OPERATIONS = {
   }),
   configDiff: read<
     InNamespace & { readonly prefix?: string; readonly fromRevision: number; readonly toRevision?: number },
-    ConfigDiffResult
+    ConfigDiffResult & {
+      /** Replacements for some of `changes`, to show unless the caller reveals secrets. */
+      readonly masked?: readonly WireDifference[];
+    }
   >({
     namespace: checkNamespace,
     fromRevision: checkPositive,

@@ -19,6 +19,7 @@ import { setSchema } from './set-schema.js';
 import { isConditionalChange, isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { differences, snapshotAt } from './snapshots.js';
 import { undoChange } from './undo-change.js';
+import { maskedChanges } from '../secrets/masked-changes.js';
 
 /** Each may hold a whole namespace in memory. */
 const MAX_RUNNING_REQUESTS = 16;
@@ -160,7 +161,10 @@ async function diff(parts: ConfigParts, request: RequestOf<'configDiff'>): Promi
     snapshotAt(parts, request, request.fromRevision),
     snapshotAt(parts, request, request.toRevision ?? revision),
   ]);
-  return { revision, changes: await schedulerOf(parts.clock).run(oneStep(() => differences(...pair))) };
+  const changes = await schedulerOf(parts.clock).run(oneStep(() => differences(...pair)));
+  const shown = await schedulerOf(parts.clock).run(maskedChanges(parts.reader, settingKey(request.namespace), changes));
+  const masked = shown.filter((change, index) => change !== changes[index]);
+  return { revision, changes, ...(masked.length > 0 && { masked }) };
 }
 
 async function rollBackAll(

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { formatOfFileName } from '@latchkey/config/files';
 import {
   packValues,
@@ -7,7 +8,7 @@ import {
   type PackedSettings,
   type PrefixSchema,
 } from '@latchkey/config/jobs';
-import { CONFIG_FILE_FORMATS, SECRET_MASK, type RequestOf, type ResultOf } from '@latchkey/contracts';
+import { CONFIG_FILE_FORMATS, SECRET_MASK, warned, type RequestOf, type ResultOf } from '@latchkey/contracts';
 import { eachInSteps, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, prefixRange } from '@latchkey/state-machine';
 import type { RunCall } from '../requests/handler.js';
@@ -18,6 +19,9 @@ import { outputOf } from './job-output.js';
 import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
 import { withinNamespace } from './schema-findings.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
+import { noteAbout } from './planner/warning-text.js';
+import { keepSecrets, type KeptSecrets } from '../secrets/keep-secrets.js';
+import { parsedObject } from '../secrets/secret-fields.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
@@ -72,25 +76,45 @@ export async function importFile(
   if ('tooLarge' in imported) throw wireError('TOO_LARGE', `changes: ${imported.tooLarge}`, { field: 'changes' });
   refuseKeysOutside(request, imported.keys);
   if (prune) refusePrunedSiblings(request, imported.keys, stored);
-  // An empty file is more often a failed export than a wish to delete everything.
-  if (prune && imported.settingCount === 0 && stored.size > 0)
-    throw wireError('INVALID_ARGUMENT', `${name}: the file has no settings; refusing to prune the whole namespace`, {
-      field: 'content',
-    });
+  if (prune && stored.size > 0) refuseEmptyFile(name, imported);
   const mayReveal = call.guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
-  const targetOf = (current: Snapshot): Snapshot | Promise<Snapshot> =>
-    schedulerOf(parts.clock).run(importTarget(parts, { request, mayReveal, stored, imported }, current));
+  const names = await schedulerOf(parts.clock).run(namesOf(request, imported));
+  let kept: KeptSecrets = { rewrites: new Map(), separated: new Set() };
+  const targetOf = async (current: Snapshot): Promise<Snapshot> => {
+    const planned = await schedulerOf(parts.clock).run(
+      importTarget(parts, { request, mayReveal, stored, imported }, current),
+    );
+    kept = planned.kept;
+    return planned.target;
+  };
   const { warnings = [], ...applied } = await applyPlan(parts, {
     request,
     call,
     isExact: prune,
     targetOf,
-    names: await schedulerOf(parts.clock).run(namesOf(request, imported)),
+    names: (key) => kept.rewrites.has(key) || names(key),
     mayHoldSecrets: hidesValues,
     fileWarnings: imported.warnings,
   });
   const sentences = warnings.map(({ code, message }) => (code === 'FILE' ? message : `${code}: ${message}`));
-  return { ...applied, warnings: sentences, ...(warnings.length > 0 && { warningDetails: warnings }) };
+  const notes = [
+    ...noteAbout('STORED_WHOLE', imported.wholeKeys),
+    ...noteAbout('SECRET_KEPT', [...kept.separated, ...imported.secretFieldKeys]),
+  ];
+  return {
+    ...applied,
+    ...warned([], notes),
+    warnings: sentences,
+    ...(warnings.length > 0 && { warningDetails: warnings }),
+  };
+}
+
+/** An empty file is more often a failed export than a wish to delete everything. */
+function refuseEmptyFile(name: string, { settingCount }: ImportedSettings): void {
+  if (settingCount === 0)
+    throw wireError('INVALID_ARGUMENT', `${name}: the file has no settings; refusing to prune the whole namespace`, {
+      field: 'content',
+    });
 }
 
 /** The keys whose values the import decides. The placeholder of a secret decides nothing. */
@@ -149,17 +173,41 @@ function refusePrunedSiblings(
   throw wireError('INVALID_ARGUMENT', message, { field: 'prefix' });
 }
 
-function* importTarget(parts: ConfigParts, from: Import, current: Snapshot): Steps<Snapshot> {
+function* importTarget(
+  parts: ConfigParts,
+  from: Import,
+  current: Snapshot,
+): Steps<{ readonly target: Snapshot; readonly kept: KeptSecrets }> {
+  const { namespace } = from.request;
+  const writes: { readonly key: string; readonly value: Uint8Array }[] = [];
   const target = new Map<string, Uint8Array>();
   if (from.request.prune !== true) yield* eachInSteps(current, ([key, value]) => target.set(key, value));
   yield* eachInSteps(from.imported.replacedKeys, (key) => target.delete(key));
   for (const [index, key] of from.imported.keys.entries()) {
     const value = importedValue(parts, from, current, { key, index });
     if (value !== undefined) target.set(key, value);
+    if (value !== undefined && !PLACEHOLDER_JSON.equals(valueAt(from.imported.values, index)))
+      writes.push({ key, value });
     yield;
   }
-  return target;
+  const kept = yield* keepSecrets(parts, settingKey(namespace), writes, (key) => !target.has(key));
+  for (const key of kept.separated) {
+    const held = current.get(key);
+    if (held !== undefined && !target.has(key)) target.set(key, held);
+  }
+  for (const { key, value, secret } of kept.rewrites.values()) {
+    const [held, wholeKey] = [current.get(key), settingKey(namespace, key)];
+    const plain = secret && from.mayReveal && held !== undefined ? parts.sealer.open(wholeKey, held) : held;
+    const isSame = plain instanceof Uint8Array && isSameValue(plain, value);
+    if (held !== undefined && isSame) target.set(key, held);
+    else target.set(key, secret ? parts.sealer.seal(wholeKey, value) : value);
+    yield;
+  }
+  return { target, kept };
 }
+
+const isSameValue = (one: Uint8Array, other: Uint8Array): boolean =>
+  isDeepStrictEqual(parsedObject(one) ?? Buffer.from(one), parsedObject(other) ?? Buffer.from(other));
 
 /** What to store for one setting of a file; undefined for nothing. @throws WireError */
 function importedValue(
@@ -172,7 +220,10 @@ function importedValue(
   const plain = valueAt(imported.values, index);
   const sealed = (): Uint8Array => sealer.seal(settingKey(request.namespace, key), plain);
   if (PLACEHOLDER_JSON.equals(plain)) return held;
-  if (held === undefined) return request.secret === true || isBelowSecret(current, key) ? sealed() : plain;
+  if (held === undefined)
+    return request.secret === true || isBelowSecret(current, key) || imported.secretFieldKeys.includes(key)
+      ? sealed()
+      : plain;
   const isSame = imported.isSame[index] === 1 && Buffer.compare(held, stored.get(key) ?? held) === 0;
   // "No change" would confirm a guess to a caller who may not see the secret.
   if (isSecretValue(held)) return MASK_JSON.equals(plain) || (mayReveal && isSame) ? held : sealed();

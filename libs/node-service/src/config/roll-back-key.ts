@@ -5,6 +5,7 @@ import {
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
+import { schedulerOf } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
   isSecretValue,
@@ -24,6 +25,7 @@ import { isConditionalSetting, settingCommandOf, settingResult } from './set-set
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
 import type { RunCall } from '../requests/handler.js';
+import { SecretKeys } from '../secrets/secret-fields.js';
 
 /**
  * Writes what one setting was at a revision as a new version, or deletes it if it did not exist then. Unlike the rollback of a
@@ -62,7 +64,12 @@ export async function rollBackKey(
   const write = {
     ...fields,
     value,
-    ...(rollout !== undefined || check === true || needsChange(reader, key, origin) ? { secret: false } : {}),
+    ...(rollout !== undefined ||
+    check === true ||
+    needsChange(reader, key, origin) ||
+    (await overlapsSecret(parts, request))
+      ? { secret: false }
+      : {}),
   };
   const checked = parseRequest({ ...write, op: 'configSet' }, parts.limits);
   if (checked instanceof InvalidRequest) throw new WireError(checked.body);
@@ -124,6 +131,15 @@ function needsChange(reader: StateReader, key: Key, origin: CommandOrigin): bool
   // The version may be from before the setting became a secret. Decided by the history, so that a repeat is the same command.
   const values = [reader.get(key), ...reader.configHistory.versions(key)].flatMap((version) => version?.value ?? []);
   return values.some(isSecretValue);
+}
+
+/** A plain write would take an old field for a new value of the secret. */
+async function overlapsSecret(
+  { reader, clock }: ConfigParts,
+  { namespace, key }: { readonly namespace: string; readonly key: string },
+): Promise<boolean> {
+  const secrets = new SecretKeys(reader, settingKey(namespace));
+  return secrets.above(key).length > 0 || (await schedulerOf(clock).share(secrets.below(key))).size > 0;
 }
 
 async function commitWrite(

@@ -20,6 +20,7 @@ import { withinNamespace, type SchemaFindings } from './schema-findings.js';
 import type { SessionOrder } from './session-order.js';
 import type { SecretWrites } from '../secrets/secret-writes.js';
 import { changeCommandOf } from './config-command.js';
+import { outcomeAsSent } from '../secrets/secret-puts.js';
 
 type Parts = {
   readonly proposer: Proposer;
@@ -122,7 +123,9 @@ export class ValidatingProposer {
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
       outcome.type === 'refused'
         ? { ...outcome, error: this.explain(outcome, prepared[index], checks[index]) }
-        : outcome,
+        : outcome.type === 'transaction'
+          ? outcomeAsSent(commands[index], outcome)
+          : outcome,
     );
     const isStale = outcomes.map((outcome) => outcome.type === 'refused' && outcome.code === 'SCHEMA_CHANGED');
     if (attemptsLeft === 1 || !isStale.includes(true)) return { ...result, outcomes };

@@ -1,4 +1,4 @@
-import { errorBody, warned, type ClientRequest, type ClientResult, type ErrorBody } from '@latchkey/contracts';
+import { errorBody, type ClientRequest, type ClientResult, type ErrorBody } from '@latchkey/contracts';
 import type { ProposeOptions } from '@latchkey/replica';
 import { andThen, schedulerOf } from '@latchkey/scheduler';
 import {
@@ -220,8 +220,8 @@ export class RequestExecutor {
     { id, result, review }: { readonly id: number; readonly result: ClientResult; readonly review: Review },
     sink: AnswerSink,
   ): void {
-    void andThen(schedulerOf(this.parts.clock).share(review.warnings('stored')), (warnings) =>
-      sink.succeed(id, { ...result, ...warned(warnings) }),
+    void andThen(schedulerOf(this.parts.clock).share(review.ofDirectWrite(this.parts.config)), (found) =>
+      sink.succeed(id, { ...result, ...found }),
     );
   }
 

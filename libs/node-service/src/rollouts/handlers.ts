@@ -22,6 +22,7 @@ import { candidateDiff, triedDiff } from './candidate-diff.js';
 import { configStatus } from './reader-status.js';
 import { rolloutCommandOf } from './start-rollout.js';
 import { rolloutStatus, rolloutSummary } from './wire-rollout.js';
+import { maskedChanges } from '../secrets/masked-changes.js';
 
 const FEATURE = 'reporting by instances';
 
@@ -151,11 +152,9 @@ function* statusOf(
   const running = runningWithId(reader.rollouts, found.id);
   const rollout = { ...status, warnings: yield* warningsOfRollout({ reader, clock }, found, may) };
   if (candidate !== true) return { revision, rollout };
-  return {
-    revision,
-    rollout,
-    candidate: running === undefined ? triedDiff(found) : yield* candidateDiff(reader, running),
-  };
+  const diff = running === undefined ? triedDiff(found) : yield* candidateDiff(reader, running);
+  const changes = yield* maskedChanges(reader, found.prefix, diff.changes);
+  return { revision, rollout, candidate: { ...diff, changes } };
 }
 
 function* list(

@@ -1,7 +1,8 @@
-import { storedSecretBytes } from '@latchkey/contracts';
+import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS, storedSecretBytes } from '@latchkey/contracts';
 import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
+  CONFIG_PREFIX,
   isChangeCommand,
   isSecretValue,
   overwrittenSecret,
@@ -15,6 +16,9 @@ import {
 } from '@latchkey/state-machine';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingPath, type SecretSealer } from './secret-sealer.js';
+import { bytesOfText, textOfBytes } from '../wire/key-text.js';
+import { keepSecrets } from './keep-secrets.js';
+import { withSecretPuts } from './secret-puts.js';
 
 type PendingWrite = ChangeCommand['writes'][number] & { readonly plainSecret?: Uint8Array };
 
@@ -55,13 +59,46 @@ export class SecretWrites {
     try {
       const isUpgraded = this.reader.clusterVersion >= BEHAVIOURS.clusterVersion;
       if (isUpgraded) yield* this.checkCiphertexts(command);
-      const sealed = isChangeCommand(command) ? yield* this.sealed(command, origin) : command;
+      const kept = isUpgraded ? yield* this.withSecretsKept(command, origin) : command;
+      if (kept !== command) checkSize(kept);
+      const sealed = isChangeCommand(kept) ? yield* this.sealed(kept, origin) : kept;
       const secret = isUpgraded ? overwrittenSecret(this.reader, sealed) : null;
       return secret === null ? sealed : overwriteError(sealed, secret);
     } catch (error) {
       if (error instanceof WireError) return error;
       throw error;
     }
+  }
+
+  /** The same object unless the command gives a secret's value in plain text, under a key above or below it. */
+  private *withSecretsKept(command: Command, origin: CommandOrigin): Steps<Command> {
+    const parts = { reader: this.reader, sealer: this.sealer };
+    if (command.type === 'put' || command.type === 'transaction') {
+      const requestId = origin.type === 'idempotencyKey' ? `${origin.credential}\n${origin.idempotencyKey}` : undefined;
+      return yield* withSecretPuts(parts, command, requestId);
+    }
+    if (!isChangeCommand(command)) return command;
+    const { prefix } = command;
+    const given = command.writes.map(({ name, value, plainSecret, replacesSecret }: PendingWrite) => ({
+      key: textOfBytes((prefix + name).slice(CONFIG_PREFIX.length)),
+      value,
+      secret: plainSecret !== undefined || (replacesSecret === true ? false : undefined),
+    }));
+    const { rewrites } = yield* keepSecrets(parts, CONFIG_PREFIX, given);
+    if (rewrites.size === 0) return command;
+    const writes = new Map(command.writes.map((write) => [write.name, write]));
+    if (writes.size < given.length)
+      throw wireError('INVALID_ARGUMENT', 'changes: a key is given twice', { field: 'changes' });
+    for (const { key, value, secret } of rewrites.values()) {
+      const name = (CONFIG_PREFIX + bytesOfText(key)).slice(prefix.length);
+      writes.set(name, {
+        name,
+        expectedModRevision: null,
+        ...writes.get(name),
+        ...(secret ? pendingSecret(value) : { value }),
+      });
+    }
+    return { ...command, writes: [...writes.values()] };
   }
 
   /** A rollback writes a stored secret again. One that cannot be decrypted would break every reader that reveals it. */
@@ -102,6 +139,15 @@ export class SecretWrites {
     if (actor === null || actor.permissions.covers('read', prefixRange(prefix))) return undefined;
     return `${actor.identity}\n${origin.idempotencyKey}`;
   }
+}
+
+/** Encryption makes a request larger than it was when its limits were checked. @throws WireError */
+export function checkSize(command: Command): void {
+  const values = settingValuesOf(command);
+  const byteCount = values.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  if (values.length <= MAX_CHANGE_KEYS && byteCount <= MAX_CHANGE_BYTES) return;
+  const message = `changes: with its secrets encrypted, more than the limit of ${MAX_CHANGE_KEYS} keys or ${MAX_CHANGE_BYTES} bytes`;
+  throw wireError('TOO_LARGE', message, { field: 'changes' });
 }
 
 function overwriteError(command: Command, { key, modRevision }: KeyRecord): WireError {

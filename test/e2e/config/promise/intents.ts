@@ -14,6 +14,7 @@ import {
   writesTo,
 } from './settings.js';
 import type { Setting, Settings, Value, Writes } from './settings.js';
+import { withSecretsKept } from './secrets.js';
 
 export const KINDS = [
   'set',
@@ -37,6 +38,7 @@ export type SendOptions = { readonly strict?: true; readonly rollout?: RolloutPl
 export type Sent = {
   readonly revision?: number;
   readonly warnings?: readonly ConfigWarning[] | undefined;
+  readonly notes?: ConfigPlan['notes'];
   readonly rollout?: Rollout | null;
 };
 export type Prediction = Pick<ConfigPlan, 'changes'> &
@@ -133,7 +135,10 @@ function drawDirect(context: IntentContext, kind: 'set' | 'replace' | 'delete' |
   return {
     kind,
     text: `${kind} ${describeWrites(named)}`,
-    writes: new Map([...named, ...replaced.map((each) => [each, null] as const)]),
+    writes: new Map([
+      ...replaced.map((each) => [each, null] as const),
+      ...withSecretsKept(settings, named, (each) => replaced.includes(each)),
+    ]),
     scope: kind === 'replace' ? key : null,
     placeholders: [],
     plan: (config) => config.plan(list),
@@ -184,6 +189,9 @@ export function importOf(context: IntentContext, file: string, kind: 'import' | 
     if (value !== PLACEHOLDER) writes.set(key, { value, secret });
     else if (held !== undefined) writes.set(key, held);
   }
+  const named = new Map([...writes].filter(([key, setting]) => setting !== null && !placeholders.includes(key)));
+  const kept = withSecretsKept(settings, named, (key) => writes.get(key) === null);
+  for (const [key, setting] of kept) writes.set(key, setting);
   const importing = async (config: ConfigClient, options: SendOptions | typeof DRY_RUN): Promise<Sent & Prediction> => {
     const result = await config.import(file, { format: 'json', prune, ...options });
     return { ...result, warnings: result.warningDetails };
@@ -194,7 +202,7 @@ export function importOf(context: IntentContext, file: string, kind: 'import' | 
     text,
     writes,
     scope: prune ? '' : null,
-    placeholders,
+    placeholders: placeholders.filter((key) => !kept.has(key)),
     plan: (config) => importing(config, DRY_RUN),
     send: importing,
   };

@@ -3,9 +3,10 @@ import { validates } from './application.js';
 import type { Caller } from './callers.js';
 import type { Prediction } from './intents.js';
 import { checkWarnings, isAffected, readsAny, type Change } from './oracle.js';
-import { canonical, MASK, type Setting } from './settings.js';
+import { canonical } from './settings.js';
 import { check } from './violation.js';
 import type { World } from './world.js';
+import { shownSides } from './secrets.js';
 
 const OF_INSTANCES: ReadonlySet<string> = new Set(['UNUSED', 'DEFAULTED', 'MASKED', 'NO_EFFECT']);
 
@@ -46,8 +47,8 @@ export async function planned(world: World, planner: Caller, change: Change): Pr
 
 /** A write of an equal value may be listed or not. */
 function checkChanges({ changes }: Prediction, { namespace, intent, before, after, changed }: Change): void {
-  const shown = (setting: Setting | undefined): unknown => (setting?.secret === true ? MASK : setting?.value);
-  const sidesOf = (key: string): string => canonical([before, after].map((store) => shown(store[namespace].get(key))));
+  const listed = changes.map(({ key }) => key);
+  const sidesOf = (key: string): string => shownSides(key, before[namespace], after[namespace], listed);
   for (const { key, ...sides } of changes) {
     const isRight = intent.writes.has(key) && canonical([sides.before, sides.after]) === sidesOf(key);
     check(isRight, 'wrongPlan', `it shows ${key} as ${canonical(sides)}, not ${sidesOf(key)}`);

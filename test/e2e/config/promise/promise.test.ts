@@ -16,6 +16,7 @@ const SEEDS = Array.from(
 const EVENTS = [
   [...KINDS, ...MODES, ...STRATEGIES, 'export', 'schema', 'newCode', 'readerRevoked'],
   ['SHADOWED', 'ROLLOUT_RUNNING', 'SECRET_DELETED', 'UNUSED', 'DEFAULTED', 'MASKED', 'NO_EFFECT', 'FILE'],
+  ['SECRET_KEPT', 'STORED_WHOLE'],
   ['STRICT_REFUSED', 'SCHEMA_VIOLATION', 'NO_INSTANCES', 'CONFLICT'],
   ['rejected', 'applyFailed', 'overwritten', 'warning', 'authorRevoked'],
   [

@@ -48,6 +48,7 @@ export async function write(
   const { warnings = [] } = sent;
   world.log.push(...warnings.map((warning) => `  ${describeWarning(warning)}`));
   check(refusalOf(world, change) === null, 'wrongStore', 'the write was not refused');
+  world.count(...(sent.notes ?? []).map(({ code }) => code));
   world.promised = null;
   if (!sent.rollout) return stored(world, attempt, sent);
   const trial = new Trial(world, attempt, sent.rollout, warnings);

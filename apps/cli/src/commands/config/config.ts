@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { SECRET_MASK, warned } from '@latchkey/contracts';
+import { SECRET_MASK, warned, type Warned } from '@latchkey/contracts';
 import type { ConfigEntry, ConfigSetOptions, ConfigWriteOptions, RevealOptions } from '@latchkey/sdk';
 import { withClient } from '../../client/with-client.js';
 import { keyNotFound } from '../../cli-error.js';
@@ -111,8 +111,11 @@ function addSet(parent: Command, output: Output): void {
             );
       await deliver(options, output, { namespace, delivery }, async (config, planned) => {
         const { secret, replace = false, ifRevision, ...context } = flags;
-        const describe = (note: string): string =>
-          `${path} = ${secret === true ? SECRET_MASK : showValue(value)} (${note})`;
+        // The node says whether the value, or a field of it, belongs to a secret.
+        const describe =
+          ({ notes = [] }: Warned) =>
+          (note: string): string =>
+            `${path} = ${secret === true || notes.some(({ code }) => code === 'SECRET_KEPT') ? SECRET_MASK : showValue(value)} (${note})`;
         if (delivery.type === 'rollout' || delivery.type === 'dryRun') {
           const write = {
             key,
@@ -121,10 +124,16 @@ function addSet(parent: Command, output: Output): void {
             ...(secret === undefined ? {} : { secret }),
             ...revisionField(ifRevision),
           };
-          return planOrRollOut(config, [write], { ...context, ...planned }, { fields: { key }, text: describe });
+          const written = await planOrRollOut(
+            config,
+            [write],
+            { ...context, ...planned },
+            { fields: { key }, text: describe({}) },
+          );
+          return written.diff === undefined ? { ...written, text: describe(written.result) } : written;
         }
         const made = await config.set(key, value, flags);
-        return { result: { key, ...made }, warnings: made.warnings, text: describe };
+        return { result: { key, ...made }, warnings: made.warnings, text: describe(made) };
       });
     });
 }

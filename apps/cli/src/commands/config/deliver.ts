@@ -16,7 +16,7 @@ import { followAdvice, rolloutCommand } from '../rollouts/rollout-text.js';
 import { awaitAcceptance, awaitPromotion } from './await-acceptance.js';
 import type { Delivery } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
-import { warningText } from './plan-text.js';
+import { remarkLines } from './plan-text.js';
 import { showPlan, type PlanFormat } from './show-plan.js';
 import type { Written } from './written.js';
 
@@ -45,7 +45,7 @@ export async function deliver(
     const run = async (planned: Parameters<Write>[1]): Promise<Written> => {
       const written = await write(config, planned).catch((error: unknown) => advise(error, namespace, planned.rollout));
       if (!json && planned.check !== true)
-        for (const warning of written.warnings ?? []) output.note(warningText(warning));
+        for (const line of remarkLines(written.warnings, written.result.notes)) output.note(line);
       return written;
     };
     if (delivery.type === 'write') return print(options, output, await run({}));
@@ -85,8 +85,8 @@ export async function planOrRollOut(
     return writtenDiff(check ? { ...diff, instances, accepted } : diff);
   }
   const rollout = await config.rollout(writes, { ...options, ...plan });
-  const { warnings } = rollout;
-  return { result: { ...fields, revision: 0, rollout, ...warned(warnings) }, warnings, text };
+  const { warnings, notes } = rollout;
+  return { result: { ...fields, revision: 0, rollout, ...warned(warnings, notes) }, warnings, text };
 }
 
 function print({ json }: { readonly json: boolean }, output: Output, { result, text }: Written, note?: string): void {

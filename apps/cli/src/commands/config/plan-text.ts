@@ -1,4 +1,4 @@
-import type { ConfigPlan, ConfigWarning, InstanceVerdict } from '@latchkey/sdk';
+import type { ConfigNote, ConfigPlan, ConfigWarning, InstanceVerdict } from '@latchkey/sdk';
 import { instanceText } from '../../output/instance-text.js';
 import { printable } from '../../output/printable.js';
 import { counted, firstOf } from '../rollouts/rollout-text.js';
@@ -18,6 +18,11 @@ const VERDICTS: Readonly<Record<InstanceVerdict['verdict'], string>> = {
 
 export const warningText = ({ code, message }: ConfigWarning): string =>
   printable(`warning: ${code === 'FILE' ? '' : `${code}: `}${message}`);
+
+export const remarkLines = (
+  warnings: readonly ConfigWarning[] = [],
+  notes: readonly ConfigNote[] = [],
+): readonly string[] => [...notes.map(({ message }) => printable(`note: ${message}`)), ...warnings.map(warningText)];
 
 export const planText = (plan: ConfigPlan, namespace: string): string =>
   [changeLines(plan), verdictLines(plan, namespace)].map((lines) => lines.join('\n')).join('\n\n');
@@ -42,7 +47,8 @@ export const failureMarkdown = (namespace: string, message: string): string =>
 
 const changeLines = (plan: ConfigPlan): readonly string[] => diffText(plan, 'plan, nothing written').split('\n');
 
-function verdictLines({ instances, warnings }: ConfigPlan, namespace: string): readonly string[] {
+function verdictLines({ instances, warnings, notes }: ConfigPlan, namespace: string): readonly string[] {
+  const remarks = remarkLines(warnings, notes);
   const groups = new Map<string, InstanceVerdict[]>();
   for (const instance of instances) {
     const { name, verdict, reason, unused, defaulted, masked } = instance;
@@ -58,7 +64,7 @@ function verdictLines({ instances, warnings }: ConfigPlan, namespace: string): r
     ...services.flatMap((group) => groupLines(group, unused, services)),
   ]
     .map(printable)
-    .concat(warnings.length === 0 ? [] : ['', ...warnings.map(warningText)]);
+    .concat(remarks.length === 0 ? [] : ['', ...remarks]);
 }
 
 /** @param unusedByAll a key that another service uses is no concern */

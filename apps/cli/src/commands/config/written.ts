@@ -1,9 +1,14 @@
-import type { ConfigWarning, ReviewedDiff, Rollout } from '@latchkey/sdk';
+import type { ConfigNote, ConfigWarning, ReviewedDiff, Rollout } from '@latchkey/sdk';
 
 /** What a command's write returned. */
 export type Written = {
   /** The `--json` document of a plain write. `revision` means nothing while there is a `rollout`. */
-  readonly result: { readonly revision: number; readonly rollout?: Rollout | null; readonly [field: string]: unknown };
+  readonly result: {
+    readonly revision: number;
+    readonly rollout?: Rollout | null;
+    readonly notes?: readonly ConfigNote[];
+    readonly [field: string]: unknown;
+  };
   readonly warnings?: readonly ConfigWarning[] | undefined;
   /** Of an import, a rollback, an undo, or any dry run. */
   readonly diff?: ReviewedDiff;

@@ -1,4 +1,4 @@
-import type { ConfigWarning, RolloutPlan, RolloutStatus } from '@latchkey/contracts';
+import type { ConfigNote, ConfigWarning, RolloutPlan, RolloutStatus } from '@latchkey/contracts';
 import { brandError } from '../../errors/error-brand.js';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
@@ -43,6 +43,8 @@ export class Rollout {
     private readonly parts: ConfigParts,
     /** Those that the node knew of when this call started the roll-out. `status` has what the instances find. */
     readonly warnings: readonly ConfigWarning[] = [],
+    /** Of the call that started the roll-out, if it had any. */
+    readonly notes?: readonly ConfigNote[],
   ) {
     this.#historyEpoch = parts.watches.history.epoch;
   }

@@ -10,6 +10,9 @@ import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { withinNamespace } from '../schema-findings.js';
 import { differences, snapshotAt } from '../snapshots.js';
 import { contestedWrites, submit } from './submit.js';
+import { noteAbout } from './warning-text.js';
+import { keepSecrets, keptKeys, rewritten } from '../../secrets/keep-secrets.js';
+import { checkSize } from '../../secrets/secret-writes.js';
 
 type Request = RequestOf<'configApply'>;
 
@@ -24,7 +27,14 @@ export async function applyWrites(
 ): Promise<ResultOf<'configApply'>> {
   const { namespace } = request;
   const { reader, clock } = parts;
-  const writes = await schedulerOf(clock).run(withKeysBelow(parts, request));
+  const below = (await schedulerOf(clock).run(withKeysBelow(parts, request))).slice(request.changes.length);
+  const swept = new Set(below.map(({ key }) => key));
+  const kept = await schedulerOf(clock).share(
+    keepSecrets(parts, settingKey(namespace), request.changes, (key) => swept.has(key)),
+  );
+  const deletions = below.filter(({ key }) => !kept.separated.has(key));
+  const writes = [...rewritten(request.changes, kept), ...deletions];
+  const notes = noteAbout('SECRET_KEPT', keptKeys(kept));
   const keys = new Set(writes.map(({ key }) => key));
   const current = await snapshotAt(parts, { namespace, keys: [...keys] }, reader.revision);
   const target = new Map(
@@ -32,8 +42,12 @@ export async function applyWrites(
   );
   const changes = differences(current, target);
   if (request.dryRun === true) checkRevisions(parts, request);
-  const command = { ...changeCommandOf({ ...request, changes: writes }), requestHash: hashOf(parts, request) };
-  const replaced = writes.slice(request.changes.length).map(({ key }) => key);
+  const command = {
+    ...changeCommandOf({ ...request, changes: writes }),
+    requestHash: hashOf(parts, request, notes.length > 0),
+  };
+  if (notes.length > 0) checkSize(command);
+  const replaced = deletions.map(({ key }) => key);
   const deletedSecrets = replaced.filter((key) => isSecretValue(current.get(key) ?? new Uint8Array()));
   let changed = changes.length;
   const store = async (): Promise<Pick<ResultOf<'configApply'>, 'revision' | 'changes'> | null> => {
@@ -43,7 +57,7 @@ export async function applyWrites(
   };
   const settings = { namespace, writes, deletedSecrets };
   const result = await untilUndisturbed(() =>
-    submit(parts, { request, call, settings, changes, command, store, names: (key) => keys.has(key) }),
+    submit(parts, { request, call, settings, changes, command, store, notes, names: (key) => keys.has(key) }),
   );
   return { ...result, changed };
 }
@@ -84,8 +98,10 @@ function checkRevisions({ reader }: ConfigParts, { namespace, changes }: Request
 }
 
 /** A repeated request may find other keys below those that it replaces. */
-function hashOf({ sealer }: ConfigParts, { changes, ...request }: Request): string {
+function hashOf({ sealer }: ConfigParts, { changes, ...request }: Request, keepsSecrets: boolean): string {
   const hash = createHash('sha256').update(JSON.stringify(request));
   for (const { value, ...write } of changes) hash.update(JSON.stringify([write, value?.length])).update(value ?? '');
-  return changes.some(({ secret }) => secret) ? sealer.fingerprint(hash.digest('hex')) : hash.digest('hex');
+  return keepsSecrets || changes.some(({ secret }) => secret)
+    ? sealer.fingerprint(hash.digest('hex'))
+    : hash.digest('hex');
 }

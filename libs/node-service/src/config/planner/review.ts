@@ -1,4 +1,4 @@
-import type { ConfigWarning } from '@latchkey/contracts';
+import { warned, type ConfigWarning, type Warned } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import type { Steps } from '@latchkey/scheduler';
 import {
@@ -15,7 +15,8 @@ import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
 import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';
 import { stillRejected } from './still-rejected.js';
-import { findingWarnings, firstOf, warningAbout } from './warning-text.js';
+import { findingWarnings, firstOf, noteAbout, warningAbout } from './warning-text.js';
+import { keepSecrets, keptKeys, rewritten, type SecretParts } from '../../secrets/keep-secrets.js';
 
 type ReviewParts = { readonly reader: StateReader; readonly clock: Clock };
 
@@ -49,14 +50,23 @@ export class Review {
 
   constructor(
     private readonly parts: ReviewParts,
-    private readonly settings: SettingsWrite,
+    private settings: SettingsWrite,
     private readonly may: Guard['may'],
     /** Whether the request decides the value of a key. Default: if it writes the key. */
-    private readonly names = (name: string): boolean => settings.writes.some(({ key }) => key === name),
+    private readonly names = (name: string): boolean => this.settings.writes.some(({ key }) => key === name),
   ) {
     this.prefix = settingKey(settings.namespace);
     this.runningId = parts.reader.rollouts.running.get(this.prefix)?.rollout.id;
     this.nextId = parts.reader.rollouts.nextId;
+  }
+
+  /** For a write that no planner has seen, once it is stored. */
+  *ofDirectWrite(parts: SecretParts): Steps<Warned> {
+    const { settings, prefix } = this;
+    const kept = yield* keepSecrets(parts, prefix, settings.writes);
+    this.settings = { ...settings, writes: rewritten(settings.writes, kept) };
+    const warnings = yield* this.warnings('stored');
+    return warned(warnings, noteAbout('SECRET_KEPT', keptKeys(kept)));
   }
 
   /** @param recalled what the first attempt of a repeated request wrote */

@@ -1,6 +1,7 @@
 import {
   warned,
   type ConfigDiffResult,
+  type ConfigNote,
   type ConfigWarning,
   type ReviewOptions,
   type RolloutPlan,
@@ -18,6 +19,8 @@ import { commit, type ConfigParts } from '../config-parts.js';
 import { changesAt } from '../snapshots.js';
 import { Review, type SettingsWrite } from './review.js';
 import type { Write } from './shadows.js';
+import { noteAbout } from './warning-text.js';
+import { isSecretSide, maskedChanges } from '../../secrets/masked-changes.js';
 
 /** A change that has been computed from the present settings. */
 type Submission = {
@@ -29,6 +32,7 @@ type Submission = {
   /** Whether the request decides the value of a key, even if that stays as it is. */
   readonly names: (key: string) => boolean;
   readonly changes: ConfigDiffResult['changes'];
+  readonly notes?: readonly ConfigNote[];
   /** A change, if the request has `check` or `rollout`. */
   readonly command: Command;
   /** Writes it. Null if the state that it was computed from has changed. */
@@ -44,6 +48,18 @@ const IMPOSSIBLE_BASIS = { revision: 0, count: Number.MAX_SAFE_INTEGER };
  * @throws WireError
  */
 export async function submit(parts: ConfigParts, submission: Submission): Promise<ConfigDiffResult | null> {
+  const result = await reviewAndWrite(parts, submission);
+  if (result === null) return null;
+  const prefix = settingKey(submission.settings.namespace);
+  const changes = await schedulerOf(parts.clock).share(maskedChanges(parts.reader, prefix, result.changes));
+  // Both sides are masked, so the diff does not show this.
+  const ended = result.changes
+    .filter(({ before, after }) => isSecretSide(before) && after !== null && !isSecretSide(after))
+    .map(({ key }) => key);
+  return { ...result, changes, ...warned([], [...(submission.notes ?? []), ...noteAbout('SECRET_ENDED', ended)]) };
+}
+
+async function reviewAndWrite(parts: ConfigParts, submission: Submission): Promise<ConfigDiffResult | null> {
   const { request, call, settings, names, changes, command, store } = submission;
   const { strict: isStrict = false, dryRun = false, check = false, rollout } = request;
   const { reader, proposer, clock } = parts;

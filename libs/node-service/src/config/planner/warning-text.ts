@@ -1,4 +1,4 @@
-import type { ConfigWarning } from '@latchkey/contracts';
+import type { ConfigNote, ConfigWarning } from '@latchkey/contracts';
 import type { Rollout } from '@latchkey/state-machine';
 import { textOfBytes } from '../../wire/key-text.js';
 
@@ -12,11 +12,11 @@ export function firstOf(names: Iterable<string>): string {
 }
 
 /** None if there are no keys. */
-export const warningAbout = (
-  code: ConfigWarning['code'],
+export const warningAbout = <Code extends string>(
+  code: Code,
   keys: readonly string[],
   message: (named: string) => string,
-): readonly ConfigWarning[] =>
+): readonly (ConfigNote & { readonly code: Code })[] =>
   keys.length === 0 ? [] : [{ code, keys: keys.slice(0, MAX_LISTED_KEYS), message: message(firstOf(keys)) }];
 
 /** What the instances have found in a plan or a check. */
@@ -46,3 +46,13 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
     ),
   ];
 }
+
+const NOTES = {
+  STORED_WHOLE: (named: string) =>
+    `${named}: stored as one value, because the schema describes an object. The fields have no keys of their own; get the object, or read them with live or layers`,
+  SECRET_KEPT: (named: string) => `${named}: kept secret, and stored encrypted under a key of its own`,
+  SECRET_ENDED: (named: string) => `${named}: changes from a secret to plain text`,
+};
+
+export const noteAbout = (code: keyof typeof NOTES, keys: readonly string[]): readonly ConfigNote[] =>
+  warningAbout(code, keys, NOTES[code]);

@@ -1,0 +1,111 @@
+import { isDeepStrictEqual } from 'node:util';
+import { SECRET_PLACEHOLDER } from '@latchkey/config/jobs';
+import { SECRET_MASK } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
+import { isSecretValue, type StateReader } from '@latchkey/state-machine';
+import { WireError } from '../wire/wire-error.js';
+import { fieldsAt, jsonBytes, mayHaveFields, parsedObject, SecretKeys } from './secret-fields.js';
+import type { SecretSealer } from './secret-sealer.js';
+
+export type SecretParts = { readonly reader: StateReader; readonly sealer: SecretSealer };
+/** `secret: false` asks for plain text. */
+type Write = { readonly key: string; readonly value: Uint8Array | null; readonly secret?: boolean | undefined };
+/** With `secret`, the value is plain text that must be encrypted. */
+type Rewrite = { readonly key: string; readonly value: Uint8Array; readonly secret?: true };
+
+export type KeptSecrets = {
+  /** By key. Each replaces a write of the request, or adds one. */
+  readonly rewrites: Map<string, Rewrite>;
+  /** Secrets that were taken out of a written object. Neither `prune` nor `replace` may delete them. */
+  readonly separated: Set<string>;
+};
+
+type Context = SecretParts &
+  KeptSecrets & {
+    readonly secrets: SecretKeys;
+    readonly named: ReadonlyMap<string, Write>;
+    readonly isSwept: (key: string) => boolean;
+  };
+
+/**
+ * Finds the plain writes that give a new value to a secret above or below their key, and says what to write instead.
+ * `SecretWrites` applies this to every command. A planner calls it first, so that its diff shows what will be stored.
+ * @param isSwept whether the request deletes a key without naming it
+ */
+export function* keepSecrets(
+  { reader, sealer }: SecretParts,
+  prefix: string,
+  writes: readonly Write[],
+  isSwept: (key: string) => boolean = () => false,
+): Steps<KeptSecrets> {
+  const kept: KeptSecrets = { rewrites: new Map(), separated: new Set() };
+  const requested = writes.filter(isSecretWrite).map(({ key }) => key);
+  const secrets = new SecretKeys(reader, prefix, requested);
+  const named = new Map(writes.map((write) => [write.key, write]));
+  const context = { ...kept, reader, sealer, secrets, named, isSwept };
+  for (const { key, value, secret } of writes) {
+    if (writes.length > 1) yield;
+    if (value === null || secret !== undefined || isSecretValue(value)) continue;
+    if (isFieldOfSecret(context, key)) kept.rewrites.set(key, { key, value, secret: true });
+    else if (mayHaveFields(value)) separateFields(context, { key, value }, yield* secrets.below(key));
+  }
+  return kept;
+}
+
+/** The writes of a request with its secrets kept. Added writes come last. */
+export function rewritten<Given extends Write>(
+  writes: readonly Given[],
+  { rewrites }: KeptSecrets,
+): readonly (Given | Rewrite)[] {
+  if (rewrites.size === 0) return writes;
+  const named = new Set(writes.map(({ key }) => key));
+  const added = [...rewrites.values()].filter(({ key }) => !named.has(key));
+  return [...writes.map((write) => ({ ...write, ...rewrites.get(write.key) })), ...added];
+}
+
+/** The keys that are secret although the request gave them in plain text. */
+export const keptKeys = ({ rewrites, separated }: KeptSecrets): readonly string[] => [
+  ...new Set([...separated, ...[...rewrites.values()].flatMap(({ key, secret }) => (secret ? key : []))]),
+];
+
+const isSecretWrite = ({ value, secret }: Write): boolean =>
+  value !== null && (secret === true || isSecretValue(value));
+
+/** A request ends a secret only by name: it deletes it, or writes it with `secret: false`. */
+const isEnded = ({ named }: Context, key: string): boolean =>
+  named.get(key)?.value === null || named.get(key)?.secret === false;
+
+/** A key that is stored in plain text stays so. A secret that this node cannot decrypt may have any field. */
+function isFieldOfSecret(context: Context, key: string): boolean {
+  const { secrets, sealer } = context;
+  if (secrets.valueAt(key) !== undefined && !secrets.isStored(key)) return false;
+  return secrets.above(key).some((above) => {
+    if (isEnded(context, above)) return false;
+    const plain = sealer.open(secrets.wholeKey(above), secrets.valueAt(above) ?? new Uint8Array());
+    return plain instanceof WireError || fieldsAt(above, parsedObject(plain), new Set([key])).length > 0;
+  });
+}
+
+function separateFields(context: Context, write: Rewrite, below: ReadonlySet<string>): void {
+  const { reader, secrets, named, rewrites, separated, isSwept } = context;
+  const keys = new Set([...below].filter((key) => !isEnded(context, key)));
+  if (keys.size === 0) return;
+  const object = parsedObject(write.value);
+  const storedFields = fieldsAt(write.key, parsedObject(secrets.valueAt(write.key)), keys);
+  const stored = new Map(storedFields.map(({ key, holder, name }) => [key, holder[name]]));
+  const hasSchema = reader.configSchemas.covering(secrets.wholeKey(write.key)).length > 0;
+  const fields = fieldsAt(write.key, object, keys).filter(({ key, holder, name }) => {
+    if (holder[name] === null || holder[name] === '') return false;
+    // An object that was read and written back has its overridden field. That must not undo a rotation of the secret.
+    return !isDeepStrictEqual(holder[name], stored.get(key)) || (isSwept(key) && !named.has(key));
+  });
+  for (const { key, holder, name } of fields) {
+    const isMask = holder[name] === SECRET_MASK || holder[name] === SECRET_PLACEHOLDER;
+    if (!isMask && !named.has(key)) rewrites.set(key, { key, value: jsonBytes(holder[name]), secret: true });
+    separated.add(key);
+    // The schema may require the field.
+    if (hasSchema && stored.has(key)) holder[name] = stored.get(key);
+    else Reflect.deleteProperty(holder, name);
+  }
+  if (fields.length > 0) rewrites.set(write.key, { key: write.key, value: jsonBytes(object) });
+}

@@ -1,0 +1,85 @@
+// The setting `db/password` and the field `password` of the setting `db` are one value to a reader.
+import { keysAbove } from '@latchkey/config/rules';
+import type { Steps } from '@latchkey/scheduler';
+import { isSecretValue, key as toKey, MAX_KEY_BYTES, type StateReader } from '@latchkey/state-machine';
+import { currentKeys } from '../kv/pages.js';
+import { bytesOfText, textOfBytes } from '../wire/key-text.js';
+
+type Fields = Record<string, unknown>;
+/** `key` is the setting that overrides `holder[name]`. */
+type Field = { readonly key: string; readonly holder: Fields; readonly name: string };
+
+const OPENING_BRACE = 0x7b;
+
+const hasFields = (value: unknown): value is Fields =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+export const mayHaveFields = (value: Uint8Array | null | undefined): value is Uint8Array =>
+  value?.includes(OPENING_BRACE) === true;
+
+export const jsonBytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
+
+/** Undefined unless the value is JSON that may have fields. */
+export function parsedObject(value: Uint8Array | null | undefined): unknown {
+  try {
+    return mayHaveFields(value) ? JSON.parse(new TextDecoder().decode(value)) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The outermost fields of the setting `key` that lie at one of `keys`. */
+export function fieldsAt(key: string, value: unknown, keys: ReadonlySet<string>): readonly Field[] {
+  const folders = new Set([...keys].flatMap(keysAbove));
+  const within = (folder: string, holder: unknown): readonly Field[] =>
+    folders.has(folder) && hasFields(holder)
+      ? Object.keys(holder).flatMap((name) => {
+          const path = `${folder}/${name}`;
+          return keys.has(path) ? [{ key: path, holder, name }] : within(path, holder[name]);
+        })
+      : [];
+  return within(key, value);
+}
+
+/** The secrets under a prefix: those that are stored, and those of one request. */
+export class SecretKeys {
+  private readonly requestedBelow = new Map<string, string[]>();
+
+  constructor(
+    private readonly reader: StateReader,
+    private readonly prefix: string,
+    requested: Iterable<string> = [],
+  ) {
+    for (const key of requested)
+      for (const above of keysAbove(key))
+        if (this.requestedBelow.get(above)?.push(key) === undefined) this.requestedBelow.set(above, [key]);
+  }
+
+  wholeKey(key: string): string {
+    return this.prefix + bytesOfText(key);
+  }
+
+  valueAt(key: string): Uint8Array | undefined {
+    const whole = this.wholeKey(key);
+    return whole.length > MAX_KEY_BYTES ? undefined : this.reader.get(toKey(whole))?.value;
+  }
+
+  isStored(key: string): boolean {
+    const value = this.valueAt(key);
+    return value !== undefined && isSecretValue(value);
+  }
+
+  above(key: string): readonly string[] {
+    return keysAbove(key).filter((each) => this.isStored(each));
+  }
+
+  *below(key: string): Steps<ReadonlySet<string>> {
+    const found = new Set(this.requestedBelow.get(key));
+    for (const whole of currentKeys(this.reader, this.wholeKey(`${key}/`))) {
+      const name = textOfBytes(whole.slice(this.prefix.length));
+      if (this.isStored(name)) found.add(name);
+      yield;
+    }
+    return found;
+  }
+}

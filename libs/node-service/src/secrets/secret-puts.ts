@@ -1,0 +1,62 @@
+// Keeps secrets in the key-value commands, which a plain `set` also uses.
+import type { Steps } from '@latchkey/scheduler';
+import { CONFIG_PREFIX, key as toKey, type Command, type Operation, type Outcome } from '@latchkey/state-machine';
+import { bytesOfText, textOfBytes } from '../wire/key-text.js';
+import { wireError } from '../wire/wire-error.js';
+import { keepSecrets, type SecretParts } from './keep-secrets.js';
+import { settingPath } from './secret-sealer.js';
+
+type Write = Extract<Operation, Command>;
+type Written = Extract<Outcome, { readonly type: 'put' | 'transaction' }>;
+
+/**
+ * A put that must also write secrets becomes a transaction that starts with it. Returns the same object if nothing changes.
+ * @param requestId makes every attempt of a request the same command
+ * @throws WireError
+ */
+export function* withSecretPuts(parts: SecretParts, operation: Write, requestId?: string): Steps<Write> {
+  if (operation.type === 'transaction') {
+    const given = [...operation.success, ...operation.failure];
+    const all: Operation[] = [];
+    for (const each of given) all.push(each.type === 'range' ? each : yield* withSecretPuts(parts, each, requestId));
+    if (all.every((each, index) => each === given[index])) return operation;
+    const { length } = operation.success;
+    return { ...operation, success: all.slice(0, length), failure: all.slice(length) };
+  }
+  if (operation.type !== 'put' || operation.keepValue || !operation.key.startsWith(CONFIG_PREFIX)) return operation;
+  const name = textOfBytes(operation.key.slice(CONFIG_PREFIX.length));
+  const { rewrites } = yield* keepSecrets(parts, CONFIG_PREFIX, [{ key: name, value: operation.value }]);
+  let own = operation;
+  const added: Operation[] = [];
+  for (const rewrite of rewrites.values()) {
+    const key = toKey(CONFIG_PREFIX + bytesOfText(rewrite.key));
+    const value = rewrite.secret ? parts.sealer.seal(key, rewrite.value, requestId) : rewrite.value;
+    if (key === operation.key) own = { ...operation, value };
+    else if (operation.leaseId === null && !operation.keepLease)
+      added.push({ ...operation, key, value, expectedModRevision: null, wantPrevious: false });
+    else {
+      const message = `${settingPath(key)} is a secret, which a value on a lease cannot replace; leave that field out`;
+      throw wireError('INVALID_ARGUMENT', message, { field: 'value' });
+    }
+    yield;
+  }
+  return added.length === 0 ? own : { type: 'transaction', comparisons: [], success: [own, ...added], failure: [] };
+}
+
+/** Turns the outcome of such a transaction back into that of the put which the client sent. */
+export function outcomeAsSent(sent: Command | Operation | undefined, outcome: Written): Written {
+  if (outcome.type !== 'transaction') return outcome;
+  const { responses, succeeded } = outcome;
+  if (sent?.type === 'transaction') {
+    const branch = succeeded ? sent.success : sent.failure;
+    return {
+      ...outcome,
+      responses: responses.map((each, index) =>
+        each.type === 'transaction' ? outcomeAsSent(branch[index], each) : each,
+      ),
+    };
+  }
+  const isSetting = sent?.type === 'put' && sent.key.startsWith(CONFIG_PREFIX);
+  const isSplit = isSetting && responses.length > 1 && responses.every(({ type }) => type === 'put');
+  return isSplit && responses[0]?.type === 'put' ? responses[0] : outcome;
+}

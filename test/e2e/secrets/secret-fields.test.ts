@@ -1,0 +1,183 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { connect, SECRET_MASK, type ConfigClient, type ConfigImportOptions, type Latchkey } from '@latchkey/sdk';
+import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
+import { callNode } from '../../../apps/server/src/test-support/http-call.js';
+import { runCli } from '../../support/cli.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+
+const SECRET = { secret: true };
+const PASSWORD = 'hunter2';
+const DB = { host: 'b', password: PASSWORD };
+const FILE = JSON.stringify({ db: DB });
+const IF_RUNNING = { stages: [], ifRunning: true };
+let cluster: ServerCluster;
+let latchkey: Latchkey;
+let count = 0;
+
+beforeAll(async () => {
+  const settings = { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
+  latchkey = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000 });
+});
+afterAll(async () => {
+  await latchkey.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+type Write = (config: ConfigClient) => Promise<unknown>;
+
+async function namespaceWith(plain: object, secrets: object = { 'db/password': 'old' }): Promise<ConfigClient> {
+  const config = latchkey.config(`app${(count += 1)}`);
+  for (const [key, value] of Object.entries(plain)) await config.set(key, value);
+  for (const [key, value] of Object.entries(secrets)) await config.set(key, value, SECRET);
+  return config;
+}
+const valuesOf = async (config: ConfigClient, reveal = true): Promise<object> =>
+  Object.fromEntries((await config.getAll('', { reveal })).map(({ key, value }) => [key, value]));
+const importing =
+  (text: string, options: ConfigImportOptions = {}): Write =>
+  (config) =>
+    config.import(text, { format: 'json', ...options });
+const cli = (args: readonly string[], input?: string) =>
+  runCli(cluster.endpoints, ['config', ...args], undefined, input);
+const putTwice =
+  (headers: Record<string, string>): Write =>
+  async ({ namespace }) => {
+    const put = () =>
+      callNode(
+        cluster.url('n1'),
+        'PUT',
+        `/v1/config/${namespace}/db`,
+        { value: DB },
+        { ...headers, 'idempotency-key': namespace },
+      );
+    const { body } = await put();
+    expect((await put()).body).toEqual(body);
+    return body;
+  };
+
+describe('an object with a field that is stored as a secret', () => {
+  it.each<[string, Write]>([
+    ['set', (config) => config.set('db', DB)],
+    ['set with an author', (config) => config.set('db', DB, { author: 'ci' })],
+    ['replace', (config) => config.set('db', DB, { replace: true, strict: true })],
+    ['a roll-out', async (config) => (await config.rollout([{ key: 'db', value: DB }], IF_RUNNING)).notes],
+    ['json', importing(FILE, { strict: true })],
+    ['a depth', importing(FILE, { depth: 1 })],
+    ['prune', importing(FILE, { prune: true, strict: true })],
+    ['yaml', importing(`db: {host: b, password: ${PASSWORD}}`, { format: 'yaml' })],
+    ['toml', importing(`[db]\nhost="b"\npassword="${PASSWORD}"`, { format: 'toml' })],
+    ['env', importing(`DB='${JSON.stringify(DB)}'`, { format: 'env' })],
+    ['properties', importing(`db=${JSON.stringify(DB)}`, { format: 'properties' })],
+    ['a repeated PUT', putTwice({})],
+    ['a repeated conditional PUT', putTwice({ 'if-match': '*' })],
+    ['the CLI', ({ namespace }) => cli(['set', `${namespace}/db`, JSON.stringify(DB)])],
+    [
+      'a check by the CLI',
+      ({ namespace }) => cli(['set', `${namespace}/db`, JSON.stringify(DB), '--check', '--if-running']),
+    ],
+  ])('gives that field to the secret: %s', async (_name, write) => {
+    const config = await namespaceWith({ db: { host: 'a' } });
+    const told = JSON.stringify(await write(config));
+    expect(told).toContain('db/password: kept secret');
+    expect(told).not.toMatch(/hunter2|SHADOWED/);
+    expect(await valuesOf(config)).toEqual({ db: { host: 'b' }, 'db/password': PASSWORD });
+    expect(await valuesOf(config, false)).toMatchObject({ 'db/password': SECRET_MASK });
+    expect(await importing(FILE)(config)).toMatchObject({ changes: [], warnings: [] });
+  });
+
+  it.each(['stale', SECRET_MASK, '<latchkey:secret>', '', null])(
+    'leaves the secret alone if the field is %j',
+    async (password) => {
+      const config = await namespaceWith({ db: { host: 'a', password: 'stale' } });
+      await config.set('db', { host: 'b', password });
+      expect(await valuesOf(config)).toMatchObject({ db: { host: 'b' }, 'db/password': 'old' });
+    },
+  );
+
+  it('writes neither key if the condition fails', async () => {
+    const config = await namespaceWith({ db: { host: 'a' } });
+    await expect(config.set('db', DB, { ifRevision: 0 })).rejects.toMatchObject({ code: 'REVISION_MISMATCH' });
+    expect(await valuesOf(config)).toEqual({ db: { host: 'a' }, 'db/password': 'old' });
+  });
+
+  it('still passes a schema that requires the field', async () => {
+    const config = await namespaceWith({ db: { host: 'a', password: 'unset' } });
+    await config.setSchema('db', { required: ['password'] });
+    await importing(FILE)(config);
+    expect(await valuesOf(config)).toEqual({ db: { host: 'b', password: 'unset' }, 'db/password': PASSWORD });
+  });
+
+  it('does not replace the secret when it is rolled back', async () => {
+    const config = await namespaceWith({}, {});
+    const { revision } = await config.set('db', DB);
+    await config.apply([
+      { key: 'db', value: {} },
+      { key: 'db/password', value: 'new', ...SECRET },
+    ]);
+    await callNode(cluster.url('n1'), 'POST', `/v1/config/${config.namespace}/db/rollback`, { revision });
+    expect(await valuesOf(config)).toEqual({ db: DB, 'db/password': 'new' });
+  });
+});
+
+it.each<[string, Write]>([
+  ['set', (config) => config.set('db/password', PASSWORD)],
+  ['apply', (config) => config.apply([{ key: 'db/password', value: PASSWORD }])],
+  ['env', importing(`DB_PASSWORD=${PASSWORD}`, { format: 'env' })],
+  ['properties', importing(`db.password=${PASSWORD}`, { format: 'properties' })],
+])('a key for a field of a secret object is encrypted, and another is not: %s', async (_name, write) => {
+  const config = await namespaceWith({}, { db: { password: 'old' } });
+  await config.set('db/port', 1);
+  expect(JSON.stringify([await write(config), await write(config), await valuesOf(config, false)])).not.toContain(
+    PASSWORD,
+  );
+  expect(Object.values(await valuesOf(config))).toContain(PASSWORD);
+  expect(await valuesOf(config, false)).toMatchObject({ 'db/port': 1 });
+});
+
+it.each([
+  [{ 'db/password': PASSWORD }, [{ key: 'db/password', value: PASSWORD, ...SECRET }]],
+  [{ 'db/password': PASSWORD }, [{ key: 'db', value: DB, replace: true, ...SECRET }]],
+  [
+    { db: DB },
+    [
+      { key: 'db', value: {} },
+      { key: 'db/password', value: PASSWORD, ...SECRET },
+    ],
+  ],
+])('no diff shows a plain value that becomes a secret, unless it reveals: %#', async (stored, writes) => {
+  const config = await namespaceWith(stored, {});
+  const plan = await config.plan(writes);
+  const fromRevision = plan.revision;
+  await config.apply(writes);
+  const { body } = await callNode(
+    cluster.url('n1'),
+    'GET',
+    `/v1/config/${config.namespace}/-/diff?from=${fromRevision}`,
+  );
+  for (const diff of [plan, body, await config.diff({ fromRevision }), await config.undo({ dryRun: true })]) {
+    expect(JSON.stringify(diff)).toContain(SECRET_MASK);
+    expect(JSON.stringify(diff)).not.toContain(PASSWORD);
+  }
+  expect(JSON.stringify(await config.diff({ fromRevision, reveal: true }))).not.toContain(SECRET_MASK);
+});
+
+it('a strict import notes that a schema keeps a map whole', async () => {
+  const config = await namespaceWith({}, {});
+  const { namespace } = config;
+  await config.setSchema('db', { type: 'object' });
+  const options = { format: 'json', strict: true, dryRun: true } as const;
+  const noted = { warnings: [], notes: [{ code: 'STORED_WHOLE', keys: ['db'] }] };
+  expect(await config.import(FILE, options)).toMatchObject(noted);
+  const { body } = await callNode(cluster.url('n1'), 'POST', `/v1/config/${namespace}/-/import`, {
+    ...options,
+    content: FILE,
+  });
+  expect(body).toMatchObject(noted);
+  const [args, line] = [
+    [namespace, '-', '--format', 'json', '--strict'],
+    expect.stringContaining('note: db: stored as one value'),
+  ];
+  expect(await cli(['plan', ...args], FILE)).toMatchObject({ code: 0, stdout: line });
+  expect(await cli(['import', ...args], FILE)).toMatchObject({ code: 0, stderr: line });
+});
