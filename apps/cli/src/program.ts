@@ -33,6 +33,7 @@ import { printable, printableJson } from './output/printable.js';
 import { reportOf, type FailureReport } from './report-error.js';
 import { VERSION } from './version.js';
 import { addSecretsCommands } from './commands/config/secrets.js';
+import { warnOfOddDirectories } from './files/path-arguments.js';
 
 const NAME = 'latchkey';
 
@@ -84,6 +85,7 @@ export function createProgram(output: Output, json: boolean, argv: readonly stri
     .configureHelp({ showGlobalOptions: true })
     .addHelpText('after', EXIT_CODE_HELP);
   addGlobalOptions(program, argv);
+  if (!json) program.hook('preAction', (_program, command) => warnOfOddDirectories(command, output));
   for (const [heading, adders] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(heading);
     for (const add of adders) add(program, output);

@@ -1,10 +1,13 @@
-import { createReadStream, existsSync } from 'node:fs';
-import { open, rename, rm, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { appendFile, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { addAbortSignal } from 'node:stream';
 import { BackupDamaged, verifyBackup, type BackupHeader, type BackupSummary } from '@latchkey/backup';
 import { failure, messageOf, systemErrorCode, usageError } from '../cli-error.js';
 import { ignoreFile } from '../files/git-ignore.js';
 import { percentOf, type Progress } from '../output/progress.js';
+import { isStdin, isStream, openInput, refuseEmptyPath, statOf } from '../files/path-arguments.js';
+import { sendBackup } from './backup-stream.js';
 
 /** A backup whose whole content has been verified. */
 export type CheckedBackup = BackupSummary & { readonly header: BackupHeader };
@@ -23,11 +26,19 @@ export async function createBackupFile(
   write: (partial: string) => Promise<void>,
 ): Promise<CheckedBackup> {
   const { file, replaces } = options;
+  const make = async (path: string): Promise<CheckedBackup> => {
+    await write(path);
+    return checkBackupFile(path, options.progress);
+  };
+  refuseEmptyPath(file);
+  if (statOf(file)?.isBlockDevice() === true) throw failure(`${file} is a disk; name a file`);
+  if (isStream(file)) return sendBackup(file, options.signal, make);
+  if (file.endsWith('/') || statOf(file)?.isDirectory() === true)
+    throw failure(`${file} is a directory; name a file in it`);
   if (!replaces && existsSync(file)) throw failure(`${file} already exists; choose another name or use --force`);
   const partial = `${file}.partial`;
   try {
-    await write(partial);
-    const checked = await checkBackupFile(partial, options.progress);
+    const checked = await make(partial);
     options.signal.throwIfAborted();
     ignoreFile(file);
     await rename(partial, file);
@@ -39,22 +50,41 @@ export async function createBackupFile(
   }
 }
 
+/** `copyTo` gets the bytes that are read, because a pipe can be read only once. */
+type Reading = { readonly copyTo?: string | undefined; readonly signal?: AbortSignal };
+
 /** @throws CliError when the file is not there, is no backup, or is damaged */
-export async function checkBackupFile(path: string, progress?: Progress): Promise<CheckedBackup> {
+export async function checkBackupFile(
+  path: string,
+  progress?: Progress,
+  reading: Reading = {},
+): Promise<CheckedBackup> {
+  refuseEmptyPath(path);
+  if (isStdin(path) && process.stdin.isTTY)
+    throw usageError('refusing to read a backup from a terminal; pipe it in, or name a file');
+  const name = path === '-' ? 'standard input' : path;
   try {
-    return await verifyBackup(chunksOf(path, progress));
+    return await verifyBackup(chunksOf(path, progress, reading));
   } catch (error) {
     if (systemErrorCode(error) === 'ENOENT') throw usageError(`file not found: ${path}`);
-    if (error instanceof BackupDamaged) throw failure(`${path} is damaged: ${messageOf(error)}`);
-    throw failure(`cannot read ${path}: ${messageOf(error)}`);
+    if (error instanceof BackupDamaged) throw failure(`${name} is damaged: ${messageOf(error)}`);
+    throw failure(`cannot read ${name}: ${messageOf(error)}`);
   }
 }
 
-async function* chunksOf(path: string, progress?: Progress): AsyncGenerator<Uint8Array> {
-  const { size } = await stat(path);
-  const stream = createReadStream(path);
+async function* chunksOf(
+  path: string,
+  progress: Progress | undefined,
+  { copyTo, signal }: Reading,
+): AsyncGenerator<Uint8Array> {
+  const size = isStream(path) ? undefined : statOf(path)?.size;
+  const stream: AsyncIterable<Buffer> =
+    signal === undefined ? openInput(path) : addAbortSignal(signal, openInput(path));
+  let byteCount = 0;
   for await (const chunk of stream) {
-    progress?.('verifying', percentOf(stream.bytesRead, size));
+    byteCount += chunk.length;
+    progress?.('verifying', size === undefined ? sizeText(byteCount) : percentOf(byteCount, size));
+    if (copyTo !== undefined) await appendFile(copyTo, chunk);
     yield chunk;
   }
 }

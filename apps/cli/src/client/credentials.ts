@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { decodeText, readTls, readToken, type Credentials } from '@latchkey/sdk-core';
 import { systemErrorCode, usageError } from '../cli-error.js';
+import { isStdin } from '../files/path-arguments.js';
 
 /** The token itself, and paths for the rest. */
 export type CredentialSources = Readonly<Record<'token' | 'tokenFile' | 'ca' | 'cert' | 'key', string | undefined>>;
@@ -42,6 +43,7 @@ function label(flag: string, path: string | undefined): string {
 }
 
 function readFile(path: string, name: string): Buffer {
+  if (path === '') throw usageError(`cannot read ${name.trim()}: the file name is empty`);
   let bytes: Buffer;
   try {
     bytes = piped.get(path) ?? readBounded(path);
@@ -54,16 +56,16 @@ function readFile(path: string, name: string): Buffer {
 }
 
 function readBounded(path: string): Buffer {
-  const file = openSync(path, 'r');
+  const file = isStdin(path) ? 0 : openSync(path, 'r');
   try {
     const buffer = Buffer.allocUnsafe(MAX_FILE_BYTES + 1);
     let length = 0;
     for (let count = 1; count > 0 && length < buffer.length; length += count)
       count = readSync(file, buffer, length, buffer.length - length, null);
     const bytes = buffer.subarray(0, length);
-    if (!fstatSync(file).isFile()) piped.set(path, bytes);
+    if (isStdin(path) || !fstatSync(file).isFile()) piped.set(path, bytes);
     return bytes;
   } finally {
-    closeSync(file);
+    if (!isStdin(path)) closeSync(file);
   }
 }

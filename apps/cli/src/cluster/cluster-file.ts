@@ -25,6 +25,7 @@ import {
 import { decodeYaml, parseYaml } from './cluster-yaml.js';
 import { listenerOf, readListener, readPeerUrl } from './node-addresses.js';
 import { assertSettingNames } from './setting-names.js';
+import { isStdin, refuseEmptyPath } from '../files/path-arguments.js';
 
 const DEFAULT_CLIENT = { host: '127.0.0.1', port: 7301 };
 /** Hosts in a database URL that mean the node's own machine. The empty host is a Unix socket. */
@@ -34,9 +35,10 @@ const URL_HOST = /:\/\/(?:[^/]*@)?(\[[^\]]*\]|[^:/?]*)/;
 
 /** @throws CliError (usage) when the file is missing or says something wrong, naming the field. */
 export function readClusterFile(path: string, warn?: (message: string) => void): ClusterDescription {
+  refuseEmptyPath(path);
   let text: string;
   try {
-    text = decodeYaml(readFileSync(path));
+    text = decodeYaml(readFileSync(isStdin(path) ? 0 : path));
   } catch (error) {
     if (systemErrorCode(error) === 'ENOENT') throw usageError(`cluster file not found: ${path}`);
     throw usageError(`cannot read the cluster file ${path}: ${messageOf(error)}`);

@@ -1,16 +1,17 @@
-import { createReadStream } from 'node:fs';
 import { usageError } from '../../cli-error.js';
 import type { Output } from '../../output/output.js';
+import { openInput, refuseEmptyPath } from '../../files/path-arguments.js';
 
 /** Above what a node takes, so that the node's error names the limit that applies. */
 const MAX_INPUT_BYTES = 2_000_000;
 
 /** Reads a file, or standard input for `-`. @throws CliError (usage) */
 export async function readInput(path: string): Promise<Buffer> {
+  refuseEmptyPath(path);
   const chunks: Buffer[] = [];
   let byteCount = 0;
   try {
-    const stream: AsyncIterable<Buffer> = path === '-' ? process.stdin : createReadStream(path);
+    const stream: AsyncIterable<Buffer> = openInput(path);
     for await (const chunk of stream) {
       chunks.push(chunk);
       byteCount += chunk.length;

@@ -13,6 +13,8 @@ import type { Output } from '../../output/output.js';
 import { withProgress } from '../../output/progress.js';
 import { serverEntry } from '../../supervisor/server-process.js';
 import { globalOptions } from '../arguments/global-options.js';
+import { isStdout } from '../../files/path-arguments.js';
+import { printableJson } from '../../output/printable.js';
 
 type BackupFlags = {
   readonly verify: boolean;
@@ -30,7 +32,7 @@ export function addBackupCommand(program: Command, output: Output): void {
     .description(
       'Saves a consistent snapshot of a running cluster, including every acknowledged write. The file appears only once it is complete and verified. After a majority is lost, --from-store reads the store of a stopped node instead.',
     )
-    .argument('<file>')
+    .argument('<file>', 'a path, or - for standard output; with --verify, for standard input')
     .addOption(new Option('--verify', 'verify an existing backup file offline').default(false))
     .addOption(new Option('--force', 'overwrite an existing file').default(false).conflicts('verify'))
     .addOption(
@@ -81,6 +83,7 @@ async function makeBackup(
   const { endpoints, timeoutMs, json, credentials } = globalOptions(command);
   const startedAt = performance.now();
   const interrupt = listenForInterrupt();
+  const tell = isStdout(file) ? output.note : output.line;
   const skipped: string[] = [];
   const onFailure = (message: string): void => void skipped.push(message);
   try {
@@ -92,10 +95,10 @@ async function makeBackup(
     });
     const durationMs = Math.round(performance.now() - startedAt);
     const fromStore = 'findings' in checked ? { ...checked.findings, warnings: caveatsOf(checked) } : null;
-    if (json) return output.json({ ...backupJson(file, checked), ...fromStore, durationMs });
+    if (json) return tell(printableJson({ ...backupJson(file, checked), ...fromStore, durationMs }));
     for (const message of skipped) output.note(`latchkey: warning: skipped a node: ${message}`);
-    output.line(`${backupLine(file, checked)}; in ${(durationMs / 1_000).toFixed(1)} s`);
-    for (const warning of fromStore?.warnings ?? []) output.line(`warning: ${warning}`);
+    tell(`${backupLine(file, checked)}; in ${(durationMs / 1_000).toFixed(1)} s`);
+    for (const warning of fromStore?.warnings ?? []) tell(`warning: ${warning}`);
   } catch (error) {
     const exitCode = interrupt.exitCode();
     if (exitCode === null) throw error;

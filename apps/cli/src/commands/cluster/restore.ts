@@ -14,6 +14,8 @@ import { serverEntry } from '../../supervisor/server-process.js';
 import { checkFile } from './backup.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { DEFAULT_CLIENT_PORT, DEFAULT_NODES, DEFAULT_PEER_PORT, integerBetween } from '../setup/up.js';
+import { isStream } from '../../files/path-arguments.js';
+import { withTemporaryFile } from '../../backup/backup-stream.js';
 
 type RestoreFlags = {
   readonly nodeId?: string;
@@ -35,7 +37,7 @@ export function addRestoreCommand(program: Command, output: Output): void {
     .description(
       'Creates a new cluster from a backup. Restores into the empty store of one node (run it for each node, with the same file) or into a data directory for "latchkey up". Revisions and fencing tokens continue above those of the old cluster; all leases are revoked.',
     )
-    .argument('<file>')
+    .argument('<file>', 'a path, or - for standard input')
     .option('--node-id <id>', 'id of the node to restore')
     .option('--cluster-id <id>', 'id of the new cluster; must differ from the old one')
     .option('--peers <list>', 'initial members: n1=http://host:7401,n2=…')
@@ -65,13 +67,15 @@ export function addRestoreCommand(program: Command, output: Output): void {
     .addOption(new Option('--server-entry <file>').hideHelp())
     .action(async (file: string, flags: RestoreFlags, command: Command) => {
       if (flags.dryRun) return checkFile(file, command, output);
-      await restore(file, flags, { command, output });
+      if (isStream(file)) await withTemporaryFile((copyTo) => restore(file, flags, { command, output, copyTo }));
+      else await restore(file, flags, { command, output });
     });
 }
 
-type Surroundings = { readonly command: Command; readonly output: Output };
+/** `copyTo` keeps a piped backup, which each node reads again. */
+type Surroundings = { readonly copyTo?: string; readonly command: Command; readonly output: Output };
 
-async function restore(file: string, flags: RestoreFlags, { command, output }: Surroundings): Promise<void> {
+async function restore(file: string, flags: RestoreFlags, { command, output, copyTo }: Surroundings): Promise<void> {
   const isOneNode = flags.storageModule !== undefined || (flags.storage === 'embedded' && flags.nodeId !== undefined);
   const target = flags.dataDir === undefined || isOneNode ? targetOf(flags) : null;
   if (target === null) refuseSingleNodeFlags(flags);
@@ -80,16 +84,18 @@ async function restore(file: string, flags: RestoreFlags, { command, output }: S
   const { json } = globalOptions(command);
   const startedAt = performance.now();
   const entry = serverEntry(flags.serverEntry);
-  const backup = await withProgress({ json }, (progress) => checkBackupFile(file, progress));
-  refuseSameCluster(backup, flags);
   const interrupt = listenForInterrupt();
   try {
+    const backup = await withProgress({ json }, (progress) =>
+      checkBackupFile(file, progress, { copyTo, signal: interrupt.signal }),
+    );
+    refuseSameCluster(backup, flags);
     const restoreNode = (each: RestoreTarget): Promise<RestoredNode> =>
       withProgress({ json }, (progress) => {
         progress(`preparing ${each.nodeId}`);
         const onRead = (byteCount: number): void =>
           progress(`restoring ${each.nodeId}`, percentOf(byteCount, backup.byteCount));
-        return restoreOneNode(file, each, { serverEntry: entry, signal: interrupt.signal, onRead });
+        return restoreOneNode(copyTo ?? file, each, { serverEntry: entry, signal: interrupt.signal, onRead });
       });
     const restored = target === null ? await intoDirectory(flags, restoreNode, output) : [await restoreNode(target)];
     const durationMs = Math.round(performance.now() - startedAt);
