@@ -1,5 +1,5 @@
-import type { ConfigWarning } from '@latchkey/contracts';
-import { Box } from '@mantine/core';
+import type { ConfigNote, ConfigWarning } from '@latchkey/contracts';
+import { Box, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { Notice } from '../components/tones.js';
 import { counted } from '../format.js';
@@ -28,4 +28,12 @@ export function Warnings({ warnings }: Props): ReactNode {
       </Notice>
     )
   );
+}
+
+export function Notes({ notes }: { readonly notes: readonly ConfigNote[] }): ReactNode {
+  return notes.map(({ code, message }) => (
+    <Text key={code} className="wrap" role="note">
+      {message}
+    </Text>
+  ));
 }

@@ -6,7 +6,7 @@ import { useState, type ReactNode } from 'react';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { useShowSaved } from '../config/saved.js';
 import { useNote } from '../config/settings-api.js';
-import { Warnings } from '../config/warnings.js';
+import { Notes, Warnings } from '../config/warnings.js';
 import { counted } from '../format.js';
 import { navigate } from '../shell/route.js';
 import { ChangeList, summaryOf, TypeConsent } from './change-list.js';
@@ -114,11 +114,7 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
   return (
     <>
       {verdicts.data === undefined && <Warnings warnings={warnings} />}
-      {plan.notes.map(({ code, message }) => (
-        <Text key={code} className="wrap" role="note">
-          {message}
-        </Text>
-      ))}
+      <Notes notes={plan.notes} />
       <Text c="dimmed">{edits.length === 0 ? 'The file changes nothing.' : `${summaryOf(edits)}.`}</Text>
       {!hasSecrets && warnings.some(({ code }) => code === 'ROLLOUT_RUNNING') && (
         <Text>
