@@ -73,10 +73,10 @@ export async function startRollout(
   // `rolloutStart` refuses an empty list.
   if (writes.length === 0 || !needsReview({ strict }, request.changes)) {
     const { id, warnings, notes } = await requests.call({ ...request, op: 'rolloutStart' });
-    return new Rollout(namespace, id, target, warnings, notes);
+    return new Rollout(namespace, id, target, warned(warnings, notes));
   }
   const { rolloutId = 0, warnings, notes } = await requests.call({ ...request, strict, op: 'configApply' });
-  return new Rollout(namespace, rolloutId, target, warnings, notes);
+  return new Rollout(namespace, rolloutId, target, warned(warnings, notes));
 }
 
 /** The result of an import, rollback or undo. */
@@ -86,7 +86,8 @@ export function reviewedDiff(
   result: ConfigDiffResult,
 ): ReviewedDiff & StartedRollout {
   const { rolloutId, warnings = [], notes, instances, accepted = false } = result;
-  const started = rolloutId === undefined ? null : new Rollout(target.namespace, rolloutId, target, warnings, notes);
+  const started =
+    rolloutId === undefined ? null : new Rollout(target.namespace, rolloutId, target, warned(warnings, notes));
   return {
     ...configDiff(result),
     ...warned(warnings, notes),

@@ -1,4 +1,4 @@
-import type { ConfigNote, ConfigWarning, RolloutPlan, RolloutStatus } from '@latchkey/contracts';
+import type { ConfigNote, Warned, ConfigWarning, RolloutPlan, RolloutStatus } from '@latchkey/contracts';
 import { brandError } from '../../errors/error-brand.js';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
@@ -35,17 +35,20 @@ brandError(RolloutAbortedError, 'RolloutAbortedError');
 
 /** A handle of a running or recent roll-out. The cluster drives it, whether or not this client stays. */
 export class Rollout {
+  /** Those that the node knew of when this call started the roll-out. `status` has what the instances find. */
+  readonly warnings: readonly ConfigWarning[];
+  /** Of the call that started the roll-out, if it had any. */
+  readonly notes?: readonly ConfigNote[];
   readonly #historyEpoch: number;
 
   constructor(
     readonly namespace: string,
     readonly id: number,
     private readonly parts: ConfigParts,
-    /** Those that the node knew of when this call started the roll-out. `status` has what the instances find. */
-    readonly warnings: readonly ConfigWarning[] = [],
-    /** Of the call that started the roll-out, if it had any. */
-    readonly notes?: readonly ConfigNote[],
+    { warnings = [], notes }: Warned = {},
   ) {
+    this.warnings = warnings;
+    if (notes !== undefined) this.notes = notes;
     this.#historyEpoch = parts.watches.history.epoch;
   }
 
