@@ -13,3 +13,5 @@ export type { ImportedSettings } from './file-jobs.js';
 export type { PrefixSchema } from './namespace-schemas.js';
 export { packValues, valueAt, type PackedSettings } from './packed-values.js';
 export { ValidatorCache } from './validator-cache.js';
+export { isSameJson, settingJson } from './setting-json.js';
+export { keysAbove } from '@latchkey/config/rules';

@@ -1,7 +1,8 @@
-import { isDeepStrictEqual } from 'node:util';
 import { formatOfFileName } from '@latchkey/config/files';
 import {
+  isSameJson,
   packValues,
+  settingJson,
   SECRET_PLACEHOLDER,
   valueAt,
   type ImportedSettings,
@@ -21,7 +22,6 @@ import { withinNamespace } from './schema-findings.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
 import { noteAbout } from './planner/warning-text.js';
 import { keepSecrets, type KeptSecrets } from '../secrets/keep-secrets.js';
-import { parsedObject } from '../secrets/secret-fields.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
@@ -198,16 +198,13 @@ function* importTarget(
   for (const { key, value, secret } of kept.rewrites.values()) {
     const [held, wholeKey] = [current.get(key), settingKey(namespace, key)];
     const plain = secret && from.mayReveal && held !== undefined ? parts.sealer.open(wholeKey, held) : held;
-    const isSame = plain instanceof Uint8Array && isSameValue(plain, value);
+    const isSame = plain instanceof Uint8Array && isSameJson(settingJson(plain), settingJson(value));
     if (held !== undefined && isSame) target.set(key, held);
     else target.set(key, secret ? parts.sealer.seal(wholeKey, value) : value);
     yield;
   }
   return { target, kept };
 }
-
-const isSameValue = (one: Uint8Array, other: Uint8Array): boolean =>
-  isDeepStrictEqual(parsedObject(one) ?? Buffer.from(one), parsedObject(other) ?? Buffer.from(other));
 
 /** What to store for one setting of a file; undefined for nothing. @throws WireError */
 function importedValue(

@@ -1,5 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
-import { SECRET_PLACEHOLDER } from '@latchkey/config/jobs';
+import { isSameJson, SECRET_PLACEHOLDER } from '@latchkey/config/jobs';
 import { SECRET_MASK } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, type StateReader } from '@latchkey/state-machine';
@@ -97,7 +96,7 @@ function separateFields(context: Context, write: Rewrite, below: ReadonlySet<str
   const fields = fieldsAt(write.key, object, keys).filter(({ key, holder, name }) => {
     if (holder[name] === null || holder[name] === '') return false;
     // An object that was read and written back has its overridden field. That must not undo a rotation of the secret.
-    return !isDeepStrictEqual(holder[name], stored.get(key)) || (isSwept(key) && !named.has(key));
+    return !isSameJson(holder[name], stored.get(key)) || (isSwept(key) && !named.has(key));
   });
   for (const { key, holder, name } of fields) {
     const isMask = holder[name] === SECRET_MASK || holder[name] === SECRET_PLACEHOLDER;

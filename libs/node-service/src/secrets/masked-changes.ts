@@ -1,4 +1,4 @@
-import { keysAbove } from '@latchkey/config/rules';
+import { keysAbove } from '@latchkey/config/jobs';
 import { SECRET_MASK, type WireDifference } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, type StateReader } from '@latchkey/state-machine';

@@ -1,5 +1,5 @@
 // The setting `db/password` and the field `password` of the setting `db` are one value to a reader.
-import { keysAbove } from '@latchkey/config/rules';
+import { keysAbove } from '@latchkey/config/jobs';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, MAX_KEY_BYTES, type StateReader } from '@latchkey/state-machine';
 import { currentKeys } from '../kv/pages.js';
