@@ -55,6 +55,14 @@ describe('a lock name template', () => {
     expect(fill(':id', `user, { orderId: ${name} }`, USER, { orderId: 'order' })).toBe('order warns of :1.orderId');
   });
 
+  it('finds a property that has a pattern of its own, and takes no other value if a call lacks it', () => {
+    const [parameters, user] = ['user, { order: { id } }', { order: USER }];
+    expect(fill(':order.id', parameters, USER, { order: { id: 'order' } })).toBe('order');
+    expect(fill(':order.id', parameters, user, { order: { id: 'order' } })).toBe('order warns of :1.order.id');
+    expect(fill(':ids.0', 'user, { ids: [first] }', USER, { ids: ['a'] })).toBe('a');
+    expect(() => fill(':order.id', parameters, user, { order: {} })).toThrow('found undefined');
+  });
+
   it('follows nested patterns, and warns where a property and a variable compete for the name', () => {
     const event = { id: 'event', order: { id: 'order' }, orderId: 'order' };
     expect(fill(':id', '{ order: { id } = {} }', event)).toBe('order warns of :0.order.id');

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { labelOf } from '../method-wrapper.js';
 import { lockParameters } from './current-lock.js';
-import { areNamesGenerated, bindingsOf, isRenamed, parametersOf, type Source } from './parameters.js';
+import { areNamesGenerated, bindingsOf, isRenamed, parametersOf, propertiesOf, type Source } from './parameters.js';
 
 /** A colon that follows a letter, digit or underscore is literal, as in `orders:all`. */
 const PLACEHOLDER = /(?<![\p{L}\d_]):([\p{L}\d_$]+(?:\.[\p{L}\d_$]+)*)/gu;
@@ -41,10 +41,10 @@ export function compileName(
       warn(`${subject}: ${lookalike} is plain text; a placeholder is written as in orders/:id`);
     return template.replaceAll(PLACEHOLDER, (placeholder, path: string) => {
       const [root = '', ...keys] = path.split('.');
-      const { index, path: rootPath, doubt } = find(root, args);
+      const { index, path: rootPath, doubt } = find(root, keys, args);
       const properties = [...rootPath, ...keys];
       const value = properties.reduce(propertyOf, args[index]);
-      if (!((typeof value === 'string' && value !== '') || typeof value === 'bigint' || Number.isFinite(value)))
+      if (!isNamePart(value))
         throw new InvalidArgumentError(
           `${subject}: ${placeholder} must name an argument, or a property of the first, that is a number or a non-empty string; found ${describe(value)}`,
           { details: { field: path } },
@@ -69,8 +69,9 @@ function finderFor(
   parameters: readonly string[],
   prototype: object,
   key: string | symbol,
-): (name: string, args: readonly unknown[]) => Match {
+): (name: string, keys: readonly string[], args: readonly unknown[]) => Match {
   const bindings = bindingsOf(parameters);
+  const properties = propertiesOf(parameters);
   const isGenerated = areNamesGenerated(bindings);
   const hidesArguments = parameters.length === 0 || parameters.some((each) => each.startsWith('...'));
 
@@ -83,7 +84,7 @@ function finderFor(
       return hidesArguments || propertyOf(argument, name) !== undefined;
     });
 
-  return (name, args) => {
+  return (name, keys, args) => {
     if (/^\d+$/.test(name)) return { index: Number(name), path: [] };
     const named = bindings.find((each) => each.name === name);
     const renamed = bindings.find((each) => isRenamed(each.name, name));
@@ -99,19 +100,29 @@ function finderFor(
     }
     const keyed = bindings.find(({ path }) => path.length === 1 && path[0] === name);
     const found = named?.path.length === 1 ? named : (keyed ?? named);
-    if (found === undefined && renamed !== undefined && args[renamed.index] !== undefined)
-      return doubtIf(true, renamed, DOUBTS.renamed);
-    if (found === undefined) return doubtIf(hasRival(name, args), { index: 0, path: [name] }, DOUBTS.rival);
+    const property = properties.find((each) => each.name === name) ?? properties.find(({ path }) => path[0] === name);
+    const first = { index: 0, path: [name] };
+    const hasValue = ({ index, path }: Source): boolean =>
+      isNamePart([...path, ...keys].reduce(propertyOf, args[index]));
+    // Where a guess leads to no value, the plain reading of the name still holds.
+    const orPlain = (guess: Match): Match =>
+      hasValue(guess) || !hasValue(property ?? first) ? guess : doubtIf(true, property ?? first, DOUBTS.rival);
+    // `:order.id` with `{ order: { id } }`. If the pattern declares the value and a call lacks it, no other may stand in.
+    const isDeclared = bindings.some(({ path }) => path.join('.') === [name, ...keys].join('.'));
+    const chosen = found ?? (property !== undefined && (isDeclared || hasValue(property)) ? property : undefined);
+    if (chosen === undefined && renamed !== undefined && args[renamed.index] !== undefined)
+      return orPlain(doubtIf(true, renamed, DOUBTS.renamed));
+    if (chosen === undefined) return doubtIf(hasRival(name, args), first, DOUBTS.rival);
     // Another variable has the name, or may have had it.
-    if (found !== named && (named ?? renamed ?? (isGenerated ? bindings[1] : undefined)) !== undefined)
-      return doubtIf(true, found, DOUBTS.rival);
-    return doubtIf(
-      (found.index > 0 || found.path.length > 1) && propertyOf(args[0], name) !== undefined,
-      found,
-      DOUBTS.first,
-    );
+    if (chosen !== named && (named ?? renamed ?? (isGenerated ? bindings[1] : undefined)) !== undefined)
+      return orPlain(doubtIf(true, chosen, DOUBTS.rival));
+    const isInFirstToo = (chosen.index > 0 || chosen.path.length > 1) && propertyOf(args[0], name) !== undefined;
+    return orPlain(doubtIf(isInFirstToo, chosen, DOUBTS.first));
   };
 }
+
+const isNamePart = (value: unknown): boolean =>
+  (typeof value === 'string' && value !== '') || typeof value === 'bigint' || Number.isFinite(value);
 
 const doubtIf = (isDoubtful: boolean, source: Source, doubt: string): Match =>
   isDoubtful ? { ...source, doubt } : source;

@@ -24,14 +24,24 @@ export function bindingsOf(parameters: readonly string[]): readonly Binding[] {
   return parameters.flatMap((parameter, index) => bindingsIn(parameter, { index, path: [] }));
 }
 
+/** The properties that the parameters destructure directly. The name of one with a pattern of its own is that pattern's text. */
+export function propertiesOf(parameters: readonly string[]): readonly Binding[] {
+  return parameters.flatMap((parameter, index) =>
+    parameter.startsWith('{')
+      ? partsOf(parameter).map(([key, inner]) => ({ index, path: [key], name: nameOf(inner) }))
+      : [],
+  );
+}
+
 function bindingsIn(pattern: string, { index, path }: Source): readonly Binding[] {
-  const [bracket = ''] = pattern;
-  if (bracket !== '{' && bracket !== '[') return pattern === '' ? [] : [{ index, path, name: nameOf(pattern) }];
-  return listAfter(bracket, pattern).flatMap((item, position) => {
+  if (!/^[{[]/.test(pattern)) return pattern === '' ? [] : [{ index, path, name: nameOf(pattern) }];
+  return partsOf(pattern).flatMap(([key, inner]) => bindingsIn(inner, { index, path: [...path, key] }));
+}
+
+function partsOf(pattern: string): readonly (readonly [key: string, inner: string])[] {
+  return listAfter(pattern.charAt(0), pattern).map((item, position) => {
     const [, key = nameOf(item), inner = item] = /^([^:=]*?)\s*:\s*(.*)$/s.exec(item) ?? [];
-    return bracket === '['
-      ? bindingsIn(item, { index, path: [...path, String(position)] })
-      : bindingsIn(inner, { index, path: [...path, key] });
+    return pattern.startsWith('[') ? [String(position), item] : [key, inner];
   });
 }
 
