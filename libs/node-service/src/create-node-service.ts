@@ -42,6 +42,7 @@ import { attachAccess } from './auth/attach-access.js';
 import { AuthAdministration } from './auth/auth-administration.js';
 import { ANONYMOUS, type Principal } from './auth/principal.js';
 import { attachPlans, attachRollouts } from './rollouts/attach-rollouts.js';
+import { excuseNewcomers } from './rollouts/departed-newcomers.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -115,8 +116,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const evictions = attachEvictions(core);
   const acquisitions = attachLocks(core, leases);
   attachCompactor(core);
-  attachLessor(core);
-  const rollouts = attachRollouts(core);
+  const rollouts = attachRollouts(core, attachLessor(core));
   const watchHub = attachWatchHub(core, past);
 
   const { identityLimits = DEFAULT_IDENTITY_LIMITS } = options;
@@ -259,17 +259,23 @@ function attachCompactor({ node, access, clock, events, proposer, options }: Cor
   events.onRoleChanged(() => compactor.stop());
 }
 
-function attachLessor({ node, clock, events, proposer }: Core): void {
+function attachLessor({ node, access, clock, events, proposer }: Core): Lessor {
   const lessor = new Lessor({
     clock,
     reader: node.state.reader,
-    propose: (commands) => proposer.propose(commands),
+    propose: (commands) => {
+      const all = excuseNewcomers(node.state.reader, commands);
+      // Unlike an expiry, closing a reader needs a credential.
+      const needsCredential = access.isEnabled && all.length > commands.length;
+      return proposer.propose(all, needsCredential ? access.originOf({ credential: CLUSTER_IDENTITY }) : undefined);
+    },
     confirmLeadership: () => node.replica.confirmLeadership(),
   });
   node.state.onApply((result) => lessor.applied(result.leaseChanges));
   node.serveAsLeader('leases', (_from, question) => answerQuestion(lessor, question));
   events.onLeadershipReady((term) => lessor.start(term));
   events.onRoleChanged(() => lessor.stop());
+  return lessor;
 }
 
 function attachWatchHub({ node, access, clock }: Core, past: PastValues): WatchHub {

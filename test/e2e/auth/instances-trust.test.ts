@@ -2,6 +2,7 @@ import type { Grant } from '@latchkey/contracts';
 import { connect, type ConfigClient, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
+import { Program } from '../../support/launcher/program.js';
 import { SecuredCluster } from '../../support/secured-cluster.js';
 
 const MAX_REPORTS = 8;
@@ -144,6 +145,21 @@ it.each(['token', 'grant'])('a reader that has lost its %s takes no part', async
   await running.abort();
   const check = await config.rollout(max(3), { stages: [], ...PATIENT });
   expect(await check.done({ applied: true })).toMatchObject({ instanceCount: 1 });
+});
+
+it('a script with a token that exits during a bake leaves the roll-out', async () => {
+  const config = admin.config('script');
+  await config.live('limits');
+  const running = await config.rollout(max(2), { stages: [1], bakeMs: 3_600_000, ...PATIENT });
+  const sdk = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
+  const options = { endpoints: [cluster.url], token: cluster.adminToken, sessionTtlMs: 2_000 };
+  const script = `const client = await (await import('${sdk}')).connect(${JSON.stringify(options)});
+    await client.config('script').live('limits');
+    process.exit(0);`;
+  expect(await Program.node(['--input-type=module', '--eval', script]).ended).toMatchObject({ code: 0 });
+  await expect.poll(async () => (await config.status()).instances).toHaveLength(1);
+  expect(await running.status()).toMatchObject({ phase: 'bake', instanceCount: 1 });
+  await running.abort();
 });
 
 it('a read-only token can neither supply all canaries nor report without limit', async () => {

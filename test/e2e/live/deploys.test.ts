@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { coreOf, Fleet, type Instance } from './fleet.js';
+import { coreOf, Fleet, Limits, type Instance } from './fleet.js';
 
 const BAKE_MS = 5_000;
 
@@ -76,11 +76,41 @@ describe('what opens during a roll-out', () => {
         ({ phase }) => phase,
         ({ problem }) => problem,
       );
-      await fleet.pass(BAKE_MS + 2_000);
+      await fleet.ended(rollout);
+      await fleet.pass(1_000);
       if (fate === 'dies') await fleet.finish(client.close());
       expect(await fleet.finish(done)).toBe(fate === 'dies' ? 'gone' : 'promoted');
     },
   );
+
+  const never = new Promise<never>(() => undefined);
+  const mute = { hookTimeoutMs: 3_600_000, validate: Limits.refine(({ max }) => max === 1 || never) };
+
+  it.each([
+    ['before', [1]],
+    ['before', [1, '100%']],
+    ['after', [1]],
+    ['after', [1, '100%']],
+  ] as const)('may vanish %s it has answered, with the stages %j', async (when, stages) => {
+    const { fleet, rollout } = await baking(2, stages);
+    const { client } = await fleet.add(when === 'before' ? mute : {});
+    await fleet.pass();
+    await fleet.cluster.partition(client);
+    expect(await fleet.finish(rollout.done({ applied: true }))).toMatchObject({ phase: 'promoted', instanceCount: 2 });
+  });
+
+  it('aborts it by running on without an answer', async () => {
+    const { fleet, rollout } = await baking(1, [1]);
+    await fleet.add(mute);
+    expect(await fleet.ended(rollout)).toMatchObject({ abort: { cause: 'silent' } });
+  });
+
+  it('aborts it by vanishing while it applies the candidate', async () => {
+    const { fleet, rollout } = await baking(1, [1, '100%']);
+    const client = await fleet.finish(fleet.cluster.connect());
+    await fleet.add({ client, apply: ({ max }) => max === 2 && fleet.cluster.partition(client).then(() => never) });
+    expect(await fleet.ended(rollout)).toMatchObject({ phase: 'aborted', stage: 2 });
+  });
 
   it('replaces a canary only once it has finished starting', async () => {
     const { fleet, instances, rollout } = await baking(1, [1]);

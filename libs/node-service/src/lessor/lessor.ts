@@ -126,6 +126,12 @@ export class Lessor {
     });
   }
 
+  /** Whether the lease's time was last started again after `atMs`, which shows that its holder was still running then. */
+  isRenewedSince(leaseId: LeaseId, atMs: number): boolean {
+    const lease = this.run?.leases.get(leaseId);
+    return lease !== undefined && lease.deadlineMs > atMs + lease.ttlMs;
+  }
+
   /** A lease that is counted some turns later ends later, never earlier. Its renewals are asked again until then. */
   private *countExisting(run: Run): Steps {
     for (const { leaseId, ttlMs, remainingTtlMs } of this.options.reader.leases()) {

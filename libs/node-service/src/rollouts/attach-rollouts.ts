@@ -4,6 +4,7 @@ import { leaseId, type LeaseId } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import type { Proposer } from '../cluster/proposer.js';
+import type { Lessor } from '../lessor/index.js';
 import { PlanWaits } from './plan-waits.js';
 import { RolloutDriver } from './rollout-driver.js';
 import { RolloutWatches } from './rollout-watches.js';
@@ -18,9 +19,9 @@ type Parts = {
 /** A canary's health report, as a node passes it to the leader. */
 export const healthReport = (id: number, canary: LeaseId): Uint8Array => Buffer.from(`${id} ${canary}`);
 
-export function attachRollouts({ node, events, clock, proposer }: Parts): RolloutWatches {
+export function attachRollouts({ node, events, clock, proposer }: Parts, lessor: Lessor): RolloutWatches {
   const { reader } = node.state;
-  const driver = new RolloutDriver({ clock, reader, propose: (commands) => proposer.propose(commands) });
+  const driver = new RolloutDriver({ clock, reader, lessor, propose: (commands) => proposer.propose(commands) });
   const watches = new RolloutWatches(reader, schedulerOf(clock));
   node.state.onApply((result) => {
     driver.applied();

@@ -8,13 +8,17 @@ import {
   type RunningRollout,
   type StateReader,
 } from '@latchkey/state-machine';
+import type { Lessor } from '../lessor/index.js';
 
 /** How often deadlines are checked, and a failed proposal is repeated, while a roll-out runs. */
 const TICK_MS = 100;
+/** How long a phase is extended to learn whether the instances that started during the roll-out still run. */
+const MAX_NEWCOMER_WAIT_MS = 120_000;
 
 type DriverParts = {
   readonly clock: Clock;
   readonly reader: Pick<StateReader, 'rollouts'>;
+  readonly lessor: Pick<Lessor, 'isRenewedSince'>;
   readonly propose: (commands: readonly Command[]) => Promise<unknown>;
 };
 
@@ -25,6 +29,8 @@ type Phase = {
   readonly healthyAtMs: Map<LeaseId, number>;
   /** When this leader first saw that a newcomer was asked. */
   readonly askedAtMs: Map<LeaseId, number>;
+  /** When this leader first saw that a newcomer had accepted. */
+  readonly acceptedAtMs: Map<LeaseId, number>;
   isProposing: boolean;
   /** A bake that began under an earlier leader. */
   isInherited: boolean;
@@ -80,14 +86,26 @@ export class RolloutDriver {
   }
 
   private checkDeadlines(running: RunningRollout, phase: Phase): void {
-    const { plan, phase: name, vacancies } = running.rollout;
+    const { plan, phase: name, vacancies, isPlan } = running.rollout;
     const nowMs = this.parts.clock.nowMs();
     let isBaked = name === 'bake';
+    const dueAtMs = phase.sinceMs + (name === 'bake' ? plan.bakeMs : 0);
+    const isPatient = !isPlan && nowMs < dueAtMs + MAX_NEWCOMER_WAIT_MS;
     for (const [leaseId, { state, joinNumber }] of running.participants) {
+      // A newcomer may be a script that has exited. Its session tells: it is either renewed, or expires and leaves the roll-out.
+      const mayHaveExitedBy = (atMs: number): boolean =>
+        joinNumber > 0 && isPatient && !this.parts.lessor.isRenewedSince(leaseId, atMs);
+      if (state === 'accepted' && joinNumber > 0) {
+        const acceptedAtMs = phase.acceptedAtMs.get(leaseId) ?? nowMs;
+        phase.acceptedAtMs.set(leaseId, acceptedAtMs);
+        // Once it has been given the value, an earlier exit would look like a crash.
+        isBaked &&= !mayHaveExitedBy(Math.max(dueAtMs, acceptedAtMs));
+      }
       if (state !== 'asked') phase.askedAtMs.delete(leaseId);
       else if (joinNumber > 0 || name !== 'check') {
         const askedAtMs = phase.askedAtMs.get(leaseId) ?? nowMs;
-        if (nowMs - askedAtMs >= plan.timeoutMs) return this.end(running, phase, leaseId);
+        const deadlineMs = askedAtMs + plan.timeoutMs;
+        if (nowMs >= deadlineMs && !mayHaveExitedBy(deadlineMs)) return this.end(running, phase, leaseId);
         phase.askedAtMs.set(leaseId, askedAtMs);
         isBaked = false;
         continue;
@@ -109,6 +127,7 @@ export class RolloutDriver {
       sinceMs: this.parts.clock.nowMs(),
       healthyAtMs: new Map(),
       askedAtMs: new Map(),
+      acceptedAtMs: new Map(),
       isProposing: false,
       isInherited: false,
     };
