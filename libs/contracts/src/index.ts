@@ -166,6 +166,12 @@ export type {
   RolloutSummary,
 } from './rollout.js';
 export type { CandidateDiff, ROLLOUT_OPERATIONS } from './operations/rollouts.js';
-export { DEFAULT_BAKE_MS, DEFAULT_ROLLOUT_TIMEOUT_MS, MAX_FINDINGS_BYTES, MAX_REASON_BYTES } from './limits.js';
+export {
+  DEFAULT_BAKE_MS,
+  DEFAULT_ROLLOUT_TIMEOUT_MS,
+  PROMOTION_APPLY_TIMEOUT_MS,
+  MAX_FINDINGS_BYTES,
+  MAX_REASON_BYTES,
+} from './limits.js';
 export { needsReview, warned, WARNING_CODES } from './plan.js';
 export type { ConfigNote, ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';

@@ -66,6 +66,11 @@ export const MAX_ROLLOUT_STAGES = 16;
 export const DEFAULT_BAKE_MS = 60_000;
 export const MAX_BAKE_MS = 24 * 60 * 60 * 1000;
 export const DEFAULT_ROLLOUT_TIMEOUT_MS = 10_000;
+/**
+ * How long a client waits for running instances to apply a promoted change. Only an instance knows its `hookTimeoutMs`, after which
+ * it rejects the value itself, so this limit is for a process that hangs.
+ */
+export const PROMOTION_APPLY_TIMEOUT_MS = 300_000;
 /** A canary reports its health about once a second. */
 export const MIN_ROLLOUT_TIMEOUT_MS = 2_000;
 export const MAX_ROLLOUT_TIMEOUT_MS = 60 * 60 * 1000;

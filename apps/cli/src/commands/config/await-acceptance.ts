@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { DEFAULT_ROLLOUT_TIMEOUT_MS } from '@latchkey/contracts';
+import { DEFAULT_ROLLOUT_TIMEOUT_MS, PROMOTION_APPLY_TIMEOUT_MS } from '@latchkey/contracts';
 import { NotAcceptedError, type ConfigClient, type ConfigStatus, type RolloutStatus } from '@latchkey/sdk';
 import { CliError, messageOf } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
@@ -13,7 +13,12 @@ import type { Written } from './written.js';
 
 const POLL_MS = 250;
 
-type Wait = { readonly timeoutMs: number; readonly signal: AbortSignal; readonly allowStarting: boolean };
+type Wait = {
+  readonly timeoutMs: number;
+  readonly applyTimeoutMs: number;
+  readonly signal: AbortSignal;
+  readonly allowStarting: boolean;
+};
 
 /** `--wait`: prints a write, and then whether the instances use it. @throws CliError (notAccepted) */
 export async function awaitAcceptance(
@@ -69,7 +74,8 @@ async function acceptedBy(
   }: { readonly timeoutMs: number | undefined; readonly allowStarting: boolean },
   { json, output, interrupt }: Following,
 ): Promise<ConfigStatus['instances'] | null> {
-  const wait = { timeoutMs, allowStarting, signal: interrupt.signal };
+  const applyTimeoutMs = Math.max(timeoutMs, allowStarting ? PROMOTION_APPLY_TIMEOUT_MS : 0);
+  const wait = { timeoutMs, applyTimeoutMs, allowStarting, signal: interrupt.signal };
   try {
     const { instances } = await withProgress({ json }, (progress) => {
       progress('waiting for the instances');
@@ -108,9 +114,9 @@ function problemText({ message, problem, revision, instances }: NotAcceptedError
 async function untilCurrent(
   config: ConfigClient,
   revision: number,
-  { timeoutMs, signal, allowStarting }: Wait,
+  { applyTimeoutMs, signal, allowStarting }: Wait,
 ): Promise<ConfigStatus> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = performance.now() + applyTimeoutMs;
   for (;;) {
     const status = await config.status();
     const rejected = status.instances.filter(({ state }) => state === 'rejected');

@@ -1,4 +1,11 @@
-import type { ConfigNote, Warned, ConfigWarning, RolloutPlan, RolloutStatus } from '@latchkey/contracts';
+import {
+  PROMOTION_APPLY_TIMEOUT_MS,
+  type ConfigNote,
+  type Warned,
+  type ConfigWarning,
+  type RolloutPlan,
+  type RolloutStatus,
+} from '@latchkey/contracts';
 import { brandError } from '../../errors/error-brand.js';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
@@ -104,7 +111,7 @@ export class Rollout {
         await waitForInstances(
           this.parts,
           { namespace: this.namespace, revision },
-          { ...options, timeoutMs, allowStarting: true },
+          { ...options, timeoutMs, allowStarting: true, applyTimeoutMs: PROMOTION_APPLY_TIMEOUT_MS },
         );
       return status;
     }

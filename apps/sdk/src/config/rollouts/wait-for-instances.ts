@@ -17,6 +17,8 @@ export type WaitForInstancesOptions = {
   readonly signal?: AbortSignal;
   /** Succeeds if only instances that are still starting, as during a deploy, are `behind` when the time runs out. */
   readonly allowStarting?: boolean;
+  /** A longer limit for instances that have started, whose `apply` hook may still be running. Default: `timeoutMs`. */
+  readonly applyTimeoutMs?: number;
 };
 
 /**
@@ -30,6 +32,7 @@ const checkOptions = optionCheck<WaitForInstancesOptions>('config.waitForInstanc
   timeoutMs: true,
   signal: true,
   allowStarting: true,
+  applyTimeoutMs: true,
 });
 
 /** A write is stored, but the listed instances do not use it. */
@@ -56,12 +59,13 @@ export async function waitForInstances(
   options: WaitForInstancesOptions,
 ): Promise<ConfigStatus> {
   checkOptions(options);
-  const { timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS, signal, allowStarting = false } = options;
+  const { timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS, signal, allowStarting = false, applyTimeoutMs = timeoutMs } = options;
   // Without a revision, the node would list the readers of other writes too.
   if (write.revision === undefined) throw invalid('revision', 'must be the revision of a write');
-  if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) throw invalid('timeoutMs', 'must be a number from 0');
+  for (const [field, ms] of Object.entries({ timeoutMs, applyTimeoutMs }))
+    if (typeof ms !== 'number' || !(ms >= 0)) throw invalid(field, 'must be a number from 0');
   const { clock } = parts.watches;
-  const deadlineMs = clock.nowMs() + timeoutMs;
+  const startedAtMs = clock.nowMs();
   const read = (): Promise<ConfigStatus> => parts.requests.call({ op: 'configStatus', ...write });
   const statuses = poll(parts, read, { maxOutageMs: timeoutMs, signal });
   for (let behind: readonly ReaderStatus[] = []; ;) {
@@ -73,9 +77,10 @@ export async function waitForInstances(
     if (gone.length > 0) throw new NotAcceptedError(write.revision, 'gone', gone);
     behind = status.instances.filter(({ state }) => state === 'behind');
     if (behind.length === 0) return status;
-    if (clock.nowMs() < deadlineMs) continue;
+    if (clock.nowMs() < startedAtMs + timeoutMs) continue;
     const silent = behind.filter(({ revision }) => !allowStarting || revision > 0);
     if (silent.length === 0) return status;
+    if (silent.every(({ revision }) => revision > 0) && clock.nowMs() < startedAtMs + applyTimeoutMs) continue;
     throw new NotAcceptedError(write.revision, 'silent', silent);
   }
 }
