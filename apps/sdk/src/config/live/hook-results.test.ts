@@ -1,6 +1,7 @@
-import { BehaviorSubject, concat, delay, EMPTY, of, throwError } from 'rxjs';
+import { BehaviorSubject, concat, delay, EMPTY, NEVER, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { appliedBy, unhealthyResult, valuesOf } from './hook-results.js';
+import { unhealthyResult } from './health-verdict.js';
+import { appliedBy, refuseGeneratorFunction, valuesOf } from './hook-results.js';
 
 const [UP, DOWN] = [{ status: 'up' }, { status: 'down', message: 'postgres://user:password@db' }];
 const verdictOf = (returned: unknown): Promise<unknown> => valuesOf(returned, 60_000).then(unhealthyResult, String);
@@ -12,6 +13,7 @@ describe('the result of a health hook', () => {
     [{ db: UP, cache: { status: 'degraded' } }],
     [{ status: 'ok', info: {}, details: {} }],
     [new Response()],
+    [new BehaviorSubject(true)],
     [[true, Promise.resolve({ db: UP })]],
     [Promise.resolve(of(true, true).pipe(delay(1)))],
   ])('passes as %o', async (returned) => {
@@ -29,7 +31,10 @@ describe('the result of a health hook', () => {
     ['the status error', { status: 'error', error: { db: DOWN } }],
     ['the status shutting_down', { status: 'shutting_down' }],
     ['ok: false', new Response(null, { status: 503 })],
-    ['neither true nor a result of Terminus', { healthy: false }],
+    ['healthy: false', { healthy: false }],
+    ['false', new BehaviorSubject(false)],
+    ['db: down', [true, { db: DOWN }]],
+    ['an error', { error: DOWN.message }],
     ['neither true nor a result of Terminus', new Error('returned')],
     ['neither true nor a result of Terminus', () => true],
     ['false', [true, Promise.resolve(false)]],
@@ -49,10 +54,31 @@ describe('the result of a health hook', () => {
 
   it('fails, and is unsubscribed from, if it never completes', async () => {
     const subject = new BehaviorSubject(true);
-    await expect(valuesOf(subject, 1)).rejects.toThrow('did not complete within 1 ms');
+    await expect(valuesOf(subject.asObservable(), 1)).rejects.toThrow('did not complete within 1 ms');
     expect(subject.observed).toBe(false);
   });
 });
+
+it('accepts a stream from an apply hook with a warning, but not work that hangs or fails later', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  const subject = new Subject();
+  await appliedBy([subject, concat(of(1), NEVER)], 20);
+  expect([subject.observed, warn.mock.calls[0]?.[0]]).toEqual([false, expect.stringContaining('does not complete')]);
+  warn.mockRestore();
+  await expect(appliedBy(NEVER, 20)).rejects.toThrow('did not complete');
+  const failing = concat(
+    of(1).pipe(delay(1)),
+    throwError(() => new Error('late')),
+  );
+  await expect(appliedBy(failing, 60_000)).rejects.toThrow('late');
+});
+
+it.each([function* () {}, async function* () {}.bind(null)])(
+  'refuses an apply hook that is a generator (%#)',
+  (hook) => {
+    expect(() => refuseGeneratorFunction(hook)).toThrow('never ran');
+  },
+);
 
 it("waits for the Observables in an apply hook's list, but not for the workers that it has started", async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);

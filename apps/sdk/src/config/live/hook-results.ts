@@ -1,12 +1,14 @@
 import { types } from 'node:util';
 import { warnOnce } from '../../option-warnings.js';
+import { NO_VALUE } from './health-verdict.js';
 
 type Observer = { next(value: unknown): void; error(error: unknown): void; complete(): void };
 type Observable = { subscribe(observer: Observer): { unsubscribe?(): void } | undefined };
 
 const MAX_TIMER_MS = 2 ** 31 - 1;
-/** Terminus counts `degraded` as serving. */
-const HEALTHY_STATUSES: readonly unknown[] = ['ok', 'up', 'degraded'];
+/** The share of `hookTimeoutMs` after which a stream is accepted, so that the hook still ends in time. */
+const STREAM_PATIENCE = 0.9;
+const NEVER_RAN = 'is a generator, whose code never ran; use an async function';
 
 export const isObservable = (value: unknown): value is Observable =>
   typeof Object(value).subscribe === 'function' && typeof Object(value).pipe === 'function';
@@ -14,19 +16,35 @@ export const isObservable = (value: unknown): value is Observable =>
 export const isGenerator = (value: unknown): boolean =>
   ['Generator', 'AsyncGenerator'].includes(Object(value)[Symbol.toStringTag]);
 
-/** Waits for the work that a hook has returned: a promise, an Observable, or a list of them. Gives the values that it produced. */
-export async function valuesOf(returned: unknown, limitMs: number): Promise<readonly unknown[]> {
+/** A `BehaviorSubject` holds a state, and is no work that ends. */
+const isState = (value: unknown): value is { getValue(): unknown } =>
+  isObservable(value) && typeof Object(value).getValue === 'function';
+
+/** Waits for the work that a `health` hook has returned: a promise, an Observable, or a list of them. Gives what it produced. */
+export async function valuesOf(returned: unknown, limitMs: number): Promise<unknown> {
   const result = await returned;
-  if (isGenerator(result)) throw new Error('it is a generator, whose code never ran; use an async function');
-  if (isObservable(result)) return emittedBy(result, limitMs);
-  if (!Array.isArray(result)) return [result];
-  const items = result.map(async (item) =>
-    types.isPromise(item) || isObservable(item) ? valuesOf(item, limitMs) : [item],
+  if (isGenerator(result)) throw new Error(`it ${NEVER_RAN}`);
+  if (isState(result)) return result.getValue();
+  if (isObservable(result)) {
+    const values = await emittedBy(result, limitMs, false);
+    return values.length === 0 ? NO_VALUE : values.length === 1 ? values[0] : values;
+  }
+  if (!Array.isArray(result)) return result;
+  return Promise.all(
+    result.map(async (item) => (types.isPromise(item) || isObservable(item) ? valuesOf(item, limitMs) : item)),
   );
-  return (await Promise.all(items)).flat();
 }
 
-/** The same for `apply`, except for a list's promises: they may be workers that it has started. */
+/** An `apply` hook may return a generator that it has made, but must not be one. @throws Error */
+export function refuseGeneratorFunction(hook: unknown, subject: string = 'it'): void {
+  if (String(Object(hook)[Symbol.toStringTag]).endsWith('GeneratorFunction'))
+    throw new Error(`${subject} ${NEVER_RAN}`);
+}
+
+/**
+ * Waits for the work that an `apply` hook has returned. An arrow function also returns what it merely assigns, so this does not insist
+ * on the end of a stream, or of a list's promises, which may be workers.
+ */
 export async function appliedBy(returned: unknown, limitMs: number): Promise<void> {
   const result = await returned;
   if (Array.isArray(result) && result.some(types.isPromise))
@@ -34,58 +52,34 @@ export async function appliedBy(returned: unknown, limitMs: number): Promise<voi
       'LATCHKEY_HOOK_RESULT',
       'an apply hook returned a list of promises, which are not awaited; return Promise.all of them',
     );
-  await valuesOf(Array.isArray(result) ? result.filter(isObservable) : result, limitMs);
+  const work = [result]
+    .flat()
+    .filter(isObservable)
+    .filter((each) => !isState(each));
+  await Promise.all(work.map((each) => emittedBy(each, limitMs, true)));
 }
 
-function emittedBy(observable: Observable, limitMs: number): Promise<readonly unknown[]> {
-  let timer: NodeJS.Timeout | undefined;
+/** @param mayBeStream a Subject, or an Observable that has given values, need not complete */
+function emittedBy(observable: Observable, limitMs: number, mayBeStream: boolean): Promise<readonly unknown[]> {
+  const timers: NodeJS.Timeout[] = [];
+  const after = (delayMs: number, act: () => void): void =>
+    void timers.push(setTimeout(act, Math.min(delayMs, MAX_TIMER_MS)).unref());
   return new Promise<readonly unknown[]>((resolve, reject) => {
     const values: unknown[] = [];
     const next = (value: unknown): void => void values.push(value);
     const subscription = observable.subscribe({ next, error: reject, complete: () => resolve(values) });
-    const giveUp = (): void => {
+    after(limitMs * STREAM_PATIENCE, () => {
+      if (!mayBeStream || (values.length === 0 && !('next' in observable))) return;
+      subscription?.unsubscribe?.();
+      warnOnce(
+        'LATCHKEY_HOOK_RESULT',
+        'an apply hook returned an Observable that does not complete, which delays each value; return nothing, or make it complete',
+      );
+      resolve(values);
+    });
+    after(limitMs, () => {
       subscription?.unsubscribe?.();
       reject(new Error(`its Observable did not complete within ${limitMs} ms (hookTimeoutMs)`));
-    };
-    timer = setTimeout(giveUp, Math.min(limitMs, MAX_TIMER_MS)).unref();
-  }).finally(() => clearTimeout(timer));
-}
-
-/**
- * Describes the values of a `health` hook, unless they are all known to mean "healthy": `{ db: { status: 'down' } }` is as truthy
- * as `true`. Others can read the description, so it quotes nothing of an object but its statuses.
- */
-export function unhealthyResult(values: readonly unknown[]): string | null {
-  if (values.length === 0) return 'no value';
-  return values.map(unhealthyValue).find((problem) => problem !== null) ?? null;
-}
-
-function unhealthyValue(value: unknown): string | null {
-  // A hook that only throws returns undefined when all is well.
-  if (value === undefined || value === true || HEALTHY_STATUSES.includes(value)) return null;
-  if (value === false || value === null || typeof value === 'number') return String(value);
-  if (typeof value === 'string') return `${JSON.stringify(value)} instead of true`;
-  const { status, ok, details }: Partial<Record<string, unknown>> = Object(value);
-  // A response of `fetch`, or a result of Terminus's `check`.
-  if (ok === false) return 'ok: false';
-  if (typeof status === 'string' && !HEALTHY_STATUSES.includes(status)) return `the status ${status}`;
-  // Terminus 10 says `ok` although an indicator has returned `down`.
-  if (typeof status === 'string' || ok === true) return failingIndicators(details);
-  const indicators = Object.values(Object(value));
-  if (indicators.length === 0 || indicators.some((each) => statusOf(each) === null))
-    return 'neither true nor a result of Terminus';
-  return failingIndicators(value);
-}
-
-function failingIndicators(byKey: unknown): string | null {
-  const failing = Object.entries(Object(byKey)).flatMap(([key, indicator]) => {
-    const status = statusOf(indicator);
-    return status === null || HEALTHY_STATUSES.includes(status) ? [] : `${key}: ${status}`;
-  });
-  return failing.join(', ') || null;
-}
-
-function statusOf(indicator: unknown): string | null {
-  const { status } = Object(indicator);
-  return typeof status === 'string' ? status : null;
+    });
+  }).finally(() => timers.forEach(clearTimeout));
 }

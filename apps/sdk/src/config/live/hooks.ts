@@ -6,7 +6,8 @@ import { detached } from '../../locks/call-chain.js';
 import type { Candidate, Findings } from '../readers/reader.js';
 import type { ConfigState } from './config-feed.js';
 import { findingsOf } from './findings.js';
-import { appliedBy, unhealthyResult, valuesOf } from './hook-results.js';
+import { unhealthyResult } from './health-verdict.js';
+import { appliedBy, refuseGeneratorFunction, valuesOf } from './hook-results.js';
 import { copyOfJson } from './json-copy.js';
 import type { LiveConfigParts } from './live-options.js';
 import { folderOf, objectOf } from './settings-object.js';
@@ -95,7 +96,10 @@ export class Hooks<Value extends object> {
     if (apply === undefined) return;
     await this.#inTime(
       'apply',
-      this.#call('apply', (limitMs) => appliedBy(apply(value), limitMs)),
+      this.#call('apply', (limitMs) => {
+        refuseGeneratorFunction(apply);
+        return appliedBy(apply(value), limitMs);
+      }),
       settledLate,
     );
   }

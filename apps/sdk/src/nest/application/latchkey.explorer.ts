@@ -1,6 +1,7 @@
 import { Inject, Injectable, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import { inBackground } from '../../background.js';
+import { refuseGeneratorFunction } from '../../config/live/hook-results.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { ChangeHandler } from '../config/change-handler.js';
 import { getLiveConfigToken } from '../config/live-config.decorator.js';
@@ -119,7 +120,7 @@ export class LatchkeyExplorer {
     }
   }
 
-  private addHook({ decorator, namespace, path }: HookTrigger, { label, instance, call }: Declaration): void {
+  private addHook({ decorator, namespace, path }: HookTrigger, { label, instance, key, call }: Declaration): void {
     const token = getLiveConfigToken(namespace, path);
     const matches = this.runtime.liveConfigs.filter((each) => getLiveConfigToken(each.namespace, each.path) === token);
     // Several modules may register the same settings, each with its own validator.
@@ -127,6 +128,7 @@ export class LatchkeyExplorer {
     // A test may have replaced the object.
     if (chosen === undefined && !this.discovery.getProviders().some((provider) => provider.token === token))
       throw new Error(`@${decorator} on ${label} would never run: import ${token}`);
+    if (decorator === 'ApplyConfig') refuseGeneratorFunction(Reflect.get(instance, key), `@ApplyConfig on ${label}`);
     chosen?.hooks.add(decorator, label, call);
   }
 

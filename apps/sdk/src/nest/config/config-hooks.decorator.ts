@@ -12,8 +12,8 @@ export function ApplyConfig(namespace: Namespaces, path: string = ''): MethodDec
 }
 
 /**
- * Makes the method a `health` hook of such settings. While this replica is a canary, the method must return true, nothing or a healthy
- * result of Terminus, also as a promise or Observable. Anything else aborts the roll-out.
+ * Makes the method a `health` hook of such settings. While this replica is a canary, false, an unhealthy result or a throw
+ * aborts the roll-out. The method may return a result of Terminus, also as a promise or Observable.
  */
 export function ConfigHealth(namespace: Namespaces, path: string = ''): MethodDecorator {
   return hookDecorator({ decorator: 'ConfigHealth', namespace, path });

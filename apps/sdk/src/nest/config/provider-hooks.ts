@@ -1,4 +1,5 @@
-import { appliedBy, unhealthyResult, valuesOf } from '../../config/live/hook-results.js';
+import { unhealthyResult } from '../../config/live/health-verdict.js';
+import { appliedBy, refuseGeneratorFunction, valuesOf } from '../../config/live/hook-results.js';
 import { DEFAULT_HOOK_TIMEOUT_MS } from '../../config/live/hooks.js';
 import type { LiveOptions } from '../../config/live/live-options.js';
 
@@ -52,6 +53,7 @@ export class ProviderHooks {
   }
 
   async #apply(value: object): Promise<void> {
+    refuseGeneratorFunction(this.own.apply);
     await appliedBy(this.own.apply?.(value), this.#limitMs);
     this.#latest = value;
     if (this.#starting === null) return;

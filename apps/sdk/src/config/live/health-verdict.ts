@@ -1,0 +1,103 @@
+// Judges what a `health` hook returns: a verdict such as `{ status: 'down' }`, or just the response to its probe, such as rows.
+// Others can read the description of a failure, so it quotes nothing of an object but its field names and statuses.
+import { types } from 'node:util';
+
+/** What an Observable gives that completes without a value. */
+export const NO_VALUE: unique symbol = Symbol('no value');
+
+/** Terminus counts `degraded` as serving. */
+const TERMINUS_HEALTHY = ['ok', 'up', 'degraded'];
+const HEALTHY =
+  /^\s*\+?(ok(ay)?|up|pong|healthy|pass(ed|ing)?|ready|alive|live|connected|serving|running|online|available|operational|active|success(ful)?|good|fine|green|yellow|degraded|warn|fulfilled|true|yes|1|2\d\d( ok)?)[.!]?\s*$/i;
+const UNHEALTHY =
+  /^(down|error|fail(ed|ing|ure)?|unhealthy|unavailable|unreachable|unknown|disconnected|offline|dead|critical|red|rejected|timeout|not[ _-]?(ok|ready|serving)|out_of_service|shutting_down)$/i;
+const FLAGS = ['ok', 'healthy', 'up', 'ready', 'alive', 'connected', 'success'].flatMap((name) => [
+  name,
+  `is${name.charAt(0).toUpperCase()}${name.slice(1)}`,
+]);
+const STATUS_FIELDS = ['status', 'statusCode', 'state', 'health'];
+/** Also ends the search in an object that refers to itself. */
+const MAX_DEPTH = 4;
+
+type Fields = Partial<Record<string, unknown>>;
+
+/** Describes why a result is unhealthy; null if it is healthy. */
+export function unhealthyResult(value: unknown, depth: number = 0): string | null {
+  // A hook that only throws returns undefined when all is well.
+  if (value === undefined || value === true || depth > MAX_DEPTH) return null;
+  if (value === NO_VALUE) return 'no value';
+  if (value === false || value === null) return String(value);
+  if (typeof value === 'number' || typeof value === 'bigint')
+    return value > 0 && !isHttpFailure(value) ? null : String(value);
+  // Other text may well be an error message.
+  if (typeof value === 'string') return HEALTHY.test(value) ? null : `${JSON.stringify(value)} instead of true`;
+  if (typeof value !== 'object' || isError(value)) return 'neither true nor a result of Terminus';
+  if (Array.isArray(value)) return firstProblem(value, (item) => unhealthyResult(item, depth + 1));
+  return unhealthyObject(value instanceof Map ? Object.fromEntries(value) : value, depth);
+}
+
+function unhealthyObject(fields: Fields, depth: number): string | null {
+  const { status, ok, details, rows, value } = fields;
+  // These verdicts outrank other fields. But Terminus 10 says `ok` although an indicator has returned `down`.
+  if (typeof status === 'string' ? ok !== false && TERMINUS_HEALTHY.includes(status) : ok === true)
+    return failingIndicators(details);
+  const denied = FLAGS.find((name) => fields[name] !== undefined && isDenial(fields[name]));
+  if (denied !== undefined) return `${denied}: false`;
+  if (status === 'fulfilled') return unhealthyResult(value, depth + 1);
+  if (isBadStatus(status, depth)) return `the status ${String(status)}`;
+  if (isHealthyText(status) || FLAGS.some((name) => fields[name] === true)) return failingIndicators(details);
+  const bad = STATUS_FIELDS.find((name) => isBadStatus(fields[name], depth));
+  if (bad !== undefined) return `the status ${String(fields[bad])}`;
+  if (['error', 'errors', 'err'].some((name) => hasContent(fields[name]))) return 'an error';
+  if (Array.isArray(rows)) return failingPart('rows', rows, depth);
+  // The other fields of an HTTP response describe its request and connection.
+  if (typeof (fields['statusCode'] ?? status) === 'number')
+    return failingPart('body', fields['data'] ?? fields['body'], depth);
+  const indicators = depth === 0 && !ArrayBuffer.isView(fields) ? failingIndicators(fields) : null;
+  return indicators ?? (isPlain(fields) ? failingParts(fields, depth) : null);
+}
+
+/** In `{ db: true, cache: false }`, false is a verdict. In a row that has other values too, it is data. */
+function failingParts(fields: Fields, depth: number): string | null {
+  const isVerdict = depth === 0 || Object.values(fields).every((each) => typeof each === 'boolean');
+  return firstProblem(Object.entries(fields), ([name, part]) =>
+    part === false && isVerdict ? `${name}: false` : failingPart(name, part, depth),
+  );
+}
+
+function failingPart(name: string, part: unknown, depth: number): string | null {
+  if (depth > MAX_DEPTH) return null;
+  if (typeof part === 'string') return UNHEALTHY.test(part) ? `${name}: ${part}` : null;
+  if (Array.isArray(part)) return firstProblem(part, (item) => failingPart(name, item, depth + 1));
+  const problem = isError(part) ? 'an error' : isPlain(part) ? unhealthyResult(part, depth + 1) : null;
+  return problem && `${name}: ${problem.replace(/^the status /, '')}`;
+}
+
+function failingIndicators(byKey: unknown): string | null {
+  const failing = Object.entries(Object(byKey)).flatMap(([key, indicator]) => {
+    const { status } = Object(indicator);
+    return typeof status === 'string' && !HEALTHY.test(status) ? `${key}: ${status}` : [];
+  });
+  return failing.join(', ') || null;
+}
+
+/** An unknown status fails only at the top, because further down it may be a column of a row. */
+function isBadStatus(status: unknown, depth: number): boolean {
+  if (typeof status === 'string') return depth === 0 ? !HEALTHY.test(status) : UNHEALTHY.test(status);
+  if (typeof status !== 'number') return status === false;
+  return depth === 0 ? !HEALTHY.test(String(status)) : isHttpFailure(status);
+}
+
+const firstProblem = <Item>(items: readonly Item[], judge: (item: Item) => string | null): string | null =>
+  items.map(judge).find((problem) => problem !== null) ?? null;
+
+const isHealthyText = (value: unknown): boolean => typeof value === 'string' && HEALTHY.test(value);
+const isDenial = (flag: unknown): boolean => !flag || (typeof flag === 'string' && !HEALTHY.test(flag));
+const isHttpFailure = (code: number | bigint): boolean => code >= 300 && code < 600;
+const isError = (value: unknown): boolean => value instanceof Error || types.isNativeError(value);
+const hasContent = (value: unknown): boolean =>
+  typeof value === 'object' && value !== null ? isError(value) || Object.keys(value).length > 0 : Boolean(value);
+
+/** Also of another realm, as under Jest. */
+const isPlain = (value: unknown): boolean =>
+  typeof value === 'object' && value !== null && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;
