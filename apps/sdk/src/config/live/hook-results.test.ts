@@ -73,12 +73,9 @@ it('accepts a stream from an apply hook with a warning, but not work that hangs 
   await expect(appliedBy(failing, 60_000)).rejects.toThrow('late');
 });
 
-it.each([function* () {}, async function* () {}.bind(null)])(
-  'refuses an apply hook that is a generator (%#)',
-  (hook) => {
-    expect(() => refuseGeneratorFunction(hook)).toThrow('never ran');
-  },
-);
+it.each([function* () {}, async function* () {}])('refuses an apply hook that is a generator (%#)', (hook) => {
+  expect(() => refuseGeneratorFunction(hook)).toThrow('never ran');
+});
 
 it("waits for the Observables in an apply hook's list, but not for the workers that it has started", async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);

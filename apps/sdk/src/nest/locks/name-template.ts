@@ -114,7 +114,8 @@ function finderFor(
       return orPlain(doubtIf(true, renamed, DOUBTS.renamed));
     if (chosen === undefined) return doubtIf(hasRival(name, args), first, DOUBTS.rival);
     // Another variable has the name, or may have had it.
-    if (chosen !== named && (named ?? renamed ?? (isGenerated ? bindings[1] : undefined)) !== undefined)
+    const other = chosen === named ? undefined : (named ?? renamed ?? (isGenerated ? bindings[1] : undefined));
+    if (other !== undefined || (property !== undefined && property.index !== chosen.index))
       return orPlain(doubtIf(true, chosen, DOUBTS.rival));
     const isInFirstToo = (chosen.index > 0 || chosen.path.length > 1) && propertyOf(args[0], name) !== undefined;
     return orPlain(doubtIf(isInFirstToo, chosen, DOUBTS.first));
