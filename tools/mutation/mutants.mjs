@@ -1,3 +1,6 @@
+import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
+import { SERVER_MUTANTS } from './server-mutants.mjs';
+
 const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
   (part) => `libs/storage-postgres/src/postgres-log-store${part}.test.ts`,
 );
@@ -7,6 +10,8 @@ const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
  * The suite must fail with each of them. Sources of the mistakes: FAILURE-MODES and the Raft paper.
  */
 export const MUTANTS = [
+  ...EMBEDDED_STORE_MUTANTS,
+  ...SERVER_MUTANTS,
   // ── Raft: terms, votes, elections ────────────────────────────────────────────────────────────────────────────────
   {
     id: 'append-ignores-older-term',
