@@ -133,3 +133,28 @@ it('sorts a long list in steps, keeping the order of equal items', () => {
   expect([...sortInSteps(items, byRank)].length).toBeGreaterThan(items.length / WORK_PER_STEP);
   expect(atOnce(sortInSteps(items, byRank))).toEqual(items.toSorted(byRank));
 });
+
+describe('an action that throws', () => {
+  const fail = (): never => {
+    throw new Error('a bug');
+  };
+
+  it.for([0, 5])('is reported once, and the work behind it goes on (cost %d ms)', (costMs) => {
+    const { scheduler, job, turn, turns, done, isIdle } = world();
+    scheduler.charge(SHARE_MS);
+    scheduler.admit(costMs, fail);
+    scheduler.admit(costMs, () => done.push('a'));
+    void scheduler.later(job('b', 1));
+    expect(turn).toThrow('a bug');
+    expect([turns(3).join(''), isIdle()]).toEqual(['ab', true]);
+    expect(scheduler.run(job('c', 1, 1))).toBe('c');
+  });
+
+  it('does not drop the other actions of `afterQueued`', () => {
+    const { scheduler, turn, done } = world();
+    scheduler.afterQueued(fail);
+    scheduler.afterQueued(() => done.push('a'));
+    expect(turn()).toBe('a');
+    expect(turn).toThrow('a bug');
+  });
+});

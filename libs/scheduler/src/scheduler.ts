@@ -93,7 +93,7 @@ export class Scheduler {
   afterQueued(action: () => void): void {
     if (this.afterTurn.push(action) > 1) return;
     this.clock.defer(() => {
-      const steps = eachInSteps(this.afterTurn.splice(0), (each) => each());
+      const steps = eachInSteps(this.afterTurn.splice(0), (each) => this.callApart(each));
       if (this.ordered.size === 0) atOnce(steps);
       else void this.resumeLater(steps, this.ordered);
     });
@@ -158,6 +158,17 @@ export class Scheduler {
     return last;
   }
 
+  /** Throws the action's error in a callback of its own, where it cannot end the caller's loop. */
+  private callApart(action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      this.clock.defer(() => {
+        throw error;
+      });
+    }
+  }
+
   private enqueue(queue: Fifo<Job>, job: Job): void {
     queue.push(job);
     this.schedule();
@@ -169,7 +180,16 @@ export class Scheduler {
     this.clock.defer(() => this.endTurn());
   }
 
+  /** An action's error is left uncaught. A host application may survive that, so the queued work must too. */
   private endTurn(): void {
+    try {
+      this.serveLanes();
+    } finally {
+      this.beginTurn();
+    }
+  }
+
+  private serveLanes(): void {
     for (const queues of [...this.lanes]) {
       if (this.spentMs >= TURN_MS) break;
       this.shareEndMs = Math.min(this.spentMs + SHARE_MS, TURN_MS);
@@ -177,6 +197,9 @@ export class Scheduler {
       rotate(queues);
       rotate(this.lanes);
     }
+  }
+
+  private beginTurn(): void {
     this.isScheduled = false;
     this.shareEndMs = SHARE_MS;
     // After a full turn nothing starts at once, so that timers and peers come first.
@@ -186,8 +209,14 @@ export class Scheduler {
 
   private drain(queue: Fifo<Job>): void {
     for (let job = queue.peek(); job !== undefined && !this.isSpent; job = queue.peek()) {
-      if (this.timed(job)) queue.shift();
-      else if (queue !== this.ordered && this.isSpent) {
+      // A job that throws is over.
+      let isOver = true;
+      try {
+        isOver = this.timed(job);
+      } finally {
+        if (isOver) queue.shift();
+      }
+      if (!isOver && queue !== this.ordered && this.isSpent) {
         queue.shift();
         queue.push(job);
       }

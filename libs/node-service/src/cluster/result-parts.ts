@@ -31,24 +31,33 @@ export class ResultParts {
       parts: this.isLarge(result) ? partsOf(result, this.partSize) : [result].values(),
       proposedAtMs,
     });
-    if (!this.isScheduled) void this.scheduler.later(this.tellAll(), 'apply');
-    this.isScheduled = true;
+    this.schedule();
   }
 
   clear(): void {
     this.pending.clear();
   }
 
+  private schedule(): void {
+    if (!this.isScheduled) void this.scheduler.later(this.tellAll(), 'apply');
+    this.isScheduled = true;
+  }
+
   private *tellAll(): Steps {
-    for (let first = this.pending.peek(); first !== undefined; first = this.pending.peek()) {
-      const part = first.parts.next();
-      if (part.done === true) this.pending.shift();
-      else {
-        this.tell(part.value, first.proposedAtMs);
-        yield 1 + 2 * changeCount(part.value);
+    try {
+      for (let first = this.pending.peek(); first !== undefined; first = this.pending.peek()) {
+        const part = first.parts.next();
+        if (part.done === true) this.pending.shift();
+        else {
+          this.tell(part.value, first.proposedAtMs);
+          yield 1 + 2 * changeCount(part.value);
+        }
       }
+    } finally {
+      this.isScheduled = false;
+      // A listener has thrown. All later grants and events would otherwise wait for ever.
+      if (!this.isEmpty) this.schedule();
     }
-    this.isScheduled = false;
   }
 }
 

@@ -30,3 +30,14 @@ it('does not read on from a connection that was closed while its input was pause
   await vi.waitFor(() => expect(socket.terminate).toHaveBeenCalledOnce());
   expect(socket.resume).not.toHaveBeenCalled();
 });
+
+it('goes on after a message whose handler throws', async () => {
+  await vi.waitFor(() => expect(eventLoopScheduler.isSpent).toBe(false));
+  const handle = vi.fn<(message: string) => undefined>().mockImplementationOnce(() => {
+    throw new Error('a bug');
+  });
+  const inbox = new Inbox({ readyState: 'open' } as never, handle);
+  expect(() => inbox.push('a')).toThrow('a bug');
+  inbox.push('b');
+  await vi.waitFor(() => expect(handle.mock.calls).toEqual([['a'], ['b']]));
+});

@@ -70,9 +70,8 @@ export class Inbox<Message extends { readonly length: number }> {
       if (this.connection.readyState === 'closed') break;
       if (eventLoopScheduler.isSpent) return eventLoopScheduler.admit(0, this.flow);
       this.handledCount += 1;
-      const steps = this.timedHandle(message);
-      const interrupted = steps === undefined ? undefined : eventLoopScheduler.run(steps);
-      if (interrupted instanceof Promise) return void interrupted.then(this.flow);
+      const interrupted = this.start(message);
+      if (interrupted instanceof Promise) return void interrupted.finally(this.flow);
     }
     this.waiting = [];
     this.handledCount = 0;
@@ -83,8 +82,15 @@ export class Inbox<Message extends { readonly length: number }> {
     if (this.onEmpty.length > 0) for (const proceed of this.onEmpty.splice(0)) proceed();
   };
 
-  private timedHandle(message: Message): Steps | undefined {
+  private start(message: Message): void | Promise<void> {
     eventLoopScheduler.charge(message.length / REPLICATED_BYTES_PER_MS);
-    return eventLoopScheduler.timed(() => this.handle(message));
+    try {
+      const steps = eventLoopScheduler.timed(() => this.handle(message));
+      return steps === undefined ? undefined : eventLoopScheduler.run(steps);
+    } catch (error) {
+      // If the process survives the error, the inbox must not stay busy for ever.
+      setImmediate(this.flow);
+      throw error;
+    }
   }
 }
