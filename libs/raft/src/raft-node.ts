@@ -8,7 +8,7 @@ import type { Effect } from './effects.js';
 import type { LogIndex, PersistId } from './ids.js';
 import type { Input } from './inputs.js';
 import { assertNever } from './invariant.js';
-import { expireTransfer, handleTransferLeadership } from './election/leadership-transfer.js';
+import { expireTransfer, handleTransferLeadership, retargetTransfer } from './election/leadership-transfer.js';
 import { handleChangeMembership, settleMembership } from './membership/membership-change.js';
 import { handleMessage } from './message-dispatch.js';
 import { handlePeerDown, handlePeerUp } from './election/peer-connection.js';
@@ -89,7 +89,8 @@ export class RaftNode {
       const { heartbeatDueMs, quorumCheckDueMs, readRound, transfer } = leader;
       const stallDueMs = diskStallDeadlineMs(this.state);
       const askDueMs = readRound?.askRestAtMs ?? Infinity;
-      return Math.min(heartbeatDueMs, quorumCheckDueMs, stallDueMs, askDueMs, transfer?.deadlineMs ?? Infinity);
+      const transferDueMs = transfer === null ? Infinity : Math.min(transfer.deadlineMs, transfer.retargetAtMs);
+      return Math.min(heartbeatDueMs, quorumCheckDueMs, stallDueMs, askDueMs, transferDueMs);
     }
     return Math.min(electionDeadlineMs, forwardedReadsDeadlineMs(this.state));
   }
@@ -148,6 +149,7 @@ export class RaftNode {
     if (state.leader !== null) stepDownIfDiskStalled(state);
     if (state.leader !== null) expireTransfer(state, state.leader);
     if (state.leader !== null) {
+      retargetTransfer(state, state.leader);
       askRestIfDue(state, state.leader);
       sendHeartbeats(state, state.leader);
       return;

@@ -134,7 +134,12 @@ export type LeaderState = {
 };
 
 /** Ends when the leader steps down, or at its deadline (Raft thesis §3.10, FAILURE-MODES 14). */
-export type LeadershipTransfer = { readonly to: NodeId; readonly deadlineMs: number };
+export type LeadershipTransfer = {
+  readonly to: NodeId;
+  readonly deadlineMs: number;
+  /** When to try another voter; Infinity if the target is fixed. */
+  readonly retargetAtMs: number;
+};
 
 /** A request for a read index, from a follower or (`from` is null) from this node. */
 export type Reader = { readonly readId: ReadId; readonly from: NodeId | null };

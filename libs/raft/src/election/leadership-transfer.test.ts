@@ -279,3 +279,40 @@ describe('timeoutNow at the target', () => {
 function membershipEntry(voters: readonly NodeId[], parts: Parameters<typeof membershipOf>[1] = {}): LogEntry {
   return { type: 'membership', index: logIndex(2), term: term(1), membership: membershipOf(voters, parts) };
 }
+
+describe('a target that does not campaign, as one with a backlog', () => {
+  function toldAfter(node: LoneNode, elapsedMs: number): NodeId[] {
+    node.nowMs += elapsedMs;
+    node.step({ type: 'tick' });
+    return told(node);
+  }
+
+  it('gives way to the next voter after each heartbeat, within the first deadline', () => {
+    const node = settledLeader(withLearner);
+    transfer(node, null);
+    expect(toldAfter(node, HEARTBEAT_INTERVAL_MS - 1)).toEqual([N2]);
+    expect(toldAfter(node, 1)).toEqual([N3]);
+    expect(toldAfter(node, HEARTBEAT_INTERVAL_MS - 1)).toEqual([]);
+    expect(toldAfter(node, 1)).toEqual([N2]);
+    acknowledge(node, N2, N3);
+    toldAfter(node, ELECTION_TIMEOUT_MS - 2 * HEARTBEAT_INTERVAL_MS);
+    expect(node.status).toMatchObject({ role: 'leader', transferTarget: null });
+  });
+
+  it('stays the target if the caller named it', () => {
+    const node = settledLeader(withLearner);
+    transfer(node, N2);
+    expect(toldAfter(node, HEARTBEAT_INTERVAL_MS)).toEqual([N2]);
+  });
+
+  it('stays the target until another voter has the whole log', () => {
+    const node = settledLeader(withLearner);
+    node.propose(new Uint8Array(1));
+    acknowledge(node, N2, N4);
+    transfer(node, null);
+    expect(toldAfter(node, HEARTBEAT_INTERVAL_MS)).toEqual([N2]);
+    expect(node.status.transferTarget).toBe(N2);
+    acknowledge(node, N3);
+    expect(toldAfter(node, HEARTBEAT_INTERVAL_MS)).toEqual([N3]);
+  });
+});

@@ -19,7 +19,7 @@ import { becomeFollower, becomeRemoved } from './roles.js';
 
 type TimeoutNow = Extract<RaftMessage, { readonly type: 'timeoutNow' }>;
 
-/** @param to null for the most up-to-date voter */
+/** @param to null for any voter, beginning with the most up-to-date one */
 export function handleTransferLeadership(state: RaftState, to: NodeId | null): void {
   const { leader, nowMs, config, log } = state;
   if (leader === null) return fail(state, 'notLeader');
@@ -29,7 +29,8 @@ export function handleTransferLeadership(state: RaftState, to: NodeId | null): v
   const target = to ?? mostUpToDateVoter(state, leader)?.peer ?? null;
   if (target === null || target === config.nodeId) return fail(state, 'noTarget');
   if (!log.membership.voters.includes(target)) return fail(state, 'notVoter');
-  leader.transfer = { to: target, deadlineMs: nowMs + config.electionTimeoutMs };
+  const retargetAtMs = to === null ? nowMs + config.heartbeatIntervalMs : Infinity;
+  leader.transfer = { to: target, deadlineMs: nowMs + config.electionTimeoutMs, retargetAtMs };
   const progress = leader.progress.get(target);
   if (progress !== undefined) continueTransfer(state, leader, progress);
 }
@@ -42,6 +43,23 @@ export function continueTransfer(state: RaftState, leader: LeaderState, progress
   if (leader.transfer?.to !== progress.peer || progress.matchIndex < state.log.lastIndex) return;
   sendTimeoutNow(state, progress.peer);
   if (!hasVote(state)) stepDown(state, leader);
+}
+
+/**
+ * Moves a transfer on to the next voter that has the whole log. A target with an apply backlog or a stalled disk ignores
+ * `timeoutNow`, and no message tells the leader so. If both targets campaign, at most one wins, as in any election.
+ */
+export function retargetTransfer(state: RaftState, leader: LeaderState): void {
+  const { transfer } = leader;
+  const { nowMs, config, log } = state;
+  if (transfer === null || nowMs < transfer.retargetAtMs) return;
+  const { voters } = log.membership;
+  const at = voters.indexOf(transfer.to);
+  const next = [...voters.slice(at + 1), ...voters.slice(0, at)]
+    .flatMap((voter) => leader.progress.get(voter) ?? [])
+    .find((progress) => isRecentlyActive(state, progress) && progress.matchIndex === log.lastIndex);
+  leader.transfer = { ...transfer, to: next?.peer ?? transfer.to, retargetAtMs: nowMs + config.heartbeatIntervalMs };
+  if (next !== undefined) continueTransfer(state, leader, next);
 }
 
 /** Aborts a transfer that timed out. The leader resumes service, or steps down if it is no longer a voter. */
@@ -73,7 +91,8 @@ export function handleTimeoutNow(state: RaftState, from: NodeId, message: Timeou
 export function resign(state: RaftState, leader: LeaderState): void {
   const successor = mostUpToDateVoter(state, leader);
   if (successor === null) return stepDown(state, leader);
-  leader.transfer = { to: successor.peer, deadlineMs: state.nowMs + state.config.electionTimeoutMs };
+  const deadlineMs = state.nowMs + state.config.electionTimeoutMs;
+  leader.transfer = { to: successor.peer, deadlineMs, retargetAtMs: Infinity };
   continueTransfer(state, leader, successor);
 }
 
