@@ -3,6 +3,7 @@ import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNKS_IN_FLIGHT, MAX_SNAPSHOT_C
 import { chances } from '../../../../test/support/chances.js';
 import {
   GIVE_UP_MS,
+  MANY_ROWS,
   ended,
   expectClean,
   expectSame,
@@ -60,7 +61,33 @@ describe('snapshots on a bad link', () => {
     expect(delivered).toBeLessThan(SEEDS);
   });
 
-  it('never hold more chunks than the window and the queue before the store', () => {
+  it.each([1, 2, 3, 4, 5])('never have more unacknowledged chunks than the window (seed %d)', async (seed) => {
+    const chance = chances(seed);
+    const world = worldWith(rowsOf(MANY_ROWS));
+    world.peer.store.delayMs = 10;
+    let stagedCount = 0;
+    let mostAhead = 0;
+    world.fateOf = (message) => {
+      if (message.type === 'snapshotProgress') stagedCount = message.nextSequence;
+      if (message.type === 'snapshotChunk') mostAhead = Math.max(mostAhead, message.sequence + 1 - stagedCount);
+      return chance(10) === 0 ? [] : [1 + chance(3), 1 + chance(MAX_DELAY_MS)];
+    };
+    world.begin();
+    expect(await untilEnded(world)).toEqual([true]);
+    expect(mostAhead).toBe(MAX_SNAPSHOT_CHUNKS_IN_FLIGHT);
+  });
+
+  it('never queue more chunks before the store than the limit, even if the sender ignores the window', async () => {
+    const recorded = worldWith(rowsOf(MANY_ROWS));
+    recorded.begin();
+    await untilEnded(recorded);
+    expect(recorded.chunks.length).toBeGreaterThan(2 * MAX_SNAPSHOT_CHUNKS_TO_STAGE);
+
+    const world = worldWith([]);
+    for (const chunk of recorded.chunks) world.deliverToPeer(chunk);
+    await world.clock.advance(1);
+    expect(world.answers.at(-1)).toMatchObject({ state: 'receiving', nextSequence: MAX_SNAPSHOT_CHUNKS_TO_STAGE });
+    // An orderly sender loses none.
     expect(MAX_SNAPSHOT_CHUNKS_TO_STAGE).toBeGreaterThanOrEqual(MAX_SNAPSHOT_CHUNKS_IN_FLIGHT);
   });
 });
