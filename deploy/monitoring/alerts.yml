@@ -59,8 +59,10 @@ groups:
           description: Move the store to a faster or less busy disk.
 
       - alert: LatchkeyCheckpointsBehind
-        expr: latchkey_applied_index - latchkey_checkpoint_index > 100000
-        for: 10m
+        # A checkpoint is due after 64 MiB. A node that cannot save it stops serving 512 MiB later, however few entries that is.
+        expr: >-
+          latchkey_checkpoint_lag_bytes > 192 * 1024 * 1024
+          or latchkey_applied_index offset 10m - latchkey_checkpoint_index > 100000
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is behind with checkpoints'

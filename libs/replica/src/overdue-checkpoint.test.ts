@@ -54,6 +54,18 @@ describe('a log that grows while no checkpoint can be saved', () => {
     expect(node.checkpointedIndexes).toEqual([1, last]);
   });
 
+  it('is reported in bytes, until a checkpoint covers it', async () => {
+    const lagInCheckpoints = (): number => Math.floor(Number(node.replica.status().checkpointLagBytes) / EVERY_BYTES);
+    failSaves(1);
+    await apply(1, 1);
+    expect(lagInCheckpoints()).toBe(1);
+    await apply(2, 3);
+    expect(lagInCheckpoints()).toBe(3);
+    await node.clock.advance(CHECKPOINT_RETRY_MIN_MS);
+    await apply(4, 4);
+    expect(node.replica.status()).toMatchObject({ checkpointIndex: 4, checkpointLagBytes: 0 });
+  });
+
   it('ends the node when the database turns out to be another process’s meanwhile', async () => {
     failSaves(1);
     await apply(1, 1);

@@ -173,6 +173,8 @@ export type ReplicaStatus = RaftStatus & {
   readonly everConnectedPeers: readonly NodeId[];
   /** The latest durable checkpoint; 0 = none. */
   readonly checkpointIndex: LogIndex;
+  /** The size of the entries applied after that checkpoint. Optional, so that a program's own status objects compile. */
+  readonly checkpointLagBytes?: number;
   readonly phase: ReplicaPhase;
   /** Why the node is rejoining or, in the phase `running`, is still waiting to be a voter again; otherwise null. */
   readonly rejoining: RejoinReason | null;

@@ -150,6 +150,23 @@ tests:
               summary: n1 is behind with checkpoints
               description: Check the store's free space and the node's log.
 
+  # Few entries, of 100 MB a minute: the node would stop in the seventh minute.
+  - interval: 1m
+    input_series:
+      - series: 'latchkey_checkpoint_lag_bytes{job="latchkey-bad",instance="n1"}'
+        values: 0+100000000x6
+      - series: 'latchkey_checkpoint_lag_bytes{job="latchkey-ok",instance="n1"}'
+        values: 130000000x6
+    alert_rule_test:
+      - { alertname: LatchkeyCheckpointsBehind, eval_time: 2m, exp_alerts: [] }
+      - alertname: LatchkeyCheckpointsBehind
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: latchkey-bad, instance: n1 }
+            exp_annotations:
+              summary: n1 is behind with checkpoints
+              description: Check the store's free space and the node's log.
+
   - interval: 1m
     input_series:
       - series: 'latchkey_data_bytes{job="latchkey-bad",instance="n1"}'

@@ -28,10 +28,11 @@ import { Metrics } from './metrics.js';
           // The next scrape shows the result.
           node.writeTest.request();
           const { reader } = node.state;
-          const { connectedPeers } = node.replica.status();
+          const { connectedPeers, checkpointLagBytes = 0 } = node.replica.status();
           return {
             ...status.status(),
             isReady: node.isReady,
+            checkpointLagBytes,
             compactRevision: reader.compactRevision,
             historyMemoryBytes: reader.hotHistoryBytes,
             connectedPeers: connectedPeers.length,

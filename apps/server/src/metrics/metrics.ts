@@ -12,6 +12,7 @@ export type Observed = ObservedHealth & {
   readonly firstLogIndex: number;
   readonly lastLogIndex: number;
   readonly checkpointIndex: number;
+  readonly checkpointLagBytes: number;
   readonly revision: number;
   readonly compactRevision: number;
   readonly historyMemoryBytes: number;
@@ -90,6 +91,7 @@ export class Metrics {
         'Index up to which the latest checkpoint holds the state; 0 = none',
         seen.checkpointIndex,
       ],
+      ['latchkey_checkpoint_lag_bytes', 'Size of the entries applied since the checkpoint', seen.checkpointLagBytes],
       ['latchkey_revision', 'Revision of the store', seen.revision],
       ['latchkey_compact_revision', 'Revision up to which history is compacted', seen.compactRevision],
       ['latchkey_history_memory_bytes', 'Values of old versions that are in memory', seen.historyMemoryBytes],

@@ -150,6 +150,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       ...(this.driver.coreStatus() ?? this.statusBeforeStart()),
       appliedIndex: this.driver.parts.applier.appliedIndex,
       checkpointIndex: this.driver.checkpoints?.savedIndex ?? logIndex(0),
+      checkpointLagBytes: this.driver.checkpoints?.lagBytes ?? 0,
       connectedPeers: [...this.driver.connected],
       everConnectedPeers: [...this.driver.everConnected],
       phase: this.driver.phase,

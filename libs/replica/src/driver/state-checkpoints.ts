@@ -81,6 +81,10 @@ export class StateCheckpoints<Outcome> {
     return this.checkpointer.savedIndex;
   }
 
+  get lagBytes(): number {
+    return this.checkpointer.lagBytes;
+  }
+
   get isRestoring(): boolean {
     return this.restorer.isRestoring;
   }

@@ -72,6 +72,7 @@ export class Checkpointer<Outcome> {
   private retryDelayMs = CHECKPOINT_RETRY_MIN_MS;
   private delayTimer: Timer | null = null;
   private appliedByteCount = 0;
+  private savedByteCount = 0;
   /** Where the last checkpoint was taken, or the state restored. */
   private lastTaken = { index: logIndex(0), byteCount: 0 };
   private log: LogProgress | null = null;
@@ -83,6 +84,11 @@ export class Checkpointer<Outcome> {
   /** The latest durable checkpoint; 0 = none. */
   get savedIndex(): LogIndex {
     return this.saved;
+  }
+
+  /** The size of the entries that were applied after the latest durable checkpoint. */
+  get lagBytes(): number {
+    return this.appliedByteCount - this.savedByteCount;
   }
 
   /** Called when a run starts with the store's `checkpoint`. The state machine is already at or beyond it. */
@@ -151,6 +157,8 @@ export class Checkpointer<Outcome> {
   /** The state machine was restored from a durable checkpoint, which supersedes any pending save or compaction. */
   restored(meta: SnapshotMeta, applied: { readonly appliedByteCount: number }): void {
     this.lastTaken = { index: meta.index, byteCount: applied.appliedByteCount };
+    this.appliedByteCount = applied.appliedByteCount;
+    this.savedByteCount = applied.appliedByteCount;
     this.pending = null;
     this.waitingBase = null;
     this.savedAt(meta.index);
@@ -232,6 +240,7 @@ export class Checkpointer<Outcome> {
 
   private noteSaved({ meta, takenAtMs }: PendingCheckpoint): void {
     this.pending = null;
+    this.savedByteCount = this.lastTaken.byteCount;
     this.savedAt(meta.index);
     this.options.checkpoints.stateMachine.changesSaved(meta.index);
     this.retryDelayMs = CHECKPOINT_RETRY_MIN_MS;
