@@ -1,6 +1,6 @@
+const SYNC_REQUESTS = ['libs/storage-lmdb/src/sync-requests.test.ts'];
 const POWER_LOSS = ['libs/storage-lmdb/src/segments/power-loss.test.ts'];
 const SEGMENTS = ['libs/storage-lmdb/src/segments/segments.test.ts'];
-const STORES = ['libs/storage-lmdb/src/lmdb-stores.test.ts'];
 const REPLACED_FILES = ['libs/storage-lmdb/src/replaced-files.test.ts'];
 
 /** Mistakes that lose an acknowledged write or vote, or let two processes share a store. */
@@ -11,7 +11,7 @@ export const EMBEDDED_STORE_MUTANTS = [
     file: 'libs/storage-lmdb/src/segments/disk.ts',
     find: ' | (isWriteSynchronous ? constants.O_DSYNC : 0)',
     replace: '',
-    tests: SEGMENTS,
+    tests: SYNC_REQUESTS,
   },
   {
     id: 'segment-file-sync-does-nothing',
@@ -19,7 +19,7 @@ export const EMBEDDED_STORE_MUTANTS = [
     file: 'libs/storage-lmdb/src/segments/disk.ts',
     find: 'handle.datasync()',
     replace: 'Promise.resolve()',
-    tests: SEGMENTS,
+    tests: SYNC_REQUESTS,
   },
   {
     id: 'segment-directory-sync-does-nothing',
@@ -27,7 +27,7 @@ export const EMBEDDED_STORE_MUTANTS = [
     file: 'libs/storage-lmdb/src/segments/disk.ts',
     find: 'await handle.sync();',
     replace: '',
-    tests: SEGMENTS,
+    tests: SYNC_REQUESTS,
   },
   {
     id: 'lmdb-commit-resolves-before-sync',
@@ -35,7 +35,7 @@ export const EMBEDDED_STORE_MUTANTS = [
     file: 'libs/storage-lmdb/src/file/environment.ts',
     find: 'overlappingSync: false',
     replace: 'overlappingSync: true',
-    tests: STORES,
+    tests: SYNC_REQUESTS,
   },
   {
     id: 'segment-write-not-synced',

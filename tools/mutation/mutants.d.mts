@@ -4,7 +4,10 @@ export type Mutant = {
   readonly breaks: string;
   /** From the root of the repository. */
   readonly file: string;
-  /** Which tests notice it, where all of the library's would take long: as for vitest. Absent: all of them. */
+  /**
+   * Which tests notice it, where all of the library's would take long: as for vitest. Absent: all of them.
+   * They must run the file in their own process: a built node or CLI is not mutated.
+   */
   readonly tests?: readonly string[];
   readonly find: string;
   readonly replace: string;

@@ -1,7 +1,6 @@
+const EXCLUSION = ['apps/server/src/locks/mutual-exclusion.test.ts'];
 const LOCKS = ['apps/server/src/locks/locks.controller.test.ts'];
 const PRECONDITIONS = ['apps/server/src/transport/http/preconditions/preconditions.test.ts'];
-const SOCKET_API = ['test/e2e/socket-api/events.test.ts'];
-const LOST_TOKENS = ['test/e2e/socket-api/lost-tokens.test.ts'];
 
 /** Mistakes in the HTTP and Socket.IO APIs that give a lock two holders, or one that has gone. */
 export const SERVER_MUTANTS = [
@@ -27,7 +26,7 @@ export const SERVER_MUTANTS = [
     file: 'apps/server/src/locks/acquire-request.ts',
     find: 'lockDelayMs: body.lockDelayMs ?? undefined,',
     replace: '',
-    tests: LOCKS,
+    tests: EXCLUSION,
   },
   {
     id: 'http-release-ignores-caller',
@@ -35,7 +34,7 @@ export const SERVER_MUTANTS = [
     file: 'apps/server/src/locks/locks.controller.ts',
     find: ', caller: caller ?? undefined',
     replace: '',
-    tests: LOCKS,
+    tests: EXCLUSION,
   },
   {
     id: 'http-release-repeated',
@@ -43,7 +42,7 @@ export const SERVER_MUTANTS = [
     file: 'apps/server/src/locks/locks.controller.ts',
     find: ', { idempotencyKey });',
     replace: ');',
-    tests: LOCKS,
+    tests: EXCLUSION,
   },
   {
     id: 'socket-release-ignores-caller',
@@ -51,7 +50,7 @@ export const SERVER_MUTANTS = [
     file: 'apps/server/src/locks/locks.gateway.ts',
     find: ', caller: caller ?? undefined',
     replace: '',
-    tests: SOCKET_API,
+    tests: EXCLUSION,
   },
   {
     id: 'http-eviction-ignores-token',
@@ -67,7 +66,7 @@ export const SERVER_MUTANTS = [
     file: 'apps/server/src/locks/conditional-release.ts',
     find: "{ range: { key }, target: 'createRevision', result: 'equal', operand: fencingToken },",
     replace: '',
-    tests: PRECONDITIONS,
+    tests: EXCLUSION,
   },
   {
     id: 'http-put-ignores-revision',
@@ -83,7 +82,7 @@ export const SERVER_MUTANTS = [
     file: 'apps/server/src/leases/leases.controller.ts',
     find: ', holding: holding ?? undefined',
     replace: '',
-    tests: LOST_TOKENS,
+    tests: EXCLUSION,
   },
   {
     id: 'api-proclaim-not-atomic',
@@ -91,6 +90,6 @@ export const SERVER_MUTANTS = [
     file: 'apps/server/src/elections/elections.service.ts',
     find: 'if (!succeeded) throw notLeader();',
     replace: '',
-    tests: LOCKS,
+    tests: EXCLUSION,
   },
 ];

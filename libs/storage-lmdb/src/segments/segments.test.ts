@@ -17,7 +17,7 @@ import { openStoppedLmdbStore } from '../open-stopped-store.js';
 import { diskAt } from './disk.js';
 import { SECTOR_BYTES } from './segment-format.js';
 import { SEGMENT_SIZES, SegmentSupply } from './segment-supply.js';
-import type { SegmentWriter } from './segment-writer.js';
+import { SegmentWriter } from './segment-writer.js';
 
 const CORRUPT = { code: 'corrupt' };
 let directory: string;
@@ -243,6 +243,17 @@ describe('a running store', () => {
     await append(stores, entryAt(4));
     replace(copy, segments()[0] ?? '');
     await expect(append(stores, entryAt(5))).rejects.toMatchObject({ code: 'corrupt', isRollback: true });
+  });
+
+  it('acknowledges no entry that reaches the disk after another process has read the log', async () => {
+    const first = await written();
+    const delayed = vi.spyOn(SegmentWriter.prototype, 'append');
+    delayed.mockImplementation(async function (this: SegmentWriter, record) {
+      delayed.mockRestore();
+      await load();
+      await this.append(record);
+    });
+    await expect(append(first, entryAt(4))).rejects.toMatchObject({ code: 'fenced' });
   });
 
   it('loses no acknowledged entry to a process that takes over in the middle of its writes', async () => {
