@@ -1,10 +1,12 @@
-import type { ErrorBody, InstanceInfo, RequestFrame } from '@latchkey/contracts';
+import { setMaxListeners } from 'node:events';
+import type { InstanceInfo, RequestFrame } from '@latchkey/contracts';
 import { EventHub } from './client-events.js';
 import type { ClientSettings } from './client-settings.js';
 import type { ConfigParts } from './config/config-parts.js';
 import { ReaderRegistry } from './config/readers/reader-registry.js';
 import { Sleeps } from './config/sleeps.js';
 import { ClusterIdentity } from './connection/cluster-identity.js';
+import { EndpointStates } from './connection/endpoint-states.js';
 import { FailoverConnection, LEADERLESS } from './connection/failover-connection.js';
 import { LivenessProbe } from './connection/liveness-probe.js';
 import { ServiceCheck } from './connection/service-check.js';
@@ -54,7 +56,7 @@ export type ClientPlatform = {
   readonly newLeaseId: () => string;
 };
 
-/** The parts of one client, wired together. Imports nothing of Node: the simulator runs it under virtual time. */
+/** The parts of one client, wired together. Uses no clock or socket of Node: the simulator runs it under virtual time. */
 export class ClientCore {
   readonly events = new EventHub<ClientEvents>();
   readonly requests: RequestPipeline;
@@ -65,14 +67,16 @@ export class ClientCore {
   readonly heartbeatStarter: HeartbeatStarter;
   readonly instance: InstanceInfo | null;
   readonly #registrar: InstanceRegistrar | null;
-  readonly #sessions: SessionKeeper;
+  readonly sessions: SessionKeeper;
   readonly #connection: FailoverConnection;
   readonly #probe: LivenessProbe;
-  readonly #failures = new Map<string, ConnectionEnd>();
+  readonly #endpoints: EndpointStates;
   readonly #identity = new ClusterIdentity();
   readonly #serviceCheck: ServiceCheck;
-  /** Why each endpoint was last left or could not be used. */
-  readonly #troubles = new Map<string, string>();
+  readonly #closing = new AbortController();
+  /** Aborts when `close()` begins. */
+  readonly closing: AbortSignal = this.#closing.signal;
+  #defaultMaxStallMs = Infinity;
   #historyId: string | null = null;
   #credentials: Credentials;
   #prefersLeader = false;
@@ -80,11 +84,13 @@ export class ClientCore {
   #closed: Promise<void> | null = null;
 
   constructor(
-    private readonly platform: ClientPlatform,
+    readonly platform: ClientPlatform,
     private readonly settings: ClientSettings,
   ) {
     const { clock, random, heartbeat, newLeaseId } = platform;
     this.#credentials = settings.credentials?.() ?? {};
+    this.#endpoints = new EndpointStates(settings.endpoints);
+    setMaxListeners(0, this.closing);
     this.#connection = this.#createConnection();
     const sessionNeeded = (): void => this.heartbeatStarter.start();
     this.requests = new RequestPipeline({
@@ -93,7 +99,7 @@ export class ClientCore {
       requestTimeoutMs: settings.requestTimeoutMs,
       send: (frame) => this.#send(frame),
       sessionNeeded,
-      sessionRefused: (session) => this.#sessions.refused(session),
+      sessionRefused: (session) => this.sessions.refused(session),
       whyUnanswered: () => this.describeEndpoints(),
       nodeUseless: (reason) => this.#connection.failOver(reason),
     });
@@ -103,7 +109,7 @@ export class ClientCore {
     this.granter = new LeaseGranter({ requests: this.requests, heartbeat, clock, newLeaseId });
     this.instance = settings.instance ?? null;
     this.#registrar = this.instance === null ? null : new InstanceRegistrar(this.requests, clock, this.instance);
-    this.#sessions = new SessionKeeper({
+    this.sessions = new SessionKeeper({
       clock,
       granter: this.granter,
       ttlMs: settings.sessionTtlMs,
@@ -123,13 +129,13 @@ export class ClientCore {
       clock,
       mutexes,
       instance: this.instance,
-      sessions: this.#sessions,
+      sessions: this.sessions,
       sessionTtlMs,
       sessionNeeded,
       isAbandoned: (lease) => granter.abandoned.has(lease),
       whyUnanswered: () => this.describeEndpoints(),
     });
-    this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.#sessions, sessionTtlMs });
+    this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.sessions, sessionTtlMs });
     const sleeps = new Sleeps(clock);
     const readers = new ReaderRegistry({ requests, sleeps, clock, random });
     const observed = observeReveals(observeConfigWrites(requests), () => (readers.hasSeenSecrets = true));
@@ -137,7 +143,7 @@ export class ClientCore {
   }
 
   get session(): KeptLease | null {
-    return this.#sessions.current;
+    return this.sessions.current;
   }
 
   get endpoint(): string | null {
@@ -158,7 +164,7 @@ export class ClientCore {
     this.heartbeatStarter.open();
     if (this.settings.waitForCluster === false) {
       this.#connection.start();
-      return this.#sessions.start();
+      return this.sessions.start();
     }
     const { requestTimeoutMs } = this.settings;
     const timer = this.platform.clock.setTimer(requestTimeoutMs, () => {
@@ -172,8 +178,8 @@ export class ClientCore {
       await new Promise<void>((resolve, reject) => {
         this.#rejectOpening = reject;
         this.#connection.start();
-        this.#sessions.start();
-        this.#sessions.whenReady().then(() => resolve(), reject);
+        this.sessions.start();
+        this.sessions.whenReady().then(() => resolve(), reject);
       });
     } catch (error) {
       this.#shutDown();
@@ -196,7 +202,7 @@ export class ClientCore {
       await tryCredentials({ endpoint, clock, connector: { open } }, session.id, this.settings.requestTimeoutMs);
     }
     this.#credentials = { ...this.#credentials, ...change };
-    this.#failures.clear();
+    this.#endpoints.forgetFailures();
     this.#refuseAll(null);
     heartbeat.setCredentials(this.#credentials);
     this.#connection.setCredentials(this.#credentials);
@@ -208,7 +214,8 @@ export class ClientCore {
   }
 
   async #close(): Promise<void> {
-    this.#sessions.close();
+    this.#closing.abort(new ClientClosedError());
+    this.sessions.close();
     this.#registrar?.close();
     this.queues.close();
     this.config.readers.close();
@@ -286,7 +293,7 @@ export class ClientCore {
   }
 
   #shutDown(): void {
-    this.#sessions.close();
+    this.sessions.close();
     this.#registrar?.close();
     this.granter.close();
     this.heartbeatStarter.close();
@@ -312,10 +319,16 @@ export class ClientCore {
     this.events.emit('historyChanged', { reason });
   }
 
-  #sessionChanged(lease: KeptLease | null): void {
-    const { maxStallMs = Infinity, sessionTtlMs } = this.settings;
-    const policy = { maxStallMs, sessionTtlMs, session: lease?.id ?? null, instance: this.instance };
+  /** Sets `maxStallMs`, unless the application has. */
+  limitStalls(defaultMs: number): void {
+    this.#defaultMaxStallMs = defaultMs;
+    const { maxStallMs = defaultMs, sessionTtlMs } = this.settings;
+    const policy = { maxStallMs, sessionTtlMs, session: this.session?.id ?? null, instance: this.instance };
     this.platform.heartbeat.setStallPolicy?.(policy);
+  }
+
+  #sessionChanged(lease: KeptLease | null): void {
+    this.limitStalls(this.#defaultMaxStallMs);
     this.#registrar?.sessionChanged(lease?.id ?? null);
     this.requests.setSession(lease?.id ?? null);
     this.config.readers.sessionChanged(lease);
@@ -335,7 +348,7 @@ export class ClientCore {
   }
 
   #connected(endpoint: string): void {
-    this.#failures.clear();
+    this.#endpoints.forgetFailures();
     this.#refuseAll(null);
     this.#probe.start();
     this.requests.connected();
@@ -353,22 +366,15 @@ export class ClientCore {
     this.config.readers.disconnected();
     this.requests.disconnected();
     this.#serviceCheck.disconnected();
-    this.#troubles.set(endpoint, reason);
+    this.#endpoints.left(endpoint, reason);
     this.events.emit('disconnected', { endpoint, reason });
   }
 
   #connectFailed(endpoint: string, end: ConnectionEnd): void {
-    this.#failures.set(endpoint, end);
-    this.#troubles.set(endpoint, end.message);
-    // While nodes are upgraded one by one, another one may take this client.
-    const isHopeless = this.settings.endpoints.every((each) => isFinal(this.#failures.get(each)?.error ?? null));
-    if (end.error !== null && isHopeless) this.#rejectOpening(errorFromBody(end.error));
-    if (this.#failures.size < this.settings.endpoints.length) return;
-    const refusals = [...this.#failures].filter(([, { error }]) => error?.code === 'UNAUTHENTICATED');
-    // All nodes of a cluster share the auth tokens, so one refusal also holds for the nodes that are down.
-    // An untrusted endpoint may belong to another cluster: its refusal counts only if every endpoint refuses.
-    const isUnanimous = refusals.length === this.#failures.size;
-    const refusal = refusals.find(([each]) => isUnanimous || this.#identity.trusts(each))?.[1].error ?? null;
+    this.#endpoints.failed(endpoint, end);
+    if (end.error !== null && this.#endpoints.isHopeless) this.#rejectOpening(errorFromBody(end.error));
+    if (!this.#endpoints.haveAllFailed) return;
+    const refusal = this.#endpoints.refusalOfCredentials((each) => this.#identity.trusts(each));
     this.#refuseAll(refusal === null ? null : errorFromBody(refusal));
   }
 
@@ -379,17 +385,7 @@ export class ClientCore {
 
   /** The state of each endpoint that was tried, to explain a time-out. */
   describeEndpoints(): string {
-    const states = new Map(this.#troubles);
-    if (this.endpoint !== null)
-      states.set(
-        this.endpoint,
-        this.#connection.isLeaderless ? LEADERLESS : 'connected, but the request was not served',
-      );
-    return [...states].map(([endpoint, state]) => `${endpoint}: ${state}`).join('; ') || 'no node answered';
+    const state = this.#connection.isLeaderless ? LEADERLESS : 'connected, but the request was not served';
+    return this.#endpoints.describe(this.endpoint, state);
   }
-}
-
-/** A refusal that would come again, or a limit that the caller should hear of at once. */
-function isFinal(error: ErrorBody | null): boolean {
-  return error?.code === 'OVERLOADED' || error?.retry === 'never';
 }

@@ -18,6 +18,9 @@ export type {
   DiagnosticEvents,
   LockHoldEvent,
   LockWaitEvent,
+  PartitionMemberEvent,
+  PartitionRunEvent,
+  PartitionState,
 } from './diagnostics/events.js';
 export { detached } from './locks/call-chain.js';
 export { LockHandle } from './locks/lock-handle.js';
@@ -27,6 +30,14 @@ export type { CampaignOptions } from './elections/election-handle.js';
 export { ElectionHandle } from './elections/election-handle.js';
 export type { Leader } from './elections/election-observer.js';
 export { Leadership } from './elections/leadership.js';
+
+export { PartitionGroup, type PartitionOwner } from './partitions/partition-group.js';
+export type { PartitionContext, PartitionHandler } from './partitions/partition-context.js';
+export type { PartitionOptions } from './partitions/partition-options.js';
+export type { CronContext } from './cron/cron-definition.js';
+export type { CronJob, CronOptions } from './cron/cron-job.js';
+export type { RecordedRun, RunOnceContext, RunOnceOptions } from './once/run-once.js';
+export type { JobLogger } from './jobs/job-logger.js';
 
 export type { ConfigImportResult, ConfigSetOptions, ConfigWriteOptions } from './config/config-client.js';
 export type { ConfigWritten } from './config/config-writer.js';

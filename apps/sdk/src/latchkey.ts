@@ -5,6 +5,8 @@ import { ConfigClient } from './config/config-client.js';
 import { LayeredConfig } from './config/layers/layered-config.js';
 import type { TlsOptions } from './credentials/credentials.js';
 import { readTls, readToken } from './credentials/read-credentials.js';
+import type { CronContext } from './cron/cron-definition.js';
+import { CronJobs, type CronJob, type CronOptions } from './cron/cron-job.js';
 import { ElectionHandle } from './elections/election-handle.js';
 import { KvClient } from './kv/kv-client.js';
 import { Lease } from './leases/lease.js';
@@ -18,7 +20,10 @@ import {
   type ReadWriteLock,
   type SemaphoreOptions,
 } from './locks/lock-kinds.js';
+import { OnceRunner, type RunOnceContext, type RunOnceOptions } from './once/run-once.js';
 import { optionCheck, warnOnce } from './option-warnings.js';
+import { PartitionGroup } from './partitions/partition-group.js';
+import type { PartitionOptions } from './partitions/partition-options.js';
 import { consistencyField, type ConsistencyOptions } from './requests/read-consistency.js';
 
 const checkLease = optionCheck<{ readonly ttlMs: number }>('lease', { ttlMs: true });
@@ -41,9 +46,13 @@ export type ClientStatus = {
 export class Latchkey implements AsyncDisposable {
   /** Raw keys, transactions and watches. */
   readonly kv: KvClient;
+  private readonly cronJobs: CronJobs;
+  private readonly onceRunner: OnceRunner;
 
   constructor(private readonly core: ClientCore) {
     this.kv = new KvClient(core.requests, core.watches);
+    this.cronJobs = new CronJobs(this, core);
+    this.onceRunner = new OnceRunner(core, this.kv);
     CORES.set(this, core);
   }
 
@@ -103,6 +112,39 @@ export class Latchkey implements AsyncDisposable {
   /** The election with this name. */
   election(name: string): ElectionHandle {
     return new ElectionHandle(name, this.core.queues, this.core.requests, this.core.watches);
+  }
+
+  /** A group of partitions, which its members share among themselves. Costs nothing until it is used. */
+  partitions(group: string, options: PartitionOptions = {}): PartitionGroup {
+    return new PartitionGroup(group, this.core, options);
+  }
+
+  /**
+   * Calls `work` unless a success is recorded under the name, and waits while another caller runs it. Every caller gets the
+   * recorded result, which is stored as JSON. A throw or a crash records nothing, so the next caller runs it.
+   * @throws the error of `work`; LockNotHeldError if the lock was lost during the run; LockHeldError when `waitMs` is over
+   */
+  runOnce<Result>(
+    name: string,
+    work: (context: RunOnceContext) => Promise<Result> | Result,
+    options: RunOnceOptions = {},
+  ): Promise<Result> {
+    // All callers of a name are expected to pass the same function.
+    return this.onceRunner.run(name, work, options) as Promise<Result>;
+  }
+
+  /**
+   * Calls `work` at each fire time, on one of the replicas that schedule a job of this name.
+   * @param schedule a cron expression of five fields, or six with seconds first
+   * @throws InvalidArgumentError; PermissionDeniedError; UnavailableError
+   */
+  cron(
+    name: string,
+    schedule: string,
+    work: (context: CronContext) => unknown,
+    options: CronOptions = {},
+  ): Promise<CronJob> {
+    return this.cronJobs.start(name, schedule, work, options);
   }
 
   /**

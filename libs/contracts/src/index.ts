@@ -175,3 +175,7 @@ export {
 } from './limits.js';
 export { needsReview, warned, WARNING_CODES } from './plan.js';
 export type { ConfigNote, ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';
+export { escapePartitionName, PartitionKeys, partitionNames } from './jobs/partition-records.js';
+export type { MemberRecord, PartitionSet, RefreshedRecord } from './jobs/partition-records.js';
+export { CronKeys } from './jobs/cron-records.js';
+export type { CronJobRecord, CronReplicaRecord, CronRunRecord, CronSchedule } from './jobs/cron-records.js';

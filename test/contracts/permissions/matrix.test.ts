@@ -10,8 +10,8 @@ import { entryPointsOf } from './matrix/entry-points.js';
 import { Fronts } from './matrix/fronts.js';
 import { CALLERS, grantsOf, verdictOf, type Caller, type Requirement } from './matrix/model.js';
 import { arrange, GRANT, plantForeignData, resultOf, rowsOf, SECRET, SECURED, TOKEN } from './matrix/scene.js';
-import { CronJob } from '../../../apps/sdk/src/nest/cron/cron-job.js';
-import { Problems } from '../../../apps/sdk/src/nest/health/problems.js';
+import { CronScheduler } from '../../../apps/sdk/src/cron/cron-scheduler.js';
+import { Problems } from '../../../apps/sdk/src/jobs/problems.js';
 
 const ADMIN = principalOf({ token: TOKEN });
 /** Refusals that come after the access decision. */
@@ -150,18 +150,9 @@ describe('the SDK with the least privilege', () => {
     ]);
     const [call, fireTimes] = [vi.fn(), [Date.now()]];
     const stopping = new AbortController().signal;
-    const host = {
-      client,
-      stopping,
-      hasStarted: true,
-      areProvidersUp: true,
-      runsJobs: true,
-      isUnitTest: false,
-      problems: new Problems(stopping),
-      liveConfigs: [],
-      warnOnce: () => undefined,
-    };
-    const job = new CronJob(host, { name: 'report', schedule: () => fireTimes.pop() ?? Infinity, call });
+    const host = { client, stopping, areProvidersUp: true, log: console, problems: new Problems(stopping, console) };
+    const schedule = () => fireTimes.pop() ?? Infinity;
+    const job = new CronScheduler(host, { name: 'report', schedule, schedules: [], catchUp: false, call });
     await job.prepare();
     await job.run();
     expect(call).toHaveBeenCalledOnce();

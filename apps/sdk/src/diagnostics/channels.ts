@@ -55,10 +55,16 @@ export class ChannelPair<Name extends keyof DiagnosticEvents> {
 export const LOCK_WAIT: ChannelPair<'lock.wait'> = new ChannelPair('lock.wait');
 export const LOCK_HOLD: ChannelPair<'lock.hold'> = new ChannelPair('lock.hold');
 export const CRON_RUN: ChannelPair<'cron.run'> = new ChannelPair('cron.run');
+export const PARTITION_MEMBER: ChannelPair<'partition.member'> = new ChannelPair('partition.member');
+export const PARTITION_RUN: ChannelPair<'partition.run'> = new ChannelPair('partition.run');
 export const CONFIG_WRITE: ChannelPair<'config.write'> = new ChannelPair('config.write');
 export const CONFIG_LIVE: ChannelPair<'config.live'> = new ChannelPair('config.live');
 
-export async function observeCronRun(event: CronRunEvent, run: () => Promise<unknown>): Promise<void> {
+export async function observeCronRun(
+  event: CronRunEvent,
+  signal: AbortSignal,
+  run: () => Promise<unknown>,
+): Promise<void> {
   CRON_RUN.start(event);
   try {
     await (event.around === undefined ? run() : event.around(run));
@@ -66,6 +72,7 @@ export async function observeCronRun(event: CronRunEvent, run: () => Promise<unk
     event.error = error;
     throw error;
   } finally {
+    if (signal.aborted) event.isInterrupted = true;
     CRON_RUN.end(event);
   }
 }

@@ -32,13 +32,33 @@ export type LockHoldEvent = {
   error?: unknown;
 };
 
-/** A run of a `@CronOnce` method on this replica. */
+/** A run of a cron job on this replica. */
 export type CronRunEvent = {
   readonly name: string;
   readonly fireTime: Date;
   /** A subscriber may set this at the start. It encloses the method. */
   around?: Around;
   /** At the end, if the method failed. */
+  error?: unknown;
+  /** At the end, if the job's lock was lost during the run. */
+  isInterrupted?: boolean;
+};
+
+/**
+ * A partition on one member: `waiting` for its lock, `delayed` after crashes, `running`, `failing`, `stopping` once its signal
+ * has aborted, and `stuck` if that takes more than 10 s.
+ */
+export type PartitionState = 'waiting' | 'delayed' | 'running' | 'failing' | 'stopping' | 'stuck';
+
+/** From joining a partition group until leaving it. */
+export type PartitionMemberEvent = { readonly group: string; readonly countOf: (state: PartitionState) => number };
+
+/** From a call of a partition's handler until it has thrown, or has returned and its signal has aborted. */
+export type PartitionRunEvent = {
+  readonly group: string;
+  readonly name: string;
+  readonly fencingToken: number;
+  /** At the end, if the handler failed. */
   error?: unknown;
 };
 
@@ -67,6 +87,8 @@ export type DiagnosticEvents = {
   'lock.wait': LockWaitEvent;
   'lock.hold': LockHoldEvent;
   'cron.run': CronRunEvent;
+  'partition.member': PartitionMemberEvent;
+  'partition.run': PartitionRunEvent;
   'config.write': ConfigWriteEvent;
   'config.live': ConfigLiveEvent;
 };

@@ -10,7 +10,9 @@ export { Locked, WithLock, type LockedOptions, type WithLockOptions } from './lo
 export { LeaderOnly, type LeaderOnlyOptions } from './leader/leader-only.decorator.js';
 export type { LeaderContext } from './leader/campaign.js';
 export { CronOnce, type CronOnceOptions } from './cron/cron-once.decorator.js';
-export type { CronContext } from './cron/cron-job.js';
+export type { CronContext } from '../cron/cron-definition.js';
+export { Partitioned, type PartitionedOptions } from './partitions/partitioned.decorator.js';
+export type { PartitionContext } from '../partitions/partition-context.js';
 
 export type { LiveConfigOptions } from './config/config-source.js';
 export { LiveConfig, getLiveConfigToken } from './config/live-config.decorator.js';

@@ -1,11 +1,12 @@
 import { Logger } from '@nestjs/common';
 import { CORES } from '../client-internals.js';
+import { logError } from '../jobs/failures.js';
 import type { Latchkey } from '../latchkey.js';
 
 export const logger: Logger = new Logger('Latchkey');
 
 export function logFailure(what: string, error: unknown): void {
-  logger.error(`${what}: ${String(error)}`, error instanceof Error ? error.stack : undefined);
+  logError(logger, what, error);
 }
 
 /** Logs what happens to the client's connection and session. */

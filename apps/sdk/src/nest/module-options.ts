@@ -15,7 +15,7 @@ export const LATCHKEY_OPTIONS = 'LATCHKEY_OPTIONS';
 export type LatchkeyModuleOptions = ConnectOptions & {
   /** How long shutdown waits for decorated methods before it releases their locks anyway. Default 20,000. */
   readonly shutdownTimeoutMs?: number;
-  /** False: this process takes locks and reads settings, but joins no election, runs no cron job and takes no part in roll-outs. */
+  /** False: this process takes locks and reads settings, but joins no election or partition group, runs no cron job and takes no part in roll-outs. */
   readonly runJobs?: boolean;
 };
 

@@ -1,8 +1,8 @@
 import type { Latchkey } from '../latchkey.js';
 import type { OpenLiveConfig } from './config/config-source.js';
-import type { Problems } from './health/problems.js';
+import type { Problems } from '../jobs/problems.js';
 
-/** What the module runs for a declaration: a campaign, a cron job or a change handler. */
+/** What the module runs for a declaration: a campaign, a partition group, a cron job or a change handler. */
 export interface Task {
   readonly label: string;
   /** Rejects if the cluster would refuse the task. Not called at start with `waitForCluster: false`. */

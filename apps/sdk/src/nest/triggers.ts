@@ -1,8 +1,8 @@
 import { Inject } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
+import type { PartitionOptions } from '../partitions/partition-options.js';
 import type { LatchkeyRuntime } from './application/latchkey.runtime.js';
 import type { Namespaces } from './config/config-source.js';
-import type { Schedule } from './cron/schedule.js';
 import { logger } from './logging.js';
 import { labelOf, whyNoMethod } from './method-wrapper.js';
 
@@ -21,6 +21,11 @@ export type Trigger =
     }
   | CronTrigger
   | {
+      readonly decorator: 'Partitioned';
+      readonly group: string;
+      readonly optionsOf: (provider: object) => PartitionOptions;
+    }
+  | {
       readonly decorator: 'OnConfigChange';
       readonly namespace: Namespaces;
       readonly prefix: string;
@@ -33,9 +38,9 @@ export type CronTrigger = {
   readonly name: string | undefined;
   /** `Class.method` before `mixin()` could rename the class. */
   readonly declaredAs: string;
-  readonly schedule: Schedule;
-  /** The expression and time zone. */
-  readonly scheduleText: string;
+  readonly expressionOf: (provider: object) => string;
+  readonly timeZone: string;
+  readonly catchUp: boolean;
 };
 
 export type HookTrigger = {

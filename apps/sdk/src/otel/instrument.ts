@@ -3,6 +3,7 @@ import type { Tracer } from '@opentelemetry/api';
 import '../background.js';
 import { CONFIG_LIVE, CONFIG_WRITE, CRON_RUN } from '../diagnostics/channels.js';
 import { VERSION } from '../version.js';
+import { followJobs } from './job-meters.js';
 import { followLocks } from './lock-spans.js';
 import { Meters } from './meters.js';
 import { checkApiVersion, context, trace } from './peer.js';
@@ -14,7 +15,7 @@ const SHARED = Symbol.for('latchkey.otel.instrumentation');
 type Instrumentation = { readonly users: Set<object>; stop: (() => void) | null };
 
 /**
- * Records the lock waits and holds, cron runs and configuration writes of all clients in this process, with OpenTelemetry's global
+ * Records the lock waits and holds, partitions, cron runs and configuration writes of all clients in this process, with OpenTelemetry's global
  * tracer and meter providers. Call it before `connect`. A second call records nothing twice.
  * @returns a function that ends it. Spans that are open then still end.
  */
@@ -38,6 +39,7 @@ function start(): () => void {
   const stops = [
     ...followLocks(tracer, meters),
     followCronRuns(tracer),
+    followJobs(),
     followConfigWrites(tracer),
     CONFIG_LIVE.follow((live) => meters.observe(live)),
     () => meters.close(),

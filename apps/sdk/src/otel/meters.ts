@@ -3,6 +3,7 @@ import type {
   Counter,
   Histogram,
   MeterProvider,
+  MetricOptions,
   ObservableGauge,
   ObservableResult,
 } from '@opentelemetry/api';
@@ -11,9 +12,10 @@ import { VERSION } from '../version.js';
 import { metrics } from './peer.js';
 import { SCOPE } from './spans.js';
 
-const SECOND_MS = 1_000;
+export const SECOND_MS = 1_000;
 /** From an uncontended lock on one network to a long job. */
 const BOUNDARIES = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1_800];
+export const DURATION: MetricOptions = { unit: 's', advice: { explicitBucketBoundaries: BOUNDARIES } };
 
 type Instruments = {
   readonly provider: MeterProvider;
@@ -82,12 +84,11 @@ export class Meters {
 
 function createInstruments(provider: MeterProvider): Instruments {
   const meter = provider.getMeter(SCOPE, VERSION);
-  const duration = { unit: 's', advice: { explicitBucketBoundaries: BOUNDARIES } };
   return {
     provider,
-    waits: meter.createHistogram('latchkey.lock.wait.duration', { ...duration, description: 'Time to acquire a lock' }),
+    waits: meter.createHistogram('latchkey.lock.wait.duration', { ...DURATION, description: 'Time to acquire a lock' }),
     holds: meter.createHistogram('latchkey.lock.hold.duration', {
-      ...duration,
+      ...DURATION,
       description: 'Time that a lock was held',
     }),
     losses: meter.createCounter('latchkey.lock.lost', {

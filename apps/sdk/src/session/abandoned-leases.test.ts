@@ -1,17 +1,12 @@
-import { expect, it, onTestFinished } from 'vitest';
-import { startCluster } from '../../../../libs/testing/src/in-process-cluster.js';
+import { expect, it } from 'vitest';
 import { CORES } from '../client-internals.js';
+import { startVirtualCluster } from '../test-support/virtual-cluster.js';
 
 const TTL_MS = 20_000;
 const RECOVERY_MS = 4_000;
 
 async function start() {
-  let seed = 1;
-  const cluster = await startCluster(
-    {},
-    { time: 'manual', random: () => (seed = (seed * 16_807) % 2_147_483_647) / 2 ** 31 },
-  );
-  onTestFinished(() => cluster.close());
+  const cluster = await startVirtualCluster({ nodes: 3 });
   const client = await cluster.connect({ sessionTtlMs: TTL_MS });
   const outage = async () => {
     const killed = [await cluster.killLeader(), await cluster.killLeader()];

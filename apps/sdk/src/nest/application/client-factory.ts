@@ -5,7 +5,7 @@ import { connect } from '../../connect.js';
 import { Latchkey } from '../../latchkey.js';
 import { logConnection } from '../logging.js';
 import { connectOptionsOf, DECLARED_OPTIONS, LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
-import { TIMED_OUT, withTimeout } from '../waiting.js';
+import { TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { checkSecondRoot } from './second-root.js';
 
 const OVERRIDE_TIMEOUT_MS = 30_000;

@@ -5,13 +5,13 @@ import { refuseGeneratorFunction } from '../../config/live/hook-results.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { ChangeHandler } from '../config/change-handler.js';
 import { getLiveConfigToken } from '../config/live-config.decorator.js';
-import { CronJob } from '../cron/cron-job.js';
-import { nameJobs } from '../cron/job-names.js';
+import { cronTasks } from '../cron/cron-tasks.js';
 import { isTransactionSource } from '../locks/transactions.js';
 import { logFailure } from '../logging.js';
 import { bindRuntime } from '../method-wrapper.js';
+import { partitionTasks } from '../partitions/partition-tasks.js';
 import type { Task } from '../task.js';
-import { EXPLORER, isLedElsewhere, triggersOf, type HookTrigger } from '../triggers.js';
+import { EXPLORER, type HookTrigger } from '../triggers.js';
 import { ClientFactory } from './client-factory.js';
 import { declarationsOf, describeMethod, instancesOf, type Declaration } from './discovery.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
@@ -21,7 +21,7 @@ const SLOW_START_MS = 5_000;
 /** Refusals that only a person can remove. The tasks outlast other errors by themselves. */
 const FATAL_AT_START = ['PERMISSION_DENIED', 'UNAUTHENTICATED', 'INVALID_ARGUMENT', 'TOO_LARGE'] as const;
 
-/** Finds the methods with `@LeaderOnly`, `@CronOnce` or a decorator for settings, and starts them when the application is ready. */
+/** Finds the methods with `@LeaderOnly`, `@Partitioned`, `@CronOnce` or a decorator for settings, and starts them when the application is ready. */
 @Injectable()
 export class LatchkeyExplorer {
   static readonly [EXPLORER]: true = true;
@@ -55,9 +55,9 @@ export class LatchkeyExplorer {
       runtime.transactionSources = [...instances.keys()].filter(isTransactionSource);
       const declarations = declarationsOf(instances, this.scanner);
       watchForUndiscovered(this.modules, this.scanner, declarations);
-      const jobNames = nameJobs(declarations);
+      const jobs = new Map([...cronTasks(runtime, declarations), ...partitionTasks(runtime, declarations)]);
       for (const declaration of declarations) {
-        const task = this.declare(declaration, jobNames.get(declaration));
+        const task = this.declare(declaration, jobs);
         if (task !== null) waiting.set(declaration, task);
       }
       const byTask = new Map([...waiting].map(([declaration, task]) => [task, describeMethod(declaration)]));
@@ -95,8 +95,8 @@ export class LatchkeyExplorer {
   }
 
   /** Returns null for a hook, which its settings call, and for a job that this process or instance does not run. */
-  private declare(declaration: Declaration, jobName: string | undefined): Task | null {
-    const { trigger, label, instance, key, call } = declaration;
+  private declare(declaration: Declaration, jobs: ReadonlyMap<Declaration, Task>): Task | null {
+    const { trigger, label, instance, call } = declaration;
     const { runtime } = this;
     switch (trigger.decorator) {
       case 'LeaderOnly':
@@ -104,13 +104,8 @@ export class LatchkeyExplorer {
         if (trigger.startEarly) afterModuleInit(instance, () => this.launch(declaration));
         return runtime.campaign(trigger.name);
       case 'CronOnce':
-        if (!runtime.runsJobs || jobName === undefined) return null;
-        return new CronJob(runtime, {
-          name: jobName,
-          schedule: trigger.schedule,
-          call,
-          isSkippedHere: () => triggersOf(instance, key).some((each) => isLedElsewhere(each, runtime)),
-        });
+      case 'Partitioned':
+        return jobs.get(declaration) ?? null;
       case 'OnConfigChange':
         return new ChangeHandler(runtime, { ...trigger, label, call });
       case 'ApplyConfig':

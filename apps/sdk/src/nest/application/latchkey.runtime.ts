@@ -5,12 +5,13 @@ import type { ReaderRegistry } from '../../config/readers/reader-registry.js';
 import { UnavailableError } from '../../errors/latchkey-error.js';
 import { Latchkey } from '../../latchkey.js';
 import type { OpenLiveConfig } from '../config/config-source.js';
-import { Problems } from '../health/problems.js';
+import type { JobLog } from '../../jobs/job-logger.js';
+import { Problems } from '../../jobs/problems.js';
 import { Campaign } from '../leader/campaign.js';
 import type { TransactionSource } from '../locks/transactions.js';
 import { logger } from '../logging.js';
 import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
-import { RunningWork } from '../waiting.js';
+import { RunningWork } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
 
 /** Long enough for an accepted request to get a free lock, short enough that a busy lock does not hold up shutdown. */
@@ -21,6 +22,7 @@ const SHUTDOWN_WAIT_MS = 2_000;
 export class LatchkeyRuntime {
   readonly work: RunningWork = new RunningWork();
   readonly problems: Problems;
+  readonly log: JobLog = logger;
   readonly isUnitTest: boolean;
   /** The objects of `forFeature`. */
   readonly liveConfigs: OpenLiveConfig[] = [];
@@ -41,7 +43,7 @@ export class LatchkeyRuntime {
     if (!this.runsJobs) this.readers?.withdraw();
     this.isUnitTest = factory.hasTestBackend;
     setMaxListeners(0, this.#stop.signal, this.#stopWaiting.signal);
-    this.problems = new Problems(this.stopping);
+    this.problems = new Problems(this.stopping, logger);
   }
 
   /** Unlike `instanceof`, this is false for every kind of mock. */

@@ -1,6 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { logger } from '../logging.js';
-import { TIMED_OUT, withTimeout } from '../waiting.js';
+import { TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
 

@@ -3,10 +3,10 @@ import type { LayeredChange } from '../../config/layers/layered-config.js';
 import { isObservable } from '../../config/live/hook-results.js';
 import { isWithin } from '../../config/live/settings-object.js';
 import type { WatchStream } from '../../watch/watch-stream.js';
-import { isOutage } from '../health/problems.js';
+import { isOutage } from '../../jobs/problems.js';
 import { logFailure } from '../logging.js';
 import type { Task, TaskHost } from '../task.js';
-import { sleep, untilAborted } from '../waiting.js';
+import { sleep, untilAborted } from '../../jobs/waiting.js';
 import { configOf, type Namespaces, type OpenLiveConfig } from './config-source.js';
 
 const RETRY_DELAY_MS = 1_000;

@@ -1,28 +1,44 @@
+import { readCatchUp } from '../../cron/cron-job.js';
+import { parseSchedule } from '../../cron/schedule.js';
+import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
 import { labelOf } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
-import { parseSchedule } from './schedule.js';
 
 export type CronOnceOptions = {
   /** Identifies the job in the whole cluster. Default: `Class.method`. */
   readonly name?: string;
   /** An IANA time zone. Default UTC, so that replicas in different zones agree on the fire times. */
   readonly timeZone?: string;
+  /** Runs the latest fire time late if it was missed, and again if its run crashed. Default false. */
+  readonly catchUp?: boolean;
 };
 
-const checkOptions = optionCheck<CronOnceOptions>('@CronOnce', { name: true, timeZone: true });
+const checkOptions = optionCheck<CronOnceOptions>('@CronOnce', { name: true, timeZone: true, catchUp: true });
 
 /**
- * Calls the method with a `CronContext` on at most one replica per fire time.
- * @param expression five fields, or six with seconds first
+ * Calls the method with a `CronContext` on one replica per fire time.
+ * @param expression five fields, or six with seconds first. A function is called with the provider when the application starts.
  */
-export function CronOnce(expression: string, options: CronOnceOptions = {}): MethodDecorator {
+export function CronOnce<Provider>(
+  expression: string | ((provider: Provider) => string | undefined),
+  options: CronOnceOptions = {},
+): MethodDecorator {
   checkOptions(options);
   const timeZone = options.timeZone ?? 'UTC';
+  if (expression === undefined)
+    throw new InvalidArgumentError(
+      'the schedule of @CronOnce is undefined. A decorator runs when its file is imported, before ConfigModule has read .env; pass a function, such as @CronOnce(() => process.env.SCHEDULE)',
+      { details: { field: 'expression' } },
+    );
+  if (typeof expression !== 'function') parseSchedule(expression, timeZone, `@CronOnce('${expression}')`);
   const job = {
     name: options.name,
-    schedule: parseSchedule(expression, timeZone),
-    scheduleText: `${expression} ${timeZone}`,
+    timeZone,
+    catchUp: readCatchUp(options),
+    // The provider is an instance of the decorated class. `parseSchedule` refuses undefined.
+    expressionOf: (provider: object) =>
+      typeof expression === 'function' ? (expression(provider as Provider) as string) : expression,
   };
   return (target, key) => addTrigger(target, key, { decorator: 'CronOnce', ...job, declaredAs: labelOf(target, key) });
 }

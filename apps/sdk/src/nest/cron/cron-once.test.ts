@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { recordTelemetry } from '../../../../../test/support/telemetry.js';
 import { CronOnce, type CronContext, type CronOnceOptions } from '../index.js';
-import { parseSchedule } from './schedule.js';
+import { parseSchedule } from '../../cron/schedule.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
@@ -16,7 +16,7 @@ beforeEach(() => {
 
 function startJob(
   work?: () => unknown,
-  expression: string = '* * * * *',
+  expression: Parameters<typeof CronOnce>[0] = '* * * * *',
   options: CronOnceOptions = {},
 ): ReturnType<typeof startReplica> {
   class Reports {
@@ -127,6 +127,19 @@ describe('@CronOnce', () => {
     await passMinutes(1);
     expect(starts).toEqual([]);
     expect(logged.join()).toContain('T00:01');
+  });
+
+  it('reads a schedule from a function at the start, and names one that is missing', async () => {
+    const { points } = recordTelemetry();
+    await startJob(undefined, () => '*/2 * * * *');
+    await passMinutes(2);
+    expect(starts).toEqual(['00:02']);
+    expect(await points('latchkey.cron.last_success')).toMatchObject([{ value: Date.now() / 1_000 }]);
+    expect(await points('latchkey.cron.run.duration')).toMatchObject([
+      { attributes: { 'latchkey.cron.outcome': 'succeeded' } },
+    ]);
+    expect(() => CronOnce(undefined as never)).toThrow('before ConfigModule has read .env');
+    await expect(startJob(undefined, () => undefined)).rejects.toThrow(/Reports.write .* it is undefined/);
   });
 
   it('refuses wrong schedules and duplicate names', async () => {

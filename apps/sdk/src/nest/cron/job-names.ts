@@ -14,7 +14,7 @@ type Job = Declaration & { readonly trigger: CronTrigger };
  * A class that is provided several times has its jobs on the first instance.
  * @throws Error if two jobs would take each other's fire times
  */
-export function nameJobs(declarations: readonly Declaration[]): ReadonlyMap<Declaration, string> {
+export function nameJobs(declarations: readonly Declaration[]): ReadonlyMap<Job, string> {
   const names = new Map<Job, string>();
   const mixins: Job[] = [];
   for (const job of declarations.filter((each): each is Job => each.trigger.decorator === 'CronOnce')) {
@@ -56,7 +56,9 @@ function checkSharedName(name: string, other: Job, job: Job): void {
   // One method may have several schedules.
   if (other.instance.constructor === job.instance.constructor && other.label === job.label) return;
   const clash = `@CronOnce: ${other.label} and ${job.label} have the same name "${name}" (in ${other.moduleName} and ${job.moduleName})`;
-  if (other.label !== job.label || other.trigger.scheduleText === job.trigger.scheduleText)
+  if (other.label !== job.label || scheduleText(other) === scheduleText(job))
     throw new Error(`${clash}, so only one would run; give each its own "name"`);
   logger.warn(`${clash}, so only one runs when both are due; give each its own "name"`);
 }
+
+const scheduleText = ({ trigger, instance }: Job): string => `${trigger.expressionOf(instance)} ${trigger.timeZone}`;

@@ -2,7 +2,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { CORES } from '../../client-internals.js';
 import { LatchkeyRuntime } from '../application/latchkey.runtime.js';
-import { TIMED_OUT, withTimeout } from '../waiting.js';
+import { TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 
 const DEFAULT_TIMEOUT_MS = 1_000;
 

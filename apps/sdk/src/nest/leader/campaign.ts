@@ -1,12 +1,14 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
+import { CORES } from '../../client-internals.js';
 import type { Leadership } from '../../elections/leadership.js';
 import { hasCode } from '../../errors/latchkey-error.js';
-import { checkQueueAccess } from '../application/access.js';
+import { checkQueueAccess } from '../../jobs/access.js';
+import { isCausedBy } from '../../jobs/failures.js';
 import { callHolding, type HeldLock } from '../locks/current-lock.js';
 import { logFailure, logger } from '../logging.js';
 import type { Task, TaskHost } from '../task.js';
-import { RunningWork, sleep, TIMED_OUT, withTimeout } from '../waiting.js';
+import { RunningWork, sleep, TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 
 const RETRY_DELAY_MS = 1_000;
 const SLOW_STOP_MS = 10_000;
@@ -39,8 +41,9 @@ export class Campaign implements Task {
     return this.#context?.signal.aborted === false;
   }
 
-  prepare(): Promise<void> {
-    return checkQueueAccess(this.host.client, 'elections', this.name);
+  async prepare(): Promise<void> {
+    const core = CORES.get(this.host.client);
+    if (core !== undefined) await checkQueueAccess(core, 'elections', this.name);
   }
 
   onElected(label: string, call: Method['call']): void {
@@ -135,6 +138,3 @@ export class Campaign implements Task {
     return !leadership.signal.aborted;
   }
 }
-
-const isCausedBy = (signal: AbortSignal, error: unknown): boolean =>
-  signal.aborted && (error === signal.reason || Object(error).name === 'AbortError');

@@ -21,7 +21,7 @@ type Call = {
 const storage = new AsyncLocalStorage<Call>();
 
 /**
- * Returns the lock of the innermost `@Locked`, `@LeaderOnly` or `@CronOnce` method in this async context. A task in a shared queue
+ * Returns the lock of the innermost `@Locked`, `@LeaderOnly`, `@Partitioned` or `@CronOnce` method in this async context. A task in a shared queue
  * can have the context of another caller: call this first, and pass the result to the task.
  * @throws Error outside such a method, and after a `@Locked` method has ended
  */

@@ -1,4 +1,4 @@
-import { logger } from '../logging.js';
+import type { JobLog } from '../jobs/job-logger.js';
 
 const LOG_INTERVAL_MS = 60_000;
 
@@ -9,7 +9,10 @@ export class MissedRuns {
   #loggedAtMs = -Infinity;
   #pending: { readonly fromMs: number; readonly toMs: number; readonly error: unknown } | null = null;
 
-  constructor(private readonly name: string) {}
+  constructor(
+    private readonly name: string,
+    private readonly log: JobLog,
+  ) {}
 
   report(fireMs: number, error: unknown): void {
     this.#pending = { fromMs: this.#pending?.fromMs ?? fireMs, toMs: fireMs, error };
@@ -20,7 +23,7 @@ export class MissedRuns {
     if (this.#pending === null) return;
     const { fromMs, toMs, error } = this.#pending;
     const times = fromMs === toMs ? timeOf(fromMs) : `the fire times from ${timeOf(fromMs)} to ${timeOf(toMs)}`;
-    logger.error(`${this.name} was not started here for ${times}: ${String(error)}`);
+    this.log.error(`${this.name} was not started here for ${times}: ${String(error)}`);
     this.#pending = null;
     this.#loggedAtMs = Date.now();
   }

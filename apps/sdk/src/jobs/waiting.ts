@@ -1,3 +1,5 @@
+import { setMaxListeners } from 'node:events';
+
 /** Resolves after `ms`, or when the signal aborts. Uses the global timers, so that fake timers control it. */
 export function sleep(ms: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
@@ -57,4 +59,19 @@ export class RunningWork {
   async settled(): Promise<void> {
     await Promise.allSettled(this.#labels.keys());
   }
+}
+
+/** A controller that also aborts with its parent. Unlike `AbortSignal.any` in Node 20, it leaves nothing behind once it has aborted. */
+export function childController(parent: AbortSignal): AbortController {
+  const child = new AbortController();
+  setMaxListeners(0, child.signal);
+  const abort = (): void => child.abort(parent.reason);
+  parent.addEventListener('abort', abort);
+  child.signal.addEventListener('abort', () => parent.removeEventListener('abort', abort));
+  if (parent.aborted) abort();
+  return child;
+}
+
+export function whenAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => (signal.aborted ? resolve() : signal.addEventListener('abort', () => resolve())));
 }

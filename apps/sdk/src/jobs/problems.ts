@@ -1,6 +1,6 @@
-import { hasCode } from '../../errors/latchkey-error.js';
-import { logger } from '../logging.js';
-import { sleep, untilAborted } from '../waiting.js';
+import { hasCode } from '../errors/latchkey-error.js';
+import type { JobLog } from './job-logger.js';
+import { sleep, untilAborted } from './waiting.js';
 
 const RETRY_DELAY_MS = 1_000;
 /** A check can pass although the task fails again, as over the quota. Long enough for its next attempt. */
@@ -11,7 +11,10 @@ export class Problems {
   readonly #byTask = new Map<object, string>();
   readonly #clearTimers = new WeakMap<object, NodeJS.Timeout>();
 
-  constructor(private readonly stopping: AbortSignal) {}
+  constructor(
+    private readonly stopping: AbortSignal,
+    private readonly logger: JobLog,
+  ) {}
 
   get messages(): readonly string[] {
     return [...this.#byTask.values()];
@@ -20,12 +23,12 @@ export class Problems {
   report(task: { readonly label: string }, error: unknown): void {
     clearTimeout(this.#clearTimers.get(task));
     const message = `${task.label} is not working: ${String(error)}`;
-    if (this.#byTask.get(task) !== message) logger.error(message);
+    if (this.#byTask.get(task) !== message) this.logger.error(message);
     this.#byTask.set(task, message);
   }
 
   clear(task: { readonly label: string }): void {
-    if (this.#byTask.delete(task)) logger.log(`${task.label} is working again`);
+    if (this.#byTask.delete(task)) this.logger.log(`${task.label} is working again`);
   }
 
   /** Reports the error, and resolves when `check` passes or shutdown begins. */

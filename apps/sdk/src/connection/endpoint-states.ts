@@ -1,0 +1,53 @@
+import type { ErrorBody } from '@latchkey/contracts';
+import type { ConnectionEnd } from '../ports/connector.js';
+
+/** What a client has learnt about each endpoint from failed and ended connections. */
+export class EndpointStates {
+  /** The failed attempts since the last connection or change of credentials. */
+  readonly #failures = new Map<string, ConnectionEnd>();
+  /** Why each endpoint was last left or could not be used. */
+  readonly #troubles = new Map<string, string>();
+
+  constructor(private readonly endpoints: readonly string[]) {}
+
+  get haveAllFailed(): boolean {
+    return this.#failures.size >= this.endpoints.length;
+  }
+
+  /** One refusal is not enough: while nodes are upgraded one by one, another one may take this client. */
+  get isHopeless(): boolean {
+    return this.endpoints.every((each) => isFinal(this.#failures.get(each)?.error ?? null));
+  }
+
+  failed(endpoint: string, end: ConnectionEnd): void {
+    this.#failures.set(endpoint, end);
+    this.left(endpoint, end.message);
+  }
+
+  left(endpoint: string, reason: string): void {
+    this.#troubles.set(endpoint, reason);
+  }
+
+  forgetFailures(): void {
+    this.#failures.clear();
+  }
+
+  refusalOfCredentials(isTrusted: (endpoint: string) => boolean): ErrorBody | null {
+    const refusals = [...this.#failures].filter(([, { error }]) => error?.code === 'UNAUTHENTICATED');
+    // All nodes of a cluster share the auth tokens, so one refusal also holds for the nodes that are down.
+    // An untrusted endpoint may belong to another cluster: its refusal counts only if every endpoint refuses.
+    const isUnanimous = refusals.length === this.#failures.size;
+    return refusals.find(([each]) => isUnanimous || isTrusted(each))?.[1].error ?? null;
+  }
+
+  describe(connected: string | null, stateOfConnected: string): string {
+    const states = new Map(this.#troubles);
+    if (connected !== null) states.set(connected, stateOfConnected);
+    return [...states].map(([endpoint, state]) => `${endpoint}: ${state}`).join('; ') || 'no node answered';
+  }
+}
+
+/** A refusal that would come again, or a limit that the caller should hear of at once. */
+function isFinal(error: ErrorBody | null): boolean {
+  return error?.code === 'OVERLOADED' || error?.retry === 'never';
+}

@@ -1,0 +1,103 @@
+import { inBackground } from '../background.js';
+import type { ClientCore } from '../client-core.js';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { callJob } from '../jobs/call-job.js';
+import { logError } from '../jobs/failures.js';
+import { logTo, type JobLogger } from '../jobs/job-logger.js';
+import { Problems } from '../jobs/problems.js';
+import { childController } from '../jobs/waiting.js';
+import { enclosingFrames } from '../locks/call-chain.js';
+import { optionCheck } from '../option-warnings.js';
+import type { CronContext, CronHost } from './cron-definition.js';
+import { CronScheduler } from './cron-scheduler.js';
+import { parseSchedule } from './schedule.js';
+
+export type CronOptions = {
+  /** An IANA time zone. Default UTC, so that replicas in different zones agree on the fire times. */
+  readonly timeZone?: string | undefined;
+  /** Runs the latest fire time late if it was missed, and again if its run crashed. Default false. */
+  readonly catchUp?: boolean | undefined;
+  /** Receives failures and warnings. Default: standard error. */
+  readonly logger?: JobLogger | undefined;
+};
+
+/** A job that this replica schedules. */
+export interface CronJob extends AsyncDisposable {
+  readonly name: string;
+  /** Stops scheduling the job on this replica, and resolves when its current run has ended. Call it before `close()`. */
+  stop(): Promise<void>;
+}
+
+const checkOptions = optionCheck<CronOptions>('cron', { timeZone: true, catchUp: true, logger: true });
+
+/** The jobs of `latchkey.cron`. */
+export class CronJobs {
+  readonly #names = new Set<string>();
+
+  constructor(
+    private readonly client: CronHost['client'],
+    private readonly core: ClientCore,
+  ) {}
+
+  async start(
+    name: string,
+    expression: string,
+    work: (context: CronContext) => unknown,
+    options: CronOptions,
+  ): Promise<CronJob> {
+    const { client, core } = this;
+    checkOptions(options);
+    this.#check(name, work);
+    const { timeZone = 'UTC' } = options;
+    const job = {
+      name,
+      schedule: parseSchedule(expression, timeZone, `the schedule of the job ${name}`),
+      schedules: [{ expression, timeZone }],
+      catchUp: readCatchUp(options),
+      call: (context: CronContext) => callJob(work, context),
+    };
+    const log = logTo(options.logger);
+    const life = childController(core.closing);
+    const stopping = life.signal;
+    const scheduler = new CronScheduler(
+      { client, log, stopping, problems: new Problems(stopping, log), areProvidersUp: true },
+      job,
+    );
+    let running = Promise.resolve();
+    let withdrawn: Promise<unknown> | undefined;
+    const stop = async (): Promise<void> => {
+      life.abort();
+      await (withdrawn ??= scheduler.store.withdraw().then(() => this.#names.delete(name)));
+      // A run that stops its own job would wait for itself.
+      if (!enclosingFrames().some(({ entry }) => entry?.parts.name === scheduler.store.keys.claim)) await running;
+    };
+    this.#names.add(name);
+    await scheduler.prepare().catch(async (error: unknown) => {
+      await stop();
+      throw error;
+    });
+    await new Promise<void>((announced) => {
+      running = inBackground(() => scheduler.run(announced)).catch((error: unknown) => {
+        if (!stopping.aborted) logError(log, `${name} has stopped`, error);
+      });
+    });
+    return { name, stop, [Symbol.asyncDispose]: stop };
+  }
+
+  #check(name: string, work: unknown): void {
+    const details = { field: 'name' };
+    if (typeof name !== 'string' || name === '') throw new InvalidArgumentError('cron() needs a name', { details });
+    // The two would take each other's fire times.
+    if (this.#names.has(name))
+      throw new InvalidArgumentError(`this client has a job named ${name} already; await its stop() first`, {
+        details,
+      });
+    if (typeof work !== 'function')
+      throw new InvalidArgumentError('cron() takes a name, a schedule and a function', { details: { field: 'work' } });
+  }
+}
+
+export function readCatchUp({ catchUp = false }: Pick<CronOptions, 'catchUp'>): boolean {
+  if (typeof catchUp === 'boolean') return catchUp;
+  throw new InvalidArgumentError('catchUp must be true or false', { details: { field: 'catchUp' } });
+}

@@ -1,0 +1,154 @@
+import type { InstanceInfo } from '@latchkey/contracts';
+import type { ClientCore } from '../client-core.js';
+import {
+  DeadlockError,
+  hasCode,
+  InvalidArgumentError,
+  LockNotHeldError,
+  OutcomeUnknownError,
+} from '../errors/latchkey-error.js';
+import { checkJobAccess } from '../jobs/access.js';
+import { callJob } from '../jobs/call-job.js';
+import { isOutage } from '../jobs/problems.js';
+import { keyOfEntry, putJson, whileHeld } from '../jobs/records.js';
+import type { KvClient } from '../kv/kv-client.js';
+import type { KvEntry } from '../kv/kv-entry.js';
+import { enclosingEntries } from '../locks/call-chain.js';
+import type { HeldEntry } from '../locks/held-entry.js';
+import type { LockContext } from '../locks/lock-handle.js';
+import { exclusiveLock } from '../locks/lock-kinds.js';
+import { optionCheck, warnOnce } from '../option-warnings.js';
+import { ExpiredRecords } from './expired-records.js';
+import { readOnceRecord, storableResult, type OnceRecord } from './once-record.js';
+
+const RETRY_DELAY_MS = 250;
+const MAX_FOR_MS = 3_650 * 24 * 60 * 60 * 1_000;
+
+export type RunOnceContext = Pick<LockContext, 'signal' | 'fencingToken'>;
+
+/** The success that made a call skip its function. */
+export type RecordedRun = {
+  readonly instance: InstanceInfo | null;
+  readonly succeededAt: Date;
+  readonly expiresAt: Date | null;
+};
+
+export type RunOnceOptions = {
+  /** How long a success counts, from the end of its run and by the cluster's clock. Default: for ever. */
+  readonly forMs?: number | undefined;
+  /** How long to wait while another caller runs the function. Default: no limit. */
+  readonly waitMs?: number | undefined;
+  /** Cancels that wait. */
+  readonly signal?: AbortSignal | undefined;
+  /** Is called in place of the function. */
+  readonly onSkip?: ((run: RecordedRun) => void) | undefined;
+};
+
+type Work = (context: RunOnceContext) => unknown;
+
+const checkOptions = optionCheck<RunOnceOptions>('runOnce', { forMs: true, waitMs: true, signal: true, onSkip: true });
+
+/** Runs a function under the lock `once/<name>`, unless the key of that name records a success. */
+export class OnceRunner {
+  readonly #expired: ExpiredRecords;
+
+  constructor(
+    private readonly core: ClientCore,
+    private readonly kv: KvClient,
+  ) {
+    this.#expired = new ExpiredRecords(kv);
+  }
+
+  async run(name: string, work: Work, options: RunOnceOptions): Promise<unknown> {
+    checkArguments(name, work, options);
+    const { result, resultError } = await this.#recordOf(`once/${name}`, work, options);
+    if (resultError !== undefined)
+      warnOnce('LATCHKEY_RESULT_NOT_STORED', `runOnce('${name}') succeeded, but resolves to undefined: ${resultError}`);
+    return result;
+  }
+
+  async #recordOf(key: string, work: Work, options: RunOnceOptions): Promise<OnceRecord> {
+    const { core, kv } = this;
+    const { waitMs, signal, forMs = null } = options;
+    const ownEntry = (): HeldEntry | undefined => enclosingEntries(core.queues).find(({ parts }) => parts.name === key);
+    signal?.throwIfAborted();
+    if (ownEntry() !== undefined) throw new DeadlockError(`${key} would wait for the call that encloses it`);
+    // Before the work, which would otherwise run without being able to record that.
+    const [, stored] = await Promise.all([checkJobAccess(core, { lock: key, key }), kv.get(key)]);
+    if (stored !== null && expiryMs(stored, forMs) === Infinity) return skip(stored, options);
+    const runLocked = async (held: LockContext): Promise<OnceRecord | null> => {
+      const entry = ownEntry();
+      if (entry === undefined) return null;
+      // The queue entry tells the cluster's time when this caller arrived, so no host's clock matters.
+      const [latest, queued] = await Promise.all([kv.get(key), kv.get(keyOfEntry(entry))]);
+      if (queued === null || entry.remainingMs === 0) return null;
+      const arrivedAtMs = queued.updatedAt.getTime();
+      if (latest !== null && (latest.modRevision !== stored?.modRevision || arrivedAtMs < expiryMs(latest, forMs)))
+        return skip(latest, options);
+      const result = await callJob(work, { signal: held.signal, fencingToken: held.fencingToken });
+      const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };
+      await this.#store(entry, record);
+      if (forMs !== null) await this.#expired.sweepBeside(key, arrivedAtMs);
+      return record;
+    };
+    const limits = { ...(waitMs !== undefined && { waitMs }), ...(signal !== undefined && { signal }) };
+    for (;;) {
+      // Null: the lock was lost before the work began.
+      const record = await exclusiveLock(core, key, {}).run(runLocked, limits);
+      if (record !== null) return record;
+    }
+  }
+
+  /** A function that has lost its lock may have returned only because its signal aborted, which is no success. */
+  async #store(entry: HeldEntry, record: OnceRecord): Promise<void> {
+    const key = entry.parts.name;
+    let mayBeStored = false;
+    while (!entry.signal.aborted) {
+      try {
+        if (
+          (
+            await this.kv
+              .txn()
+              .if(...whileHeld(entry))
+              .then(putJson(key, record))
+              .commit()
+          ).succeeded
+        )
+          return;
+        break;
+      } catch (error) {
+        if (!isOutage(error)) throw error;
+        mayBeStored ||= hasCode(error, 'OUTCOME_UNKNOWN');
+        await this.core.config.sleeps.sleep(RETRY_DELAY_MS, entry.signal);
+      }
+    }
+    const info = { cause: entry.signal.reason };
+    if (mayBeStored) throw new OutcomeUnknownError(`${key} has run, but no node confirmed its record`, info);
+    throw new LockNotHeldError(`${key} was lost during the run, so no success is recorded`, info);
+  }
+}
+
+/** The shorter period counts, so that adding `forMs` to a call also limits the record that exists. */
+const expiryMs = (stored: KvEntry, forMs: number | null): number =>
+  stored.updatedAt.getTime() + Math.min(forMs ?? Infinity, readOnceRecord(stored).forMs ?? Infinity);
+
+function skip(stored: KvEntry, { forMs, onSkip }: RunOnceOptions): OnceRecord {
+  const record = readOnceRecord(stored);
+  const untilMs = expiryMs(stored, forMs ?? null);
+  const expiresAt = untilMs === Infinity ? null : new Date(untilMs);
+  onSkip?.({ instance: record.instance, succeededAt: stored.updatedAt, expiresAt });
+  return record;
+}
+
+function checkArguments(name: string, work: Work, options: RunOnceOptions): void {
+  checkOptions(options);
+  const { forMs = 1 } = options;
+  if (typeof name !== 'string' || name === '')
+    throw new InvalidArgumentError('runOnce() needs a name', { details: { field: 'name' } });
+  if (typeof work !== 'function')
+    throw new InvalidArgumentError('runOnce() needs a function after the name', { details: { field: 'work' } });
+  if (!Number.isInteger(forMs) || forMs < 1 || forMs > MAX_FOR_MS)
+    throw new InvalidArgumentError('forMs must be whole milliseconds, from 1 ms to 10 years', {
+      details: { field: 'forMs' },
+    });
+}

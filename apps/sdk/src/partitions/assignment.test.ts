@@ -1,0 +1,77 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { assign, type Assignee, type Assignment } from './assignment.js';
+
+const numbered = (count: number) => Array.from({ length: count }, (_, index) => String(index));
+const member = (id: string, settled = true): Assignee => ({ id, settled, max: Infinity, stuck: [] });
+const movesBetween = (before: Assignment, after: Assignment) =>
+  [...after].flatMap(([id, names]) => names.filter((name) => before.get(id)?.includes(name) !== true)).length;
+
+/** The previous assignment may have unknown members, unknown names and repeats. */
+const someNames = fc.array(fc.nat(70).map(String), { maxLength: 40 });
+const situations = fc.record({
+  names: fc.nat(60).map(numbered),
+  members: fc
+    .array(fc.record({ settled: fc.boolean(), max: fc.oneof(fc.constant(Infinity), fc.nat(20)), stuck: someNames }))
+    .map((list) => list.map((each, index) => ({ ...each, id: `m${index}` }))),
+  previous: fc.array(someNames).map((lists) => new Map(lists.map((names, index) => [`m${index}`, names]))),
+});
+
+describe('the assignment', () => {
+  it('gives each name to one member within its max, balances the settled ones, and is then stable', () => {
+    fc.assert(
+      fc.property(situations, ({ names, members, previous }) => {
+        const result = assign(names, members, previous);
+        const all = [...result.values()].flat();
+        expect(all.toSorted()).toEqual(names.filter((name) => all.includes(name)).sort());
+        expect(all.length).toBe(
+          Math.min(
+            names.length,
+            members.reduce((sum, { max }) => sum + max, 0),
+          ),
+        );
+        const shares = members.map((each) => ({ ...each, size: result.get(each.id)?.length ?? NaN }));
+        const most = Math.max(...shares.map(({ size }) => size));
+        expect(
+          shares.filter(({ size, max, settled }) => size > max || (settled && size < max && size < most - 1)),
+        ).toEqual([]);
+        expect(assign(names, members, result)).toEqual(result);
+      }),
+    );
+  });
+
+  const groups = fc.tuple(fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 12 })).map(([count, size]) => {
+    const [names, members] = [numbered(count), numbered(size).map((id) => member(id))];
+    return { names, members, before: assign(names, members, new Map()) };
+  });
+
+  it("moves only a newcomer's share, once it has settled, and only a leaver's share", () => {
+    fc.assert(
+      fc.property(groups, ({ names, members, before }) => {
+        const moves = (now: Assignee[]) => movesBetween(before, assign(names, now, before));
+        expect(moves([...members, member('new', false)])).toBe(0);
+        expect(moves([...members, member('new')])).toBe(Math.floor(names.length / (members.length + 1)));
+        expect(moves(members.slice(1))).toBe(members.length > 1 ? before.get('0')?.length : 0);
+      }),
+    );
+  });
+
+  it('moves each name once in a start-first deploy, in either order', () => {
+    fc.assert(
+      fc.property(groups, fc.boolean(), ({ names, members, before }, isReversed) => {
+        let [living, current, moves] = [members, before, 0];
+        for (const old of isReversed ? members.toReversed() : members) {
+          living = [...living.filter((each) => each !== old), member(`new${old.id}`, false)];
+          const next = assign(names, living, current);
+          [current, moves] = [next, moves + movesBetween(current, next)];
+        }
+        expect(moves).toBe(names.length);
+      }),
+    );
+  });
+
+  it('avoids giving a member a name on which it is stuck', () => {
+    const members = [member('a'), { ...member('b'), stuck: ['1'] }];
+    expect(assign(numbered(2), members, new Map([['a', numbered(2)]])).get('b')).toEqual(['0']);
+  });
+});

@@ -1,0 +1,108 @@
+import { escapePartitionName, isWellFormedText, MAX_OWNER_CHARACTERS, MAX_WAIT_MS } from '@latchkey/contracts';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import type { JobLogger } from '../jobs/job-logger.js';
+import { kindOf, stringifyExactly } from '../kv/exact-json.js';
+import { optionCheck } from '../option-warnings.js';
+
+export const MAX_PARTITIONS = 10_000;
+export const MAX_GROUP_BYTES = 128;
+export const MAX_PARTITION_NAME_BYTES = 320;
+/** All names as a JSON list. It leaves room in a value for the rest of a member's record. */
+export const MAX_NAMES_BYTES = 448 * 1024;
+const DEFAULT_SETTLE_MS = 30_000;
+const DEFAULT_REFRESH_MS = 10_000;
+const MIN_REFRESH_MS = 100;
+
+export type PartitionOptions = {
+  /** Makes the partitions '0' to `count - 1`. All members must give the same number. */
+  readonly count?: number | undefined;
+  /** The partitions, or a function that lists them. Only one member, the coordinator, evaluates it. */
+  readonly names?: Iterable<string> | (() => Iterable<string> | Promise<Iterable<string>>) | undefined;
+  /** Any JSON, such as this replica's URL. `ownerOf` returns it. */
+  readonly owner?: unknown;
+  /** How long a new member waits before it takes partitions from living members. Default 30,000. */
+  readonly settleMs?: number | undefined;
+  /** The most partitions that this member takes. Default: no limit. */
+  readonly max?: number | undefined;
+  /** How often the function `names` is called. Default 10,000. */
+  readonly refreshMs?: number | undefined;
+  /** Receives failures and warnings. Default: standard error. */
+  readonly logger?: JobLogger | undefined;
+};
+
+/** Checked options, with their defaults. */
+export type PartitionSettings = {
+  readonly count: number | null;
+  readonly names: readonly string[] | (() => unknown) | null;
+  readonly owner: unknown;
+  readonly settleMs: number;
+  readonly max: number | null;
+  readonly refreshMs: number;
+};
+
+const checkOptions = optionCheck<PartitionOptions>('partitions', {
+  count: true,
+  names: true,
+  owner: true,
+  settleMs: true,
+  max: true,
+  refreshMs: true,
+  logger: true,
+});
+
+export const invalid = (field: string, problem: string): InvalidArgumentError =>
+  new InvalidArgumentError(`${field} ${problem}`, { details: { field } });
+
+export function checkGroup(group: string): void {
+  // A slash would put one group's keys inside another's, and an asterisk would widen its grant.
+  if (typeof group !== 'string' || !/^[^/*]+$/.test(group) || Buffer.byteLength(group) > MAX_GROUP_BYTES)
+    throw invalid('group', `must be text of 1 to ${MAX_GROUP_BYTES} bytes, without "/" or "*"`);
+}
+
+export function readPartitionOptions(options: PartitionOptions): PartitionSettings {
+  checkOptions(options);
+  const { count, names, owner, max, settleMs = DEFAULT_SETTLE_MS, refreshMs = DEFAULT_REFRESH_MS } = options;
+  if (count !== undefined && names !== undefined) throw invalid('count', 'and names cannot both be given');
+  const ownerText = stringifyExactly(owner ?? null, 'owner');
+  if (ownerText.length > MAX_OWNER_CHARACTERS)
+    throw invalid('owner', `must not be longer than ${MAX_OWNER_CHARACTERS} characters as JSON`);
+  return {
+    count: count === undefined ? null : wholeNumber('count', count, 1, MAX_PARTITIONS),
+    names: names === undefined ? null : typeof names === 'function' ? names : readNames(names),
+    owner: JSON.parse(ownerText) ?? undefined,
+    settleMs: wholeNumber('settleMs', settleMs, 0, MAX_WAIT_MS),
+    max: max === undefined || max === Infinity ? null : wholeNumber('max', max, 1, MAX_PARTITIONS),
+    refreshMs: wholeNumber('refreshMs', refreshMs, MIN_REFRESH_MS, MAX_WAIT_MS),
+  };
+}
+
+/** Sorted and without repeats, so that a query without ORDER BY causes no write. */
+export function readNames(given: unknown): readonly string[] {
+  if (typeof given !== 'object' || given === null || !(Symbol.iterator in given))
+    throw invalid('names', `must be a list of strings, not of type ${kindOf(given)}`);
+  const unique = new Set<string>();
+  // It has an iterator.
+  for (const name of given as Iterable<unknown>)
+    if (unique.add(readName(name)).size > MAX_PARTITIONS)
+      throw invalid('names', `must not have more than ${MAX_PARTITIONS} entries; use count and nameFor()`);
+  const names = [...unique].sort();
+  if (Buffer.byteLength(JSON.stringify(names)) > MAX_NAMES_BYTES)
+    throw invalid('names', `must not be larger than ${MAX_NAMES_BYTES} bytes as JSON; use count and nameFor()`);
+  return names;
+}
+
+export function readName(name: unknown): string {
+  if (typeof name !== 'string') throw invalid('name', `of a partition must be a string, not of type ${kindOf(name)}`);
+  if (name !== '' && isWellFormedText(name) && Buffer.byteLength(escapePartitionName(name)) <= MAX_PARTITION_NAME_BYTES)
+    return name;
+  throw invalid(
+    'name',
+    `of a partition must be text of 1 to ${MAX_PARTITION_NAME_BYTES} bytes, unlike ${JSON.stringify(name.slice(0, 40))}`,
+  );
+}
+
+function wholeNumber(field: string, value: number, min: number, max: number): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  const given = typeof value === 'string' ? `the string "${String(value)}"` : String(value);
+  throw invalid(field, `must be a whole number from ${min} to ${max}, not ${given}`);
+}

@@ -1,0 +1,77 @@
+// The ordinary keys and locks of a partition group. Members of different releases share them, so fields may only be added.
+import type { InstanceInfo } from '../instance.js';
+
+/** `count` for partitions that are numbered from '0'; otherwise their `names`. */
+export type PartitionSet = { readonly count: number } | { readonly names: readonly string[] };
+
+/** What a member says about itself. Its id is the lease of its session, to which the key is attached. */
+export type MemberRecord = {
+  readonly instance: InstanceInfo | null;
+  /** Whether it has been a member for long enough to take partitions from others. */
+  readonly settled: boolean;
+  readonly leaving: boolean;
+  readonly max: number | null;
+  /** Partitions whose handler has thrown. */
+  readonly failing: readonly string[];
+  /** Partitions whose handler goes on although its signal has aborted. */
+  readonly stuck: readonly string[];
+  /** Partitions that it owns but has not started, because their last owners crashed. */
+  readonly delayed: readonly string[];
+  /** The errors of the first failing partitions. */
+  readonly errors: readonly { readonly name: string; readonly message: string }[];
+  /** Why the cluster refuses this member's requests. */
+  readonly refusal: string | null;
+};
+
+/** The outcome of the coordinator's last evaluation of `names`. */
+export type RefreshedRecord = {
+  /** The `modRevision` that the key `refresh` had before the evaluation began. */
+  readonly revision: number;
+  readonly error: string | null;
+};
+
+/** The names of a group's locks and keys. All values are JSON. */
+export class PartitionKeys {
+  readonly coordinatorLock: string;
+  /** The start of every key, and of the name of every partition's lock. */
+  readonly prefix: string;
+  /** Followed by a member's id: the list of names that it should acquire. */
+  readonly assigned: string;
+  /** The `count` on which all members agree, or null if they use `names`. */
+  readonly count: string;
+  /** Followed by a member's id: a `MemberRecord`. */
+  readonly members: string;
+  /** A `PartitionSet`. */
+  readonly names: string;
+  /** Writing it asks the coordinator to evaluate `names`. */
+  readonly refresh: string;
+  /** A `RefreshedRecord`. */
+  readonly refreshed: string;
+  /** Followed by an escaped name: a checkpoint. It sorts last, so one range has all the other keys. */
+  readonly state: string;
+
+  constructor(readonly group: string) {
+    this.coordinatorLock = `partitions/${group}`;
+    this.prefix = `${this.coordinatorLock}/`;
+    this.assigned = `${this.prefix}assigned/`;
+    this.count = `${this.prefix}count`;
+    this.members = `${this.prefix}members/`;
+    this.names = `${this.prefix}names`;
+    this.refresh = `${this.prefix}refresh`;
+    this.refreshed = `${this.prefix}refreshed`;
+    this.state = `${this.prefix}state/`;
+  }
+
+  lockOf(name: string): string {
+    return this.prefix + escapePartitionName(name);
+  }
+
+  checkpointOf(name: string): string {
+    return this.state + escapePartitionName(name);
+  }
+}
+
+export const escapePartitionName = (name: string): string => name.replaceAll('%', '%25').replaceAll('/', '%2F');
+
+export const partitionNames = (set: PartitionSet): readonly string[] =>
+  'names' in set ? set.names : Array.from({ length: set.count }, (_, index) => String(index));
