@@ -5,10 +5,14 @@ import { backoffDelayMs } from './backoff.js';
 import type { EndpointFilter } from './cluster-identity.js';
 import { LeaderSeeker } from './leader-seeker.js';
 import { NodeConnection } from './node-connection.js';
+import { setPatientTimer } from './patient-timer.js';
 import type { Credentials } from '../credentials/credentials.js';
 
 /** Between rounds in which no endpoint could be reached. */
 export const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 1_000 };
+
+/** After a disconnect, how long an endpoint may be silent before the next is tried as well. The old address of a node that has moved refuses nothing. */
+const HEAD_START_MS = 250;
 
 /** How long to stay with a node that has no leader; longer than an election. Jitter adds up to as much again. */
 export const LEADERLESS_MS = 3_000;
@@ -52,6 +56,11 @@ export class FailoverConnection {
   /** Failed attempts since a node last sent a response. */
   #failedAttempts = 0;
   #current: NodeConnection | null = null;
+  /** Earlier attempts that have used up their head start, but may still open first. */
+  readonly #slow = new Set<NodeConnection>();
+  /** Other endpoints not yet tried since the disconnect. Only that round overlaps, so that busy nodes get few extra handshakes. */
+  #untried = 0;
+  /** Starts the next attempt. */
   #timer: Timer | null = null;
   /** Runs while the current node knows no leader. */
   #leaderless: Timer | null = null;
@@ -142,14 +151,14 @@ export class FailoverConnection {
     if (this.#closed) return;
     this.#credentials = credentials;
     this.#failedAttempts = 0;
-    this.#timer?.cancel();
+    this.#stopOtherAttempts();
     if (this.#current === null) this.#scheduleOpen();
     else this.#current.end({ message: 'the credentials changed', error: null });
   }
 
   close(): void {
     this.#closed = true;
-    this.#timer?.cancel();
+    this.#stopOtherAttempts();
     this.#leaderless?.cancel();
     this.#leader.stop();
     this.#current?.close();
@@ -159,17 +168,53 @@ export class FailoverConnection {
   #open(): void {
     const { endpoints, clock, identity } = this.parts;
     const endpoint = endpoints[this.#index] ?? '';
-    this.#current = new NodeConnection(
+    const attempt = new NodeConnection(
       { endpoint, connector: this.#connector, clock, identity },
       this.#listenerFor(endpoint),
     );
-    this.#current.start();
+    this.#current = attempt;
+    this.#untried -= 1;
+    if (this.#untried > 0) this.#timer = setPatientTimer(clock, HEAD_START_MS, () => this.#overtake(attempt));
+    attempt.start();
+  }
+
+  #overtake(attempt: NodeConnection): void {
+    const index = this.#index;
+    const listener = this.#listenerFor(attempt.endpoint);
+    this.#slow.add(attempt);
+    attempt.handTo({
+      ...listener,
+      opened: () => {
+        this.#slow.delete(attempt);
+        this.#current?.close();
+        this.#current = attempt;
+        this.#index = index;
+        attempt.handTo(listener);
+        listener.opened();
+      },
+      closed: (end) => {
+        this.#slow.delete(attempt);
+        this.parts.listener.connectFailed(attempt.endpoint, end);
+      },
+    });
+    this.#failedAttempts += 1;
+    this.#index = (index + 1) % this.parts.endpoints.length;
+    this.#open();
+  }
+
+  #stopOtherAttempts(): void {
+    this.#timer?.cancel();
+    for (const attempt of this.#slow) attempt.close();
+    this.#slow.clear();
   }
 
   #listenerFor(endpoint: string): ConnectionListener {
     const { listener } = this.parts;
     return {
-      opened: () => listener.connected(endpoint),
+      opened: () => {
+        this.#stopOtherAttempts();
+        listener.connected(endpoint);
+      },
       announced: (announcement) => {
         listener.history?.(announcement[2] ?? null);
         listener.leaderKnown?.(announcement[1] !== null);
@@ -193,6 +238,8 @@ export class FailoverConnection {
     const ended = this.#current;
     if (this.#closed || ended === null) return;
     this.#current = null;
+    this.#timer?.cancel();
+    if (ended.hasOpened) this.#untried = this.parts.endpoints.length - 1;
     this.#heardNothing();
     this.#leader.lost();
     this.#index = (this.#index + 1) % this.parts.endpoints.length;

@@ -88,3 +88,28 @@ it('names the endpoints in a time-out', async () => {
   for (const endpoint of world.endpoints) world.cluster.kill(endpoint);
   await expect(world.finish(client.kv.get('k'), 6_000)).rejects.toThrow(`${NODE_2}: connection refused`);
 });
+
+it('does not wait out an endpoint that is silent, as the old address of a moved node is', async () => {
+  const world = worldOf();
+  const { core } = await world.connect();
+  world.cluster.node(NODE_2).state = 'silent';
+  world.cluster.kill(NODE_1);
+  await world.clock.advance(300);
+  expect([core.endpoint, world.cluster.node(NODE_2).connections.size]).toEqual([NODE_3, 0]);
+});
+
+it('still uses a slow endpoint that opens before the next one', async () => {
+  const world = worldOf();
+  const { core, client } = await world.connect();
+  for (const endpoint of [NODE_2, NODE_3]) world.cluster.node(endpoint).state = 'silent';
+  world.cluster.kill(NODE_1);
+  await world.clock.advance(600);
+  const slow = world.cluster.node(NODE_2);
+  const overtaking = [...world.cluster.node(NODE_3).connections];
+  expect(overtaking).not.toEqual([]);
+  slow.state = 'up';
+  for (const connection of slow.connections) connection.accept();
+  await world.finish(client.kv.get('k'), 100);
+  expect(core.endpoint).toBe(NODE_2);
+  expect(overtaking.some((each) => world.cluster.node(NODE_3).connections.has(each))).toBe(false);
+});
