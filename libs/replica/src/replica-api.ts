@@ -182,4 +182,6 @@ export type ReplicaStatus = RaftStatus & {
   readonly storeTrouble: string | null;
   /** The state machine is being loaded from a checkpoint or snapshot. */
   readonly isRestoring: boolean;
+  /** The node started as an initial member with an unused store. */
+  readonly isFounding?: boolean;
 };

@@ -36,3 +36,14 @@ it('a brief loss of the majority does not end a wait, but a lasting one does', a
   expect(await askFor(8_000)).toMatchObject({ safe: false, reason: expect.stringContaining('lost its majority') });
   expect(await askFor(15_000)).toEqual({ safe: true, reason: 'the cluster has already lost its majority' });
 });
+
+it('a new wait gives a voter that is starting the time to take part', async () => {
+  const { cluster, askFor } = await start();
+  cluster.isolate('n3');
+  cluster.network.loses = (from, to, { type }) => from === 'n3' || to === 'n3' || type === 'identity';
+  await cluster.restart('n2');
+  await cluster.clock.advance(5_000);
+  expect(cluster.at('n2').status.whyNotReady()).toMatch(/identity of this store; that needs a majority/);
+  expect(await askFor(10_000)).toMatchObject({ safe: false });
+  expect(await askFor(10_000)).toEqual({ safe: true, reason: 'the cluster has already lost its majority' });
+});

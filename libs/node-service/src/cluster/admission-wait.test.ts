@@ -4,12 +4,13 @@ import { describe, expect, it } from 'vitest';
 import { ADMISSION_PATIENCE_MS, AdmissionWait } from './admission-wait.js';
 
 function waiting(connectedPeers: readonly NodeId[], voters: readonly NodeId[] = [nodeId('n1'), nodeId('n2')]) {
-  const status: { phase: ReplicaStatus['phase']; isRestoring: boolean } & Pick<
+  const status: { phase: ReplicaStatus['phase']; isRestoring: boolean; isFounding: boolean } & Pick<
     ReplicaStatus,
     'connectedPeers' | 'membership'
   > = {
     phase: 'admitting',
     isRestoring: false,
+    isFounding: true,
     connectedPeers,
     membership: { voters, votersOutgoing: [], learners: [] },
   };
@@ -43,6 +44,13 @@ describe('a node that waits to be let in', () => {
     expect(warnings).toEqual([expect.stringContaining('waiting for peers')]);
   });
 
+  it.each([true, false])('speaks of a first start only with an unused store: %s', (isFirst) => {
+    const { status, warnings, lookAt } = waiting([nodeId('n2')]);
+    status.isFounding = isFirst;
+    lookAt(ADMISSION_PATIENCE_MS);
+    expect(warnings.map((text) => text.includes('first start'))).toEqual([isFirst]);
+  });
+
   it('says that somebody has to add it, when it joins', () => {
     const { warnings, lookAt } = waiting([], []);
     lookAt(ADMISSION_PATIENCE_MS);
@@ -53,6 +61,8 @@ describe('a node that waits to be let in', () => {
     const { status, warnings, lookAt } = waiting([nodeId('n2')]);
     status.isRestoring = true;
     lookAt(ADMISSION_PATIENCE_MS);
+    status.isRestoring = false;
+    lookAt(ADMISSION_PATIENCE_MS + 1);
     expect(warnings).toEqual([]);
   });
 

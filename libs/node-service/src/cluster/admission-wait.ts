@@ -1,4 +1,3 @@
-import type { NodeId } from '@latchkey/raft';
 import type { Clock, ReplicaStatus } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
 
@@ -9,11 +8,19 @@ export const ADMISSION_PATIENCE_MS = 10_000;
  * Why a node does not take part yet. One that was removed while it was away is refused by all others, as they do not know it
  * any more: nobody can tell it.
  */
-export function whyNotAdmitted(connectedPeers: readonly NodeId[]): string {
-  return connectedPeers.length > 0
-    ? 'waiting for peers to confirm the identity of this store; the first start of a cluster needs all its nodes (if this is not the first, run "latchkey doctor")'
-    : 'no peer is connected: peers are unreachable, or this node was removed while it was down ' +
-        '(check with "latchkey member list" on another node)';
+export function whyNotAdmitted({
+  connectedPeers,
+  isFounding,
+}: Pick<ReplicaStatus, 'connectedPeers' | 'isFounding'>): string {
+  if (connectedPeers.length === 0)
+    return (
+      'no peer is connected: peers are unreachable, or this node was removed while it was down ' +
+      '(check with "latchkey member list" on another node)'
+    );
+  const waiting = 'waiting for peers to confirm the identity of this store';
+  return isFounding !== true
+    ? `${waiting}; that needs a majority of the voters`
+    : `${waiting}; the first start of a cluster needs all its nodes (if this is not the first, run "latchkey doctor")`;
 }
 
 const WAITS_TO_BE_ADDED =
@@ -21,13 +28,15 @@ const WAITS_TO_BE_ADDED =
 
 export type AdmissionWaitOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
-  readonly replica: { status(): Pick<ReplicaStatus, 'phase' | 'connectedPeers' | 'membership' | 'isRestoring'> };
+  readonly replica: {
+    status(): Pick<ReplicaStatus, 'phase' | 'connectedPeers' | 'membership' | 'isRestoring' | 'isFounding'>;
+  };
   readonly logger: Pick<PartLogger, 'warn'>;
 };
 
 /** Says it once in the log when that takes long: a node to which nobody speaks would say nothing either. */
 export class AdmissionWait {
-  private readonly warnAtMs: number;
+  private warnAtMs: number;
   private hasWarned = false;
 
   constructor(private readonly options: AdmissionWaitOptions) {
@@ -36,12 +45,15 @@ export class AdmissionWait {
 
   look(): void {
     const { clock, replica, logger } = this.options;
-    if (this.hasWarned || clock.nowMs() < this.warnAtMs) return;
-    const { phase, connectedPeers, membership, isRestoring } = replica.status();
+    if (this.hasWarned) return;
+    const { phase, connectedPeers, membership, isRestoring, isFounding = false } = replica.status();
     // The phase lasts until the state is loaded, which takes long for a large one.
-    if (phase !== 'admitting' || isRestoring) return;
+    if (phase !== 'admitting' || isRestoring) this.warnAtMs = clock.nowMs() + ADMISSION_PATIENCE_MS;
+    if (clock.nowMs() < this.warnAtMs) return;
     this.hasWarned = true;
     const isMember = membership.voters.length > 0;
-    logger.warn(isMember ? whyNotAdmitted(connectedPeers) : WAITS_TO_BE_ADDED, { connected: connectedPeers });
+    logger.warn(isMember ? whyNotAdmitted({ connectedPeers, isFounding }) : WAITS_TO_BE_ADDED, {
+      connected: connectedPeers,
+    });
   }
 }

@@ -21,6 +21,7 @@ const REJOIN_REASONS: Readonly<Record<RejoinReason, string>> = {
   diverged: 'its state diverged from the majority',
 };
 
+export const LOADING = 'this node is loading its state';
 const NO_AUTHENTICATION =
   'authentication is off and the client port listens beyond loopback, so anyone who can reach it has full access; ' +
   'see "latchkey auth enable --help"';
@@ -94,7 +95,7 @@ export class NodeStatus {
   /** For one that is not. */
   whyNotReady(): string {
     const status = this.node.replica.status();
-    const { leaderId, membership, phase, rejoining, connectedPeers } = status;
+    const { leaderId, membership, phase, rejoining } = status;
     // A full or read-only store loads again between two failed writes.
     const storeTrouble =
       storeTroubleOf(status) ?? (leaderId === null ? this.node.storeFailures.recentWriteFailure() : null);
@@ -103,9 +104,9 @@ export class NodeStatus {
     if (phase === 'rejoining' && rejoining !== null) {
       return `${REJOIN_REASONS[rejoining]}: waiting for the leader to let it rejoin with an empty store`;
     }
-    if (status.isRestoring) return 'this node is loading its state';
+    if (status.isRestoring) return LOADING;
     if (this.settings.join && membership.voters.length === 0) return 'this node waits to be added to the cluster';
-    if (phase === 'admitting') return whyNotAdmitted(connectedPeers);
+    if (phase === 'admitting') return whyNotAdmitted(status);
     if (leaderId !== null && this.node.isBehind) return BEHIND;
     return leaderId === null ? 'no leader is known' : 'this node has not caught up, or is stopping';
   }

@@ -1,5 +1,6 @@
 import type { Clock } from '@latchkey/replica';
 import type { ClusterNode } from '../cluster/cluster-node.js';
+import { LOADING } from '../cluster/node-status.js';
 import type { ClusterHealth, ProbedMember } from '../health/cluster-health.js';
 import type { PartLogger } from '../ports/loggers.js';
 import { stopVerdict, type StopIntent, type StopVerdict, type VoterReport } from './stop-verdict.js';
@@ -23,6 +24,8 @@ export class SafeStop {
   private waitingUntilMs = -Infinity;
   private stoppingUntilMs = -Infinity;
   private neededAtMs = -Infinity;
+  /** The unbroken series of verdicts that rest on a fault which may pass. */
+  private doubt: { readonly firstMs: number; readonly lastMs: number } | null = null;
   private confirmations = 0;
   private logged = '';
 
@@ -69,25 +72,43 @@ export class SafeStop {
     const voters = members
       .filter(({ role }) => role === 'voter')
       .map((member) => ({ id: member.id, isConnected: member.connected, report: reportOf(member, commitIndex) }));
-    const isChangingMembers = membership.votersOutgoing.length > 0;
+    const isChangingMembers =
+      membership.votersOutgoing.length > 0 ||
+      !areVoters(membership.voters, members) ||
+      members.some(
+        ({ report }) =>
+          report?.notReady === null &&
+          report.status.commitIndex >= commitIndex &&
+          !areVoters(membership.voters, report.status.members),
+      );
     const rejoining = members.filter(mayBeRejoining).map(({ id }) => id);
     const situation = { nodeId, hasLeader: leaderId !== null, isChangingMembers, voters, rejoining, takeTurns };
-    const { safe, reason, isFutile } = stopVerdict(situation);
-    if (isFutile && takeTurns && clock.nowMs() < this.neededAtMs + RECOVERY_MS)
+    const { safe, reason, isFutile, mayPass } = stopVerdict(situation);
+    const nowMs = clock.nowMs();
+    const firstMs = this.doubt !== null && nowMs < this.doubt.lastMs + STOPPING_MS ? this.doubt.firstMs : nowMs;
+    this.doubt = mayPass ? { firstMs, lastMs: nowMs } : null;
+    if (mayPass ? nowMs < firstMs + RECOVERY_MS : isFutile && takeTurns && nowMs < this.neededAtMs + RECOVERY_MS)
       return { safe: false, reason: `${reason}; waiting up to ${RECOVERY_MS / 1_000} s for that to change` };
-    this.neededAtMs = safe ? -Infinity : clock.nowMs();
+    // A node that has just lost all its peers still names a leader for a moment. That does not show that it was needed.
+    if (safe) this.neededAtMs = -Infinity;
+    else if (members.some(({ id, connected }) => connected && id !== nodeId)) this.neededAtMs = nowMs;
     return { safe, reason };
   }
 }
 
-const mayBeRejoining = ({ role, connected, report }: ProbedMember): boolean =>
-  role === 'learner' && connected && report?.status.rejoining !== null;
+function areVoters(ids: readonly string[], members: readonly Pick<ProbedMember, 'id' | 'role'>[]): boolean {
+  const voters = members.filter(({ role }) => role === 'voter');
+  return voters.length === ids.length && voters.every(({ id }) => ids.includes(id));
+}
+
+const mayBeRejoining = ({ role, report }: ProbedMember): boolean =>
+  role === 'learner' && report?.status.rejoining !== null;
 
 function reportOf({ report, stopIntent }: ProbedMember, commitIndex: number): VoterReport | null {
   if (report === null) return null;
   const { phase, storeTrouble, appliedIndex, members } = report.status;
   return {
-    takesPart: phase === 'running' && storeTrouble === null,
+    takesPart: (phase === 'running' || report.notReady === LOADING) && storeTrouble === null,
     notReady: report.notReady,
     lagEntries: commitIndex - appliedIndex,
     connectedTo: members.filter(({ connected }) => connected).map(({ id }) => id),

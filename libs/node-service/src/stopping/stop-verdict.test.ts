@@ -5,7 +5,13 @@ type Change = Partial<VoterReport> | 'down' | 'silent';
 
 function verdict(size: number, changes: Record<string, Change> = {}, situation: Partial<StopSituation> = {}) {
   const ids = Array.from({ length: size }, (_, index) => `n${index + 1}`);
-  const healthy = { takesPart: true, notReady: null, lagEntries: 0, connectedTo: ids, intent: null };
+  const healthy = {
+    takesPart: true,
+    notReady: null,
+    lagEntries: 0,
+    connectedTo: ids.filter((id) => changes[id] !== 'down'),
+    intent: null,
+  };
   const voters = ids.map((id) => {
     const change = changes[id];
     return {
@@ -25,6 +31,7 @@ describe('a node waits', () => {
     ['silent', 'n2 does not report its state'],
     [{ notReady: 'loading' }, 'n2 is not ready (loading)'],
     [{ lagEntries: 5_001 }, 'n2 is more than 5000 log entries behind'],
+    [{ takesPart: false }, 'n2 does not vote at the moment'],
     [{ intent: 'stopping' }, 'n2 is about to stop'],
     [{ connectedTo: ['n1', 'n2'] }, 'n2 and n3 are not connected'],
   ])('for a voter that is %j', (n2, reason) => {
@@ -35,6 +42,24 @@ describe('a node waits', () => {
     expect(verdict(3, { n2: 'down', n3: { notReady: 'no leader' } }, { hasLeader: false })).toMatch(/^wait/);
     expect(verdict(3, {}, { isChangingMembers: true })).toMatch(/^wait: a change/);
     expect(verdict(3, { n2: 'down', n3: 'silent' })).toMatch(/^wait/);
+  });
+
+  it('for a connected voter that is silent during an election', () => {
+    expect(verdict(3, { n2: 'down', n3: 'silent' }, { hasLeader: false })).toMatch(/^wait/);
+    expect(verdict(3, { n2: 'silent', n3: 'silent' }, { hasLeader: false })).toMatch(/^wait/);
+  });
+
+  it('if the majority may include voters that it cannot reach itself', () => {
+    const cutOff = { n3: 'down', n4: 'down', n5: 'down' } as const;
+    expect(verdict(5, { ...cutOff, n2: 'silent' })).toMatch(/^wait/);
+    const n2 = { connectedTo: ['n1', 'n3'], intent: 'waiting' } as const;
+    expect(verdict(5, { ...cutOff, n2 }, { hasLeader: false })).toMatch(/^wait/);
+  });
+
+  it('if its own list of the voters may be out of date', () => {
+    expect(verdict(2, {}, { isChangingMembers: true })).toMatch(/^wait/);
+    expect(verdict(1, {}, { nodeId: 'learner', isChangingMembers: true })).toMatch(/^wait/);
+    expect(verdict(1, { n1: 'silent' }, { nodeId: 'learner' })).toMatch(/^wait/);
   });
 
   it('for a majority in which all are connected, not only each to some', () => {

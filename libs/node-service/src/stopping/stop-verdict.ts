@@ -6,7 +6,7 @@ export type StopIntent = 'waiting' | 'stopping';
 
 /** What a voter says about itself. */
 export type VoterReport = {
-  /** Whether it acknowledges entries and grants votes. */
+  /** Whether it acknowledges entries and grants votes, or will once it has loaded its state. */
   readonly takesPart: boolean;
   readonly notReady: string | null;
   readonly lagEntries: number;
@@ -21,7 +21,7 @@ export type StopSituation = {
   readonly hasLeader: boolean;
   readonly isChangingMembers: boolean;
   readonly voters: readonly Voter[];
-  /** Learners that are resyncing a lost store, and then regain their vote by themselves. */
+  /** Learners that may be resyncing a lost store, and then regain their vote by themselves. */
   readonly rejoining: readonly string[];
   /** The nodes that stop will start again, so waiting for each other is not a deadlock. */
   readonly takeTurns: boolean;
@@ -29,8 +29,15 @@ export type StopSituation = {
 
 export type StopVerdict = { readonly safe: boolean; readonly reason: string };
 
-/** `isFutile`: the node may stop only because waiting cannot help as things are. */
-export type Judgement = StopVerdict & { readonly isFutile?: true };
+export type Judgement = StopVerdict & {
+  /** The node may stop only because waiting cannot help as things are. */
+  readonly isFutile?: true;
+  /** It rests on a voter that runs but does not vote. One probe cannot tell a broken store from a slow write. */
+  readonly mayPass?: true;
+};
+
+const LOST = 'the cluster has already lost its majority';
+const CHANGING = 'a change of the membership is in progress';
 
 const futile = (reason: string): Judgement => ({ safe: true, reason, isFutile: true });
 const safe = (reason: string): StopVerdict => ({ safe: true, reason });
@@ -40,20 +47,35 @@ const unsafe = (reason: string): StopVerdict => ({ safe: false, reason });
 export function stopVerdict(situation: StopSituation): Judgement {
   const { nodeId, hasLeader, isChangingMembers, voters, rejoining, takeTurns } = situation;
   const majority = Math.floor(voters.length / 2) + 1;
-  const others = voters.filter(({ id }) => id !== nodeId);
-  const active = voters.filter(({ report }) => report?.takesPart === true);
-  if (others.length === voters.length) return safe('it is not a voter');
-  if (voters.length + rejoining.length < 3)
+  const own = voters.find(({ id }) => id === nodeId);
+  if (own === undefined) return nonVoterVerdict(situation);
+  if (voters.length + rejoining.length < 3 && !isChangingMembers)
     return futile('a cluster of fewer than three voters has no majority without it');
-  if (!active.some(({ id }) => id === nodeId)) return futile('it does not vote at the moment');
-  const connected = others.filter(({ isConnected }) => isConnected);
-  // While there is a leader, a voter that missed one probe may still be part of the majority.
-  const available = hasLeader ? connected.length + 1 : active.length;
-  if (available < majority) return futile('the cluster has already lost its majority');
-  const staying = connected.filter(({ report }) => report === null || report.intent === null);
-  if (!takeTurns && staying.length === 0) return safe('all voters that run are being stopped');
-  if (isChangingMembers) return unsafe('a change of the membership is in progress');
+  const others = voters.filter((voter) => voter !== own);
+  // A voter that missed a probe, or that only a peer can reach, may still be part of the majority.
+  const running = others.filter(
+    ({ id, isConnected }) => isConnected || others.some(({ report }) => report?.connectedTo.includes(id) === true),
+  );
+  if (!hasLeader && running.length + 1 < majority)
+    return isChangingMembers && running.length > 0 ? { ...futile(LOST), mayPass: true } : futile(LOST);
+  if (!takeTurns && running.length > 0 && running.every(({ report }) => report !== null && report.intent !== null))
+    return safe('all voters that run are being stopped');
+  const verdict = isChangingMembers ? unsafe(CHANGING) : majorityVerdict(others, majority, rejoining);
+  if (verdict.safe) return verdict;
+  if (!mayVote(own)) return { ...futile('it does not vote at the moment'), mayPass: true };
+  return !hasLeader && running.filter(mayVote).length + 1 < majority ? { ...futile(LOST), mayPass: true } : verdict;
+}
 
+const mayVote = ({ report }: Voter): boolean => report?.takesPart !== false;
+
+/** A learner hears of its promotion after the leader has begun to count on it. */
+function nonVoterVerdict({ voters, isChangingMembers }: StopSituation): StopVerdict {
+  if (isChangingMembers) return unsafe(CHANGING);
+  const isUnconfirmed = voters.some(({ isConnected }) => isConnected) && voters.every(({ report }) => report === null);
+  return isUnconfirmed ? unsafe('no voter reports the membership') : safe('it is not a voter');
+}
+
+function majorityVerdict(others: readonly Voter[], majority: number, rejoining: readonly string[]): StopVerdict {
   const healthy = others.filter((voter) => problemOf(voter) === null);
   const group = connectedGroup(healthy, majority);
   if (group !== null) return safe(`${group.map(({ id }) => id).join(', ')} have a majority without it`);
@@ -71,6 +93,7 @@ function problemOf({ id, isConnected, report }: Voter): string | null {
   if (report === null) return isConnected ? `${id} does not report its state` : `${id} is not connected`;
   if (report.intent === 'stopping') return `${id} is about to stop`;
   if (report.notReady !== null) return `${id} is not ready (${report.notReady})`;
+  if (!report.takesPart) return `${id} does not vote at the moment`;
   return report.lagEntries > MAX_LAG_ENTRIES ? `${id} is more than ${MAX_LAG_ENTRIES} log entries behind` : null;
 }
 

@@ -203,6 +203,10 @@ export class NodeIdentity {
     host.phaseChanged('admitting', this.standing.membership);
   }
 
+  get isFounding(): boolean {
+    return this.standing?.kind === 'founding';
+  }
+
   private newWatch(identity: StoreIdentity, durable: DurableState, standing: StoreStanding): StoreWatch {
     const { nodeId, incarnation, host, store } = this.options;
     const loaded = positionOf(durable);
@@ -362,7 +366,7 @@ export class NodeIdentity {
     const own = this.opened?.identity;
     if (this.stage !== 'admitting' || message.storeId !== own?.storeId || message.epoch !== own.epoch) return;
     this.admission?.answered(from, message);
-    if (this.standing?.kind === 'founding') {
+    if (this.isFounding) {
       const { nodeId } = this.options;
       this.watch?.peers.told(message.founderStores.filter(({ node }) => node !== nodeId));
     }

@@ -45,12 +45,14 @@ export function addWaitSafeToStopCommand(program: Command, output: Output): void
 async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: number, output: Output): Promise<Verdict> {
   const deadlineMs = performance.now() + limitMs;
   let { endpoints } = options;
+  // Behind a load balancer, the next verdict could be another node's.
+  let asked = flags;
   let said = '';
   for (let failures = 0; ;) {
     try {
-      const { endpoint, verdict } = await askNode({ ...options, endpoints }, flags);
+      const { endpoint, verdict } = await askNode({ ...options, endpoints }, asked);
       if (verdict.safe) return verdict;
-      [endpoints, failures] = [[endpoint], 0];
+      [endpoints, asked, failures] = [[endpoint], { ...flags, id: verdict.nodeId }, 0];
       const { nodeId, reason } = verdict;
       if (performance.now() >= deadlineMs)
         throw new CliError(EXIT_CODE.failure, `${nodeId} is still needed: ${reason}`, 'NOT_SAFE_TO_STOP', { nodeId });
@@ -75,8 +77,10 @@ async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint
   for (const endpoint of options.endpoints) {
     try {
       const answer = await requestJson({ ...options, endpoints: [endpoint], timeoutMs }, request);
-      // The wire contract of the path.
-      return { endpoint, verdict: answer as Verdict };
+      const { nodeId, safe, reason } = answer;
+      if (typeof nodeId !== 'string' || typeof safe !== 'boolean' || typeof reason !== 'string')
+        throw usageError(`${endpoint} did not respond with a verdict; check the endpoint URL`);
+      return { endpoint, verdict: { nodeId, safe, reason } };
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
       errors.push(error);

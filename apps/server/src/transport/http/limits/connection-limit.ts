@@ -7,7 +7,7 @@ import { SETTINGS, type NodeSettings } from '../../../settings/settings.js';
 
 /** Accepted beyond the limit, so that clients learn why they are refused and a full node still passes its health checks. */
 const SPARE_CONNECTIONS = 256;
-const MONITORING_PATH = /^\/(healthz|readyz|metrics)(\?|$)/;
+const EXEMPT_PATH = /^\/(healthz|readyz|metrics|v1\/safe-to-stop)(\?|$)/;
 
 /** Caps the connections of the client port, HTTP and WebSocket together. */
 @Injectable()
@@ -39,6 +39,6 @@ export class ConnectionLimit {
     const refusal = this.admit(request.socket);
     if (refusal === null) return;
     response.setHeader('connection', 'close');
-    if (!MONITORING_PATH.test(request.url ?? '')) throw new WireError(refusal);
+    if (!EXEMPT_PATH.test(request.url ?? '')) throw new WireError(refusal);
   }
 }
