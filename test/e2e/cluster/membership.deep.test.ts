@@ -44,7 +44,7 @@ describe('members that come and go while the cluster is written to', () => {
   it('a member whose address is wrong endangers nothing: it has no vote and is given none', async () => {
     expect(await latchkey('member', 'add', 'n9', 'http://127.0.0.1:1')).toMatchObject({ code: 0 });
     const before = load.count;
-    const refused = await latchkey('member', 'promote', 'n9');
+    const refused = await latchkey('member', 'promote', 'n9', '--timeout', '10s');
     expect(refused).toMatchObject({
       code: UNAVAILABLE_EXIT_CODE,
       stderr: expect.stringMatching(/n9 has never connected .* http:\/\/127.0.0.1:1,/),

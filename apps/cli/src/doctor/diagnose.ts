@@ -8,6 +8,7 @@ import {
   checkVersions,
 } from './cluster-checks.js';
 import type { Evidence } from './evidence.js';
+import { checkLearners, faultToleranceOf, type FaultTolerance } from './fault-tolerance.js';
 import { CHECKS, type Check, type Finding } from './finding.js';
 import { checkAccess, checkCertificates, checkSecrets } from './security-checks.js';
 import { checkDisk, checkDurability, checkQuota } from './storage-checks.js';
@@ -17,6 +18,7 @@ export type Diagnosis = {
   readonly ok: boolean;
   /** The nodes that were examined. */
   readonly nodes: readonly string[];
+  readonly tolerance: FaultTolerance | null;
   /** For each check, the members that it could not cover. */
   readonly unchecked: Partial<Record<Check, readonly string[]>>;
   /** The checks that ran. */
@@ -28,7 +30,7 @@ const RUN: Readonly<Record<Check, (evidence: Evidence) => Finding[]>> = {
   endpoints: checkEndpoints,
   leader: checkLeader,
   peers: checkPeers,
-  replication: (evidence) => [...checkReplication(evidence), ...checkState(evidence)],
+  replication: (evidence) => [...checkReplication(evidence), ...checkState(evidence), ...checkLearners(evidence)],
   versions: checkVersions,
   clocks: checkClocks,
   disk: (evidence) => [...checkDisk(evidence), ...checkDurability(evidence)],
@@ -47,6 +49,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
   return {
     ok: findings.every(({ severity }) => severity === 'unknown'),
     nodes,
+    tolerance: hasCluster ? faultToleranceOf(evidence) : null,
     unchecked: uncheckedOf(evidence),
     checks,
     findings,

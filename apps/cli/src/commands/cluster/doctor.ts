@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { diagnose, type Diagnosis } from '../../doctor/diagnose.js';
 import { collectEvidence } from '../../doctor/evidence.js';
+import { describeTolerance } from '../../doctor/fault-tolerance.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
@@ -26,7 +27,7 @@ export function addDoctorCommand(program: Command, output: Output): void {
     });
 }
 
-function reportText({ nodes, unchecked, checks, findings }: Diagnosis): string {
+function reportText({ nodes, tolerance, unchecked, checks, findings }: Diagnosis): string {
   const row = (state: string, check: string, text = ''): string =>
     `${state.padEnd(9)}${check.padEnd(14)}${text}`.trimEnd();
   const rows = checks.flatMap((check) => {
@@ -49,5 +50,6 @@ function reportText({ nodes, unchecked, checks, findings }: Diagnosis): string {
       check in unchecked || findings.some((finding) => finding.check === check && finding.severity === 'unknown'),
   );
   const caveat = incomplete.length === 0 ? [] : [`Not checked on every member: ${incomplete.join(', ')}.`];
-  return [...rows, '', summary, ...caveat].map(printable).join('\n');
+  const margin = tolerance === null ? [] : [describeTolerance(tolerance)];
+  return [...rows, '', ...margin, summary, ...caveat].map(printable).join('\n');
 }

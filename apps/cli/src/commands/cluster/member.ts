@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { MembersResult } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { requestJson, type HttpRequest } from '../../client/http-client.js';
@@ -5,6 +6,10 @@ import { ServiceError } from '../../client/service-error.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import { globalOptions } from '../arguments/global-options.js';
+
+/** Long enough for a node that was started just before to connect and catch up. */
+const PROMOTE_WAIT_MS = 60_000;
+const PROMOTE_RETRY_MS = 250;
 
 type Row = MembersResult['members'][number];
 
@@ -51,12 +56,30 @@ function addAdd(member: Command, output: Output): void {
 function addPromote(member: Command, output: Output): void {
   member
     .command('promote')
-    .description('Promotes a learner to voter. Fails if it has not caught up.')
+    .description('Promotes a learner to voter. Waits for it to catch up, for a minute unless --timeout is given.')
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => {
-      const result = await askForMembers(command, { method: 'POST', path: `${memberPath(id)}/promote` });
+      const result = await promoteWhenReady(id, command, output);
       tell(command, output, result, `promoted ${id}`);
     });
+}
+
+async function promoteWhenReady(id: string, command: Command, output: Output): Promise<MembersResult> {
+  const { json, timeoutMs } = globalOptions(command);
+  const isLimited = command.getOptionValueSourceWithGlobals('timeout') === 'cli';
+  const deadlineMs = performance.now() + (isLimited ? timeoutMs : PROMOTE_WAIT_MS);
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await askForMembers(command, { method: 'POST', path: `${memberPath(id)}/promote` });
+    } catch (error) {
+      // A node's own refusal; endpoints that are down fail at once.
+      const mayPass =
+        error instanceof ServiceError && error.retry === 'safe' && !error.message.startsWith('request to ');
+      if (!mayPass || performance.now() >= deadlineMs) throw error;
+      if (isFirst && !json) output.note(`${error.message}; still waiting`);
+    }
+    await delay(PROMOTE_RETRY_MS);
+  }
 }
 
 function addRemove(member: Command, output: Output): void {
