@@ -22,7 +22,6 @@ function responsesFor(installed: readonly Manifest[]): Map<string, unknown> {
     versions: [{ groupVersion: `${name}/v1`, version: 'v1' }],
   }));
   const responses = new Map<string, unknown>([
-    ['/version', { major: '1', minor: '33', gitVersion: 'v1.33.0' }],
     ['/api', { versions: ['v1'] }],
     ['/apis', { groups }],
   ]);
@@ -50,8 +49,13 @@ export const renderUpgrade = (installed: readonly Manifest[], values: Values = {
 export async function withApiServer<Result>(
   installed: readonly Manifest[],
   use: (kubeconfig: string) => Promise<Result>,
+  gitVersion = 'v1.33.0',
 ): Promise<Result> {
-  const responses = responsesFor(installed);
+  const responses = responsesFor(installed).set('/version', {
+    major: '1',
+    minor: gitVersion.split('.')[1],
+    gitVersion,
+  });
   const server = createServer(({ url = '' }, response) => {
     const body = responses.get(url.replace(/\?.*/, ''));
     response.writeHead(body === undefined ? 404 : 200, { 'content-type': 'application/json' });

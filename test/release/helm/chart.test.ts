@@ -29,7 +29,11 @@ describe('the defaults', () => {
     const { podManagementPolicy, template } = find(defaults, 'StatefulSet').spec;
     const selector = { matchLabels: template.metadata.labels };
     expect(podManagementPolicy).toBe('Parallel');
-    expect(find(defaults, 'PodDisruptionBudget').spec).toEqual({ maxUnavailable: 1, selector });
+    expect(find(defaults, 'PodDisruptionBudget').spec).toEqual({
+      maxUnavailable: 1,
+      unhealthyPodEvictionPolicy: 'AlwaysAllow',
+      selector,
+    });
     expect(template.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution).toEqual([
       { topologyKey: 'kubernetes.io/hostname', labelSelector: expect.objectContaining(selector) },
     ]);

@@ -21,3 +21,17 @@ it.each([
 ])('with %i ready pods and %j, the notes warn of %j', async (readyReplicas, values, warnings) => {
   expect(await warningsOf(readyReplicas, values)).toEqual(warnings.map((text) => expect.stringContaining(text)));
 });
+
+it.each([
+  ['v1.26.3', []],
+  ['v1.35.3-eks-1', ['AlwaysAllow', 'does not replace a broken pod']],
+  ['v1.35.4-eks-1', ['AlwaysAllow']],
+])('on Kubernetes %s, the release has %j, and says how to delete the data', async (version, expected) => {
+  const args = ['install', 'latchkey', CHART, '--dry-run=server', '--disable-openapi-validation'];
+  const text = await withApiServer(
+    [],
+    (kubeconfig) => helm(args, { storage: { type: 'embedded' } }, kubeconfig),
+    version,
+  );
+  expect(text.match(/AlwaysAllow|does not replace a broken pod|delete pvc/g)).toEqual([...expected, 'delete pvc']);
+});

@@ -63,3 +63,14 @@ it('makes valid labels of a version with build metadata', async () => {
   );
   expect(new Set(values)).toEqual(new Set([`1.0.0_${'a'.repeat(57)}`, `latchkey-1.0.0_${'a'.repeat(48)}`]));
 });
+
+it('before Kubernetes 1.34, delays readiness until the last pod without the hook is replaced', async () => {
+  const delayOf = (manifests: Manifest[]) => podOf(manifests).containers[0].readinessProbe.initialDelaySeconds;
+  const installed = await render(PLAIN);
+  expect(delayOf(await renderUpgrade(installed, PLAIN))).toBeUndefined();
+  delete podOf(installed).containers[0].lifecycle;
+  const rolling = await renderUpgrade(installed, PLAIN);
+  expect([delayOf(rolling), delayOf(await renderUpgrade(rolling, PLAIN))]).toEqual([30, 30]);
+  find(rolling, 'StatefulSet').status = { updatedReplicas: 3 };
+  expect(delayOf(await renderUpgrade(rolling, PLAIN))).toBeUndefined();
+});

@@ -122,8 +122,7 @@ describe('on the embedded store', () => {
           pod,
           `http://${pod}.latchkey-headless.${release.namespace}.svc.cluster.local:7401`,
         );
-        await release.kubectl('wait', `pod/${pod}`, '--for=condition=Ready', '--timeout=3m');
-        await release.cli('member', 'promote', pod);
+        await release.cli('member', 'promote', pod, '--timeout=3m');
       }
     },
     5,
@@ -138,6 +137,8 @@ describe('on the embedded store', () => {
   it('helm uninstall leaves no pod waiting', async () => {
     await release.helm('uninstall', 'latchkey');
     await expect.poll(() => release.pods(), { interval: 1_000 }).toEqual([]);
+    const labels = 'app.kubernetes.io/name=latchkey,app.kubernetes.io/instance=latchkey';
+    expect(await release.kubectl('delete', 'pvc', '-l', labels)).toContain('data-latchkey-0');
   });
 });
 

@@ -1,5 +1,6 @@
-// The preStop hook of a node. It runs `latchkey wait-safe-to-stop`, and adds what only Kubernetes knows: whether the pod will return.
+// The preStop hook of a node. It runs `latchkey wait-safe-to-stop`, and adds what only Kubernetes knows: whether the cluster is being removed.
 import { execFile } from 'node:child_process';
+import dns from 'node:dns';
 import { once } from 'node:events';
 import { appendFileSync, readFileSync } from 'node:fs';
 import http from 'node:http';
@@ -11,15 +12,18 @@ const POLL_MS = 2_000;
 const REQUEST_TIMEOUT_MS = 3_000;
 /** CoreDNS keeps an answer for 30 s by default. */
 const MAX_DNS_WAIT_MS = 35_000;
-const NODE_DOES_NOT_RESPOND = 3;
+/** Without a verdict, an outage must last this long to be told from an election. */
+const OUTAGE_MS = 30_000;
+const EXIT_UNAVAILABLE = 3;
 
 const { statefulSet, namespace, endpoints, accountDirectory, logFile } = JSON.parse(process.argv[1]);
 const { LATCHKEY_NODE_ID: id, LATCHKEY_CA, KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
 const ordinal = Number(id.split('-').at(-1));
-/** `returns`, `leaves`, or `unknown` without access to the API, which an uninstall also takes away. */
-let fate = 'unknown';
-let replicas = endpoints.length;
-let isClusterStopping = false;
+const othersOf = (pods) => pods.filter((_, index) => index !== ordinal);
+/** Of the cluster: `stays`, `ends`, or `unknown` without permission to ask the API, which an uninstall also takes away. */
+let fate = 'stays';
+let outageSinceMs = Infinity;
+let wasSpare = false;
 let logged;
 
 /** Into the node's log, because Kubernetes does not show the output of a hook. */
@@ -55,82 +59,100 @@ async function readObject(path) {
   return object?.metadata.deletionTimestamp === undefined ? object : null;
 }
 
-/** Keeps the last result while the API does not respond. */
+const isNameGone = (endpoint) =>
+  new Promise((resolve) => dns.lookup(new URL(endpoint).hostname, (error) => resolve(error?.code === 'ENOTFOUND')));
+
+/** An API that does not respond says nothing about the cluster, so the last result stands. */
 async function updateFate() {
   try {
     const set = await readObject(`/apis/apps/v1/namespaces/${namespace}/statefulsets/${statefulSet}`);
     // The deletion of a namespace waits for its pods before it touches the StatefulSet.
-    replicas = set === null || (await readObject(`/api/v1/namespaces/${namespace}`)) === null ? 0 : set.spec.replicas;
-    fate = ordinal < replicas ? 'returns' : 'leaves';
+    const isGone = set === null || (await readObject(`/api/v1/namespaces/${namespace}`)) === null;
+    fate = isGone || set.spec.replicas === 0 ? 'ends' : 'stays';
   } catch (error) {
-    if (error.code === 'ENOENT') fate = 'unknown';
+    if (error.code === 'ENOENT' || host === undefined) fate = 'unknown';
+    // An uninstall removes the names of all pods.
+    if ((await Promise.all(othersOf(endpoints).map(isNameGone))).every(Boolean)) fate = 'ends';
   }
 }
 
-/** Starts the command again whenever the pod's fate changes. Returns why it gave no verdict, or null. */
-async function waitUntilSafe() {
-  for (await updateFate(); fate !== 'leaves';) {
+/** Runs the command to its end, and starts it again whenever the cluster's fate changes. */
+async function askNode() {
+  for (await updateFate(); ;) {
     const assumed = fate;
-    const args = [
-      'wait-safe-to-stop',
-      '--endpoints',
-      endpoints[ordinal],
-      ...(fate === 'returns' ? [] : ['--shutdown']),
-    ];
-    let result;
-    const command = execFile('node', ['dist/cli/apps/cli/src/main.js', ...args], (error, stdout, stderr) => {
-      isClusterStopping = /are being stopped|lost its majority/.test(stdout);
-      result =
-        error === null || error.code === NODE_DOES_NOT_RESPOND
-          ? null
-          : stderr.trim().split('\n').at(-1) || error.message;
+    const args = ['wait-safe-to-stop', '--endpoints', endpoints[ordinal], ...(fate === 'stays' ? [] : ['--shutdown'])];
+    let command;
+    const ended = new Promise((resolve) => {
+      command = execFile('node', ['dist/cli/apps/cli/src/main.js', ...args], (error, stdout, stderr) =>
+        resolve({ error, stdout, stderr }),
+      );
     });
-    // The node logs its own reasons, unless it hangs.
-    command.stderr.on(
-      'data',
-      (note) => note.includes('trying again') && log('waiting to stop', 'the node does not respond'),
-    );
     while (fate === assumed) {
-      await Promise.race([once(command, 'close'), delay(POLL_MS)]);
+      const result = await Promise.race([ended, delay(POLL_MS)]);
       if (result !== undefined) return result;
       await updateFate();
     }
     command.kill();
   }
-  return null;
 }
 
-const isReady = (endpoint) =>
-  get(`${endpoint}/readyz`, { ca: LATCHKEY_CA && readFileSync(LATCHKEY_CA) }).then(
-    ({ status }) => status === 200,
-    () => false,
-  );
+/** `ready`, `unready`, `down`, or `silent`: a node that is full or slow may still vote. */
+async function stateOf(endpoint) {
+  try {
+    const { status } = await get(`${endpoint}/readyz`, { ca: LATCHKEY_CA && readFileSync(LATCHKEY_CA) });
+    return status === 200 ? 'ready' : 'unready';
+  } catch (error) {
+    const isDown = error.code === 'ECONNREFUSED' || (error.code === 'ENOTFOUND' && endpoint !== endpoints[ordinal]);
+    return isDown ? 'down' : 'silent';
+  }
+}
 
-/** Waits until the names of enough other pods lead to ready nodes, and returns whether it had to. A node that serves nothing does not wait. */
-async function waitForPods(needed, reason, isOver) {
+/** Peers find a replaced pod at once, but clients depend on DNS, and lose time at each old address. Returns whether it had to wait. */
+async function waitForDns() {
+  const deadlineMs = Date.now() + MAX_DNS_WAIT_MS;
   for (let hasWaited = false; ; hasWaited = true) {
-    if (fate === 'leaves' || replicas < 3 || isOver()) return hasWaited;
-    const others = endpoints.slice(0, replicas).filter((_, index) => index !== ordinal);
-    const [isServing, ...ready] = await Promise.all([endpoints[ordinal], ...others].map(isReady));
-    if (!isServing || ready.filter(Boolean).length >= Math.min(needed, others.length)) return hasWaited;
-    log('waiting to stop', reason);
+    if (fate === 'ends' || Date.now() > deadlineMs) return hasWaited;
+    const states = await Promise.all(endpoints.map(stateOf));
+    const others = othersOf(states);
+    if (states[ordinal] !== 'ready' || (others.includes('ready') && !others.includes('silent'))) return hasWaited;
+    log('waiting to stop', 'cluster DNS does not lead to the other pods yet');
     await delay(POLL_MS);
     await updateFate();
   }
 }
 
-let failure = await waitUntilSafe();
-if (failure === null && !isClusterStopping) {
-  // Peers find a replaced pod at once, but clients depend on DNS. Until it is current, this may be the only node that they can reach.
-  const deadlineMs = Date.now() + MAX_DNS_WAIT_MS;
-  const reason = 'cluster DNS leads to no other ready pod yet';
-  const hasWaited = await waitForPods(1, reason, () => Date.now() > deadlineMs);
-  if (hasWaited) failure = await waitUntilSafe();
+/** For a node that hangs, or an image older than 0.4. Returns why the pod may stop, or null. Pods cannot take turns by readiness. */
+async function judgeByReadiness(error) {
+  if (fate === 'ends') return 'the cluster is being removed';
+  if (endpoints.length < 3) return 'a cluster of fewer than three pods has no majority without it';
+  const states = await Promise.all(endpoints.map(stateOf));
+  if (states[ordinal] === 'down') return 'the node does not run';
+  const isMajority = (pods, wanted) => pods.filter((state) => state === wanted).length > endpoints.length / 2;
+  const isOutage = !states.includes('ready') && !isMajority(states, 'silent');
+  outageSinceMs = isOutage ? Math.min(outageSinceMs, Date.now()) : Infinity;
+  if (Date.now() - outageSinceMs > OUTAGE_MS) return 'no pod is ready, so the cluster has already lost its majority';
+  // The node serves, and was only too busy, or the command was killed.
+  const mayAnswerLater = states[ordinal] === 'ready' && (error.code === EXIT_UNAVAILABLE || Boolean(error.signal));
+  const isSpare = !mayAnswerLater && isMajority(othersOf(states), 'ready');
+  // Twice in a row, because a pod that has just been allowed to stop is still ready.
+  if (isSpare && wasSpare) return 'the other pods are a ready majority';
+  wasSpare = isSpare;
+  return null;
 }
-if (failure !== null) {
-  // As with an image older than 0.4. Readiness says less than the command does, and pods cannot take turns by it.
-  log('wait-safe-to-stop failed; going by the readiness of the other pods', failure);
-  const majority = Math.floor(replicas / 2) + 1;
-  await waitForPods(majority, 'too few other pods are ready', () => fate !== 'returns');
+
+async function mayStop() {
+  let result = await askNode();
+  if (result.error === null && /have a majority|not a voter/.test(result.stdout) && (await waitForDns()))
+    result = await askNode();
+  const { error, stderr } = result;
+  if (error === null) return true;
+  const reason = await judgeByReadiness(error);
+  if (reason !== null) log('stopping without a verdict', reason);
+  else log('waiting to stop', `wait-safe-to-stop failed: ${stderr.trim().split('\n').at(-1) || error.message}`);
+  return reason !== null;
 }
+
+// Kubernetes also stops the pod if the hook fails, so no error may end it.
+while (!(await mayStop().catch((error) => log('waiting to stop', `the hook failed: ${error.message}`))))
+  await delay(POLL_MS);
 process.exit(0);

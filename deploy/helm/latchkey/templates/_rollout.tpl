@@ -18,6 +18,20 @@ The annotation remembers it, because the template gets the hook before the pods 
 {{- end -}}
 {{- end -}}
 
+{{/*
+Not empty while pods without the hook may remain, and nothing else spaces their replacement: before 1.34, a Parallel update ignores minReadySeconds.
+*/}}
+{{- define "latchkey.delaysReadiness" -}}
+{{- if semverCompare "<1.34.0-0" .Capabilities.KubeVersion.Version -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "latchkey.fullname" .) -}}
+{{- $container := first .spec.template.spec.containers -}}
+{{- $isUnfinished := lt (dig "status" "updatedReplicas" 0 . | int) (int .spec.replicas) -}}
+{{- $wasHookless := or (dig "readinessProbe" "initialDelaySeconds" 0 $container) (dig "metadata" "annotations" "latchkey/unguarded" "" .) -}}
+{{- if or (not (hasKey $container "lifecycle")) (and $wasHookless $isUnfinished) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "latchkey.preStop" -}}
 {{- $arguments := dict "statefulSet" (include "latchkey.fullname" .) "namespace" .Release.Namespace "logFile" "/proc/1/fd/1" -}}
 {{- $_ := set $arguments "endpoints" (include "latchkey.endpoints" . | splitList ",") -}}

@@ -36,7 +36,7 @@ spec:
     {{- else }}
     type: OnDelete
     {{- end }}
-  # Spreads the replacements, so that clients' DNS caches never hold the old addresses of all pods.
+  # From Kubernetes 1.34, spreads the replacements, so that clients' DNS caches never hold the old addresses of all pods.
   minReadySeconds: 15
   selector: {{- toYaml $selector | nindent 4 }}
   template:
@@ -120,6 +120,10 @@ spec:
             terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: client, scheme: {{ $scheme }} }
+            {{- if include "latchkey.delaysReadiness" . }}
+            # One DNS cache period. The node votes and serves SDK clients meanwhile.
+            initialDelaySeconds: 30
+            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
