@@ -155,7 +155,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       everConnectedPeers: [...this.driver.everConnected],
       phase: this.driver.phase,
       rejoining: this.driver.identity?.reason ?? null,
-      isFounding: this.driver.identity?.isFounding ?? false,
+      isFounding: this.driver.identity?.standing?.kind === 'founding',
       storeTrouble: this.driver.durable.trouble,
       isRestoring: this.driver.checkpoints?.isRestoring ?? false,
     };

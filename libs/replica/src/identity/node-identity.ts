@@ -40,7 +40,7 @@ type Stage = 'closed' | 'busy' | 'admitting' | 'rejoining' | 'running' | 'markin
 export class NodeIdentity {
   private stage: Stage = 'closed';
   private opened: Opened | null = null;
-  private standing: StoreStanding | null = null;
+  standing: StoreStanding | null = null;
   private admission: Admission | null = null;
   private watch: StoreWatch | null = null;
   private lost: LostHistory | null = null;
@@ -203,10 +203,6 @@ export class NodeIdentity {
     host.phaseChanged('admitting', this.standing.membership);
   }
 
-  get isFounding(): boolean {
-    return this.standing?.kind === 'founding';
-  }
-
   private newWatch(identity: StoreIdentity, durable: DurableState, standing: StoreStanding): StoreWatch {
     const { nodeId, incarnation, host, store } = this.options;
     const loaded = positionOf(durable);
@@ -366,7 +362,7 @@ export class NodeIdentity {
     const own = this.opened?.identity;
     if (this.stage !== 'admitting' || message.storeId !== own?.storeId || message.epoch !== own.epoch) return;
     this.admission?.answered(from, message);
-    if (this.isFounding) {
+    if (this.standing?.kind === 'founding') {
       const { nodeId } = this.options;
       this.watch?.peers.told(message.founderStores.filter(({ node }) => node !== nodeId));
     }
