@@ -69,7 +69,7 @@ it('before Kubernetes 1.34, delays readiness until the last pod without the hook
   const installed = await render(PLAIN);
   expect(delayOf(await renderUpgrade(installed, PLAIN))).toBeUndefined();
   delete podOf(installed).containers[0].lifecycle;
-  const rolling = await renderUpgrade(installed, PLAIN);
+  const rolling = [...(await renderUpgrade(installed, PLAIN)), find(installed, 'Secret', 'latchkey-secrets')];
   expect([delayOf(rolling), delayOf(await renderUpgrade(rolling, PLAIN))]).toEqual([30, 30]);
   find(rolling, 'StatefulSet').status = { updatedReplicas: 3 };
   expect(delayOf(await renderUpgrade(rolling, PLAIN))).toBeUndefined();
