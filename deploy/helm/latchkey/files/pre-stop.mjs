@@ -122,7 +122,7 @@ async function waitForDns() {
 }
 
 /** For a node that hangs, or an image older than 0.4. Returns why the pod may stop, or null. Pods cannot take turns by readiness. */
-async function judgeByReadiness(error) {
+async function judgeByReadiness({ code, signal }) {
   if (fate === 'ends') return 'the cluster is being removed';
   if (endpoints.length < 3) return 'a cluster of fewer than three pods has no majority without it';
   const states = await Promise.all(endpoints.map(stateOf));
@@ -132,7 +132,7 @@ async function judgeByReadiness(error) {
   outageSinceMs = isOutage ? Math.min(outageSinceMs, Date.now()) : Infinity;
   if (Date.now() - outageSinceMs > OUTAGE_MS) return 'no pod is ready, so the cluster has already lost its majority';
   // The node serves, and was only too busy, or the command was killed.
-  const mayAnswerLater = states[ordinal] === 'ready' && (error.code === EXIT_UNAVAILABLE || Boolean(error.signal));
+  const mayAnswerLater = states[ordinal] === 'ready' && (code === EXIT_UNAVAILABLE || Boolean(signal));
   const isSpare = !mayAnswerLater && isMajority(othersOf(states), 'ready');
   // Twice in a row, because a pod that has just been allowed to stop is still ready.
   if (isSpare && wasSpare) return 'the other pods are a ready majority';
