@@ -133,7 +133,7 @@ export const PRODUCT_FIGURES: Readonly<Record<string, readonly unknown[]>> = {
   'SDK: Watches': [contracts.MAX_WATCHES_PER_CONNECTION],
   'SDK: Pending requests': sdk('requests/request-pipeline', 'MAX_PENDING_REQUESTS'),
   'SDK: One request': sdk('requests/request-size', 'MAX_REQUEST_ESTIMATED_BYTES'),
-  'Nest: [Delay of a cron run': sdk('nest/cron/cron-job', 'MAX_DELAY_MS'),
+  'Nest: [Delay of a cron run': sdk('cron/cron-scheduler', 'MAX_DELAY_MS'),
   'Nest: [Running work': sdk('nest/application/shutdown', 'DEFAULT_SHUTDOWN_TIMEOUT_MS'),
   'Access: Tokens and subjects': machine('auth/command-types', 'MAX_CREDENTIALS', 'MAX_ROLES'),
   'Access: Bootstrap': [32, 256],
