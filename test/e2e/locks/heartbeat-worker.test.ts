@@ -54,13 +54,14 @@ describe('a leader whose main thread hangs', () => {
     return leader;
   }
 
-  it('goes on leading by default, and is shown on stderr and by instances', async () => {
+  it('goes on leading by default, and is shown on stderr, by instances and by doctor', async () => {
     await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
     const { endpoints } = cluster;
     const leader = await startHungLeader({ endpoints });
     const listed = async () => (await runCli(endpoints, ['instances'])).stdout;
     await expect.poll(() => leader.stderr).toMatch(/LATCHKEY_STALLED.*set maxStallMs/);
     await expect.poll(listed).toContain('latchkey/stalled-since=');
+    expect((await runCli(endpoints, ['doctor'])).stdout).toMatch(/main thread of hung .* blocked since/);
     leader.wake();
     await expect.poll(() => leader.stdout).toContain('still leading');
     await expect.poll(listed).not.toContain('stalled');

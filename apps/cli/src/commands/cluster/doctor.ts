@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { diagnose, type Diagnosis } from '../../doctor/diagnose.js';
 import { collectEvidence } from '../../doctor/evidence.js';
 import { describeTolerance } from '../../doctor/fault-tolerance.js';
+import { describeStalled, findStalled } from '../../doctor/stalled-instances.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
@@ -20,8 +21,9 @@ export function addDoctorCommand(program: Command, output: Output): void {
       // The default endpoints are a guess: a local cluster may have fewer than three nodes.
       const isGuess = command.getOptionValueSourceWithGlobals('endpoints') === 'default' && evidence.visits.length > 0;
       const diagnosis = diagnose(isGuess ? { ...evidence, failures: [] } : evidence);
-      if (options.json) output.json(diagnosis);
-      else output.line(reportText(diagnosis));
+      const stalled = await findStalled(evidence, options);
+      if (options.json) output.json({ ...diagnosis, stalled });
+      else output.line([reportText(diagnosis), ...describeStalled(stalled ?? []).map(printable)].join('\n'));
       if (evidence.nodes.every(({ status }) => status.leaderId === null)) output.exitWith(EXIT_CODE.unavailable);
       else if (!diagnosis.ok) output.exitWith(EXIT_CODE.failure);
     });

@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
-import type { ListedInstance, ResultOf } from '@latchkey/contracts';
-import { requestJson, type HttpOptions } from '../../client/http-client.js';
-import { ServiceError } from '../../client/service-error.js';
+import type { ListedInstance } from '@latchkey/contracts';
+import { listInstances } from '../../client/list-instances.js';
 import type { Output } from '../../output/output.js';
 import { formatTable, type Column } from '../../output/table.js';
 import { globalOptions } from '../arguments/global-options.js';
@@ -33,23 +32,4 @@ export function addInstancesCommand(program: Command, output: Output): void {
       if (options.json) return output.json({ instances });
       output.line(instances.length === 0 ? 'no instances' : formatTable(COLUMNS, instances));
     });
-}
-
-/** Over HTTP, because an SDK client would list itself. */
-async function listInstances(options: HttpOptions): Promise<ListedInstance[]> {
-  const instances: ListedInstance[] = [];
-  for (;;) {
-    const after = instances.at(-1)?.lease;
-    const path = `/v1/instances${after === undefined ? '' : `?after=${encodeURIComponent(after)}`}`;
-    // The wire contract of instanceList.
-    const page = (await requestJson(options, { method: 'GET', path }).catch(blameOldNode)) as ResultOf<'instanceList'>;
-    instances.push(...page.instances);
-    if (!page.more) return instances;
-  }
-}
-
-function blameOldNode(error: unknown): never {
-  if (!(error instanceof ServiceError) || error.code !== 'NOT_FOUND') throw error;
-  const message = 'listing instances needs Latchkey 0.3 on every node';
-  throw new ServiceError({ code: 'UPGRADE_REQUIRED', message, retry: 'never', details: {} });
 }
