@@ -1227,7 +1227,7 @@ export const MUTANTS = [
   {
     id: 'cron-delay-unbounded',
     breaks: 'a daily job runs hours late',
-    file: 'apps/sdk/src/nest/cron/cron-job.ts',
+    file: 'apps/sdk/src/cron/cron-scheduler.ts',
     tests: ['apps/sdk/src/nest/cron/cron-once.test.ts'],
     find: 'Math.min(MAX_DELAY_MS, ',
     replace: 'Math.min(',
