@@ -175,6 +175,8 @@ export {
 } from './limits.js';
 export { needsReview, warned, WARNING_CODES } from './plan.js';
 export type { ConfigNote, ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';
+export { shellWord } from './shell-word.js';
+export { JOB_KINDS, jobResources, type JobKind } from './jobs/job-grants.js';
 export { escapePartitionName, PartitionKeys, partitionNames } from './jobs/partition-records.js';
 export type { MemberRecord, PartitionSet, RefreshedRecord } from './jobs/partition-records.js';
 export { CronKeys } from './jobs/cron-records.js';

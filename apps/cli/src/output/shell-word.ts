@@ -1,8 +1,7 @@
 import { isAbsolute, relative } from 'node:path';
+import { shellWord } from '@latchkey/contracts';
 
-/** Quotes text, if necessary, for a command that the user will paste into a POSIX shell. */
-export const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+export { shellWord };
 
 /** A path as a shell word: relative if it is below the working directory. */
 export function shellPath(path: string): string {

@@ -42,7 +42,7 @@ export class CronStore {
   }
 
   async checkAccess(): Promise<void> {
-    if (this.#core !== undefined) await checkJobAccess(this.#core, { lock: this.keys.claim, key: this.keys.claim });
+    if (this.#core !== undefined) await checkJobAccess(this.#core, 'job', this.job.name);
   }
 
   async lastClaim(): Promise<Claim> {

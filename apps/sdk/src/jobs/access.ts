@@ -1,9 +1,11 @@
-import type { WireQueueSpace } from '@latchkey/contracts';
+import { jobResources, type JobKind, type WireQueueSpace } from '@latchkey/contracts';
 import type { ClientCore } from '../client-core.js';
+import { CORES } from '../client-internals.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { compare } from '../kv/comparison.js';
 import { operation } from '../kv/operation.js';
 import { Transaction } from '../kv/transaction.js';
+import { addGrantCommands, type NeededGrant } from './grant-commands.js';
 
 /** Rejects as an acquire or a campaign would for its name or a missing grant. Takes nothing, because the lease does not exist. */
 export async function checkQueueAccess(core: ClientCore, space: WireQueueSpace, name: string): Promise<void> {
@@ -14,9 +16,41 @@ export async function checkQueueAccess(core: ClientCore, space: WireQueueSpace, 
   }
 }
 
-/** Rejects unless the lock may be taken, and the keys that begin with `key` may be read and written. */
-export async function checkJobAccess(core: ClientCore, { lock, key }: Record<'lock' | 'key', string>): Promise<void> {
+/** Rejects unless the job's lock may be taken, and its keys read and written. A refusal names the command that allows it. */
+export async function checkJobAccess(core: ClientCore, kind: JobKind, name: string): Promise<void> {
+  try {
+    await checkGrant(core, { kind, name });
+  } catch (error) {
+    if (hasCode(error, 'PERMISSION_DENIED')) addGrantCommands(error, [{ kind, name }]);
+    throw error;
+  }
+}
+
+/** Rethrows an error. A refusal gets the commands for all of the needed grants that the client lacks. */
+export async function rethrowWithMissingGrants(
+  error: unknown,
+  client: object,
+  needed: () => readonly NeededGrant[],
+): Promise<never> {
+  const core = CORES.get(client);
+  if (core === undefined || !hasCode(error, 'PERMISSION_DENIED')) throw error;
+  const missing = needed().map((grant) =>
+    checkGrant(core, grant).then(
+      () => [],
+      (refusal: unknown) => (hasCode(refusal, 'PERMISSION_DENIED') ? [grant] : []),
+    ),
+  );
+  addGrantCommands(error, (await Promise.all(missing)).flat());
+  throw error;
+}
+
+async function checkGrant(core: ClientCore, { kind, name }: NeededGrant): Promise<unknown> {
+  if (kind === 'lock election') return checkQueueAccess(core, 'elections', name);
+  if (kind === 'reveal config') return core.requests.call({ op: 'configReveal', namespace: name, secrets: [] });
+  if (kind === 'read config')
+    return new Transaction(core.requests).if(compare(`config/${name}/any`).version.lessThan(0)).commit();
+  const { lock, key } = jobResources(kind, name);
   await checkQueueAccess(core, 'locks', lock);
   // Writes nothing, because the comparison never holds.
-  await new Transaction(core.requests).if(compare(key).version.lessThan(0)).then(operation.put(key, '')).commit();
+  return new Transaction(core.requests).if(compare(key).version.lessThan(0)).then(operation.put(key, '')).commit();
 }

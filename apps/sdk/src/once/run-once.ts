@@ -1,4 +1,4 @@
-import type { InstanceInfo } from '@latchkey/contracts';
+import { jobResources, type InstanceInfo } from '@latchkey/contracts';
 import type { ClientCore } from '../client-core.js';
 import {
   DeadlockError,
@@ -24,7 +24,7 @@ import { readOnceRecord, storableResult, type OnceRecord } from './once-record.j
 const RETRY_DELAY_MS = 250;
 const MAX_FOR_MS = 3_650 * 24 * 60 * 60 * 1_000;
 
-export type RunOnceContext = Pick<LockContext, 'signal' | 'fencingToken'>;
+export type RunOnceContext = LockContext;
 
 /** The success that made a call skip its function. */
 export type RecordedRun = {
@@ -61,20 +61,22 @@ export class OnceRunner {
 
   async run(name: string, work: Work, options: RunOnceOptions): Promise<unknown> {
     checkArguments(name, work, options);
-    const { result, resultError } = await this.#recordOf(`once/${name}`, work, options);
+    const { result, resultError } = await this.#recordOf(name, work, options);
     if (resultError !== undefined)
       warnOnce('LATCHKEY_RESULT_NOT_STORED', `runOnce('${name}') succeeded, but resolves to undefined: ${resultError}`);
     return result;
   }
 
-  async #recordOf(key: string, work: Work, options: RunOnceOptions): Promise<OnceRecord> {
+  async #recordOf(name: string, work: Work, options: RunOnceOptions): Promise<OnceRecord> {
     const { core, kv } = this;
+    const { key } = jobResources('once', name);
     const { waitMs, signal, forMs = null } = options;
     const ownEntry = (): HeldEntry | undefined => enclosingEntries(core.queues).find(({ parts }) => parts.name === key);
     signal?.throwIfAborted();
     if (ownEntry() !== undefined) throw new DeadlockError(`${key} would wait for the call that encloses it`);
     // Before the work, which would otherwise run without being able to record that.
-    const [, stored] = await Promise.all([checkJobAccess(core, { lock: key, key }), kv.get(key)]);
+    await checkJobAccess(core, 'once', name);
+    const stored = await kv.get(key);
     if (stored !== null && expiryMs(stored, forMs) === Infinity) return skip(stored, options);
     const runLocked = async (held: LockContext): Promise<OnceRecord | null> => {
       const entry = ownEntry();
@@ -85,7 +87,7 @@ export class OnceRunner {
       const arrivedAtMs = queued.updatedAt.getTime();
       if (latest !== null && (latest.modRevision !== stored?.modRevision || arrivedAtMs < expiryMs(latest, forMs)))
         return skip(latest, options);
-      const result = await callJob(work, { signal: held.signal, fencingToken: held.fencingToken });
+      const result = await callJob(work, held);
       const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };
       await this.#store(entry, record);
       if (forMs !== null) await this.#expired.sweepBeside(key, arrivedAtMs);

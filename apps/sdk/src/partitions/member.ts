@@ -82,7 +82,7 @@ export class Member {
   /** Rejects if the cluster would refuse this member. Changes nothing. */
   async prepare(): Promise<void> {
     const { core, keys, settings } = this.#scope;
-    await checkJobAccess(core, { lock: keys.coordinatorLock, key: keys.prefix });
+    await checkJobAccess(core, 'partitions', keys.group);
     await admit(core.requests, keys, settings.count);
   }
 

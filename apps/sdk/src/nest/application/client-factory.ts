@@ -33,7 +33,7 @@ export class ClientFactory {
   /** False if any `forRoot` says so, which lets a script wrap the application's module. */
   runsJobs = true;
 
-  constructor(@Inject(DiscoveryService) private readonly discovery: DiscoveryService) {
+  constructor(@Inject(DiscoveryService) readonly discovery: DiscoveryService) {
     for (const reference of factories) if (reference.deref() === undefined) factories.delete(reference);
     factories.add(this.reference);
   }

@@ -3,6 +3,7 @@ import { DiscoveryService, MetadataScanner, ModulesContainer } from '@nestjs/cor
 import { inBackground } from '../../background.js';
 import { refuseGeneratorFunction } from '../../config/live/hook-results.js';
 import { hasCode } from '../../errors/latchkey-error.js';
+import { withoutGrantCommands } from '../../jobs/grant-commands.js';
 import { ChangeHandler } from '../config/change-handler.js';
 import { getLiveConfigToken } from '../config/live-config.decorator.js';
 import { cronTasks } from '../cron/cron-tasks.js';
@@ -15,6 +16,7 @@ import { EXPLORER, type HookTrigger } from '../triggers.js';
 import { ClientFactory } from './client-factory.js';
 import { declarationsOf, describeMethod, instancesOf, type Declaration } from './discovery.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
+import { failStart } from './needed-grants.js';
 import { warnOfMissingInit, warnOfWaitingHook, watchForUndiscovered } from './start-warnings.js';
 
 const SLOW_START_MS = 5_000;
@@ -62,7 +64,9 @@ export class LatchkeyExplorer {
       }
       const byTask = new Map([...waiting].map(([declaration, task]) => [task, describeMethod(declaration)]));
       if (runtime.options.waitForCluster !== false)
-        await Promise.all([...byTask].map(([task, declaration]) => checkAtStart(task, declaration)));
+        await Promise.all([...byTask].map(([task, declaration]) => checkAtStart(task, declaration))).catch(
+          (error: unknown) => failStart(error, runtime, this.discovery),
+        );
       this.ifStartIsSlow(() => warnOfWaitingHook(runtime, declarations, [...waiting.keys()]));
     }));
   }
@@ -148,7 +152,7 @@ async function checkAtStart(task: Task, declaration: string): Promise<void> {
   } catch (error) {
     if (!hasCode(error, ...FATAL_AT_START)) return;
     const isDenied = error.code === 'PERMISSION_DENIED' && !(task instanceof ChangeHandler);
-    error.message = `${declaration} cannot work: ${error.message}${isDenied ? '. If this process must not run it, set runJobs: false' : ''}`;
+    error.message = `${declaration} cannot work: ${withoutGrantCommands(error.message)}${isDenied ? '. If this process must not run it, set runJobs: false' : ''}`;
     // The stack has a copy of the message, and is what Node prints.
     throw Object.assign(error, { stack: `${error.name}: ${error.message}` });
   }

@@ -1,8 +1,9 @@
 import timers from 'node:timers';
 import type { ConnectOptions } from '../../connect-options.js';
 import { connect } from '../../connect.js';
+import { rethrowWithMissingGrants } from '../../jobs/access.js';
 import { ClientFactory } from '../application/client-factory.js';
-import { openLive, withoutFile, type LiveConfigOptions } from './config-source.js';
+import { configGrants, openLive, withoutFile, type LiveConfigOptions } from './config-source.js';
 
 // Captured at import, so that a test's fake timers do not stop the loader.
 const { setImmediate } = timers;
@@ -32,6 +33,8 @@ export function latchkeyConfigLoader<Value extends object = Record<string, unkno
       const live = await openLive(client, { ...source, report: false });
       live.close();
       return live.value;
+    } catch (error) {
+      return await rethrowWithMissingGrants(error, client, () => configGrants(options));
     } finally {
       await client.close();
     }

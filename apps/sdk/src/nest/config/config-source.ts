@@ -2,6 +2,7 @@ import type { ConfigClient } from '../../config/config-client.js';
 import type { LayeredConfig } from '../../config/layers/layered-config.js';
 import type { LiveConfig } from '../../config/live-config.js';
 import type { LiveOptions } from '../../config/live/live-options.js';
+import type { NeededGrant } from '../../jobs/grant-commands.js';
 import type { Latchkey } from '../../latchkey.js';
 import type { ProviderHooks } from './provider-hooks.js';
 
@@ -13,6 +14,16 @@ export type LiveConfigOptions<Value extends object = object> = LiveOptions<Value
   /** Default: the whole namespace. */
   readonly path?: string;
 };
+
+/** The options of `forFeature`, by the factory of their provider. */
+export const FEATURE_OPTIONS: WeakMap<object, LiveConfigOptions> = new WeakMap();
+
+export function configGrants({
+  namespace,
+  reveal,
+}: Pick<LiveConfigOptions, 'namespace' | 'reveal'>): readonly NeededGrant[] {
+  return [namespace].flat().map((name) => ({ kind: reveal === true ? 'reveal config' : 'read config', name }));
+}
 
 export function configOf(client: Latchkey, namespace: Namespaces): ConfigClient | LayeredConfig {
   return typeof namespace === 'string' ? client.config(namespace) : client.layers(namespace);

@@ -4,9 +4,10 @@ import { checkLiveOptions } from '../../config/live/live-options.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { ClientFactory } from '../application/client-factory.js';
 import { LatchkeyRuntime } from '../application/latchkey.runtime.js';
+import { failStart } from '../application/needed-grants.js';
 import { logFailure, logger } from '../logging.js';
 import { NEEDS_MODULE } from '../method-wrapper.js';
-import { openLive, withoutFile, type LiveConfigOptions, type Namespaces } from './config-source.js';
+import { FEATURE_OPTIONS, openLive, withoutFile, type LiveConfigOptions, type Namespaces } from './config-source.js';
 import { HOOKED_TOKENS, ProviderHooks } from './provider-hooks.js';
 
 /** The injected object. It shares the decorator's name, so one import serves both. */
@@ -24,7 +25,7 @@ export function getLiveConfigToken(namespace: Namespaces, path: string = ''): st
 
 export function liveConfigProvider(options: LiveConfigOptions): FactoryProvider<LiveConfig<object>> {
   const { namespace, path = '', ...liveOptions } = options;
-  return {
+  const provider: FactoryProvider<LiveConfig<object>> = {
     provide: getLiveConfigToken(namespace, path),
     inject: [LatchkeyRuntime, ClientFactory],
     useFactory: async (runtime: LatchkeyRuntime, factory: ClientFactory) => {
@@ -36,7 +37,9 @@ export function liveConfigProvider(options: LiveConfigOptions): FactoryProvider<
       const hooks = new ProviderHooks(options, runtime, awaitsMethods);
       const live = await factory.closeIfStartFails(() => {
         checkLiveOptions(liveOptions);
-        return openLive(runtime.client, { ...source, ...hooks.options });
+        return openLive(runtime.client, { ...source, ...hooks.options }).catch((error: unknown) =>
+          failStart(error, runtime, factory.discovery),
+        );
       });
       const opened = { label, namespace, path, live, hooks };
       runtime.liveConfigs.push(opened);
@@ -49,4 +52,6 @@ export function liveConfigProvider(options: LiveConfigOptions): FactoryProvider<
       return live;
     },
   };
+  FEATURE_OPTIONS.set(provider.useFactory, options);
+  return provider;
 }
