@@ -10,7 +10,7 @@ import { Program, type Ended, type Variables } from './launcher/program.js';
 export const CLI_ENTRY = fileURLToPath(new URL('../../apps/cli/bin/latchkey.mjs', import.meta.url));
 
 /** With these words, a command hands its streams and signals to children, may read stdin, or lets Commander print. */
-const NEEDS_PROCESS = /^(up|node|lock|exec|txn|-|--secret|help|--help|--version)$/;
+const NEEDS_PROCESS = /^(up|node|lock|once|exec|txn|-|--secret|help|--help|--version)$/;
 const CLIENT_VARIABLE = /^LATCHKEY_(ENDPOINTS|TOKEN|TOKEN_FILE|CA|CERT|KEY)$/;
 
 /** The commands in flight in this process. They share its environment, so one with other variables gets a process. */

@@ -22,6 +22,7 @@ import { addRestoreCommand } from './commands/cluster/restore.js';
 import { addRolloutCommands } from './commands/rollouts/rollout.js';
 import { addStatusCommand } from './commands/cluster/status.js';
 import { addTransferLeaderCommand } from './commands/cluster/transfer-leader.js';
+import { addOnceCommand } from './commands/locks/once.js';
 import { addUnlockCommand } from './commands/locks/unlock.js';
 import { addUpCommand } from './commands/setup/up.js';
 import { addWaitSafeToStopCommand } from './commands/cluster/wait-safe-to-stop.js';
@@ -40,7 +41,14 @@ const NAME = 'latchkey';
 /** The commands by their heading in the help. */
 const COMMAND_GROUPS: Readonly<Record<string, readonly ((program: Command, output: Output) => void)[]>> = {
   'Start a cluster:': [addUpCommand, addInitCommand, addNodeCommand, addPostgresCommand],
-  'Locks and elections:': [addLockCommand, addLocksCommand, addUnlockCommand, addElectCommand, addElectionsCommand],
+  'Locks and elections:': [
+    addLockCommand,
+    addOnceCommand,
+    addLocksCommand,
+    addUnlockCommand,
+    addElectCommand,
+    addElectionsCommand,
+  ],
   'Configuration:': [addConfigCommands, addRolloutCommands, addInstancesCommand],
   'Raw keys and leases:': [addKvCommands, addLeaseCommands],
   'Operate a cluster:': [

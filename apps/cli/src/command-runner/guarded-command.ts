@@ -11,15 +11,8 @@ import { JOB_CONTROL_SIGNALS, onSignals, suspendSelf } from './job-control.js';
 import { RunningCommand } from './running-command.js';
 import { startWatchdog } from './watchdog.js';
 
-const FORWARDED: readonly NodeJS.Signals[] = [
-  'SIGINT',
-  'SIGTERM',
-  'SIGHUP',
-  'SIGQUIT',
-  'SIGUSR1',
-  'SIGUSR2',
-  'SIGALRM',
-];
+const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGALRM'];
+const FORWARDED: readonly NodeJS.Signals[] = [...STOP_SIGNALS, 'SIGUSR1', 'SIGUSR2'];
 /** Scans are frequent after an event (start, signal, exit) and then back off. */
 const MIN_SCAN_INTERVAL_MS = 20;
 const MAX_SCAN_INTERVAL_MS = 500;
@@ -32,6 +25,8 @@ export type GuardedCommand = {
   /** On abort all of the command's processes get SIGTERM, and SIGKILL after `killAfterMs`. */
   readonly stop: AbortSignal;
   readonly killAfterMs: number;
+  /** Gives 128 + n for a command that exits with 0 after signal n has told it to stop. Default: false. */
+  readonly failsIfStopped?: boolean;
   /** Whether to wait for processes that outlive a command that exited by itself. Default: true. */
   readonly waitForChildren?: boolean;
   /** Called once if that wait lasts a second. */
@@ -61,6 +56,7 @@ class Guard {
   #running: RunningCommand | null = null;
   #scanIntervalMs = MIN_SCAN_INTERVAL_MS;
   #suspendSignal: NodeJS.Signals | null = null;
+  #stopSignal: NodeJS.Signals | null = null;
   #isInterrupted = false;
   #isKilling = false;
   #hasReportedChildren = false;
@@ -83,6 +79,7 @@ class Guard {
     this.options.stop.addEventListener('abort', stop);
     this.#cleanups.push(() => this.options.stop.removeEventListener('abort', stop));
     await this.#waitForAll(running);
+    if (child.exitCode === 0 && this.#stopSignal !== null) return signalExitCode(this.#stopSignal);
     return child.exitCode ?? signalExitCode(child.signalCode ?? 'SIGKILL');
   }
 
@@ -160,6 +157,7 @@ class Guard {
   }
 
   #handleSignals(): void {
+    if (this.options.failsIfStopped === true) this.#on(STOP_SIGNALS, (signal) => (this.#stopSignal ??= signal));
     if (process.platform === 'win32') {
       // The console delivers these to the command itself.
       this.#on(['SIGINT', 'SIGBREAK'], () => undefined);

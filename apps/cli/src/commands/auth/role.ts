@@ -1,4 +1,12 @@
-import { GRANT_PERMISSIONS, GRANT_RESOURCES, type Grant, type RoleInfo } from '@latchkey/contracts';
+import {
+  GRANT_PERMISSIONS,
+  GRANT_RESOURCES,
+  JOB_KINDS,
+  jobResources,
+  type Grant,
+  type JobKind,
+  type RoleInfo,
+} from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { usageError } from '../../cli-error.js';
 import type { Output } from '../../output/output.js';
@@ -61,11 +69,17 @@ function addGrantChange(parent: Command, output: Output, verb: 'grant' | 'revoke
     'read key prices/',
     "lock lock 'orders/*'",
     'lock election scheduler',
+    'job nightly-report',
+    'partitions outbox',
+    'once migrate',
     'admin',
   ];
   return command
     .argument('<role>')
-    .argument('<permissions>', `comma-separated: ${GRANT_PERMISSIONS.join(', ')}`)
+    .argument(
+      '<permissions>',
+      `comma-separated: ${GRANT_PERMISSIONS.join(', ')}; or a shorthand: job <name>, partitions <group>, once <name>`,
+    )
     .argument('[resource]', GRANT_RESOURCES.join(', '))
     .argument('[name]', 'a key prefix, namespace, lock or election; a final * matches any ending')
     .addHelpText(
@@ -73,12 +87,28 @@ function addGrantChange(parent: Command, output: Output, verb: 'grant' | 'revoke
       `\nExamples:\n${examples.map((each) => `  latchkey role ${verb} billing ${each}`).join('\n')}`,
     )
     .action(async (role: string, permissions: string, resource?: string, name?: string) => {
-      const grants = permissions.split(',').map((permission) => parseGrant(permission.trim(), resource, name));
+      const kind = JOB_KINDS.find((each) => each === permissions);
+      const grants =
+        kind !== undefined
+          ? jobGrants(kind, resource, name)
+          : permissions.split(',').map((permission) => parseGrant(permission.trim(), resource, name));
       const path = `${rolePath(role)}/${verb}${command.opts<ForceFlag>().force ? '?force=true' : ''}`;
       await requestAndPrint<RoleInfo>(command, output, { method: 'POST', path, body: { grants } }, (changed) =>
         roleTable({ roles: [changed] }),
       );
     });
+}
+
+function jobGrants(kind: JobKind, name: string | undefined, extra: string | undefined): readonly Grant[] {
+  // An empty name, as from an unset variable, would cover every job.
+  if (!name || extra !== undefined) throw usageError(`${kind} takes one name, as in "${kind} orders"; use '*' for all`);
+  if (kind === 'partitions' && name.includes('/')) throw usageError('the name of a group cannot contain "/"');
+  const { lock, key } = jobResources(kind, name);
+  return [
+    { permission: 'lock', resource: 'lock', name: lock },
+    { permission: 'read', resource: 'key', name: key },
+    { permission: 'write', resource: 'key', name: key },
+  ];
 }
 
 function parseGrant(text: string, resource: string | undefined, name: string | undefined): Grant {

@@ -1,0 +1,102 @@
+// @module-tag linux
+import { execFileSync } from 'node:child_process';
+import { Test } from '@nestjs/testing';
+import { connect, PermissionDeniedError } from '@latchkey/sdk';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { CronOnce, LatchkeyModule, LeaderOnly, OnConfigChange, Partitioned } from '../../../apps/sdk/src/nest/index.js';
+import { run } from '../../support/cli.js';
+import { callCli } from '../../support/in-process-cli.js';
+import { SecuredCluster } from '../../support/secured-cluster.js';
+
+const YEARLY = '0 0 1 1 *';
+
+let cluster: SecuredCluster;
+beforeAll(async () => {
+  cluster = await SecuredCluster.start({ size: 1 });
+  vi.stubEnv('LATCHKEY_TOKEN', cluster.adminToken);
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const admin = (...words: string[]) => callCli([cluster.url], words);
+
+/** Runs the commands in a message, as a shell splits them, and returns what they grant. */
+async function runPrinted(message: string): Promise<string[]> {
+  const granted: string[] = [];
+  for (const [, command] of message.matchAll(/latchkey (role grant .*)/g)) {
+    const words = String(execFileSync('sh', ['-c', `printf '%s\\n' ${command}`]))
+      .trimEnd()
+      .split('\n');
+    expect(await admin(...words)).toMatchObject({ code: 0 });
+    granted.push(
+      words
+        .filter((word) => word !== '--')
+        .slice(3)
+        .join(' '),
+    );
+  }
+  return granted;
+}
+
+class Worker {
+  @LeaderOnly('relay') async relay() {}
+  @LeaderOnly('granted') async granted() {}
+  @CronOnce(YEARLY) report() {}
+  @CronOnce(YEARLY, { name: "-it's $HOME" }) odd() {}
+  @Partitioned('outbox', { count: 2 }) async send() {}
+  @OnConfigChange(['base', 'shop']) changed() {}
+}
+const FEATURES = [{ namespace: 'shop' }, { namespace: 'db', reveal: true }];
+const SETTINGS = ['read config shop', 'reveal config db'];
+const JOBS = ['lock election relay', 'partitions outbox', 'job Worker.report', "job -it's $HOME"];
+
+it.each([
+  { role: 'jobs', features: [], runJobs: true, missing: ['read config shop', ...JOBS] },
+  { role: 'all', features: FEATURES, runJobs: true, missing: [...SETTINGS, ...JOBS] },
+  { role: 'script', features: FEATURES, runJobs: false, missing: SETTINGS },
+])('a failed Nest start prints the commands that let it start: $role', async ({ role, features, runJobs, missing }) => {
+  const { token } = await cluster.issue(role, [
+    { permission: 'read', resource: 'config', name: 'base' },
+    { permission: 'lock', resource: 'election', name: 'granted' },
+  ]);
+  const start = async () => {
+    const imports = [
+      LatchkeyModule.forRoot({ endpoints: [cluster.url], token, runJobs }),
+      LatchkeyModule.forFeature(features),
+    ];
+    return (await Test.createTestingModule({ imports, providers: [Worker] }).compile()).init();
+  };
+  const error = await start().catch((refusal) => refusal);
+  expect(error).toBeInstanceOf(PermissionDeniedError);
+  expect(error.stack).toContain(error.message);
+  expect(await runPrinted(error.message)).toEqual(missing);
+  await (await start()).close();
+});
+
+it('a refused cron, join, runOnce or once names its command, which revoke undoes', async () => {
+  const { token } = await cluster.issue('plain', []);
+  await using client = await connect({ endpoints: [cluster.url], token });
+  const calls = {
+    'job a*': async () => (await client.cron('a*b', YEARLY, String)).stop(),
+    'partitions feeds': async () => (await client.partitions('feeds', { count: 1 }).join(String)).leave(),
+    'once migrate/v1': () => client.runOnce('migrate/v1', () => undefined),
+  };
+  for (const [grant, call] of Object.entries(calls)) {
+    expect(await runPrinted(await call().then(String, String))).toEqual([grant]);
+    await call();
+    const revoked = await admin('--json', 'role', 'revoke', 'plain', ...grant.split(' '));
+    expect(JSON.parse(revoked.stdout).grants).toEqual([]);
+  }
+  const once = () =>
+    run(['once', 'a b', '--', 'echo', 'ran'], { LATCHKEY_ENDPOINTS: cluster.url, LATCHKEY_TOKEN: token });
+  const refused = await once();
+  expect(refused).toMatchObject({ code: 9, stdout: '' });
+  await runPrinted(refused.stderr);
+  expect(await once()).toMatchObject({ code: 0, stdout: 'ran\n' });
+});
+
+it('a shorthand takes one name or pattern', async () => {
+  await cluster.issue('names', []);
+  const grant = (words: string) => admin('role', 'grant', 'names', ...words.split(' '));
+  for (const words of ['job', 'job ', 'once a b', 'partitions a/b']) expect((await grant(words)).code).toBe(2);
+  expect((await grant('partitions a*')).stdout).toContain('write key partitions/a*\n');
+});
