@@ -27,7 +27,7 @@ afterAll(async () => {
 async function clientOf(identity: string, ...grants: string[]) {
   const parsed = grants.map((each) => ({
     permission: each.split(' ')[0],
-    resource: 'config',
+    resource: each.includes('/') ? 'key' : 'config',
     name: each.split(' ')[1],
   }));
   const issued = await cluster.issue(identity, parsed as Grant[]);
@@ -71,6 +71,18 @@ it("an instance's text reaches only callers who may read all that it can", async
   expect(narrow).not.toContain('MARKER');
   expect(narrow.match(/^.*hidden.*$/gm)).toHaveLength(5);
   const wide = await textsFor((await clientOf('wide', 'read base', 'write base', 'read payments')).config('base'));
+  expect(wide.match(/^.*MARKER.*$/gm)).toHaveLength(5);
+});
+
+it('hidden text names the grants on checkpoints and results that the caller lacks', async () => {
+  const jobKeys = ['read partitions/feeds/', 'read once/migrate'];
+  const service = await clientOf('worker', 'read work', 'read cron/report', ...jobKeys);
+  (await service.config('work').live('limits', { validate: quoting(() => 'MARKER') })).on('error', String);
+  const narrow = await textsFor((await clientOf('deploy', 'read work', 'write work')).config('work'));
+  expect(narrow).not.toContain('MARKER');
+  for (const key of ['partitions/feeds/', 'once/migrate'])
+    expect(narrow.split('\n').filter((line) => line.includes(`read key ${key}`))).toHaveLength(5);
+  const wide = await textsFor((await clientOf('owner', 'read work', 'write work', ...jobKeys)).config('work'));
   expect(wide.match(/^.*MARKER.*$/gm)).toHaveLength(5);
 });
 
