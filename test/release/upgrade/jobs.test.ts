@@ -1,0 +1,122 @@
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import * as common from '@nestjs/common';
+import * as core from '@nestjs/core';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { connect, type ConnectOptions, type PartitionContext } from '@latchkey/sdk';
+import * as nest from '../../../apps/sdk/src/nest/index.js';
+import { TestAuthority, tlsVariables } from '../../support/certificates.js';
+import { callCli } from '../../support/in-process-cli.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { RELEASE_0_4 } from './released-build.js';
+
+const ADMIN_TOKEN = 'a1'.repeat(32);
+const EVERY_SECOND = '* * * * * *';
+const released = (path: string) => import(pathToFileURL(join(RELEASE_0_4.root, path)).href);
+const CURRENT = { ...common, ...core, ...nest };
+const OLD: typeof CURRENT = {
+  ...(await released('node_modules/@nestjs/common/index.js')),
+  ...(await released('node_modules/@nestjs/core/index.js')),
+  ...(await released('dist/sdk/apps/sdk/src/nest/index.js')),
+};
+
+const authority = await TestAuthority.create();
+let cluster: ServerCluster;
+let endpoints: string[];
+beforeAll(async () => {
+  const { LATCHKEY_CLIENT_TLS_CA_FILE: _ca, ...tls } = tlsVariables('CLIENT', await authority.node());
+  const settings = { ...tls, LATCHKEY_BOOTSTRAP_TOKEN: ADMIN_TOKEN };
+  cluster = await ServerCluster.prepare({ size: 1, storage: 'memory', settings });
+  cluster.startNode('n1', { entry: RELEASE_0_4.server });
+  endpoints = [cluster.url('n1').replace('http:', 'https:')];
+  vi.stubEnv('LATCHKEY_TOKEN', ADMIN_TOKEN);
+  vi.stubEnv('LATCHKEY_CA', authority.caFile);
+  await vi.waitFor(() => admin('role list'), { timeout: 60_000 });
+});
+afterAll(async () => {
+  await cluster[Symbol.asyncDispose]();
+  authority.remove();
+});
+
+async function admin(words: string): Promise<string> {
+  const { code, stdout, stderr } = await callCli(endpoints, words.split(' '));
+  expect(code, stderr).toBe(0);
+  return stdout.trim();
+}
+
+async function optionsFor(role: string, ...grants: string[]): Promise<ConnectOptions> {
+  await admin(`role create ${role}`);
+  for (const grant of grants) await admin(`role grant ${role} ${grant}`);
+  return { endpoints, tls: { ca: authority.ca }, token: await admin(`token create ${role} --role ${role}`) };
+}
+
+async function startReplica(build: typeof CURRENT, options: ConnectOptions, work: (context: nest.CronContext) => void) {
+  const { CronOnce, LatchkeyModule, Module, NestFactory } = build;
+  class Reports {
+    @CronOnce(EVERY_SECOND, { name: 'report' }) send(context: nest.CronContext) {
+      work(context);
+    }
+  }
+  @Module({ imports: [LatchkeyModule.forRoot(options)], providers: [Reports] })
+  class Application {}
+  const app = await NestFactory.createApplicationContext(Application, { logger: false, abortOnError: false });
+  let closed: Promise<void> | undefined;
+  const stop = () => (closed ??= app.close());
+  onTestFinished(stop);
+  return { stop };
+}
+
+describe('on a 0.4.0 node with TLS', () => {
+  it('replicas of 0.4.0 and of this build run each fire time once, through an upgrade and a rollback', async () => {
+    const options = await optionsFor('old', 'lock lock cron/report', 'read,write key cron/report');
+    const fireTimes: number[] = [];
+    const work = ({ fireTime }: nest.CronContext) => void fireTimes.push(fireTime.getTime());
+    const runs = (count: number) =>
+      expect.poll(() => fireTimes.length).toBeGreaterThanOrEqual(fireTimes.length + count);
+    await using client = await connect(options);
+    const catchingUp = () => client.cron('report', EVERY_SECOND, work, { catchUp: true });
+
+    const old = await startReplica(OLD, options, work);
+    await runs(1);
+    const [plain, current] = [await catchingUp(), await startReplica(CURRENT, options, work)];
+    await runs(3);
+    await Promise.all([old.stop(), plain.stop()]);
+    await runs(1);
+    const rolledBack = await startReplica(OLD, options, work);
+    await current.stop();
+    await runs(1);
+    await rolledBack.stop();
+    // The record of the last run is now older than the claim, which must not look like a missed run.
+    await using _job = await catchingUp();
+    await runs(1);
+    expect(fireTimes).toEqual([...new Set(fireTimes)]);
+  });
+
+  it('cron and runOnce need only their shorthands', async () => {
+    await using client = await connect(await optionsFor('tasks', 'job tick', 'once migrate'));
+    const [tick, migrate] = [vi.fn(), vi.fn(() => 42)];
+    await using _job = await client.cron('tick', EVERY_SECOND, tick, { catchUp: true });
+    const calls = [1, 2].map(() => client.runOnce('migrate/v1', migrate, { forMs: 600_000 }));
+    expect(await Promise.all(calls)).toEqual([42, 42]);
+    expect(migrate).toHaveBeenCalledOnce();
+    await expect.poll(() => tick).toHaveBeenCalled();
+  });
+
+  it('partitions are shared and handed over with their checkpoints, with only their shorthand', async () => {
+    const options = await optionsFor('feeds', 'partitions feeds');
+    await using first = await connect(options);
+    await using second = await connect(options);
+    const checkpoints: unknown[] = [];
+    const handler = async ({ checkpoint, save }: PartitionContext) => {
+      await save('saved');
+      checkpoints.push(checkpoint);
+    };
+    const leaver = await first.partitions('feeds', { count: 4, settleMs: 0 }).join(handler);
+    await expect.poll(() => checkpoints).toHaveLength(4);
+    await using group = await second.partitions('feeds', { count: 4, settleMs: 0, owner: 'second' }).join(handler);
+    await expect.poll(() => checkpoints).toHaveLength(6);
+    await leaver.leave();
+    await expect.poll(() => checkpoints.slice(4)).toEqual(Array(4).fill('saved'));
+    expect(await group.ownerOf('0')).toMatchObject({ owner: 'second' });
+  });
+});
