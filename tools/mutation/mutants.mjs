@@ -1,4 +1,5 @@
 import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
+import { SDK_MUTANTS } from './sdk-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
 
 const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
@@ -11,6 +12,7 @@ const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
  */
 export const MUTANTS = [
   ...EMBEDDED_STORE_MUTANTS,
+  ...SDK_MUTANTS,
   ...SERVER_MUTANTS,
   // ── Raft: terms, votes, elections ────────────────────────────────────────────────────────────────────────────────
   {
