@@ -56,7 +56,9 @@ export class CronScheduler {
     for (let fireMs = firstMs; fireMs !== Infinity; fireMs = this.#nextFireMs(fireMs)) {
       while (Date.now() < fireMs && !stopping.aborted)
         await sleep(Math.min(fireMs - Date.now(), MAX_SLEEP_MS), stopping);
-      if (catchUp) fireMs = latestOrNext(schedule, { afterMs: fireMs - 1, nowMs: Date.now() });
+      // The process may have slept through several fire times.
+      if (catchUp && schedule(fireMs) <= Date.now())
+        fireMs = latestOrNext(schedule, { afterMs: fireMs, nowMs: Date.now() });
       if (!stopping.aborted) await this.#fireWithRetries(fireMs);
       if (stopping.aborted) return this.#misses.flush();
     }

@@ -16,7 +16,7 @@ export function parseSchedule(
   try {
     // croner also takes a Date, for a single run.
     if (!['String', 'Date'].includes(kindOf(expression)) || expression === '')
-      throw new Error(`it is ${expression === '' ? 'empty' : String(expression)}, not a cron expression`);
+      throw new Error(`it is ${expression === '' ? 'empty' : expression}, not a cron expression`);
     // `sloppyRanges` accepts `0/5`. With `no-wildcard`, a list or range of times fires once a day when the clocks change.
     const cron = new Cron(expression, { timezone, sloppyRanges: true, fixedTimeRule: 'no-wildcard' });
     // The library checks the time zone only when it computes a date.

@@ -14,8 +14,8 @@ export type JobLog = {
 };
 
 const STANDARD_ERROR: JobLogger = {
-  warn: (message) => console.warn(`latchkey: ${message}`),
-  error: (message) => console.error(`latchkey: ${message}`),
+  warn: (message) => process.stderr.write(`latchkey: warning: ${message}\n`),
+  error: (message) => process.stderr.write(`latchkey: ${message}\n`),
 };
 
 export function logTo(logger: JobLogger = STANDARD_ERROR): JobLog {
