@@ -6,7 +6,8 @@ import type { HeldEntry } from './held-entry.js';
 /** Until it is cancelled, checks once per session TTL whether the request waits for a lock that its own client holds. */
 export function warnOfSelfWait(request: EntryTarget, held: Iterable<HeldEntry>, clock: Clock, ttlMs: number): Timer {
   const check = (): void => {
-    const wanted = namesOf(request);
+    // Callers of `runOnce` are meant to wait for each other, and it refuses a nested call itself.
+    const wanted = namesOf(request).filter((name) => !name.startsWith('once/'));
     for (const { parts } of held) {
       const name = parts.space === 'locks' ? namesOf(parts).find((each) => wanted.includes(each)) : undefined;
       if (name === undefined) continue;

@@ -9,11 +9,13 @@ async function start() {
 
 it('gives waiting and later callers the result of one long run', async () => {
   const { cluster, a, b } = await start();
+  const warn = vi.spyOn(process, 'emitWarning');
   const migrate = vi.fn<() => Promise<object>>(() => cluster.advanceTime(38_000).then(() => ({ at: new Date(0) })));
   const onSkip = vi.fn<() => void>();
   const results = await Promise.all([a, b, b].map((client) => client.runOnce('m', migrate)));
   results.push(await b.runOnce('m', migrate, { onSkip }));
   expect(results).toEqual(Array.from({ length: 4 }, () => ({ at: '1970-01-01T00:00:00.000Z' })));
+  expect(warn).not.toHaveBeenCalled();
   expect(migrate).toHaveBeenCalledOnce();
   expect(onSkip.mock.calls).toMatchObject([[{ instance: { pid: process.pid }, expiresAt: null }]]);
 });
@@ -34,7 +36,8 @@ it("expires a record by the cluster's clock, and later deletes it", async () => 
   await a.runOnce('mail/kept', () => 0);
   await a.runOnce('mail/1', () => 1, { forMs });
   await cluster.advanceTime(forMs - 100);
-  expect(await b.runOnce('mail/1', () => 2, { forMs })).toBe(1);
+  const impatient = [a, b, b].map((client) => client.runOnce('mail/1', () => 2, { forMs, waitMs: 0 }));
+  expect(await Promise.all(impatient)).toEqual([1, 1, 1]);
   await cluster.advanceTime(200);
   expect(await b.runOnce('mail/1', () => 3, { forMs })).toBe(3);
   await cluster.advanceTime(70_000);

@@ -38,7 +38,7 @@ export type RunOnceOptions = {
   readonly forMs?: number | undefined;
   /** How long to wait while another caller runs the function. Default: no limit. */
   readonly waitMs?: number | undefined;
-  /** Cancels that wait. */
+  /** Cancels that wait. It does not stop a function that has begun. */
   readonly signal?: AbortSignal | undefined;
   /** Is called in place of the function. */
   readonly onSkip?: ((run: RecordedRun) => void) | undefined;
@@ -96,7 +96,16 @@ export class OnceRunner {
     const limits = { ...(waitMs !== undefined && { waitMs }), ...(signal !== undefined && { signal }) };
     for (;;) {
       // Null: the lock was lost before the work began.
-      const record = await exclusiveLock(core, key, {}).run(runLocked, limits);
+      const record = await exclusiveLock(core, key, {})
+        .run(runLocked, limits)
+        .catch(async (error: unknown) => {
+          const isBusy = hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT') && error.details['name'] === key;
+          if (!isBusy || stored === null) throw error;
+          // The holder may only be finding out that the record still counts.
+          const [hold] = await exclusiveLock(core, key, {}).history();
+          if (hold === undefined || hold.acquiredAtMs >= expiryMs(stored, forMs)) throw error;
+          return skip(stored, options);
+        });
       if (record !== null) return record;
     }
   }
