@@ -24,6 +24,12 @@ const HEALTHY: readonly unknown[] = [
   ...[[{ id: 1, status: 'shipped', paid: false, note: null }], { rows: [{ one: 1 }], rowAsArray: false }, { count: 0 }],
   ...[{ status: 200, data: 'hello', config: { decompress: false } }, { statusCode: 204 }, { ok: 1 }],
   ...[{ status: 'UP' }, { status: 'pass' }, { healthy: true }, { db: true }, [{ status: 'fulfilled', value: 'PONG' }]],
+  ...[
+    [{ pg_is_in_recovery: false }],
+    [{ id: 1, colour: 'red', error: 'declined', ready: null }],
+    { id: 1, deleted: false },
+  ],
+  ...[{ rows: [{ status: 'failed', total: 350 }] }, { rows: [{ locked: false }] }, [{ status: 'shipped', count: 3 }]],
 ];
 const UNHEALTHY: readonly unknown[] = [
   ...['DOWN', 'pool exhausted', 0, 503, new Error('full'), ['PONG', false], of(false), { error: 'full' }],
@@ -35,6 +41,19 @@ const UNHEALTHY: readonly unknown[] = [
     [{ status: 'rejected' }],
     [{ status: 'fulfilled', value: false }],
   ],
+  ...[
+    [{ db: { status: 'up' } }, { cache: { status: 'cold' } }],
+    [{ name: 'db', status: 'lagging' }],
+    [{ id: 1, status: 'down' }],
+  ],
+  ...[
+    [
+      { status: 'ok', ms: 1 },
+      { status: 'slow', ms: 900 },
+    ],
+    of({ status: 'ok' }, { status: 'draining' }),
+  ],
+  ...[{ reason: 'pool exhausted' }, { code: 'ECONNREFUSED', message: 'no database' }, { id: 1, ok: false }],
 ];
 
 /** Null stands for the current build. */
@@ -131,6 +150,7 @@ describe.each([
       { ok: true, status: 0 },
       { status: 'degraded', cache: 'down', ready: false },
       { db: { status: 'up', connected: 0 } },
+      { errors: { status: 'up', rate: 0 } },
     ];
     expect(await exceptions(results, 'promoted')).toEqual([]);
   });

@@ -16,6 +16,9 @@ const FLAGS = ['ok', 'healthy', 'up', 'ready', 'alive', 'connected', 'success'].
   `is${name.charAt(0).toUpperCase()}${name.slice(1)}`,
 ]);
 const STATUS_FIELDS = ['status', 'statusCode', 'state', 'health'];
+/** A key, or the name that Postgres gives to an expression. */
+const ROW_COLUMN = /^(_?id|uuid|pg_\w+|\?column\?)$/i;
+const REPORT_FIELD = /^(status|name|service|component|check|code|message|reason|details)$/;
 /** Also ends the search in an object that refers to itself. */
 const MAX_DEPTH = 4;
 
@@ -32,8 +35,18 @@ export function unhealthyResult(value: unknown, depth: number = 0): string | nul
   // Other text may well be an error message.
   if (typeof value === 'string') return HEALTHY.test(value) ? null : `${JSON.stringify(value)} instead of true`;
   if (typeof value !== 'object' || isError(value)) return 'neither true nor a result of Terminus';
-  if (Array.isArray(value)) return firstProblem(value, (item) => unhealthyResult(item, depth + 1));
+  if (Array.isArray(value)) return unhealthyList(value, depth);
   return unhealthyObject(value instanceof Map ? Object.fromEntries(value) : value, depth);
+}
+
+/** A list holds rows, or the results of several checks. A check fails with any status that is not known to be healthy. */
+function unhealthyList(items: readonly unknown[], depth: number): string | null {
+  const areChecks = items.some((item) => item === true || TERMINUS_HEALTHY.includes(Object(item).status));
+  return firstProblem(items, (item) => {
+    const { status } = Object(item);
+    const isFailedCheck = typeof status === 'string' && !HEALTHY.test(status) && (areChecks || isReport(Object(item)));
+    return isFailedCheck ? `the status ${status}` : unhealthyResult(item, depth + 1);
+  });
 }
 
 function unhealthyObject(fields: Fields, depth: number): string | null {
@@ -41,15 +54,21 @@ function unhealthyObject(fields: Fields, depth: number): string | null {
   // These verdicts outrank other fields. But Terminus 10 says `ok` although an indicator has returned `down`.
   if (typeof status === 'string' ? ok !== false && TERMINUS_HEALTHY.includes(status) : ok === true)
     return failingIndicators(details);
-  const denied = FLAGS.find((name) => fields[name] !== undefined && isDenial(fields[name]));
+  if (areIndicators(fields)) return failingIndicators(fields);
+  const denied = FLAGS.find(
+    (name) => fields[name] !== undefined && isDenial(fields[name]) && !(fields[name] === null && isRow(fields)),
+  );
   if (denied !== undefined) return `${denied}: false`;
   if (status === 'fulfilled') return unhealthyResult(value, depth + 1);
   if (isBadStatus(status, depth)) return `the status ${String(status)}`;
   if (isHealthyText(status) || FLAGS.some((name) => fields[name] === true)) return failingIndicators(details);
   const bad = STATUS_FIELDS.find((name) => isBadStatus(fields[name], depth));
   if (bad !== undefined) return `the status ${String(fields[bad])}`;
+  if (depth > 0 && isRow(fields)) return null;
   if (['error', 'errors', 'err'].some((name) => hasContent(fields[name]))) return 'an error';
-  if (Array.isArray(rows)) return failingPart('rows', rows, depth);
+  if (Array.isArray(rows)) return firstProblem(rows, (row) => failingRow(Object(row)));
+  // As in `pool.isUp || { reason: 'exhausted' }`.
+  if (depth === 0 && status === undefined && isComplaint(fields)) return 'a message instead of true';
   // The other fields of an HTTP response describe its request and connection.
   if (typeof (fields['statusCode'] ?? status) === 'number')
     return failingPart('body', fields['data'] ?? fields['body'], depth);
@@ -57,9 +76,27 @@ function unhealthyObject(fields: Fields, depth: number): string | null {
   return indicators ?? (isPlain(fields) ? failingParts(fields, depth) : null);
 }
 
+/** The columns of a row are data, unless the query names one as a verdict. */
+function failingRow(row: Fields): string | null {
+  const denied = FLAGS.find((name) => row[name] === false || row[name] === 0);
+  return denied === undefined ? null : `${denied}: false`;
+}
+
+function areIndicators(fields: Fields): boolean {
+  const parts = isPlain(fields) ? Object.values(fields) : [];
+  return parts.length > 0 && parts.every((part) => typeof Object(part).status === 'string');
+}
+
+const isRow = (fields: Fields): boolean => isPlain(fields) && Object.keys(fields).some((name) => ROW_COLUMN.test(name));
+const isReport = (fields: Fields): boolean => Object.keys(fields).every((name) => REPORT_FIELD.test(name));
+const isComplaint = (fields: Fields): boolean =>
+  hasContent(fields['reason'] ?? fields['message']) &&
+  isReport(fields) &&
+  !Object.values(fields).some((each) => isHealthyText(each) || each === 200);
+
 /** In `{ db: true, cache: false }`, false is a verdict. In a row that has other values too, it is data. */
 function failingParts(fields: Fields, depth: number): string | null {
-  const isVerdict = depth === 0 || Object.values(fields).every((each) => typeof each === 'boolean');
+  const isVerdict = (depth === 0 && !isRow(fields)) || Object.values(fields).every((each) => typeof each === 'boolean');
   return firstProblem(Object.entries(fields), ([name, part]) =>
     part === false && isVerdict ? `${name}: false` : failingPart(name, part, depth),
   );
