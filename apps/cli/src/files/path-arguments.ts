@@ -5,8 +5,12 @@ import type { Command } from 'commander';
 import { usageError } from '../cli-error.js';
 import type { Output } from '../output/output.js';
 
-/** `/dev/stdin` cannot be opened if standard input is a socket, as under ssh or Node's `spawn`. */
-export const isStdin = (path: string): boolean => ['-', '/dev/stdin', '/dev/fd/0'].includes(path);
+/**
+ * Whether to read descriptor 0. `/dev/stdin` cannot be opened if it is a socket, as under ssh or Node's `spawn`. A redirected file is
+ * opened by name, so that each reader starts at its beginning.
+ */
+export const isStdin = (path: string): boolean =>
+  path === '-' || (['/dev/stdin', '/dev/fd/0'].includes(path) && !fstatSync(0).isFile());
 
 export function isStdout(path: string): boolean {
   if (['-', '/dev/stdout', '/dev/fd/1'].includes(path)) return true;
