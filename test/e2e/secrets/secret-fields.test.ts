@@ -108,6 +108,19 @@ describe('an object with a field that is stored as a secret', () => {
     expect(await valuesOf(config)).toEqual({ db: { host: 'b', password: 'unset' }, 'db/password': PASSWORD });
   });
 
+  it.each([{}, { 'db/password': 'old' }])(
+    'masks a required field that has no stored value, beside %j',
+    async (secrets) => {
+      const config = await namespaceWith({}, secrets);
+      await config.setSchema('db', { required: ['password'] });
+      await config.apply([
+        { key: 'db', value: DB },
+        { key: 'db/password', value: PASSWORD, ...SECRET },
+      ]);
+      expect(await valuesOf(config)).toEqual({ db: { host: 'b', password: SECRET_MASK }, 'db/password': PASSWORD });
+    },
+  );
+
   it('does not replace the secret when it is rolled back', async () => {
     const config = await namespaceWith({}, {});
     const { revision } = await config.set('db', DB);

@@ -1,7 +1,8 @@
-import { isSameJson, SECRET_PLACEHOLDER } from '@latchkey/config/jobs';
+import { isSameJson, SECRET_PLACEHOLDER, settingJson } from '@latchkey/config/jobs';
 import { SECRET_MASK } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, type StateReader } from '@latchkey/state-machine';
+import { textOfBytes } from '../wire/key-text.js';
 import { WireError } from '../wire/wire-error.js';
 import { fieldsAt, jsonBytes, mayHaveFields, parsedObject, SecretKeys } from './secret-fields.js';
 import type { SecretSealer } from './secret-sealer.js';
@@ -85,6 +86,26 @@ function isFieldOfSecret(context: Context, key: string): boolean {
   });
 }
 
+/**
+ * Whether the request creates the secret with another value than the field has. The field then stays, as if the object had been
+ * written first. Without it, the next write of the same object would replace the secret.
+ */
+function isStandIn({ named, secrets }: Context, key: string, field: unknown): boolean {
+  const value = named.get(key)?.value ?? null;
+  return value !== null && !isSecretValue(value) && !secrets.isStored(key) && !isSameJson(field, settingJson(value));
+}
+
+/** The fields that the schemas require, at any depth. */
+function requiredNames(schemas: readonly { readonly schema: string }[]): ReadonlySet<unknown> {
+  const names = new Set<unknown>();
+  for (const { schema } of schemas)
+    JSON.parse(textOfBytes(schema), (keyword, value: unknown) => {
+      if (keyword === 'required' && Array.isArray(value)) for (const name of value) names.add(name);
+      return value;
+    });
+  return names;
+}
+
 function separateFields(context: Context, write: Rewrite, below: ReadonlySet<string>): void {
   const { reader, secrets, named, rewrites, separated, isSwept } = context;
   const keys = new Set([...below].filter((key) => !isEnded(context, key)));
@@ -92,18 +113,20 @@ function separateFields(context: Context, write: Rewrite, below: ReadonlySet<str
   const object = parsedObject(write.value);
   const storedFields = fieldsAt(write.key, parsedObject(secrets.valueAt(write.key)), keys);
   const stored = new Map(storedFields.map(({ key, holder, name }) => [key, holder[name]]));
-  const hasSchema = reader.configSchemas.covering(secrets.wholeKey(write.key)).length > 0;
+  const schemas = reader.configSchemas.covering(secrets.wholeKey(write.key));
   const fields = fieldsAt(write.key, object, keys).filter(({ key, holder, name }) => {
-    if (holder[name] === null || holder[name] === '') return false;
+    if (holder[name] === null || holder[name] === '' || isStandIn(context, key, holder[name])) return false;
     // An object that was read and written back has its overridden field. That must not undo a rotation of the secret.
     return !isSameJson(holder[name], stored.get(key)) || (isSwept(key) && !named.has(key));
   });
+  const required = requiredNames(fields.length === 0 ? [] : schemas);
   for (const { key, holder, name } of fields) {
     const isMask = holder[name] === SECRET_MASK || holder[name] === SECRET_PLACEHOLDER;
     if (!isMask && !named.has(key)) rewrites.set(key, { key, value: jsonBytes(holder[name]), secret: true });
     separated.add(key);
     // The schema may require the field.
-    if (hasSchema && stored.has(key)) holder[name] = stored.get(key);
+    if (schemas.length > 0 && stored.has(key)) holder[name] = stored.get(key);
+    else if (required.has(name) && typeof holder[name] === 'string') holder[name] = SECRET_MASK;
     else Reflect.deleteProperty(holder, name);
   }
   if (fields.length > 0) rewrites.set(write.key, { key: write.key, value: jsonBytes(object) });

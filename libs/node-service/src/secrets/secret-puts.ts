@@ -1,6 +1,13 @@
 // Keeps secrets in the key-value commands, which a plain `set` also uses.
 import type { Steps } from '@latchkey/scheduler';
-import { CONFIG_PREFIX, key as toKey, type Command, type Operation, type Outcome } from '@latchkey/state-machine';
+import {
+  CONFIG_PREFIX,
+  isSingleKey,
+  key as toKey,
+  type Command,
+  type Operation,
+  type Outcome,
+} from '@latchkey/state-machine';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
 import { keepSecrets, type SecretParts } from './keep-secrets.js';
@@ -12,20 +19,33 @@ type Written = Extract<Outcome, { readonly type: 'put' | 'transaction' }>;
 /**
  * A put that must also write secrets becomes a transaction that starts with it. Returns the same object if nothing changes.
  * @param requestId makes every attempt of a request the same command
+ * @param deleted the settings that the enclosing branches of a transaction delete by name
  * @throws WireError
  */
-export function* withSecretPuts(parts: SecretParts, operation: Write, requestId?: string): Steps<Write> {
+export function* withSecretPuts(
+  parts: SecretParts,
+  operation: Write,
+  requestId?: string,
+  deleted: readonly string[] = [],
+): Steps<Write> {
   if (operation.type === 'transaction') {
     const given = [...operation.success, ...operation.failure];
     const all: Operation[] = [];
-    for (const each of given) all.push(each.type === 'range' ? each : yield* withSecretPuts(parts, each, requestId));
+    for (const branch of [operation.success, operation.failure]) {
+      const ended = [...deleted, ...branch.flatMap(deletedSetting)];
+      for (const each of branch)
+        all.push(each.type === 'range' ? each : yield* withSecretPuts(parts, each, requestId, ended));
+    }
     if (all.every((each, index) => each === given[index])) return operation;
     const { length } = operation.success;
     return { ...operation, success: all.slice(0, length), failure: all.slice(length) };
   }
   if (operation.type !== 'put' || operation.keepValue || !operation.key.startsWith(CONFIG_PREFIX)) return operation;
   const name = textOfBytes(operation.key.slice(CONFIG_PREFIX.length));
-  const { rewrites } = yield* keepSecrets(parts, CONFIG_PREFIX, [{ key: name, value: operation.value }]);
+  const { rewrites } = yield* keepSecrets(parts, CONFIG_PREFIX, [
+    { key: name, value: operation.value },
+    ...deleted.map((key) => ({ key, value: null })),
+  ]);
   let own = operation;
   const added: Operation[] = [];
   for (const rewrite of rewrites.values()) {
@@ -42,6 +62,11 @@ export function* withSecretPuts(parts: SecretParts, operation: Write, requestId?
   }
   return added.length === 0 ? own : { type: 'transaction', comparisons: [], success: [own, ...added], failure: [] };
 }
+
+const deletedSetting = (operation: Operation): readonly string[] =>
+  operation.type === 'delete' && isSingleKey(operation.range) && operation.range.start.startsWith(CONFIG_PREFIX)
+    ? [textOfBytes(operation.range.start.slice(CONFIG_PREFIX.length))]
+    : [];
 
 /** Turns the outcome of such a transaction back into that of the put which the client sent. */
 export function outcomeAsSent(sent: Command | Operation | undefined, outcome: Written): Written {

@@ -81,7 +81,7 @@ export class SecretWrites {
     const { prefix } = command;
     const given = command.writes.map(({ name, value, plainSecret, replacesSecret }: PendingWrite) => ({
       key: textOfBytes((prefix + name).slice(CONFIG_PREFIX.length)),
-      value,
+      value: plainSecret ?? value,
       secret: plainSecret !== undefined || (replacesSecret === true ? false : undefined),
     }));
     const { rewrites } = yield* keepSecrets(parts, CONFIG_PREFIX, given);

@@ -23,6 +23,7 @@ export function withSecretsKept(settings: Settings, named: Writes, isSwept: (key
       const field = fieldOf(setting, key, below);
       const isAsStored = field === fieldOf(settings.get(key), key, below);
       if (typeof field !== 'string' || (isAsStored && (named.has(below) || !isSwept(below)))) continue;
+      if (settings.get(below)?.secret !== true && named.get(below)?.value !== field) continue;
       if (!named.has(below)) writes.set(below, { value: field, secret: true });
       const value: Value = JSON.parse(
         JSON.stringify(withValue(writes.get(key)?.value, below.slice(key.length + 1), undefined)),

@@ -1,0 +1,116 @@
+// Programs and scripts that were written for 0.4.0. Each runs on that release, and on the current build.
+import { randomUUID } from 'node:crypto';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import * as currentSdk from '@latchkey/sdk';
+import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
+import { CLI_ENTRY } from '../../support/cli.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { importReleasedSdk, RELEASE_0_4 } from './released-build.js';
+
+const BUILDS = [
+  {
+    version: '0.4.0',
+    sdk: await importReleasedSdk(RELEASE_0_4),
+    cli: RELEASE_0_4.cli,
+    node: { entry: RELEASE_0_4.server },
+  },
+  { version: 'the current build', sdk: currentSdk, cli: CLI_ENTRY, node: {} },
+];
+const PASSWORD = 'correct-horse-battery';
+const SECRET = { key: 'db/password', value: PASSWORD, secret: true };
+const DB = { host: 'a', password: PASSWORD };
+
+describe.each(BUILDS)('a program of 0.4.0, on $version', ({ sdk, cli, node }) => {
+  let cluster: ServerCluster;
+  let client: currentSdk.Latchkey;
+  beforeAll(async () => {
+    cluster = await ServerCluster.prepare({ size: 1, storage: 'memory' });
+    cluster.startNode('n1', { ...node, settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() } });
+    await cluster.leader();
+    client = await sdk.connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000, requestTimeoutMs: 60_000 });
+    await vi.waitFor(() => client.config('any').plan([SECRET]), 60_000);
+  });
+  afterAll(async () => {
+    await client?.close();
+    await cluster[Symbol.asyncDispose]();
+  });
+
+  const valuesOf = async (config: currentSdk.ConfigClient): Promise<object> =>
+    Object.fromEntries((await config.getAll('', { reveal: true })).map(({ key, value }) => [key, value]));
+
+  it.each([
+    ['a stand-in', 'set-as-a-secret', {}],
+    ['a stand-in of the least length', 'set-as-a-secret', { minLength: 12 }],
+    ['the mask', '********', {}],
+  ])('stores an object with %s for a secret that its schema requires', async (_name, password, rules) => {
+    const config = client.config(randomUUID());
+    await config.setSchema('db', {
+      required: ['host', 'password'],
+      properties: { password: { type: 'string', ...rules } },
+    });
+    await config.apply([{ key: 'db', value: { host: 'a', password } }, SECRET]);
+    await config.set('db', { host: 'b', password });
+    expect(await valuesOf(config)).toMatchObject({ db: { host: 'b' }, 'db/password': PASSWORD });
+  });
+
+  it('keeps its secret when it imports a stand-in again', async () => {
+    const config = client.config(randomUUID());
+    const db = { host: 'a', password: 'set-as-a-secret' };
+    await config.apply([{ key: 'db', value: db }, SECRET]);
+    await config.import(JSON.stringify({ db }), { format: 'json' });
+    expect(await valuesOf(config)).toMatchObject({ 'db/password': PASSWORD });
+  });
+
+  it.each(['********', PASSWORD])(
+    'stores a secret, and then an object whose schema requires it, as %s',
+    async (password) => {
+      const config = client.config(randomUUID());
+      await config.setSchema('db', { required: ['password'] });
+      await config.apply([SECRET]);
+      await config.set('db', { host: 'a', password });
+      expect(await valuesOf(config)).toMatchObject({ db: { host: 'a' }, 'db/password': PASSWORD });
+    },
+  );
+
+  it('rolls back to an object with an overridden field', async () => {
+    const config = client.config(randomUUID());
+    await config.set('db', { host: 'a', password: 'unset' });
+    const { revision } = await config.apply([SECRET]);
+    const before = await valuesOf(config);
+    for (const back of [
+      () => config.undo(),
+      () => config.rollbackAll({ toRevision: revision }),
+      () => config.rollback('db', { toRevision: revision }),
+    ]) {
+      await config.set('db', { host: 'b' });
+      await back();
+      expect(await valuesOf(config)).toEqual(before);
+    }
+  });
+
+  it('ends a secret in a transaction', async () => {
+    const config = client.config(randomUUID());
+    const db = `config/${config.namespace}/db`;
+    await config.apply([SECRET]);
+    await client.kv
+      .txn()
+      .then(sdk.operation.delete(`${db}/password`), sdk.operation.put(db, JSON.stringify(DB)))
+      .commit();
+    expect(await valuesOf(config)).toEqual({ db: DB });
+  });
+
+  it('runs two commands that read a redirected token file as /dev/stdin', async () => {
+    const script = '{ "$@" && "$@"; } < token';
+    const cwd = mkdtempSync(join(tmpdir(), 'latchkey-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    writeFileSync(join(cwd, 'token'), 'unchecked');
+    const command = [process.execPath, cli, 'status', '--endpoints', cluster.url('n1'), '--token-file', '/dev/stdin'];
+    const { stdout } = await promisify(execFile)('sh', ['-c', script, 'sh', ...command], { cwd });
+    expect(stdout).toContain('n1');
+  });
+});
