@@ -33,11 +33,15 @@ const checkOptions = optionCheck<CronOptions>('cron', { timeZone: true, catchUp:
 /** The jobs of `latchkey.cron`. */
 export class CronJobs {
   readonly #names = new Set<string>();
+  /** Not enumerable: the cycle would make `JSON.stringify` throw for any object that holds the client. */
+  readonly #client: CronHost['client'];
 
   constructor(
-    private readonly client: CronHost['client'],
+    client: CronHost['client'],
     private readonly core: ClientCore,
-  ) {}
+  ) {
+    this.#client = client;
+  }
 
   async start(
     name: string,
@@ -45,7 +49,7 @@ export class CronJobs {
     work: (context: CronContext) => unknown,
     options: CronOptions,
   ): Promise<CronJob> {
-    const { client, core } = this;
+    const { core } = this;
     checkOptions(options);
     this.#check(name, work);
     const { timeZone = 'UTC' } = options;
@@ -60,7 +64,7 @@ export class CronJobs {
     const life = childController(core.closing);
     const stopping = life.signal;
     const scheduler = new CronScheduler(
-      { client, log, stopping, problems: new Problems(stopping, log), areProvidersUp: true },
+      { client: this.#client, log, stopping, problems: new Problems(stopping, log), areProvidersUp: true },
       job,
     );
     let running = Promise.resolve();
