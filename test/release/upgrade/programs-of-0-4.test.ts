@@ -1,14 +1,16 @@
 // Programs and scripts that were written for 0.4.0. Each runs on that release, and on the current build.
 import { randomUUID } from 'node:crypto';
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as currentSdk from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
-import { CLI_ENTRY } from '../../support/cli.js';
+import { CLI_ENTRY, runCli } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_4 } from './released-build.js';
 
@@ -104,6 +106,11 @@ describe.each(BUILDS)('a program of 0.4.0, on $version', ({ sdk, cli, node }) =>
     expect(await valuesOf(config)).toEqual({ db: DB });
   });
 
+  it('logs an object that holds its client as JSON', async () => {
+    await using latchkey = await sdk.connect({ endpoints: cluster.endpoints });
+    expect(JSON.parse(JSON.stringify({ order: 7, latchkey }))).toMatchObject({ order: 7 });
+  });
+
   it('runs two commands that read a redirected token file as /dev/stdin', async () => {
     const script = '{ "$@" && "$@"; } < token';
     const cwd = mkdtempSync(join(tmpdir(), 'latchkey-'));
@@ -112,5 +119,16 @@ describe.each(BUILDS)('a program of 0.4.0, on $version', ({ sdk, cli, node }) =>
     const command = [process.execPath, cli, 'status', '--endpoints', cluster.url('n1'), '--token-file', '/dev/stdin'];
     const { stdout } = await promisify(execFile)('sh', ['-c', script, 'sh', ...command], { cwd });
     expect(stdout).toContain('n1');
+  });
+
+  it('stops its only voter, whose learners have never started', async () => {
+    for (const id of ['n2', 'n3']) {
+      const absent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+      onTestFinished(() => void absent.close());
+      await once(absent, 'listening');
+      const url = `http://127.0.0.1:${(absent.address() as AddressInfo).port}`;
+      expect(await runCli(cluster.endpoints, ['member', 'add', id, url], cli)).toMatchObject({ code: 0 });
+    }
+    expect(await runCli(cluster.endpoints, ['wait-safe-to-stop', '--timeout', '20s'], cli)).toMatchObject({ code: 0 });
   });
 });

@@ -81,7 +81,10 @@ export class SafeStop {
           report.status.commitIndex >= commitIndex &&
           !areVoters(membership.voters, report.status.members),
       );
-    const rejoining = members.filter(mayBeRejoining).map(({ id }) => id);
+    // Taking a vote away needs a majority, so lost stores never leave a single voter. Its absent learners are new ones.
+    const rejoining = members
+      .filter((member) => mayBeRejoining(member) && (member.connected || voters.length > 1))
+      .map(({ id }) => id);
     const situation = { nodeId, hasLeader: leaderId !== null, isChangingMembers, voters, rejoining, takeTurns };
     const { safe, reason, isFutile, mayPass } = stopVerdict(situation);
     const nowMs = clock.nowMs();
