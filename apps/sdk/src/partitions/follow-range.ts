@@ -17,6 +17,8 @@ export async function followRange(
   step: (records: readonly WireRecord[]) => unknown,
 ): Promise<void> {
   let snapshot = await readSnapshot(requests, range);
+  // The wakeup may belong to the next session's call by now.
+  if (signal.aborted) return;
   const subscription = watches.subscribe({ range, fromRevision: snapshot.revision + 1, signal });
   let isWatching = true;
   let wake = (): void => undefined;
