@@ -1,5 +1,6 @@
 import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
 import { SDK_MUTANTS } from './sdk-mutants.mjs';
+import { JOB_MUTANTS } from './job-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
 
 const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
@@ -13,6 +14,7 @@ const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
 export const MUTANTS = [
   ...EMBEDDED_STORE_MUTANTS,
   ...SDK_MUTANTS,
+  ...JOB_MUTANTS,
   ...SERVER_MUTANTS,
   // ── Raft: terms, votes, elections ────────────────────────────────────────────────────────────────────────────────
   {

@@ -153,6 +153,17 @@ describe('a handler', () => {
     expect(shares(a, b)).toEqual([2, 0]);
   });
 
+  it('keeps its lock until a save that waits behind another is stored', async () => {
+    const { client, group } = await join({ count: 1 }, async ({ signal, save }) => {
+      await whenAborted(signal);
+      void save(1);
+      await Promise.resolve();
+      save(2).catch(() => undefined);
+    });
+    await group.leave();
+    expect((await client.kv.get('partitions/g/state/0'))?.json()).toBe(2);
+  });
+
   it('cannot save once the cluster has taken its lock, although it does not know yet', async () => {
     const { client, calls } = await join({ count: 2 });
     const forced = client.kv.delete({ prefix: 'locks/partitions/g/0/' });
