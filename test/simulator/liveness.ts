@@ -15,6 +15,8 @@ const STORE_RELOAD_PAUSE_MS = 2_000;
 /** The time to detect a silently broken connection and open a new one. */
 const RECONNECT_MS = 3_500;
 const CONVERGENCE_MS = 60_000;
+/** The owner of a partition whose last owners crashed delays its start by up to five minutes. */
+const GROUP_CONVERGENCE_MS = CONVERGENCE_MS + 300_000;
 const SERVE_AGAIN_MS = 1_000;
 /** Clients give up after ten seconds. */
 const DRAIN_MS = 15_000;
@@ -129,6 +131,8 @@ async function checkConvergence(world: World, workload: Workload): Promise<void>
   await world.runUntil(world.nowMs + SERVE_AGAIN_MS);
   await checkWatchersProgress(world);
   await withinConvergence(world, 'the fleet did not settle', () => workload.fleet?.whatIsUnsettled() ?? null);
+  const unsettled = (): string | null => workload.group?.whatIsUnsettled() ?? null;
+  await withinConvergence(world, 'the partitions did not settle', unsettled, GROUP_CONVERGENCE_MS);
   if (world.violation !== null) return;
   workload.end();
   await world.runUntil(world.nowMs + DRAIN_MS, () => workload.runningCount === 0);
@@ -211,13 +215,13 @@ async function withinConvergence(
   world: World,
   otherwise: string,
   differs: (world: World) => string | null = whatDiffers,
+  allowedMs: number = CONVERGENCE_MS,
 ): Promise<void> {
-  const deadlineMs = world.nowMs + CONVERGENCE_MS;
+  const deadlineMs = world.nowMs + allowedMs;
   while (world.violation === null) {
     const difference = differs(world);
     if (difference === null) return;
-    if (world.nowMs >= deadlineMs)
-      return reportViolation(world, `${otherwise} within ${CONVERGENCE_MS} ms: ${difference}`);
+    if (world.nowMs >= deadlineMs) return reportViolation(world, `${otherwise} within ${allowedMs} ms: ${difference}`);
     await world.runUntil(world.nowMs + CONVERGENCE_POLL_MS);
   }
 }

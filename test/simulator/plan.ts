@@ -71,6 +71,7 @@ export const PROFILES = [
   'membership',
   'secure',
   'fleet',
+  'partitions',
 ] as const;
 export type Profile = (typeof PROFILES)[number];
 
@@ -84,6 +85,8 @@ const CLASSES_OF: Readonly<Record<Profile, readonly FaultClass[]>> = {
   // With a bootstrap token.
   secure: FAULT_CLASSES,
   fleet: SWARM_CLASSES,
+  // Bursts of other writes would take most of the time.
+  partitions: SWARM_CLASSES.filter((name) => name !== 'burst'),
   calm: [],
   benchmark: [],
   network: [
@@ -200,6 +203,7 @@ const BENCHMARK_OPERATIONS_PER_SECOND = 50;
 const BENCHMARK_CLIENTS = 10;
 /** One client keeps the leader committing; the time goes to roll-outs. */
 const BESIDE_A_FLEET = { clientCount: 1, lockClientCount: 0, thinkMs: 50 };
+const BESIDE_A_GROUP = { nodeCount: 3, clientCount: 1, lockClientCount: 0, thinkMs: 500 };
 
 /** Each class is on with probability one half, with an intensity of its own (swarm testing). */
 export function planFor({
@@ -238,6 +242,7 @@ export function planFor({
   };
   const plan = { seed, profile, safetyMs: seconds * 1_000, ...drawn, faults, hasLyingDisks, without, including };
   if (profile === 'fleet') return { ...plan, ...BESIDE_A_FLEET };
+  if (profile === 'partitions') return { ...plan, ...BESIDE_A_GROUP };
   return profile === 'benchmark' ? { ...plan, ...benchmark() } : plan;
 }
 

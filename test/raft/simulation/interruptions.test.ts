@@ -40,8 +40,8 @@ function followEntries(onInterrupted: () => void) {
 
 it.for(PROFILES)('the profile %s interrupts reads, watches and applies', async (profile) => {
   const missing = new Set(['reads', 'watches', 'applies']);
-  // Its only reads are of single keys, which take one step.
-  if (profile === 'benchmark') missing.delete('reads');
+  // These read only single keys and the current revision, which takes one step.
+  if (profile === 'benchmark' || profile === 'partitions') missing.delete('reads');
   followJobs(ReadRequests.prototype, 'steps', () => missing.delete('reads'));
   followJobs(Delivery.prototype, 'deliverAll', () => missing.delete('watches'));
   followEntries(() => missing.delete('applies'));

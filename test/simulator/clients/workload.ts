@@ -3,6 +3,7 @@ import { Fleet } from '../fleet/fleet.js';
 import type { NewClient } from '../fleet/fleet-world.js';
 import type { ClientBeliefs, LockBelief, SessionBelief } from '../invariants/client-beliefs.js';
 import { UNIQUE_VALUES_PREFIX } from '../invariants/effect-once.js';
+import { Group } from '../partitions/group.js';
 import { CommittedState } from '../scenarios/committed-state.js';
 import { ScenarioClient } from '../scenarios/scenario-client.js';
 import type { OperationCounts } from '../scenarios/scenario-run.js';
@@ -37,6 +38,7 @@ export class Workload implements ClientBeliefs {
   readonly history = new HistoryRecorder();
   readonly checkedOperations: OperationCounts = {};
   readonly fleet: Fleet | null;
+  readonly group: Group | null;
   grantCount = 0;
   /** Clients that have not ended yet. */
   runningCount = 0;
@@ -64,10 +66,12 @@ export class Workload implements ClientBeliefs {
     const state = new CommittedState();
     const newClient: NewClient = (name, number, options) => this.sdkClient(name, number, options);
     this.fleet = plan.profile === 'fleet' ? new Fleet(this.context, state, newClient) : null;
+    this.group = plan.profile === 'partitions' ? new Group(this.context, newClient) : null;
     world.onCommitted = (result, reader, term) => {
       this.history.applied(result.revisions);
       state.applied(result);
       this.fleet?.committed(result, reader, term);
+      this.group?.committed(result);
     };
     const scenarios = {
       world,
@@ -77,7 +81,7 @@ export class Workload implements ClientBeliefs {
       counts: this.checkedOperations,
     };
     // These profiles have loads of their own.
-    const scenarioNames = plan.profile === 'benchmark' || plan.profile === 'fleet' ? [] : ['s1', 's2'];
+    const scenarioNames = ['benchmark', 'fleet', 'partitions'].includes(plan.profile) ? [] : ['s1', 's2'];
     this.scenarioClients = scenarioNames.map((name) => new ScenarioClient(scenarios, name));
     world.beliefs = this;
     const numbers = (count: number, first: number) => Array.from({ length: count }, (_, position) => first + position);
@@ -98,6 +102,7 @@ export class Workload implements ClientBeliefs {
       ...this.watchers,
       ...this.scenarioClients,
       ...(this.fleet === null ? [] : [this.fleet]),
+      ...(this.group === null ? [] : [this.group]),
       reader,
     ]) {
       this.runningCount += 1;
