@@ -30,7 +30,9 @@ describe('npm run demo', () => {
   it('passes on the embedded store on a machine without Postgres, on chosen ports', async () => {
     const [port] = await freePorts(6);
     const printed = await runDemo(WITHOUT_POSTGRES, [`--client-port=${port + 3}`, `--peer-port=${port}`]);
-    expect(printed).toMatch(/the nodes use the embedded store.*Every claim holds/s);
+    expect(printed).toMatch(
+      /the nodes use the embedded store.*w5 has joined.*killed w1.*w2 3, w3 3, w4 3, w5 3.*Every claim holds/s,
+    );
     expect(printed).toContain(`http://127.0.0.1:${port + 3}/ui/`);
   });
 });

@@ -14,12 +14,11 @@ export const DEMO = {
   secondBatchSize: 12,
   /** It would stop all work. The workers' validator refuses it. */
   badBatchSize: 0,
-  /** Every worker looks at this many open orders per order it takes; the smaller, the more they get in each other's way. */
-  overlap: 3,
-  /** When what happens, as a part of the orders done. */
-  killLeaderAt: 0.12,
-  stopWorkerAt: 0.2,
-  changeConfigAt: 0.5,
+  partitions: 12,
+  /** Short, so that a new worker gets its share while one watches. */
+  settleMs: 1_000,
+  /** The orders arrive in this many parts, one for each event, so that every event meets work on any machine. */
+  waves: 5,
   probeIntervalMs: 10,
   /** A run that takes longer than this is given up as stuck. */
   limitMs: 120_000,
@@ -30,3 +29,4 @@ export const ORDERS = { seed: 20_260_117, count: 3_000, minHandlingMs: 20, maxHa
 
 export const CONFIG_NAMESPACE = 'workers';
 export const CONFIG_KEY = 'batchSize';
+export const GROUP = 'orders';

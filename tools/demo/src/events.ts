@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RolloutAbortedError, type Latchkey } from '@latchkey/sdk';
 import type { DemoCluster } from './child-programs.js';
-import { CONFIG_KEY, CONFIG_NAMESPACE, DEMO } from './config.js';
+import { CONFIG_KEY, CONFIG_NAMESPACE, DEMO, ORDERS } from './config.js';
 import type { Claim, Expectation } from './check.js';
 import type { OrdersStore } from './orders-store.js';
 import type { ProbeWriter } from './probe-writer.js';
@@ -15,7 +15,9 @@ export type Stage = {
   readonly latchkey: Latchkey;
   readonly table: OrdersStore;
   readonly probe: ProbeWriter;
-  readonly workers: readonly WorkerProcess[];
+  /** Those that are alive. */
+  readonly workers: WorkerProcess[];
+  readonly startWorker: () => Promise<WorkerProcess>;
   readonly report: DemoReport;
   /** Aborts when the demo is over, for whatever reason. */
   readonly signal: AbortSignal;
@@ -28,8 +30,13 @@ export async function waitUntil(condition: () => boolean | Promise<boolean>, sig
   }
 }
 
-export async function waitForProgress({ table, signal }: Stage, part: number, orders: number): Promise<void> {
-  await waitUntil(async () => (await table.processedCount()) >= part * orders, signal);
+/** Lets the orders arrive up to the end of this wave, counted from 1. */
+export function sendWave({ workers }: Stage, wave: number): void {
+  for (const worker of workers) worker.send({ type: 'arrived', count: (ORDERS.count * wave) / DEMO.waves });
+}
+
+export async function waitForProgress({ table, signal }: Stage, waves: number): Promise<void> {
+  await waitUntil(async () => (await table.processedCount()) >= (ORDERS.count * waves) / DEMO.waves, signal);
 }
 
 /** As the node answers that this client is connected to; null when it knows none. */
@@ -91,20 +98,22 @@ export async function stopWorkerThatHoldsALock(
   const { orderId, fencingToken } = await holding;
   worker.signal('SIGSTOP');
   const stoppedAt = performance.now();
-  report.step(`stopped ${worker.name} (SIGSTOP) while it holds the lock of ${orderId}, fencing token ${fencingToken}`);
+  report.step(
+    `stopped ${worker.name} (SIGSTOP) while it owns the partition of ${orderId}, fencing token ${fencingToken}`,
+  );
   const lateWrite = worker.next('lateWrite');
   worker.send({ type: 'goOn' });
   await waitUntil(() => table.isProcessed(orderId), signal);
   const tookOverMs = Math.round(performance.now() - stoppedAt);
   report.step(
-    `its lock expired (session TTL ${DEMO.sessionTtlMs} ms), and after ${tookOverMs} ms another worker had done ${orderId}`,
+    `its partitions moved (session TTL ${DEMO.sessionTtlMs} ms), and after ${tookOverMs} ms another worker had done ${orderId}`,
   );
   // The TTL counts from the last renewal, so the lock may be free a little sooner than this.
   await delay(Math.max(0, DEMO.stoppedMs - tookOverMs));
   const stoppedMs = Math.round(performance.now() - stoppedAt);
   worker.signal('SIGCONT');
   const { outcome, knewLockWasLost } = await lateWrite;
-  const knowledge = knewLockWasLost ? 'its lock.signal had aborted' : 'it did not know yet that its lock was gone';
+  const knowledge = knewLockWasLost ? 'its signal had aborted' : 'it did not know yet that its lock was gone';
   report.step(`resumed ${worker.name} (SIGCONT) after ${stoppedMs} ms: its late write was ${outcome} (${knowledge})`);
   return { worker: worker.name, orderId, fencingToken };
 }

@@ -3,12 +3,13 @@ import { pathToFileURL } from 'node:url';
 import { connect } from '@latchkey/sdk';
 import { checkRecord, type Claim, type Expectation } from './check.js';
 import { startCluster, startOrdersDatabase, type DemoCluster } from './child-programs.js';
-import { CONFIG_KEY, CONFIG_NAMESPACE, DEMO } from './config.js';
+import { CONFIG_KEY, CONFIG_NAMESPACE, DEMO, ORDERS } from './config.js';
 import {
   changeBatchSize,
   killLeader,
   knownLeader,
   rollOutBadValue,
+  sendWave,
   stopWorkerThatHoldsALock,
   waitForProgress,
   type Stage,
@@ -18,16 +19,15 @@ import { openOrders } from './open-orders.js';
 import { assertChosenPortsFree, readOptions, USAGE, type DemoOptions } from './options.js';
 import { ProbeWriter } from './probe-writer.js';
 import { DemoReport } from './report.js';
-import type { WorkerSummary } from './worker-messages.js';
+import { addWorker, evenOwners, killWorker } from './replica-events.js';
 import { WorkerProcess } from './worker-process.js';
 
 const OWN_CONNECTIONS = 2;
 const STOPPED_WORKER = 1;
 
 type Outcome = Expectation & {
-  readonly badValue: Claim;
+  readonly seen: readonly Claim[];
   readonly failoverMs: number;
-  readonly summaries: readonly WorkerSummary[];
 };
 
 /** Ended in reverse order at the end, whatever the end is. */
@@ -68,49 +68,59 @@ async function prepare(options: DemoOptions, report: DemoReport, signal: AbortSi
   report.step(`the cluster is ready after ${(cluster.tookMs / 1_000).toFixed(1)} s, led by ${leaderId ?? 'nobody'}`);
   report.step(`its dashboard is at ${cluster.up.endpoints[0]}/ui/`);
   const environment = { DEMO_ENDPOINTS: cluster.up.endpoints.join(','), DEMO_ORDERS_URL: ordersUrl };
-  const workers = Array.from({ length: DEMO.workers }, (_, at) => new WorkerProcess(`w${at + 1}`, environment));
-  for (const worker of workers) atTheEnd(() => worker.kill());
-  await Promise.all(workers.map((worker) => worker.next('ready')));
-  report.step(`${workers.length} workers share ${orders.length} orders, ${DEMO.firstBatchSize} at a time each`);
+  const workers: WorkerProcess[] = [];
+  const startWorker = async (): Promise<WorkerProcess> => {
+    const worker = new WorkerProcess(`w${workers.length + 1}`, environment);
+    workers.push(worker);
+    atTheEnd(() => worker.kill());
+    await worker.next('ready');
+    return worker;
+  };
+  await Promise.all(Array.from({ length: DEMO.workers }, startWorker));
+  report.step(`${workers.length} workers share ${orders.length} orders, partitioned by customer`);
   const probe = new ProbeWriter(latchkey);
   atTheEnd(() => probe.stop());
   probe.start();
-  return { cluster, latchkey, table, probe, workers, report, signal };
+  return { cluster, latchkey, table, probe, workers, startWorker, report, signal };
 }
 
 async function play(stage: Stage): Promise<Outcome> {
   const { workers, report } = stage;
-  const orders = makeOrders().length;
-  const finished = Promise.all(workers.map((worker) => worker.next('finished')));
-  finished.catch(() => undefined);
+  await evenOwners(stage);
   const badValue = await rollOutBadValue(stage);
-  await waitForProgress(stage, DEMO.killLeaderAt, orders);
+  sendWave(stage, 1);
+  await waitForProgress(stage, 0.5);
   const { failoverMs } = await killLeader(stage);
-  await waitForProgress(stage, DEMO.stopWorkerAt, orders);
   const victim = workers[STOPPED_WORKER];
   if (victim === undefined) throw new Error('no worker to stop');
-  const stopped = await stopWorkerThatHoldsALock(stage, victim);
-  await waitForProgress(stage, DEMO.changeConfigAt, orders);
+  const stopping = stopWorkerThatHoldsALock(stage, victim);
+  sendWave(stage, 2);
+  const stopped = await stopping;
+  sendWave(stage, 3);
+  const joined = await addWorker(stage);
+  sendWave(stage, 4);
+  await waitForProgress(stage, 3.2);
+  await killWorker(stage);
   const configRevision = await changeBatchSize(stage);
-  const summaries = (await finished).map((message) => message.summary);
+  sendWave(stage, DEMO.waves);
+  await waitForProgress(stage, DEMO.waves);
   report.step('no open orders remain');
   return {
-    orders,
-    workers: workers.map((worker) => worker.name),
+    orders: ORDERS.count,
+    workers: workers.map(({ name }) => name),
     stopped,
     configRevision,
-    badValue,
+    seen: [badValue, joined],
     failoverMs,
-    summaries,
   };
 }
 
 async function prove({ table, probe, report }: Stage, outcome: Outcome): Promise<boolean> {
-  const { failoverMs, summaries } = outcome;
-  const sum = (name: keyof WorkerSummary): number => summaries.reduce((total, summary) => total + summary[name], 0);
+  const { failoverMs } = outcome;
+  const record = await table.readRecord();
   const claims: readonly Claim[] = [
-    ...checkRecord(await table.readRecord(), outcome),
-    outcome.badValue,
+    ...checkRecord(record, outcome),
+    ...outcome.seen,
     {
       holds: failoverMs > 0 && probe.failedCount === 0,
       text: `failover took ${Math.round(failoverMs)} ms from the kill to the next acknowledged write; ${probe.failedCount} of ${probe.acknowledgedCount + probe.failedCount} probe writes failed`,
@@ -119,11 +129,11 @@ async function prove({ table, probe, report }: Stage, outcome: Outcome): Promise
   report.heading('What the records prove');
   report.claims(claims);
   report.heading('Statistics');
-  const shares = summaries.map((summary, at) => `w${at + 1} ${summary.processed}`).join(', ');
-  report.line(`orders done by each worker: ${shares}`);
-  report.line(
-    `locks found held by another worker: ${sum('heldByOthers')}; calls retried after an interruption: ${sum('interrupted')}`,
-  );
+  const writers = record.attempts.filter((each) => each.outcome === 'written').map(({ worker }) => worker);
+  const shares = [...new Set(writers)]
+    .sort()
+    .map((name) => `${name} ${writers.filter((each) => each === name).length}`);
+  report.line(`orders done by each worker: ${shares.join(', ')}`);
   return claims.every((claim) => claim.holds);
 }
 

@@ -39,11 +39,6 @@ export class OrdersJournal implements OrdersStore {
     this.#append({ type: 'orders', ids: orders.map(({ id }) => id) });
   }
 
-  async openOrders(limit: number): Promise<readonly string[]> {
-    this.#replay();
-    return [...this.#open].slice(0, limit);
-  }
-
   async processedCount(): Promise<number> {
     this.#replay();
     return this.#orders.size - this.#open.size;

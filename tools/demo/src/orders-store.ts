@@ -23,7 +23,6 @@ export type OrdersRecord = {
 /** The resource that the workers share. It knows nothing of Latchkey, and only compares fencing tokens. */
 export interface OrdersStore {
   create(orders: readonly Order[]): Promise<void>;
-  openOrders(limit: number): Promise<readonly string[]>;
   processedCount(): Promise<number>;
   isProcessed(orderId: string): Promise<boolean>;
   /** Presents a token. Older tokens are refused from here on. */

@@ -84,15 +84,6 @@ export class OrdersTable implements OrdersStore {
     );
   }
 
-  async openOrders(limit: number): Promise<readonly string[]> {
-    const { rows } = await this.#pool.query<{ id: string }>({
-      name: 'open',
-      text: 'select id from demo.orders where times_processed = 0 order by id limit $1',
-      values: [limit],
-    });
-    return rows.map((row) => row.id);
-  }
-
   async processedCount(): Promise<number> {
     const { rows } = await this.#pool.query<{ count: number }>(
       'select count(*)::int as count from demo.orders where times_processed > 0',

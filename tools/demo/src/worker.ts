@@ -1,132 +1,86 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect, LatchkeyError, type Latchkey, type LiveConfig, type Lock } from '@latchkey/sdk';
+import { connect, type Latchkey, type PartitionContext } from '@latchkey/sdk';
 import { z } from 'zod';
-import { CONFIG_NAMESPACE, DEMO, ORDERS } from './config.js';
-import { makeOrders } from './make-orders.js';
+import { CONFIG_NAMESPACE, DEMO, GROUP } from './config.js';
+import { makeOrders, type Order } from './make-orders.js';
 import { openOrders } from './open-orders.js';
 import type { OrdersStore } from './orders-store.js';
-import { Random } from '../../../test/simulator/world/random.js';
-import type { FromWorker, ToWorker, WorkerSummary } from './worker-messages.js';
+import type { FromWorker, ToWorker } from './worker-messages.js';
 
 const CONNECTIONS = 3;
-/** When every order in sight is in another worker's hands. */
-const NOTHING_FREE_PAUSE_MS = 25;
-/** When the service cannot answer just now. */
-const INTERRUPTED_PAUSE_MS = 50;
-
-const WAIT_FOR = { goOn: 'goOn', stallNext: 'stallNext' } as const;
+const IDLE_PAUSE_MS = 50;
 
 const Settings = z.object({ batchSize: z.int().min(1) });
-type Settings = z.infer<typeof Settings>;
 
-type Counts = { -readonly [Name in keyof WorkerSummary]: WorkerSummary[Name] };
-
-/** Works orders off until none is open. Everything here is what a service would do, but for the one marked stop. */
+/** Works on the orders of its partitions. Everything here is what a service would do, but for the one marked stop. */
 class Worker {
-  readonly #name: string;
-  readonly #latchkey: Latchkey;
-  readonly #table: OrdersStore;
-  readonly #handlingMs = new Map(makeOrders().map((order) => [order.id, order.handlingMs]));
-  readonly #random: Random;
-  readonly #counts: Counts = { processed: 0, heldByOthers: 0, doneBefore: 0, refused: 0, interrupted: 0 };
+  #arrivedCount = 0;
   #stallNext = false;
+  #goOn: () => void = () => undefined;
 
-  constructor(name: string, latchkey: Latchkey, table: OrdersStore) {
-    this.#name = name;
-    this.#latchkey = latchkey;
-    this.#table = table;
-    this.#random = new Random(ORDERS.seed, name);
+  constructor(
+    private readonly name: string,
+    private readonly latchkey: Latchkey,
+    private readonly table: OrdersStore,
+  ) {
+    process.on('message', (message: ToWorker) => {
+      if (message.type === 'arrived') this.#arrivedCount = message.count;
+      else if (message.type === 'stallNext') this.#stallNext = true;
+      else this.#goOn();
+    });
   }
 
-  async run(): Promise<WorkerSummary> {
-    onMessage(WAIT_FOR.stallNext, () => {
-      this.#stallNext = true;
-    });
-    using settings = await this.#latchkey.config(CONFIG_NAMESPACE).live('', {
+  async start(): Promise<void> {
+    const settings = await this.latchkey.config(CONFIG_NAMESPACE).live('', {
       validate: Settings,
       apply: ({ batchSize }) => tell({ type: 'batchSize', value: batchSize }),
     });
+    const group = this.latchkey.partitions(GROUP, {
+      count: DEMO.partitions,
+      settleMs: DEMO.settleMs,
+      owner: this.name,
+    });
+    const orders = makeOrders().map((order, index) => ({ ...order, index, partition: group.nameFor(order.customer) }));
+    await group.join<number>(async (partition) => {
+      const own = orders.filter((order) => order.partition === partition.name);
+      for (let position = partition.checkpoint ?? 0; !partition.signal.aborted;) {
+        const [{ batchSize }, configRevision] = [settings.value, settings.revision];
+        const batch = own.slice(position, position + batchSize).filter(({ index }) => index < this.#arrivedCount);
+        if (batch.length === 0) {
+          await delay(IDLE_PAUSE_MS);
+          continue;
+        }
+        await this.table.recordBatch({ worker: this.name, configRevision, batchSize, taken: batch.length });
+        for (const order of batch) await this.#handle(order, partition);
+        await partition.save((position += batch.length));
+      }
+    });
     tell({ type: 'ready' });
-    while (await this.#workOnBatch(settings));
-    return this.#counts;
   }
 
-  /** False when no order is open any more. */
-  async #workOnBatch(settings: LiveConfig<Settings>): Promise<boolean> {
-    const [value, revision] = [settings.value.batchSize, settings.revision];
-    const open = await this.#table.openOrders(value * DEMO.overlap);
-    if (open.length === 0) return false;
-    const batch = this.#random.shuffled(open).slice(0, value);
-    const taken = await Promise.all(batch.map((orderId) => this.#workOnOrder(orderId)));
-    const takenCount = taken.filter(Boolean).length;
-    if (takenCount === 0) await delay(NOTHING_FREE_PAUSE_MS);
-    else
-      await this.#table.recordBatch({
-        worker: this.#name,
-        configRevision: revision,
-        batchSize: value,
-        taken: takenCount,
-      });
-    return true;
-  }
-
-  /** True when this worker had the order's lock. */
-  async #workOnOrder(orderId: string): Promise<boolean> {
-    try {
-      const lock = await this.#latchkey.lock(`orders/${orderId}`).tryAcquire({ owner: { worker: this.#name } });
-      if (lock === null) {
-        this.#counts.heldByOthers++;
-        return false;
-      }
-      try {
-        await this.#handle(orderId, lock);
-      } finally {
-        await lock.release();
-      }
-      return true;
-    } catch (error) {
-      if (!(error instanceof LatchkeyError)) throw error;
-      // No leader for a moment, or the lock was lost meanwhile. The order stays open, and somebody takes it later.
-      this.#counts.interrupted++;
-      await delay(INTERRUPTED_PAUSE_MS);
-      return false;
-    }
-  }
-
-  async #handle(orderId: string, lock: Lock): Promise<void> {
-    const attempt = { orderId, worker: this.#name, fencingToken: lock.fencingToken };
-    const claim = await this.#table.claim(attempt);
-    if (claim === 'done before') this.#counts.doneBefore++;
-    if (claim === 'refused') this.#counts.refused++;
-    if (claim !== 'claimed') return;
-    await delay(this.#handlingMs.get(orderId) ?? ORDERS.maxHandlingMs);
+  async #handle({ id: orderId, handlingMs }: Order, { fencingToken, signal }: PartitionContext<number>): Promise<void> {
+    const attempt = { orderId, worker: this.name, fencingToken };
+    // The orders since the last checkpoint come again after a crash.
+    if ((await this.table.claim(attempt)) !== 'claimed') return;
+    await delay(handlingMs);
     const stalled = this.#stallNext;
-    if (stalled) await this.#stall(orderId, lock);
-    // A careful worker would ask lock.assertHeld() here. This one writes whatever it was told meanwhile: the fencing token
+    if (stalled) await this.#stall(orderId, fencingToken);
+    // A careful worker would call assertHeld() here. This one writes whatever it was told meanwhile: the fencing token
     // has to be enough.
-    const outcome = await this.#table.process(attempt);
-    if (outcome === 'written') this.#counts.processed++;
-    else this.#counts.refused++;
-    if (stalled) tell({ type: 'lateWrite', orderId, outcome, knewLockWasLost: lock.signal.aborted });
+    const outcome = await this.table.process(attempt);
+    if (stalled) tell({ type: 'lateWrite', orderId, outcome, knewLockWasLost: signal.aborted });
   }
 
-  /** The one stop that no service would have: between lock and write, until the demo has frozen and thawed this process. */
-  async #stall(orderId: string, lock: Lock): Promise<void> {
+  /** The one stop that no service would have: before the write, until the demo has frozen and thawed this process. */
+  #stall(orderId: string, fencingToken: number): Promise<void> {
     this.#stallNext = false;
-    const goOn = new Promise<void>((resolve) => onMessage(WAIT_FOR.goOn, resolve));
-    tell({ type: 'holding', orderId, fencingToken: lock.fencingToken });
-    await goOn;
+    tell({ type: 'holding', orderId, fencingToken });
+    return new Promise((resolve) => (this.#goOn = resolve));
   }
 }
 
 function tell(message: FromWorker): void {
   process.send?.(message);
-}
-
-function onMessage(type: ToWorker['type'], take: () => void): void {
-  process.on('message', (message: ToWorker) => {
-    if (message.type === type) take();
-  });
 }
 
 async function main(): Promise<void> {
@@ -136,11 +90,7 @@ async function main(): Promise<void> {
   process.on('disconnect', () => process.exit(1));
   const latchkey = await connect({ endpoints, clientName: name, sessionTtlMs: DEMO.sessionTtlMs });
   const table = openOrders(process.env['DEMO_ORDERS_URL'] ?? '', CONNECTIONS);
-  const summary = await new Worker(name, latchkey, table).run();
-  tell({ type: 'finished', summary });
-  await latchkey.close();
-  await table.close();
-  process.disconnect();
+  await new Worker(name, latchkey, table).start();
 }
 
 await main();
