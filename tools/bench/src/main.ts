@@ -7,6 +7,7 @@ import { durabilityCommands } from './durability/durability-commands.js';
 import { httpCommand } from './http/http-command.js';
 import { instructionsCommand } from './instructions/instructions-command.js';
 import { limitsCommand } from './limits/limits-command.js';
+import { partitionsCommand } from './partitions/partitions-command.js';
 import { BARE_MEMBER_COMMAND, serveBareMember, type BareMemberPlace } from './peers/bare/bare-member.js';
 
 const program = new Command('bench')
@@ -29,6 +30,7 @@ program.addCommand(buildsCommand());
 program.addCommand(instructionsCommand());
 program.addCommand(storesCommand());
 program.addCommand(httpCommand());
+program.addCommand(partitionsCommand());
 program.addCommand(limitsCommand());
 program.addCommand(systemCommand(), { hidden: true });
 
