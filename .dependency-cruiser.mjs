@@ -176,6 +176,13 @@ export default {
       ['libs/config/src/(files|jobs|rules|schemas)/', 'libs/contracts/'],
       'Jobs run in small child processes, which load nothing of the node.',
     ),
+    mayImportOnly(
+      'job-status',
+      lib('job-status'),
+      ['libs/(job-status|contracts)/', ...npm('croner')],
+      'It runs in the CLI and in the browser.',
+    ),
+    noBuiltIns('job-status', lib('job-status')),
     mayImportOnly('tls', lib('tls'), ['libs/tls/'], 'Certificate files and listeners know nothing of the cluster.'),
     mayImportOnly('backup', lib('backup'), ['libs/backup/'], 'A file format: the server writes it, the CLI checks it.'),
     mayImportOnly('contracts', lib('contracts'), ['libs/contracts/'], 'The client wire stands alone.'),
@@ -237,7 +244,7 @@ export default {
     mayImportOnly(
       'dashboard',
       '^apps/dashboard/',
-      ['apps/dashboard/', 'libs/contracts/', 'apps/server/src/.*\\.schemas\\.ts$', '.*node_modules/'],
+      ['apps/dashboard/', 'libs/(contracts|job-status)/', 'apps/server/src/.*\\.schemas\\.ts$', '.*node_modules/'],
       'The dashboard is a client of the HTTP API.',
     ),
     noBuiltIns('dashboard', '^apps/dashboard/'),
@@ -286,7 +293,7 @@ export default {
       severity: 'error',
       // Instructions are counted in one process.
       from: { path: '^(apps/cli|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
-      to: { path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|tls)/))' },
+      to: { path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|tls|job-status)/))' },
     },
     {
       name: 'adapters-chosen-in-one-place',

@@ -8,7 +8,7 @@ import { recordBundledPackages } from './packaging/bundled-packages.mjs';
 export async function buildDashboard() {
   // It imports only types from the rest of the repository.
   const inputs = fingerprint(
-    ['apps/dashboard'],
+    ['apps/dashboard', 'libs/job-status', 'libs/contracts'],
     ['package-lock.json', 'tools/build-dashboard.mjs', 'tools/packaging/bundled-packages.mjs'],
   );
   await buildIfStale('dist/dashboard', bundle, inputs);
@@ -30,6 +30,11 @@ async function bundle(folder) {
     configFile: false,
     root: join(ROOT, 'apps/dashboard'),
     base: './',
+    resolve: {
+      alias: Object.fromEntries(
+        ['job-status', 'contracts'].map((name) => [`@latchkey/${name}`, join(ROOT, `libs/${name}/src/index.ts`)]),
+      ),
+    },
     logLevel: 'warn',
     build: {
       outDir,

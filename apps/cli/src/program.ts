@@ -22,6 +22,8 @@ import { addRestoreCommand } from './commands/cluster/restore.js';
 import { addRolloutCommands } from './commands/rollouts/rollout.js';
 import { addStatusCommand } from './commands/cluster/status.js';
 import { addTransferLeaderCommand } from './commands/cluster/transfer-leader.js';
+import { addJobsCommand } from './commands/jobs/jobs.js';
+import { addPartitionsCommand } from './commands/jobs/partitions.js';
 import { addOnceCommand } from './commands/locks/once.js';
 import { addUnlockCommand } from './commands/locks/unlock.js';
 import { addUpCommand } from './commands/setup/up.js';
@@ -41,14 +43,8 @@ const NAME = 'latchkey';
 /** The commands by their heading in the help. */
 const COMMAND_GROUPS: Readonly<Record<string, readonly ((program: Command, output: Output) => void)[]>> = {
   'Start a cluster:': [addUpCommand, addInitCommand, addNodeCommand, addPostgresCommand],
-  'Locks and elections:': [
-    addLockCommand,
-    addOnceCommand,
-    addLocksCommand,
-    addUnlockCommand,
-    addElectCommand,
-    addElectionsCommand,
-  ],
+  'Locks and elections:': [addLockCommand, addLocksCommand, addUnlockCommand, addElectCommand, addElectionsCommand],
+  'Jobs:': [addPartitionsCommand, addJobsCommand, addOnceCommand],
   'Configuration:': [addConfigCommands, addRolloutCommands, addInstancesCommand],
   'Raw keys and leases:': [addKvCommands, addLeaseCommands],
   'Operate a cluster:': [

@@ -25,6 +25,8 @@ export type QueueEntrySummary = {
 /** A lock or an election, with its first holders and waiters. */
 export type QueueSummary = {
   readonly name: string;
+  /** In a grouped listing, for a coordinator's lock: how many locks of partitions it stands for. */
+  readonly partitionCount?: number;
   readonly holderCount: number;
   readonly waiterCount: number;
   readonly holders: readonly QueueEntrySummary[];

@@ -179,5 +179,5 @@ export { shellWord } from './shell-word.js';
 export { JOB_KINDS, jobResources, type JobKind } from './jobs/job-grants.js';
 export { escapePartitionName, PartitionKeys, partitionNames } from './jobs/partition-records.js';
 export type { MemberRecord, PartitionSet, RefreshedRecord } from './jobs/partition-records.js';
-export { CronKeys } from './jobs/cron-records.js';
+export { CRONER_OPTIONS, CronKeys } from './jobs/cron-records.js';
 export type { CronJobRecord, CronReplicaRecord, CronRunRecord, CronSchedule } from './jobs/cron-records.js';

@@ -8,7 +8,7 @@ import { NameLink } from '../components/name-link.js';
 import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
 import { Tag } from '../components/tones.js';
-import { formatCount, formatDuration } from '../format.js';
+import { counted, formatCount, formatDuration } from '../format.js';
 import { hrefOf, useRoute } from '../shell/route.js';
 import { Owner } from './owner.js';
 import { QueueDrawer } from './queue-drawer.js';
@@ -28,14 +28,28 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
     );
   return (
     <Panel title={words.list} actions={<SearchBox label={`Search ${space}`} onSearch={setSearch} />}>
-      <Listing<QueueSummary> path={space} search={search} empty={empty}>
+      <Listing<QueueSummary>
+        path={space}
+        search={search}
+        grouped={(space === 'locks' && search === '') || undefined}
+        empty={empty}
+      >
         {(queues) => (
           <DataTable
             label={words.list}
             rows={queues}
             keyOf={({ name }) => name}
             columns={{
-              Name: ({ name }) => <NameLink page={space} name={name} />,
+              Name: ({ name, partitionCount }) => (
+                <>
+                  <NameLink page={space} name={name} />
+                  {partitionCount !== undefined && (
+                    <Anchor display="block" size="xs" href={hrefOf('jobs', name.slice('partitions/'.length))}>
+                      and {counted(partitionCount, 'partition')}
+                    </Anchor>
+                  )}
+                </>
+              ),
               [words.holder]: ({ holders: [first], holderCount }: QueueSummary) =>
                 first && (
                   <Group gap={6}>
@@ -44,9 +58,11 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
                   </Group>
                 ),
               [words.heldFor]: ({ holders: [first] }: QueueSummary) => first && formatDuration(first.elapsedMs),
-              Queue: ({ waiterCount }) =>
+              Queue: ({ waiterCount, partitionCount }) =>
                 waiterCount === 0 ? null : (
-                  <Tag tone={space === 'locks' ? 'warn' : 'plain'}>{formatCount(waiterCount)} waiting</Tag>
+                  <Tag tone={space === 'locks' && partitionCount === undefined ? 'warn' : 'plain'}>
+                    {formatCount(waiterCount)} waiting
+                  </Tag>
                 ),
               'Longest wait': ({ waiters: [first] }) => first && formatDuration(first.elapsedMs),
               'Fencing token': ({ holders: [first] }) => first?.fencingToken,

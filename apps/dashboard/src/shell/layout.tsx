@@ -11,13 +11,25 @@ import {
   useMantineColorScheme,
 } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
-import { Boxes, Crown, Lock, Moon, Plug, ScrollText, Server, SlidersHorizontal, Sun } from 'lucide-react';
+import {
+  Boxes,
+  CalendarClock,
+  Crown,
+  Lock,
+  Moon,
+  Plug,
+  ScrollText,
+  Server,
+  SlidersHorizontal,
+  Sun,
+} from 'lucide-react';
 import { useLayoutEffect, useRef, useState, type ReactNode } from 'react';
 import { storedToken } from '../api/request.js';
 import { AuditPage } from '../audit/audit-page.js';
 import { ClusterPage } from '../cluster/cluster-page.js';
 import { ConfigPage } from '../config/config-page.js';
 import { InstancesPage } from '../instances/instances-page.js';
+import { JobsPage } from '../jobs/jobs-page.js';
 import { QueuesPage } from '../queues/queues-page.js';
 import { SessionsPage } from '../sessions/sessions-page.js';
 import { restoreDrafts, useUnsavedDrafts } from '../namespace/drafts.js';
@@ -31,6 +43,7 @@ const PAGES = [
   { id: 'cluster', title: 'Cluster', icon: <Server />, content: <ClusterPage /> },
   { id: 'locks', title: 'Locks', icon: <Lock />, content: <QueuesPage key="locks" space="locks" /> },
   { id: 'elections', title: 'Elections', icon: <Crown />, content: <QueuesPage key="elections" space="elections" /> },
+  { id: 'jobs', title: 'Jobs', icon: <CalendarClock />, content: <JobsPage /> },
   { id: 'config', title: 'Configuration', icon: <SlidersHorizontal />, content: <ConfigPage /> },
   { id: 'instances', title: 'Instances', icon: <Boxes />, content: <InstancesPage /> },
   { id: 'sessions', title: 'Sessions', icon: <Plug />, content: <SessionsPage /> },

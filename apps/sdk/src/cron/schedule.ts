@@ -1,3 +1,4 @@
+import { CRONER_OPTIONS } from '@latchkey/contracts';
 import { Cron } from 'croner';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { kindOf } from '../kv/exact-json.js';
@@ -17,8 +18,7 @@ export function parseSchedule(
     // croner also takes a Date, for a single run.
     if (!['String', 'Date'].includes(kindOf(expression)) || expression === '')
       throw new Error(`it is ${expression === '' ? 'empty' : expression}, not a cron expression`);
-    // `sloppyRanges` accepts `0/5`. With `no-wildcard`, a list or range of times fires once a day when the clocks change.
-    const cron = new Cron(expression, { timezone, sloppyRanges: true, fixedTimeRule: 'no-wildcard' });
+    const cron = new Cron(expression, { ...CRONER_OPTIONS, timezone });
     // The library checks the time zone only when it computes a date.
     if (cron.nextRun(new Date(0)) === null) throw new Error('it never fires');
     return (afterMs) => cron.nextRun(new Date(afterMs))?.getTime() ?? Infinity;

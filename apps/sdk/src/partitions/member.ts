@@ -70,7 +70,7 @@ export class Member {
     this.label = `partition group ${group}`;
     const troubleChanged = (): void => void this.#reportSoon();
     const retrier = new Retrier(core.config.sleeps, (refusal) => {
-      this.#refusal = refusal === null ? null : String(refusal);
+      this.#refusal = refusal === null ? null : String(Object(refusal).message);
       if (refusal === null) problems.clear(this);
       else problems.report(this, refusal);
       troubleChanged();

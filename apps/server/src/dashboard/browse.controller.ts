@@ -14,7 +14,13 @@ import { Caller } from '../auth/auth.guard.js';
 import { ApiRoute } from '../docs/api-route.js';
 import { NODE_SERVICE } from '../node/tokens.js';
 import { QueryFields } from '../transport/http/route-parameters.js';
-import { BrowseQuery, BrowseQueueQuery, BrowseSettingQuery, BrowseSettingsQuery } from './browse.dto.js';
+import {
+  BrowseLocksQuery,
+  BrowseQuery,
+  BrowseQueueQuery,
+  BrowseSettingQuery,
+  BrowseSettingsQuery,
+} from './browse.dto.js';
 
 const pageRequest = ({ search = '', offset = '0', limit = '50' }: BrowseQuery): PageRequest => ({
   search,
@@ -34,8 +40,12 @@ export class BrowseController {
     summary: 'List locks with their first holder and waiter, longest queue first',
     response: 'BrowseLocksResponse',
   })
-  locks(@QueryFields() query: BrowseQuery, @Caller() principal: Principal): Promise<BrowsePage<QueueSummary>> {
-    return this.service.browse.queues('locks', pageRequest(query), principal);
+  locks(@QueryFields() query: BrowseLocksQuery, @Caller() principal: Principal): Promise<BrowsePage<QueueSummary>> {
+    return this.service.browse.queues(
+      'locks',
+      { ...pageRequest(query), isGrouped: query.grouped === 'true' },
+      principal,
+    );
   }
 
   @Get('elections')

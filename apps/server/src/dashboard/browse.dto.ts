@@ -2,7 +2,7 @@ import { applyDecorators } from '@nestjs/common';
 import { ApiProperty } from '@nestjs/swagger';
 import { Length } from 'class-validator';
 import { MAX_KEY_BYTES, type WireQueueSpace } from '@latchkey/contracts';
-import { IsNaturalText, IsOneOf, IsPrefix, IsTextLike, OptionalField } from '../transport/field-rules.js';
+import { IsFlagText, IsNaturalText, IsOneOf, IsPrefix, IsTextLike, OptionalField } from '../transport/field-rules.js';
 
 const IsName = (description: string): PropertyDecorator =>
   applyDecorators(
@@ -17,6 +17,10 @@ export class BrowseQuery {
   @OptionalField()
   @IsTextLike(/^([1-9]\d?|1\d\d|200)$/, 'must be an integer from 1 to 200', 'The most entries to return.')
   limit?: string;
+}
+
+export class BrowseLocksQuery extends BrowseQuery {
+  @OptionalField() @IsFlagText("Counts the locks of a partition group in its coordinator's entry.") grouped?: string;
 }
 
 export class BrowseSettingsQuery extends BrowseQuery {

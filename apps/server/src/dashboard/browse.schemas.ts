@@ -22,6 +22,7 @@ export const QueueEntrySummary = z.object({
 });
 export const QueueSummary = z.object({
   name: z.string(),
+  partitionCount: z.int().optional().describe('With `grouped`: the locks of partitions that this one stands for.'),
   holderCount: z.int(),
   waiterCount: z.int(),
   holders: z.array(QueueEntrySummary),

@@ -22,9 +22,14 @@ export class KvController {
   @Get('kv')
   @ApiRoute({ id: 'listKeys', summary: 'List keys', response: 'KeyList', errors: ['COMPACTED', 'FUTURE_REVISION'] })
   async list(@Requests() requests: ApiRequests, @QueryFields() query: ListKeysQuery): Promise<Json<'KeyList'>> {
+    const { prefix, from, to } = query;
     const keysOnly = query.keysOnly === 'true';
     const { revision, records, count, more } = await requests.execute('range', {
-      range: { prefix: query.prefix ?? '' },
+      // The operation refuses a mixture of the two forms, and an empty `to`.
+      range:
+        (from ?? to) === undefined
+          ? { prefix: prefix ?? '' }
+          : { ...(prefix !== undefined && { prefix }), from: from ?? '', to: to ?? '' },
       limit: optionalNumber(query.limit),
       revision: optionalNumber(query.revision),
       keysOnly,

@@ -28,6 +28,8 @@ export class GetKeyQuery {
 
 export class ListKeysQuery extends GetKeyQuery {
   @OptionalField() @IsPrefix() prefix?: string;
+  @OptionalField() @IsPrefix('The first key. With `to`, in place of `prefix`.') from?: string;
+  @OptionalField() @IsPrefix('The end of the range, which is left out.') to?: string;
   @OptionalField() @IsNaturalText('The most entries to return.') limit?: string;
   @OptionalField() @IsFlagText('Omits the values.') keysOnly?: string;
 }

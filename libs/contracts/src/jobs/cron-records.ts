@@ -1,6 +1,9 @@
 // The ordinary keys of a cron job. Replicas of different releases share them, so fields may only be added.
 import type { InstanceInfo } from '../instance.js';
 
+/** `sloppyRanges` accepts `0/5`. With `no-wildcard`, a list or range of times fires once a day when the clocks change. */
+export const CRONER_OPTIONS = { sloppyRanges: true, fixedTimeRule: 'no-wildcard' } as const;
+
 export type CronSchedule = { readonly expression: string; readonly timeZone: string };
 
 export type CronJobRecord = {

@@ -19,7 +19,7 @@ import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
 import { ActivityLog } from './activity-log.js';
 import { ElectionTerms } from './election-terms.js';
 import type { PageRequest } from './listing.js';
-import { describeQueue, listQueues, type QueueContext } from './queue-listing.js';
+import { describeQueue, listQueues, type QueuePageRequest, type QueueContext } from './queue-listing.js';
 import { listSessions } from './session-listing.js';
 import { describeSetting, listChanges, listSettingTree, SETTINGS_ROOT } from './setting-listing.js';
 import type { AccessControl } from '../auth/access-control.js';
@@ -58,7 +58,7 @@ export class Browse {
     node.serveAsLeader('activity', async () => Buffer.from(JSON.stringify(this.ownActivity())));
   }
 
-  queues(space: WireQueueSpace, page: PageRequest, principal: Principal): Promise<BrowsePage<QueueSummary>> {
+  queues(space: WireQueueSpace, page: QueuePageRequest, principal: Principal): Promise<BrowsePage<QueueSummary>> {
     return this.run(principal, [], (context) => listQueues(context, space, page));
   }
 

@@ -16,27 +16,37 @@ import type { ElectionTerms } from './election-terms.js';
 import { matcherOf, pageOf, previewOf, scan, sorted, type ListingContext, type PageRequest } from './listing.js';
 
 const MAX_DETAIL_ENTRIES = 100;
+const COORDINATOR_OF_LOCK = /^partitions\/[^/]+(?=\/[^/]+$)/;
 
+export type QueuePageRequest = PageRequest & { readonly isGrouped?: boolean };
 export type QueueContext = ListingContext & { readonly locks: LockView; readonly terms: ElectionTerms };
 
 /** The longest queues come first; the rest is in name order. */
 export async function listQueues(
   context: QueueContext,
   space: WireQueueSpace,
-  page: PageRequest,
+  page: QueuePageRequest,
 ): Promise<BrowsePage<QueueSummary>> {
   const { reader, clock, viewer } = context;
   const matches = matcherOf(page.search);
   const busy: { name: string; length: number }[] = [];
   const quiet: string[] = [];
+  const partitionCounts = new Map<string, number>();
+  const isListed = (name: string): boolean => matches(name) && viewer.mayQueue('read', space, name);
   await scan(clock, queueNames(reader, space, ''), (name) => {
-    if (!matches(name) || !viewer.mayQueue('read', space, name)) return;
+    if (!isListed(name)) return;
+    const group = page.isGrouped === true ? COORDINATOR_OF_LOCK.exec(name)?.[0] : undefined;
+    if (group !== undefined && isListed(group) && reader.queueLength(space, group) > 0)
+      return void partitionCounts.set(group, (partitionCounts.get(group) ?? 0) + 1);
     const length = reader.queueLength(space, name);
     if (length > 1) busy.push({ name, length });
     else quiet.push(name);
   });
   const names = (await sorted(clock, busy, (a, b) => b.length - a.length)).map(({ name }) => name);
-  return pageOf(clock, names.concat(quiet), page, (name) => summarize(context, space, name, 1));
+  return pageOf(clock, names.concat(quiet), page, (name) => {
+    const partitionCount = partitionCounts.get(name);
+    return { ...summarize(context, space, name, 1), ...(partitionCount !== undefined && { partitionCount }) };
+  });
 }
 
 export async function describeQueue(context: QueueContext, space: WireQueueSpace, name: string): Promise<QueueDetail> {

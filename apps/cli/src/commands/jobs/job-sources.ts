@@ -1,0 +1,42 @@
+import { STALLED_LABEL, type AuthInfo } from '@latchkey/contracts';
+import { readablePrefixes, type RangeReader } from '@latchkey/job-status';
+import type { Latchkey } from '@latchkey/sdk';
+import { requestJson, type HttpOptions } from '../../client/http-client.js';
+import { instanceText } from '../../output/instance-text.js';
+import type { Output } from '../../output/output.js';
+
+export const readerOf =
+  ({ kv }: Latchkey): RangeReader =>
+  async ({ from, to, ...options }) => {
+    const { entries, revision, more } = await kv.range({ from, to }, options);
+    return {
+      revision,
+      more,
+      records: entries.map((entry) => ({ key: entry.key, createRevision: entry.createRevision, value: entry.text() })),
+    };
+  };
+
+export async function grantedPrefixes(root: string, options: HttpOptions, output: Output): Promise<readonly string[]> {
+  // The wire contract of the path.
+  const prefixes = readablePrefixes(
+    (await requestJson(options, { method: 'GET', path: '/v1/auth' })) as AuthInfo,
+    root,
+  );
+  if (!prefixes.includes(root)) output.note('latchkey: showing only what your roles can read');
+  return prefixes;
+}
+
+/** Replicas cannot store these two problems themselves. */
+export async function clusterProblems(
+  latchkey: Latchkey,
+  members: ReadonlySet<string> = new Set(),
+): Promise<readonly string[]> {
+  const isFull = (await latchkey.status()).node?.quota?.state === 'exceeded';
+  const instances = members.size === 0 ? [] : await latchkey.instances();
+  return [
+    ...(isFull ? ['the cluster is over its quota, so no partition moves and no job starts'] : []),
+    ...instances
+      .filter(({ lease, labels }) => members.has(lease) && STALLED_LABEL in labels)
+      .map((each) => `the main thread of ${instanceText(each)} has been blocked since ${each.labels[STALLED_LABEL]}`),
+  ];
+}

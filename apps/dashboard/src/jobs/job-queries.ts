@@ -1,0 +1,33 @@
+import {
+  readablePrefixes,
+  readGroups,
+  readJobs,
+  type GroupStatus,
+  type JobStatus,
+  type RangeReader,
+} from '@latchkey/job-status';
+import { useQuery, type UseQueryResult } from '@tanstack/react-query';
+import { LIVE, pollMsOfList, useAuth } from '../api/queries.js';
+import { request } from '../api/request.js';
+
+const read: RangeReader = (query) => request('kv', { query });
+
+const usePrefixes = (root: string): readonly string[] => readablePrefixes(useAuth().data ?? { enabled: false }, root);
+
+export function useGroups(): UseQueryResult<readonly GroupStatus[]> {
+  const prefixes = usePrefixes('partitions/');
+  return useQuery({
+    queryKey: [LIVE, 'groups', prefixes],
+    queryFn: () => readGroups(read, prefixes),
+    refetchInterval: ({ state }) => pollMsOfList(state.data?.flatMap(({ partitions }) => partitions)),
+  });
+}
+
+export function useJobs(): UseQueryResult<readonly JobStatus[]> {
+  const prefixes = usePrefixes('cron/');
+  return useQuery({
+    queryKey: [LIVE, 'jobs', prefixes],
+    queryFn: () => readJobs(read, prefixes, { nowMs: Date.now() }),
+    refetchInterval: ({ state }) => pollMsOfList(state.data),
+  });
+}

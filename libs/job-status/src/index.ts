@@ -1,0 +1,3 @@
+export { readablePrefixes, type KeyRecord, type RangeReader } from './key-reader.js';
+export { readGroup, readGroups, type GroupStatus, type MemberStatus, type PartitionStatus } from './group-status.js';
+export { readJobs, type JobStatus } from './cron-status.js';

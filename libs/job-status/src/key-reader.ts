@@ -1,0 +1,64 @@
+import type { AuthInfo } from '@latchkey/contracts';
+
+const PAGE_SIZE = 2_500;
+
+export type KeyRecord = { readonly key: string; readonly value?: string | undefined; readonly createRevision: number };
+type Range = { readonly from: string; readonly to: string; readonly keysOnly?: boolean; readonly revision?: number };
+type Page = { readonly revision: number; readonly records: readonly KeyRecord[]; readonly more: boolean };
+/** Reads one page of keys, through the SDK or over HTTP. */
+export type RangeReader = (range: Range & { readonly limit: number }) => Promise<Page>;
+
+export const rangeOf = (prefix: string): Range => ({ from: prefix, to: `${prefix}\u{10FFFF}` });
+
+/** All pages, at one revision. */
+export async function readAll(read: RangeReader, range: Range): Promise<Omit<Page, 'more'>> {
+  let page = await read({ ...range, limit: PAGE_SIZE });
+  const { revision = page.revision } = range;
+  const records = [...page.records];
+  while (page.more) {
+    page = await read({ ...range, from: records.at(-1)?.key ?? range.from, revision, limit: PAGE_SIZE });
+    records.push(...page.records.slice(1));
+  }
+  return { revision, records };
+}
+
+/** Null for a key that is missing, or that an application uses for other text. */
+export function jsonIn<Value>(record: KeyRecord | undefined): Partial<Value> | null {
+  try {
+    return JSON.parse(record?.value ?? 'null');
+  } catch {
+    return null;
+  }
+}
+
+export const listOf = <Item>(value: readonly Item[] | undefined): readonly Item[] =>
+  Array.isArray(value) ? value : [];
+
+/** The parts of `root` that the caller may read, because a node refuses a range that is only partly granted. */
+export function readablePrefixes({ enabled, admin, grants = [] }: AuthInfo, root: string): readonly string[] {
+  const stems = grants.flatMap((grant) =>
+    grant.permission === 'read' && grant.resource === 'key' ? grant.name.replace(/\*$/, '') : [],
+  );
+  if (!enabled || admin === true || stems.some((stem) => root.startsWith(stem))) return [root];
+  const inside = [...new Set(stems.filter((stem) => stem.startsWith(root)))].sort();
+  return inside.filter((stem) => !inside.some((other) => other !== stem && stem.startsWith(other)));
+}
+
+export type Holder = { readonly lease: string; readonly fencingToken: number };
+
+/** The holders of an exclusive lock and of those below it, by name. Unlike a listing of locks, a range can be paged. */
+export async function readHolders(
+  read: RangeReader,
+  lock: string,
+  revision: number,
+): Promise<ReadonlyMap<string, Holder>> {
+  const { records } = await readAll(read, { ...rangeOf(`locks/${lock}/`), keysOnly: true, revision });
+  // The oldest entry of a queue comes last, and so stays in the map.
+  const entries = records.toSorted((one, other) => other.createRevision - one.createRevision);
+  return new Map(
+    entries.map(({ key, createRevision }) => {
+      const end = key.lastIndexOf('/');
+      return [key.slice('locks/'.length, end), { lease: key.slice(end + 1), fencingToken: createRevision }];
+    }),
+  );
+}

@@ -1,0 +1,41 @@
+// @module-tag chromium
+import { expect, it } from 'vitest';
+import { connect } from '@latchkey/sdk';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { Dashboard, MARKUP, useChromium } from './dashboard.js';
+
+useChromium();
+
+it("shows groups, their failing partitions and cron jobs, and groups a group's locks", async () => {
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  const ui = await Dashboard.open(`${cluster.url('n1')}/ui/#/jobs`);
+  await ui.shows('No cron jobs');
+  const options = { endpoints: cluster.endpoints, sessionTtlMs: 120_000, clientName: 'orders' };
+  await using a = await connect(options);
+  await using b = await connect(options);
+  const logger = { warn() {}, error() {} };
+  for (const member of [a, b])
+    await member
+      .partitions('feeds', { names: ['acme', 'globex', 'initech', MARKUP], settleMs: 0, logger })
+      .join(({ name }) => name === MARKUP && Promise.reject(new Error(MARKUP)));
+  await a.cron('invoices', '0 3 29 2 *', () => undefined, { timeZone: 'Europe/Berlin' });
+  await b.cron('report', '*/3 * * * * *', () => Promise.reject(new Error('no paper')), { logger });
+  await a.lock('partitions/unrelated/1').acquire();
+  await ui.expectRows('Partition groups', [/^feeds \| 2 \| 1 failing 3 running$/]);
+  await ui.expectRows('Cron jobs', [/^invoices .*Never.* 1 replica$/, /^report .*failed Error: no paper \| orders/]);
+
+  await ui.goTo('Locks');
+  await ui.expectRows('Held locks', [/^partitions\/feeds and 4 partitions/, /^partitions\/unrelated\/1/]);
+  await ui.link('and 4 partitions').click();
+  await ui.expectRows('Members', [/ \| 2 \| settled, coordinator/, / \| 2 \| settled \|/]);
+  await ui.expectRows('Partitions', [
+    /^<img.* \| failing \| orders.*Error: <img/,
+    /^acme \| running/,
+    /^globex/,
+    /^initech/,
+  ]);
+  expect(await ui.page.locator('main img').count()).toBe(0);
+  await ui.expectAccessible();
+  await ui.expectFitsNarrowWindow();
+  await ui.page.close();
+});
