@@ -54,6 +54,7 @@ class Guard {
   readonly #watchdog = startWatchdog();
   readonly #cleanups: (() => void)[] = [this.#watchdog.close];
   #running: RunningCommand | null = null;
+  #probe: GroupSignalProbe | null = null;
   #scanIntervalMs = MIN_SCAN_INTERVAL_MS;
   #suspendSignal: NodeJS.Signals | null = null;
   #stopSignal: NodeJS.Signals | null = null;
@@ -79,6 +80,9 @@ class Guard {
     this.options.stop.addEventListener('abort', stop);
     this.#cleanups.push(() => this.options.stop.removeEventListener('abort', stop));
     await this.#waitForAll(running);
+    // Ctrl-C reaches both processes at once, and Node may report the command's exit before its own signal.
+    if (this.options.failsIfStopped === true && (await this.#probe?.reachedGroup()) === true)
+      this.#stopSignal ??= 'SIGINT';
     if (child.exitCode === 0 && this.#stopSignal !== null) return signalExitCode(this.#stopSignal);
     return child.exitCode ?? signalExitCode(child.signalCode ?? 'SIGKILL');
   }
@@ -164,7 +168,7 @@ class Guard {
       this.#on(['SIGTERM', 'SIGHUP'], (signal) => this.#running?.kill(signal));
       return;
     }
-    const probe = this.#hasOwnGroup ? null : new GroupSignalProbe();
+    const probe = (this.#probe = this.#hasOwnGroup ? null : new GroupSignalProbe());
     this.#cleanups.push(() => probe?.close());
     this.#on(FORWARDED, (signal) => void this.#forward(signal, probe));
     if (this.#hasOwnGroup) this.#on(['SIGCONT', 'SIGWINCH'], (signal) => this.#running?.forward(signal, false));
