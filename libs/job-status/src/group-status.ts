@@ -49,8 +49,8 @@ type Member = Partial<MemberRecord> & { readonly id: string; readonly assigned: 
 /** Finds the groups under key prefixes, jumping over their checkpoints. @throws Error if there are too many */
 export async function readGroups(read: RangeReader, prefixes: readonly string[]): Promise<readonly GroupStatus[]> {
   const names = new Set<string>();
-  for (let { from, to } of prefixes.map(rangeOf)) {
-    while (from < to) {
+  for (const { from: start, to } of prefixes.map(rangeOf)) {
+    for (let from = start; from < to;) {
       const { records, more } = await read({ from, to, keysOnly: true, limit: SCAN_PAGE_SIZE });
       for (const [, name = '', rest] of records.map(({ key }) => key.split('/')))
         if (rest !== undefined) names.add(name);

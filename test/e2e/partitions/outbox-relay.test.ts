@@ -50,7 +50,8 @@ it('relays each row of an outbox once through kills, a deploy and a long pause',
   const producer = setInterval(produce, PRODUCE_EVERY_MS);
   onTestFinished(async () => {
     clearInterval(producer);
-    await last.finally(() => sql.end());
+    await Promise.allSettled([last]);
+    await sql.end();
   });
   const start = (): Promise<Program> => startRelay(cluster.endpoints, databaseUrl);
   const untilSharedBy = async (...relays: Program[]): Promise<void> => {

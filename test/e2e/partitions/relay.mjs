@@ -48,11 +48,16 @@ const group = await latchkey.partitions('outbox', { count, settleMs: 200 }).join
   // The next query fails too.
   sql.on('error', () => undefined);
   await sql.connect();
-  await relay(sql, partition).finally(() => sql.end());
+  try {
+    await relay(sql, partition);
+  } finally {
+    await sql.end();
+  }
 });
-process.on('SIGTERM', async () => {
+async function shutDown() {
   await group.leave();
   await latchkey.close();
   process.exit(0);
-});
+}
+process.on('SIGTERM', () => void shutDown());
 writeSync(1, 'ready\n');

@@ -34,14 +34,15 @@ export async function rethrowWithMissingGrants(
 ): Promise<never> {
   const core = CORES.get(client);
   if (core === undefined || !hasCode(error, 'PERMISSION_DENIED')) throw error;
-  const missing = needed().map((grant) =>
-    checkGrant(core, grant).then(
-      () => [],
-      (refusal: unknown) => (hasCode(refusal, 'PERMISSION_DENIED') ? [grant] : []),
-    ),
-  );
-  addGrantCommands(error, (await Promise.all(missing)).flat());
+  addGrantCommands(error, await missingGrants(core, needed()));
   throw error;
+}
+
+async function missingGrants(core: ClientCore, needed: readonly NeededGrant[]): Promise<readonly NeededGrant[]> {
+  const checks = await Promise.allSettled(needed.map((grant) => checkGrant(core, grant)));
+  return needed.filter(
+    (_, index) => checks[index]?.status === 'rejected' && hasCode(checks[index].reason, 'PERMISSION_DENIED'),
+  );
 }
 
 async function checkGrant(core: ClientCore, { kind, name }: NeededGrant): Promise<unknown> {
