@@ -8,7 +8,7 @@ const PATIENCE_MS = 180_000;
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /** The member processes of one group, and what their handlers have done. */
-export class MemberFleet implements Disposable {
+export class MemberFleet implements AsyncDisposable {
   private readonly running = new Map<ChildProcess, Set<string>>();
   private readonly events: HandlerEvent[] = [];
 
@@ -54,7 +54,10 @@ export class MemberFleet implements Disposable {
     return this.events.splice(0).sort((one, other) => one.atMs - other.atMs);
   }
 
-  [Symbol.dispose](): void {
-    for (const host of this.running.keys()) this.kill(host);
+  /** Ends the sessions too, whose expiry would disturb the next measurement. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const hosts = [...this.running.keys()].filter(({ connected }) => connected);
+    for (const host of hosts) host.removeAllListeners('exit').disconnect();
+    await Promise.all(hosts.map((host) => once(host, 'exit')));
   }
 }

@@ -18,7 +18,7 @@ const clients = await Promise.all(Array.from({ length: members }, () => connect(
 const events: HandlerEvent[] = [];
 const note = (name: string, isStart: boolean): void =>
   void events.push({ name, isStart, atMs: Number(process.hrtime.bigint()) / 1e6 });
-const report = (): unknown => events.length > 0 && process.send?.(events.splice(0));
+const report = (): unknown => events.length > 0 && process.connected && process.send?.(events.splice(0));
 
 async function execute({ group, join }: HostCommand): Promise<void> {
   const calls = clients.map((client) =>
@@ -37,5 +37,5 @@ async function execute({ group, join }: HostCommand): Promise<void> {
 
 setInterval(report, REPORT_MS);
 process.on('message', (command: HostCommand) => void execute(command));
-process.on('disconnect', () => process.exit());
+process.on('disconnect', () => void Promise.all(clients.map((client) => client.close())).finally(() => process.exit()));
 process.send?.('done');

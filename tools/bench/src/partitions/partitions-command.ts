@@ -35,7 +35,7 @@ export function partitionsCommand(): Command {
 /** A second member joins and leaves, in turns with lock pairs. */
 async function measureHandOver(options: HostOptions, count: number): Promise<void> {
   await using client = await connect({ endpoints: options.endpoints });
-  using fleet = new MemberFleet(`hand-over-${count}`, options);
+  await using fleet = new MemberFleet(`hand-over-${count}`, options);
   const [staying, visiting] = await Promise.all([fleet.start(), fleet.start()]);
   await fleet.tell(staying, { count, settleMs: 0 });
   await fleet.untilRunning(count);
@@ -63,7 +63,7 @@ async function measureHandOver(options: HostOptions, count: number): Promise<voi
 
 async function measureDeploy(options: HostOptions): Promise<void> {
   await using client = await connect({ endpoints: options.endpoints });
-  using fleet = new MemberFleet('deploy', options);
+  await using fleet = new MemberFleet('deploy', options);
   const hosts = await Promise.all([fleet.start(), fleet.start(), fleet.start()]);
   await Promise.all(hosts.map((host) => fleet.tell(host, { count: COUNT })));
   await fleet.untilRunning(COUNT);
@@ -94,7 +94,7 @@ async function measureDeploy(options: HostOptions): Promise<void> {
 
 /** From the first `join` of connected clients until the last handler has started. */
 async function startMs(options: HostOptions, count: number): Promise<number> {
-  using fleet = new MemberFleet(`scale-${count}`, { ...options, members: 100 / HOSTS });
+  await using fleet = new MemberFleet(`scale-${count}`, { ...options, members: 100 / HOSTS });
   const hosts = await Promise.all(Array.from({ length: HOSTS }, () => fleet.start()));
   const fromMs = nowMs();
   await Promise.all(hosts.map((host) => fleet.tell(host, { count })));
