@@ -166,7 +166,9 @@ export class CronScheduler {
   async #claimAndCall(context: CronContext, { fireMs, revision }: Claim, attempt: number): Promise<Progress> {
     const { stopping, log } = this.host;
     const { name, call, schedule } = this.job;
-    const { fireTime, fencingToken, lock, signal } = context;
+    const { fireTime, fencingToken, lock } = context;
+    // A test's double of the lock may pass no signal.
+    const signal = context.signal ?? new AbortController().signal;
     const dueMs = fireTime.getTime();
     const record = await this.store
       .claim(revision, { fireTimeMs: dueMs, attempt, fencingToken })

@@ -9,7 +9,7 @@ import { jsonOf, putJson, whileHeld } from '../jobs/records.js';
 import { withdraw, withSession } from '../jobs/session-scope.js';
 import { whenAborted } from '../jobs/waiting.js';
 import { compare } from '../kv/comparison.js';
-import type { KvClient } from '../kv/kv-client.js';
+import { KvClient } from '../kv/kv-client.js';
 import { operation } from '../kv/operation.js';
 import { enclosingEntries } from '../locks/call-chain.js';
 import type { KeptLease } from '../session/kept-lease.js';
@@ -38,7 +38,8 @@ export class CronStore {
   }
 
   get #kv(): KvClient {
-    return this.host.client.kv;
+    // The application's tests may spy on `client.kv`, and expect only their own calls.
+    return this.#core === undefined ? this.host.client.kv : new KvClient(this.#core.requests, this.#core.watches);
   }
 
   async checkAccess(): Promise<void> {

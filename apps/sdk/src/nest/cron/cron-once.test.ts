@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { recordTelemetry } from '../../../../../test/support/telemetry.js';
+import { Latchkey } from '../../index.js';
 import { CronOnce, type CronContext, type CronOnceOptions } from '../index.js';
 import { parseSchedule } from '../../cron/schedule.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
@@ -140,6 +141,22 @@ describe('@CronOnce', () => {
     ]);
     expect(() => CronOnce(undefined as never)).toThrow('before ConfigModule has read .env');
     await expect(startJob(undefined, () => undefined)).rejects.toThrow(/Reports.write .* it is undefined/);
+  });
+
+  it("keeps its records away from a test's spies on kv", async () => {
+    const { kv } = (await startJob()).get(Latchkey);
+    const spies = [vi.spyOn(kv, 'put'), vi.spyOn(kv, 'txn')];
+    await passMinutes(1);
+    expect(starts).toEqual(['00:01']);
+    for (const spy of spies) expect(spy).not.toHaveBeenCalled();
+  });
+
+  it('runs under a double of its lock that has no signal', async () => {
+    const run = (work: (held: object) => unknown): unknown => work({ lock: { assertHeld: () => undefined } });
+    vi.spyOn((await startJob()).get(Latchkey), 'lock').mockReturnValue({ run } as never);
+    await passMinutes(1);
+    expect(starts).toEqual(['00:01']);
+    expect(logged).toEqual([]);
   });
 
   it('refuses wrong schedules and duplicate names', async () => {
