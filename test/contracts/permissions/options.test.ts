@@ -74,8 +74,9 @@ async function attempt(call: Call, requires: readonly Requirement[]): Promise<Tr
   };
 }
 
-/** The alternative spellings of a range in a transaction's JSON; the rules vary the range itself. */
-const isRangeForm = ({ path, name }: Option): boolean => path.length > 0 && /^(range|key|prefix|from|to)$/.test(name);
+/** The alternative spellings of a range in a transaction's JSON or a listing; the rules vary the range itself. */
+const isRangeForm = ({ id }: Call, { path, name }: Option): boolean =>
+  id === 'GET /v1/kv' ? /^(from|to)$/.test(name) : path.length > 0 && /^(range|key|prefix|from|to)$/.test(name);
 
 /** A field of another operation, which the node's validation does not know here. */
 async function isForeign(call: Call, option: Option): Promise<boolean> {
@@ -91,7 +92,7 @@ it.each(['http', 'socket.io', 'binary'])('no optional header or field changes a 
     // The allowed call would end the lease that the scene needs.
     if (requires.includes('admin') && JSON.stringify(call).includes(scene.foreignLease)) continue;
     for (const option of optionsOf(call, api)) {
-      if (isRangeForm(option) || (await isForeign(call, option))) continue;
+      if (isRangeForm(call, option) || (await isForeign(call, option))) continue;
       const label = `${call.id}: ${option.place} ${[...option.path, option.name].join('.')}`;
       isAccepted.set(label, isAccepted.get(label) ?? false);
       for (const place of samplesOf(scene, call)[option.name]?.keys() ?? []) {

@@ -40,6 +40,7 @@ export function keyRules({ name, revision }: Scene): readonly Rule[] {
         buried({ op: 'range', range }),
         http(`GET /v1/kv/{${key}}`),
         http(`GET /v1/kv?prefix=${prefix}`),
+        http(`GET /v1/kv?from=${key}&to=${key}z`),
         http(`GET /v1/watch?prefix=${prefix}`),
       ),
       rule(
@@ -63,6 +64,8 @@ export function keyRules({ name, revision }: Scene): readonly Rule[] {
         [`read ${resource} *`],
         binary({ op: 'range', range: { prefix: prefix.slice(0, -1) } }),
         binary({ op: 'watch', range: { from: key, to: `${prefix.slice(0, -1)}1` } }),
+        http(`GET /v1/kv?from=${prefix.slice(0, -1)}&to=${key}`),
+        http(`GET /v1/kv?from=${key}&to=${prefix.slice(0, -1)}1`),
       ),
       rule([`write ${resource} *`], buried({ op: 'delete', range: { from: prefix.slice(0, -1), to: key } })),
     ];
