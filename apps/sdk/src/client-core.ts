@@ -132,7 +132,7 @@ export class ClientCore {
       sessions: this.sessions,
       sessionTtlMs,
       sessionNeeded,
-      isAbandoned: (lease) => granter.abandoned.has(lease),
+      abandoned: granter.abandoned,
       whyUnanswered: () => this.describeEndpoints(),
     });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.sessions, sessionTtlMs });

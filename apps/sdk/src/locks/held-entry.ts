@@ -15,6 +15,7 @@ export type HeldEntryParts = {
   readonly giveBack: (entry: HeldEntry) => Promise<void>;
   /** Lost, for whatever reason. */
   readonly lost: (entry: HeldEntry) => void;
+  readonly releasedAfterLoss: (entry: HeldEntry) => void;
 };
 
 /**
@@ -78,6 +79,10 @@ export class HeldEntry {
   release(): Promise<void> {
     if (this.#released !== null) return this.#released;
     this.#hearOfLoss();
+    if (this.#state === 'lost') {
+      this.parts.releasedAfterLoss(this);
+      return (this.#released = Promise.resolve());
+    }
     if (this.#state !== 'held') return Promise.resolve();
     this.#state = 'released';
     this.#onEnded?.(null);

@@ -5,7 +5,7 @@ import { namesOf, type EntryRequest } from './entry-request.js';
 const MAX_SHOWN_OWNER_CHARACTERS = 200;
 
 type Refusal = Pick<LockHeldError, 'code' | 'details'>;
-type OwnLeases = { readonly ownLease: string | undefined; readonly isAbandoned: (lease: string) => boolean };
+type OwnLeases = { readonly ownLease: string | undefined; readonly abandoned: { has(lease: string): boolean } };
 
 /** The error for a request that was not granted, naming the lock and, if `details.holder` is given, its holder. */
 export function lockHeldError(request: EntryRequest, { code, details }: Refusal, own: OwnLeases): LockHeldError {
@@ -21,14 +21,14 @@ export function lockHeldError(request: EntryRequest, { code, details }: Refusal,
   });
 }
 
-function describeHolder(holder: Partial<WireQueueEntry> | null, { ownLease, isAbandoned }: OwnLeases): string {
+function describeHolder(holder: Partial<WireQueueEntry> | null, { ownLease, abandoned }: OwnLeases): string {
   if (holder === null) return 'another caller';
   const { owner = null, instance = null, lease, fencingToken } = holder;
   // Quoted, because another client chose this text and it may end up in a log.
   const where =
     instance === null ? '' : `, instance ${JSON.stringify(`${instance.name}@${instance.host}[${instance.pid}]`)}`;
   const facts = `lease ${lease}, fencing token ${fencingToken}${where}`;
-  const caller = isAbandoned(lease ?? '')
+  const caller = abandoned.has(lease ?? '')
     ? 'a session that this client has lost'
     : lease === ownLease
       ? 'another caller of this client'

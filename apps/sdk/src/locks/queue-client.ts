@@ -1,8 +1,8 @@
 import { MAX_WAIT_MS, type ClientRequest, type InstanceInfo, type WireQueueEntry } from '@latchkey/contracts';
-import { runsReleaseBefore } from '../requests/node-version.js';
 import { ClientClosedError, LatchkeyError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
+import type { AbandonedLeases } from '../session/abandoned-leases.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { SessionKeeper } from '../session/session-keeper.js';
 import type { WatchHub } from '../watch/watch-hub.js';
@@ -14,24 +14,13 @@ import { acquireRequest, releaseRequest, type EntryTarget, type EntryRequest } f
 import { EvictionWatch } from './eviction-watch.js';
 import { LockDiagnostics } from './lock-diagnostics.js';
 import { lockHeldError } from './lock-held.js';
+import { CLEAN_REFUSALS, isFromOldNode, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
 import { warnOfSelfWait } from './self-wait-warning.js';
 
 /** After `waitMs` the node's answer is waited for so long. */
 export const WAIT_ANSWER_GRACE_MS = 1_000;
 /** A short wait still outlasts a leader election. */
 const MIN_ANSWER_TIME_MS = 2_000;
-
-/** Refusals after which the request has no queue entry. */
-const CLEAN_REFUSALS = [
-  'INVALID_ARGUMENT',
-  'TOO_LARGE',
-  'CLIENT_CLOSED',
-  'DEADLOCK',
-  'UNAUTHENTICATED',
-  'PERMISSION_DENIED',
-  'PERMITS_MISMATCH',
-  'UPGRADE_REQUIRED',
-] as const;
 
 /** For a caller with a queue entry of its own, which need not wait for the client's other callers. */
 const NO_GUARD: MutexGuard = { state: 'asking', leave: () => undefined };
@@ -47,7 +36,7 @@ export type QueueClientParts = {
   readonly sessionNeeded: () => void;
   /** The state of each endpoint, for the message of a time-out. */
   readonly whyUnanswered: () => string;
-  readonly isAbandoned: (lease: string) => boolean;
+  readonly abandoned: Pick<AbandonedLeases, 'has' | 'release'>;
   readonly sessions: Pick<SessionKeeper, 'live' | 'whenReady'>;
 };
 
@@ -154,7 +143,10 @@ export class QueueClient {
         const lease = this.parts.sessions.live ?? (await this.#nextSession(request, deadlineMs));
         const outcome = await this.#askOnce({ request, lease, waitUntilMs, deadlineMs, guard });
         // A waiter whose session ended, or whose entry was removed, has lost only its position. It queues again.
-        if (outcome === 'askAgain') continue;
+        if (outcome === 'askAgain') {
+          this.#leaveLostSession(request, lease);
+          continue;
+        }
         leavesMutex = false;
         return outcome;
       }
@@ -308,6 +300,7 @@ export class QueueClient {
         this.#held.delete(lostEntry);
         grant.guard.leave();
       },
+      releasedAfterLoss: this.#releaseLost,
     });
     if (request.kind?.lockDelayMs !== undefined) lease.mayHaveLockDelay = true;
     grant.guard.state = 'held';
@@ -316,6 +309,15 @@ export class QueueClient {
     this.#held.add(entry);
     if (this.evictions.isRefused) this.#entryWatches.start();
     return entry;
+  }
+
+  /** A release would skip a lock delay. */
+  readonly #releaseLost = ({ parts }: HeldEntry): void => {
+    if (parts.kind?.lockDelayMs === undefined) this.#leaveLostSession(parts, parts.lease);
+  };
+
+  #leaveLostSession(target: EntryTarget, lease: KeptLease): void {
+    this.parts.abandoned.release(lease, releaseRequest(target, lease));
   }
 
   /** One callback for all entries of a lease. */
@@ -354,7 +356,7 @@ export class QueueClient {
     const { name } = target;
     guard.state = 'leaving';
     try {
-      if (!lease.isLive) return;
+      if (!lease.isLive) return this.#leaveLostSession(target, lease);
       await this.parts.requests.call(releaseRequest(target, lease), {
         session: lease.id,
         deadlineMs: Number.POSITIVE_INFINITY,
@@ -370,27 +372,4 @@ export class QueueClient {
       guard.leave();
     }
   }
-}
-
-/** The cluster may have granted the entry, or may still do so. It must be removed before another caller asks. */
-class UnsettledEntry extends Error {
-  constructor(
-    readonly lease: KeptLease,
-    readonly reason: unknown,
-  ) {
-    super('unsettled queue entry');
-  }
-}
-
-function isGoneAnyway(error: unknown): boolean {
-  return hasCode(error, 'LOCK_NOT_HELD', 'SESSION_LOST', 'LEASE_NOT_FOUND', 'CLIENT_CLOSED');
-}
-
-/** Latchkey 0.1 refuses the fields of a lock kind as invalid. */
-async function isFromOldNode(requests: RequestPort, error: unknown): Promise<boolean> {
-  if (!hasCode(error, 'INVALID_ARGUMENT')) return false;
-  return requests.call({ op: 'status' }).then(
-    (status) => runsReleaseBefore(status, 2),
-    () => false,
-  );
 }

@@ -52,3 +52,33 @@ it('leaves a holder the time that it was promised, if the session is given up ea
   await cluster.advanceTime(Math.floor(remainingMs));
   expect(await held()).toEqual(['plain']);
 });
+
+it('frees a lock of a session that was given up early as soon as its holder has finished', async () => {
+  const { cluster, client, held } = await start();
+  const other = await cluster.connect();
+  const locks = [
+    await client.lock('plain').acquire(),
+    await client.rwLock('shared').read(),
+    await client.lock('delayed', { lockDelayMs: 1_000 }).acquire(),
+  ];
+  await client.lock('busy').acquire();
+  const leadership = await client.election('boss').campaign(1);
+  CORES.get(client)?.session?.lose('the main thread was blocked');
+  await Promise.all([...locks.map((lock) => lock.release()), leadership.resign()]);
+  await cluster.advanceTime(100);
+  expect([await held(), await other.election('boss').leader()]).toEqual([['busy', 'delayed'], null]);
+});
+
+it('takes the waiters of such a session out of their queues', async () => {
+  const { cluster, client } = await start();
+  const first = await (await cluster.connect()).lock('plain').acquire();
+  let isGranted = false;
+  const waiting = client.lock('plain').run(() => (isGranted = true));
+  await cluster.advanceTime(100);
+  CORES.get(client)?.session?.lose('the main thread was blocked');
+  await cluster.advanceTime(100);
+  await first.release();
+  await cluster.advanceTime(100);
+  expect(isGranted).toBe(true);
+  await waiting;
+});

@@ -37,6 +37,11 @@ export class AbandonedLeases {
     this.#end(lease).catch(() => undefined);
   }
 
+  /** Removes a queue entry that no caller relies on any longer, if its lease was given up before its time. */
+  release(lease: KeptLease, request: ClientRequest): void {
+    if (lease.wasLostEarly) this.requests.call(request, { session: lease.id }).catch(() => undefined);
+  }
+
   close(): void {
     this.#sleeps.close();
   }

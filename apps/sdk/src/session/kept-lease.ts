@@ -24,6 +24,8 @@ export class KeptLease {
   readonly ttlMs: number;
   /** False while it is certain that no lock with a delay was held under it. */
   mayHaveLockDelay = true;
+  /** Whether it was lost with time left, as after a stall. The cluster may then keep it for that time. */
+  wasLostEarly = false;
   #state: 'live' | 'lost' | 'ended' = 'live';
   #timer: Timer | null = null;
   #jeopardyReported = false;
@@ -85,6 +87,7 @@ export class KeptLease {
 
   lose(reason: string): void {
     if (this.#state !== 'live') return;
+    this.wasLostEarly = this.remainingMs > 0;
     this.#state = 'lost';
     this.#confirmedAtMs = this.#lastRenewalMs();
     this.#timer?.cancel();

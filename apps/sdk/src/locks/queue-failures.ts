@@ -1,0 +1,40 @@
+// What the failure of an acquire or a release says about the queue entry.
+import { hasCode } from '../errors/latchkey-error.js';
+import { runsReleaseBefore } from '../requests/node-version.js';
+import type { RequestPort } from '../requests/request-port.js';
+import type { KeptLease } from '../session/kept-lease.js';
+
+/** Refusals after which the request has no queue entry. */
+export const CLEAN_REFUSALS = [
+  'INVALID_ARGUMENT',
+  'TOO_LARGE',
+  'CLIENT_CLOSED',
+  'DEADLOCK',
+  'UNAUTHENTICATED',
+  'PERMISSION_DENIED',
+  'PERMITS_MISMATCH',
+  'UPGRADE_REQUIRED',
+] as const;
+
+/** The cluster may have granted the entry, or may still do so. It must be removed before another caller asks. */
+export class UnsettledEntry extends Error {
+  constructor(
+    readonly lease: KeptLease,
+    readonly reason: unknown,
+  ) {
+    super('unsettled queue entry');
+  }
+}
+
+export function isGoneAnyway(error: unknown): boolean {
+  return hasCode(error, 'LOCK_NOT_HELD', 'SESSION_LOST', 'LEASE_NOT_FOUND', 'CLIENT_CLOSED');
+}
+
+/** Latchkey 0.1 refuses the fields of a lock kind as invalid. */
+export async function isFromOldNode(requests: RequestPort, error: unknown): Promise<boolean> {
+  if (!hasCode(error, 'INVALID_ARGUMENT')) return false;
+  return requests.call({ op: 'status' }).then(
+    (status) => runsReleaseBefore(status, 2),
+    () => false,
+  );
+}
