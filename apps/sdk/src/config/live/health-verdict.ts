@@ -20,7 +20,7 @@ const STATUS_FIELDS = ['status', 'statusCode', 'state', 'health'];
 const ROW_COLUMN = /^(_?id|uuid|pg_\w+|\?column\?)$/i;
 const REPORT_FIELD = /^(status|name|service|component|check|code|message|reason|details)$/;
 /** Also ends the search in an object that refers to itself. */
-const MAX_DEPTH = 4;
+export const MAX_DEPTH = 4;
 
 type Fields = Partial<Record<string, unknown>>;
 
@@ -41,6 +41,8 @@ export function unhealthyResult(value: unknown, depth: number = 0): string | nul
 
 /** A list holds rows, or the results of several checks. A check fails with any status that is not known to be healthy. */
 function unhealthyList(items: readonly unknown[], depth: number): string | null {
+  if (items.length > 0 && items.every(isPipelineReply))
+    return firstProblem(items, (item) => failingPart('reply', Object(item)[1], depth + 1));
   const areChecks = items.some((item) => item === true || TERMINUS_HEALTHY.includes(Object(item).status));
   return firstProblem(items, (item) => {
     const { status } = Object(item);
@@ -55,6 +57,9 @@ function unhealthyObject(fields: Fields, depth: number): string | null {
   if (typeof status === 'string' ? ok !== false && TERMINUS_HEALTHY.includes(status) : ok === true)
     return failingIndicators(details);
   if (areIndicators(fields)) return failingIndicators(fields);
+  const exitCode = exitCodeOf(fields);
+  if (exitCode === null) return 'a process without an exit code';
+  if (exitCode !== undefined) return exitCode === 0 ? null : `the exit code ${exitCode}`;
   const denied = FLAGS.find(
     (name) => fields[name] !== undefined && isDenial(fields[name]) && !(fields[name] === null && isRow(fields)),
   );
@@ -74,6 +79,24 @@ function unhealthyObject(fields: Fields, depth: number): string | null {
     return failingPart('body', fields['data'] ?? fields['body'], depth);
   const indicators = depth === 0 && !ArrayBuffer.isView(fields) ? failingIndicators(fields) : null;
   return indicators ?? (isPlain(fields) ? failingParts(fields, depth) : null);
+}
+
+/** ioredis gives `[error, reply]` for each command of a pipeline or transaction. */
+const isPipelineReply = (item: unknown): boolean => Array.isArray(item) && item.length === 2 && item[0] === null;
+
+/** Undefined unless these are the fields of a child process, as `spawnSync`, `spawn`, execa, zx or ShellJS give them. */
+function exitCodeOf(fields: Fields): number | null | undefined {
+  const names = 'stdout' in fields ? ['exitCode', 'status', 'code'] : isRow(fields) ? [] : ['exitCode'];
+  const name = names.find((each) => each in fields);
+  if (name === undefined) return undefined;
+  const code = fields[name];
+  return typeof code === 'number' ? code : null;
+}
+
+/** An HTTP response or a child process. Other instances of classes have no fields that we could judge. */
+function isOutcome(value: unknown): boolean {
+  const fields: Fields = Object(value);
+  return typeof (fields['statusCode'] ?? fields['status']) === 'number' || exitCodeOf(fields) !== undefined;
 }
 
 /** The columns of a row are data, unless the query names one as a verdict. */
@@ -106,7 +129,8 @@ function failingPart(name: string, part: unknown, depth: number): string | null 
   if (depth > MAX_DEPTH) return null;
   if (typeof part === 'string') return UNHEALTHY.test(part) ? `${name}: ${part}` : null;
   if (Array.isArray(part)) return firstProblem(part, (item) => failingPart(name, item, depth + 1));
-  const problem = isError(part) ? 'an error' : isPlain(part) ? unhealthyResult(part, depth + 1) : null;
+  const isJudged = isPlain(part) || isOutcome(part) || part === NO_VALUE;
+  const problem = isError(part) ? 'an error' : isJudged ? unhealthyResult(part, depth + 1) : null;
   return problem && `${name}: ${problem.replace(/^the status /, '')}`;
 }
 
@@ -136,5 +160,5 @@ const hasContent = (value: unknown): boolean =>
   typeof value === 'object' && value !== null ? isError(value) || Object.keys(value).length > 0 : Boolean(value);
 
 /** Also of another realm, as under Jest. */
-const isPlain = (value: unknown): boolean =>
+export const isPlain = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;

@@ -1,9 +1,11 @@
+import { spawnSync } from 'node:child_process';
 import { BehaviorSubject, concat, delay, EMPTY, NEVER, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { unhealthyResult } from './health-verdict.js';
 import { appliedBy, refuseGeneratorFunction, valuesOf } from './hook-results.js';
 
 const [UP, DOWN] = [{ status: 'up' }, { status: 'down', message: 'postgres://user:password@db' }];
+const exit = (code: number) => spawnSync(process.execPath, ['--eval', `process.exit(${code})`]);
 const verdictOf = (returned: unknown): Promise<unknown> => valuesOf(returned, 60_000).then(unhealthyResult, String);
 
 describe('the result of a health hook', () => {
@@ -16,6 +18,17 @@ describe('the result of a health hook', () => {
     [new BehaviorSubject(true)],
     [[true, Promise.resolve({ db: UP })]],
     [Promise.resolve(of(true, true).pipe(delay(1)))],
+    [exit(0)],
+    [{ exitCode: 0, signalCode: null, stderr: 'a warning' }],
+    [{ db: Promise.resolve([{ id: 1 }]), api: new Response(), disk: exit(0) }],
+    [{ ok: true, worker: new Promise(() => undefined) }],
+    [[[null, 'PONG']]],
+    [
+      [
+        [null, 'any value'],
+        [null, null],
+      ],
+    ],
   ])('passes as %o', async (returned) => {
     expect(await verdictOf(returned)).toBeNull();
   });
@@ -40,6 +53,20 @@ describe('the result of a health hook', () => {
     ['false', [true, Promise.resolve(false)]],
     ['false', concat(of(true), of(false).pipe(delay(1)), of(true))],
     ['no value', EMPTY],
+    ['the exit code 1', exit(1)],
+    ['the exit code 1', { exitCode: 1 }],
+    ['the exit code 2', { code: 2, stdout: '', stderr: 'full' }],
+    ['a process without an exit code', spawnSync('/no/such/program')],
+    ['a process without an exit code', { exitCode: null, signalCode: 'SIGKILL' }],
+    ['disk: the exit code 1', { disk: exit(1) }],
+    ['db: false', { db: Promise.resolve(false) }],
+    ['db: false', new Map([['db', of(false)]])],
+    ['db: no value', { db: EMPTY }],
+    ['checks: db: down', { checks: { db: Promise.resolve('down') } }],
+    ['api: ok: false', { api: Promise.resolve(new Response(null, { status: 503 })) }],
+    ['api: 503', { api: Object.assign(Object.create(Object.create({})), { statusCode: 503 }) }],
+    ['neither true nor a result of Terminus', [[new Error('READONLY'), null]]],
+    ['null', [null, 'PONG']],
     [
       'Error: late',
       concat(
@@ -50,6 +77,12 @@ describe('the result of a health hook', () => {
     ['Error: it is a generator, whose code never ran; use an async function', (async function* () {})()],
   ])('fails with "%s" (%#)', async (reason, returned) => {
     expect(await verdictOf(returned)).toBe(reason);
+  });
+
+  it('runs a query that starts only when it is awaited', async () => {
+    // oxlint-disable-next-line unicorn/no-thenable -- a query builder
+    const query = { then: (_resolve: unknown, reject: (error: Error) => void) => reject(new Error('refused')) };
+    expect([await verdictOf([query]), await verdictOf({ db: query })]).toEqual(['Error: refused', 'Error: refused']);
   });
 
   it('fails, and is unsubscribed from, if it never completes', async () => {

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { warnOnce } from '../../option-warnings.js';
-import { NO_VALUE } from './health-verdict.js';
+import { isPlain, MAX_DEPTH, NO_VALUE } from './health-verdict.js';
 
 type Observer = { next(value: unknown): void; error(error: unknown): void; complete(): void };
 type Observable = { subscribe(observer: Observer): { unsubscribe?(): void } | undefined };
@@ -20,8 +20,8 @@ export const isGenerator = (value: unknown): boolean =>
 const isState = (value: unknown): value is { getValue(): unknown } =>
   isObservable(value) && typeof Object(value).getValue === 'function';
 
-/** Waits for the work that a `health` hook has returned: a promise, an Observable, or a list of them. Gives what it produced. */
-export async function valuesOf(returned: unknown, limitMs: number): Promise<unknown> {
+/** Waits for the work that a `health` hook has returned: a promise, an Observable, or a list or object of them. Gives what it produced. */
+export async function valuesOf(returned: unknown, limitMs: number, depth: number = 0): Promise<unknown> {
   const result = await returned;
   if (isGenerator(result)) throw new Error(`it ${NEVER_RAN}`);
   if (isState(result)) return result.getValue();
@@ -29,10 +29,26 @@ export async function valuesOf(returned: unknown, limitMs: number): Promise<unkn
     const values = await emittedBy(result, limitMs, false);
     return values.length === 0 ? NO_VALUE : values.length === 1 ? values[0] : values;
   }
-  if (!Array.isArray(result)) return result;
-  return Promise.all(
-    result.map(async (item) => (types.isPromise(item) || isObservable(item) ? valuesOf(item, limitMs) : item)),
+  if (!hasWork(result, depth)) return result;
+  const settled = async (part: unknown): Promise<unknown> =>
+    hasWork(part, depth + 1) ? valuesOf(part, limitMs, depth + 1) : part;
+  if (Array.isArray(result)) return Promise.all(result.map(settled));
+  return Object.fromEntries(
+    await Promise.all(partsOf(result).map(async ([name, part]) => [name, await settled(part)])),
   );
+}
+
+function hasWork(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  if (typeof Object(value).then === 'function' || isObservable(value)) return true;
+  return depth < MAX_DEPTH && partsOf(value).some(([, part]) => hasWork(part, depth + 1));
+}
+
+/** An object with a verdict of its own has none that count: a promise in it may be a worker. */
+function partsOf(value: unknown): readonly (readonly [unknown, unknown])[] {
+  if (Array.isArray(value) || value instanceof Map) return [...value.entries()];
+  const { ok, status } = Object(value);
+  return isPlain(value) && ok !== true && typeof status !== 'string' ? Object.entries(Object(value)) : [];
 }
 
 /** An `apply` hook may return a generator that it has made, but must not be one. @throws Error */
