@@ -1,7 +1,16 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { labelOf } from '../method-wrapper.js';
 import { lockParameters } from './current-lock.js';
-import { areNamesGenerated, bindingsOf, isRenamed, parametersOf, propertiesOf, type Source } from './parameters.js';
+import {
+  areNamesGenerated,
+  bindingsOf,
+  isRenamed,
+  parametersOf,
+  propertiesOf,
+  withinRest,
+  type Binding,
+  type Source,
+} from './parameters.js';
 
 /** A colon that follows a letter, digit or underscore is literal, as in `orders:all`. */
 const PLACEHOLDER = /(?<![\p{L}\d_]):([\p{L}\d_$]+(?:\.[\p{L}\d_$]+)*)/gu;
@@ -20,8 +29,8 @@ const DOUBTS = {
 
 export type Warn = (message: string) => void;
 type RouteArgument = { readonly index: number; readonly isPathParameter: boolean };
-/** Where a placeholder's value is, and why another value could be meant. */
-type Match = Source & { readonly doubt?: string };
+/** Where a placeholder's value is, and why another value could be meant. With `isWhole`, `path` includes the placeholder's keys. */
+type Match = Source & { readonly doubt?: string; readonly isWhole?: true };
 
 /**
  * Returns a function that fills the template's placeholders from a call's arguments, and warns where it has to guess. Call it while
@@ -41,8 +50,8 @@ export function compileName(
       warn(`${subject}: ${lookalike} is plain text; a placeholder is written as in orders/:id`);
     return template.replaceAll(PLACEHOLDER, (placeholder, path: string) => {
       const [root = '', ...keys] = path.split('.');
-      const { index, path: rootPath, doubt } = find(root, keys, args);
-      const properties = [...rootPath, ...keys];
+      const { index, path: rootPath, doubt, isWhole } = find(root, keys, args);
+      const properties = isWhole ? rootPath : [...rootPath, ...keys];
       const value = properties.reduce(propertyOf, args[index]);
       if (!isNamePart(value))
         throw new InvalidArgumentError(
@@ -112,7 +121,8 @@ function finderFor(
     const chosen = found ?? (property !== undefined && (isDeclared || hasValue(property)) ? property : undefined);
     if (chosen === undefined && renamed !== undefined && args[renamed.index] !== undefined)
       return orPlain(doubtIf(true, renamed, DOUBTS.renamed));
-    if (chosen === undefined) return doubtIf(hasRival(name, args), first, DOUBTS.rival);
+    if (chosen === undefined)
+      return inRest(bindings, name, keys, args) ?? doubtIf(hasRival(name, args), first, DOUBTS.rival);
     // Another variable has the name, or may have had it.
     const other = chosen === named ? undefined : (named ?? renamed ?? (isGenerated ? bindings[1] : undefined));
     if (other !== undefined || (property !== undefined && property.index !== chosen.index))
@@ -120,6 +130,19 @@ function finderFor(
     const isInFirstToo = (chosen.index > 0 || chosen.path.length > 1) && propertyOf(args[0], name) !== undefined;
     return orPlain(doubtIf(isInFirstToo, chosen, DOUBTS.first));
   };
+}
+
+/** Finds the value in a rest variable of this name, if the call has one there. */
+function inRest(
+  bindings: readonly Binding[],
+  name: string,
+  keys: readonly string[],
+  args: readonly unknown[],
+): Match | undefined {
+  const rest = bindings.find((each) => each.name === `...${name}`);
+  const source = rest === undefined || keys.length === 0 ? undefined : withinRest(rest, keys);
+  if (source === undefined || !isNamePart(source.path.reduce(propertyOf, args[source.index]))) return undefined;
+  return { ...doubtIf(propertyOf(args[0], name) !== undefined, source, DOUBTS.first), isWhole: true };
 }
 
 const isNamePart = (value: unknown): boolean =>

@@ -1,15 +1,18 @@
 const COMMENT_OR_STRING = /\/\*.*?\*\/|\/\/[^\n]*|(["'`])(?:\\.|(?!\1)[^\\])*\1/gs;
 /** What minifiers and compilers for old targets leave of a name: `e`, `_x2`, `_0`, `id_1`. */
 const GENERATED_NAME = /^(.{1,2}|_x?\d+|.+_\d+)$/;
+const QUOTED_KEY = '#';
 
 /** An argument, or a part of it. */
 export type Source = { readonly index: number; readonly path: readonly string[] };
 /** A variable that a parameter declares. */
 export type Binding = Source & { readonly name: string };
 
-/** The source text of each parameter, without comments and strings. */
+/** The source text of each parameter, without comments and strings. A quoted key is kept in hex, so that it has no punctuation. */
 export function parametersOf(method: unknown): readonly string[] {
-  const code = String(method).replaceAll(COMMENT_OR_STRING, '');
+  const code = String(method).replaceAll(COMMENT_OR_STRING, (text: string, quote: unknown, at: number, all: string) =>
+    quote !== undefined && /^\s*:/.test(all.slice(at + text.length)) ? QUOTED_KEY + hexOf(text.slice(1, -1)) : '',
+  );
   const parameters = listAfter('(', code).filter((parameter) => parameter !== '');
   // For a target without async functions, compilers may move the parameters to a generator, which gets `arguments`.
   const rest = /^[^{]*\{\s*return\b[^{;]*?function\s*\*(.*)/s.exec(code)?.[1];
@@ -41,9 +44,24 @@ function bindingsIn(pattern: string, { index, path }: Source): readonly Binding[
 function partsOf(pattern: string): readonly (readonly [key: string, inner: string])[] {
   return listAfter(pattern.charAt(0), pattern).map((item, position) => {
     const [, key = nameOf(item), inner = item] = /^([^:=]*?)\s*:\s*(.*)$/s.exec(item) ?? [];
-    return pattern.startsWith('[') ? [String(position), item] : [key, inner];
+    return pattern.startsWith('[') ? [String(position), item] : [unquoted(key), inner];
   });
 }
+
+/** Where `keys` lead from a rest variable: `ids.1` in `(user, ...ids)` is the third argument. */
+export function withinRest({ index, path }: Source, keys: readonly string[]): Source {
+  const [first, ...deeper] = keys;
+  const [holder, own] = [path.slice(0, -1), path.at(-1)];
+  if (own === undefined) return { index: index + Number(first), path: deeper };
+  return {
+    index,
+    path: own.startsWith('...') ? [...holder, ...keys] : [...holder, String(Number(own) + Number(first)), ...deeper],
+  };
+}
+
+const hexOf = (text: string): string => Buffer.from(text).toString('hex');
+const unquoted = (key: string): string =>
+  key.startsWith(QUOTED_KEY) ? Buffer.from(key.slice(1), 'hex').toString() : key;
 
 export const areNamesGenerated = (bindings: readonly Binding[]): boolean =>
   bindings.every(({ name }) => GENERATED_NAME.test(name));
