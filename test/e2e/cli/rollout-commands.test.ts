@@ -1,6 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type ConfigClient, type Latchkey } from '@latchkey/sdk';
+import { setTimeout as delay } from 'node:timers/promises';
+import { DEFAULT_ROLLOUT_TIMEOUT_MS } from '@latchkey/contracts';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { callCli } from '../../support/in-process-cli.js';
@@ -51,6 +53,16 @@ async function fleetOf(namespace: string): Promise<Fleet> {
 
 const reaches = (config: ConfigClient, phase: string): Promise<void> =>
   expect.poll(async () => (await config.rollouts())[0]?.phase).toBe(phase);
+
+it('--wait gives an apply hook its hookTimeoutMs, unless it has a timeout of its own', async () => {
+  const config = clients[0].config('slow');
+  await config.set('limits/max', 1);
+  const apply = ({ max }: { max?: number }) => max !== 1 && delay(DEFAULT_ROLLOUT_TIMEOUT_MS + 1_000);
+  const live = await config.live('limits', { apply, hookTimeoutMs: 60_000 });
+  expect((await latchkey('config set slow/limits/max 2 --wait')).code).toBe(0);
+  expect((await latchkey('config set slow/limits/max 3 --wait --instance-timeout 200ms')).code).toBe(11);
+  void live.close();
+});
 
 it('--check exits with 11 while an instance cannot apply what it stored, and --wait does not say "accepted" of a hidden value', async () => {
   const apply = ({ max }: { max?: number }): void => {

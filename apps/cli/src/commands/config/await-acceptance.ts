@@ -68,13 +68,12 @@ const sessionCount = (instances: ConfigStatus['instances']): number =>
 async function acceptedBy(
   config: ConfigClient,
   { result: { revision }, isUnchanged = false }: Written,
-  {
-    timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS,
-    allowStarting,
-  }: { readonly timeoutMs: number | undefined; readonly allowStarting: boolean },
+  { timeoutMs: givenMs, allowStarting }: { readonly timeoutMs: number | undefined; readonly allowStarting: boolean },
   { json, output, interrupt }: Following,
 ): Promise<ConfigStatus['instances'] | null> {
-  const applyTimeoutMs = Math.max(timeoutMs, allowStarting ? PROMOTION_APPLY_TIMEOUT_MS : 0);
+  const timeoutMs = givenMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS;
+  // For `--wait`, a given timeout is about applying. For a check or roll-out, it was about validating.
+  const applyTimeoutMs = Math.max(timeoutMs, allowStarting || givenMs === undefined ? PROMOTION_APPLY_TIMEOUT_MS : 0);
   const wait = { timeoutMs, applyTimeoutMs, allowStarting, signal: interrupt.signal };
   try {
     const { instances } = await withProgress({ json }, (progress) => {
