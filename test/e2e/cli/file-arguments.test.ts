@@ -34,6 +34,7 @@ it.each([
   ['latchkey backup >(latchkey backup --verify /dev/stdin)', 0, 'undamaged'],
   ['cat saved | latchkey restore - --data-dir new --storage embedded --nodes 2', 0, 'restored n1, n2'],
   ['head -c 100 saved | latchkey restore - --data-dir cut', 1, 'standard input is damaged'],
+  ['gzip < saved | latchkey backup --verify -', 1, 'is compressed; pipe it through gunzip'],
   ['latchkey backup tmp --force', 1, 'is a directory'],
   ['latchkey backup ""', 2, 'the file name is empty'],
   ['latchkey config import app - --format env < tmp', 2, 'standard input is a directory'],

@@ -9,6 +9,9 @@ import { percentOf, type Progress } from '../output/progress.js';
 import { isStdin, isStream, openInput, refuseEmptyPath, statOf } from '../files/path-arguments.js';
 import { sendBackup } from './backup-stream.js';
 
+/** The program that unpacks a file, by the file's first bytes in hex. */
+const UNPACKERS = { '1f8b': 'gunzip', '28b52ffd': 'unzstd', fd377a58: 'unxz', '425a68': 'bunzip2' };
+
 /** A backup whose whole content has been verified. */
 export type CheckedBackup = BackupSummary & { readonly header: BackupHeader };
 
@@ -67,10 +70,15 @@ export async function checkBackupFile(
     return await verifyBackup(chunksOf(path, progress, reading));
   } catch (error) {
     if (systemErrorCode(error) === 'ENOENT') throw usageError(`file not found: ${path}`);
+    if (error instanceof Compressed)
+      throw failure(`${name} is compressed; pipe it through ${error.message}, and give - as the file`);
     if (error instanceof BackupDamaged) throw failure(`${name} is damaged: ${messageOf(error)}`);
     throw failure(`cannot read ${name}: ${messageOf(error)}`);
   }
 }
+
+/** The message is the program that unpacks the file. */
+class Compressed extends Error {}
 
 async function* chunksOf(
   path: string,
@@ -82,6 +90,9 @@ async function* chunksOf(
     signal === undefined ? openInput(path) : addAbortSignal(signal, openInput(path));
   let byteCount = 0;
   for await (const chunk of stream) {
+    const start = byteCount === 0 ? chunk.toString('hex', 0, 4) : '';
+    for (const [magic, program] of Object.entries(UNPACKERS))
+      if (start.startsWith(magic)) throw new Compressed(program);
     byteCount += chunk.length;
     progress?.('verifying', size === undefined ? sizeText(byteCount) : percentOf(byteCount, size));
     if (copyTo !== undefined) await appendFile(copyTo, chunk);
