@@ -180,7 +180,9 @@ it('imports a file into the draft, and one with secrets directly', async () => {
   await latchkey.config('files').set('TOKEN', 'theirs');
   await ui.send('Save');
   await ui.shows('The namespace has changed');
-  await ui.group('Change of TOKEN').getByText('theirs').waitFor();
+  await ui.shows('1 edited');
+  // Their value is about to become a secret.
+  expect(await ui.group('Change of TOKEN').innerText()).not.toContain('theirs');
   await ui.send('Save');
   await rowOf(ui, 'TOKEN').getByText('secret').waitFor();
   expect(await stored('files')).toMatchObject({ TOKEN: 'hunter2' });
