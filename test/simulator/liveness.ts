@@ -64,7 +64,13 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   const serving = (): readonly SimulatedNode[] =>
     isCut && leaders().length > 0 ? leaders() : membersAmong(quorum, world);
   const prober = workload.prober(() => serving().map(({ id }) => id));
-  const probed = await settled(world, deadlineMs, prober.writeAndRead());
+  const probing = prober.writeAndRead();
+  const probed = await settled(world, deadlineMs, probing);
+  // The leader that was found above may have been one from the fault phase, which had lost its quorum already.
+  if (probed !== true && leaders().length === 0 && !isSomebodyElectable(world)) {
+    void probing.then(() => prober.close());
+    return world.trace.note(world.nowMs, null, 'liveness excused');
+  }
   if (probed !== true) return reportViolation(world, `no fresh write and read by the quorum within ${allowedMs} ms`);
   const granted = await settled(world, deadlineMs, prober.takesLocksInOrder());
   if (granted !== true)

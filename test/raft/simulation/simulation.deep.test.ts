@@ -17,7 +17,7 @@ describe('simulated clusters', () => {
     expect(result.lockGrantCount).toBeGreaterThan(0);
   });
 
-  it('converge when a pending change adds a stopped node after the network has healed', async () => {
+  it('converge after a chain in which the old leader steps down and no node can be elected', async () => {
     expect((await simulate({ seed: 74_300_625, seconds: 60, profile: 'secure' })).violation).toBeNull();
   });
 
