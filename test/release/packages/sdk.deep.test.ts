@@ -169,7 +169,7 @@ describe('the installed @latchkey/sdk', () => {
     );
     expect(await empty.run('node', [file, format], env)).toEqual({
       stdout: `${JSON.stringify(EXPECTED)}\n`,
-      stderr: '',
+      stderr: expect.stringMatching(/^\(node:\d+\) \[LATCHKEY_STALLED\] [^\n]*\n$/),
     });
   });
 
