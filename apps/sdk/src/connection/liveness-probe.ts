@@ -33,6 +33,8 @@ export class LivenessProbe {
   /** Time since the last data or probe. Counted in checks, not by the clock, so that a blocked event loop is not taken for silence. */
   #silentMs = 0;
   #isAsked = false;
+  /** Stays set when the request times out, or a client with a short time-out would never leave a dead connection. */
+  #isResponseOwed = false;
   #receivedBytes = 0;
 
   constructor(private readonly parts: LivenessProbeParts) {}
@@ -51,6 +53,7 @@ export class LivenessProbe {
   heard(): void {
     this.#silentMs = 0;
     this.#isAsked = false;
+    this.#isResponseOwed = false;
   }
 
   #arm(): void {
@@ -72,7 +75,8 @@ export class LivenessProbe {
       this.parts.dead();
       return;
     }
-    const traffic = this.parts.traffic();
+    const traffic = this.#isResponseOwed ? 'requests' : this.parts.traffic();
+    this.#isResponseOwed = traffic === 'requests';
     if (traffic === 'none') {
       this.heard();
       return;
