@@ -1,4 +1,5 @@
 const PARTITIONS = ['apps/sdk/src/partitions/partitions.test.ts'];
+const FAULTS = ['apps/sdk/src/partitions/faults.test.ts'];
 const ASSIGNMENT = ['apps/sdk/src/partitions/assignment.test.ts'];
 const ONCE = ['apps/sdk/src/once/run-once.test.ts'];
 const CRON = ['apps/sdk/src/cron/cron-job.test.ts'];
@@ -52,6 +53,30 @@ export const JOB_MUTANTS = [
     find: 'shares.filter((share) => share.settled)',
     replace: 'shares',
     tests: ASSIGNMENT,
+  },
+  {
+    id: 'waiting-partition-blamed',
+    breaks: 'the partitions beside one that kills its owners are never told apart from it',
+    file: 'apps/sdk/src/partitions/blame.ts',
+    find: 'all.filter(({ delayMs }) => delayMs === 0)',
+    replace: 'all',
+    tests: FAULTS,
+  },
+  {
+    id: 'stuck-partition-stays-assigned',
+    breaks: 'a stuck partition has no owner after an unlock',
+    file: 'apps/sdk/src/partitions/assignment.ts',
+    find: 'moveStuck(shares) || ',
+    replace: '',
+    tests: FAULTS,
+  },
+  {
+    id: 'silence-forgotten-at-a-timeout',
+    breaks: 'a member with a short request time-out stays on a dead connection',
+    file: 'apps/sdk/src/connection/liveness-probe.ts',
+    find: "this.#isResponseOwed = traffic === 'requests';",
+    replace: '',
+    tests: ['apps/sdk/src/connection/liveness-probe.test.ts'],
   },
   {
     id: 'count-changed-under-checkpoints',

@@ -1,6 +1,8 @@
 import {
+  describeCrashes,
   PartitionKeys,
   partitionNames,
+  type CrashRecord,
   type InstanceInfo,
   type MemberRecord,
   type RefreshedRecord,
@@ -46,6 +48,8 @@ export type GroupStatus = {
 
 type Member = Partial<MemberRecord> & { readonly id: string; readonly assigned: readonly string[] };
 
+type Trouble = Pick<PartitionStatus, 'state' | 'error'> & { readonly member: string };
+
 /** Finds the groups under key prefixes, jumping over their checkpoints. @throws Error if there are too many */
 export async function readGroups(read: RangeReader, prefixes: readonly string[]): Promise<readonly GroupStatus[]> {
   const names = new Set<string>();
@@ -73,7 +77,7 @@ export async function readGroup(read: RangeReader, name: string): Promise<GroupS
   const holders = await readHolders(read, keys.coordinatorLock, revision);
   const members = membersOf(keys, stored);
   const assignees = new Map(members.flatMap(({ id, assigned }) => assigned.map((each) => [each, id])));
-  const troubles = troublesOf(members);
+  const troubles = troublesOf(members, (partition) => jsonIn<CrashRecord>(stored.get(keys.crashesOf(partition))));
   const { names, count = 0 } = jsonIn<{ names: string[]; count: number }>(stored.get(keys.names)) ?? {};
   const listed = [...listOf(names), ...partitionNames({ count: Math.min(count, MAX_COUNT) })].map(String);
   // A name that was removed can still be stuck.
@@ -81,7 +85,11 @@ export async function readGroup(read: RangeReader, name: string): Promise<GroupS
     const { lease: owner = null, fencingToken = null } = holders.get(keys.lockOf(partition)) ?? {};
     const assignee = assignees.get(partition) ?? null;
     const state = owner !== assignee ? 'moving' : owner === null ? 'unassigned' : 'running';
-    return { name: partition, state, owner, assignee, fencingToken, error: null, ...troubles.get(partition) };
+    const reported = troubles.get(partition) ?? [];
+    // A handler can stay stuck after its lock has gone to another member, whose state then counts.
+    const trouble = reported.find(({ member }) => owner === null || member === owner);
+    const error = (trouble ?? reported[0])?.error ?? null;
+    return { name: partition, state: trouble?.state ?? state, owner, assignee, fencingToken, error };
   });
   partitions.sort((one, other) => STATES.indexOf(one.state) - STATES.indexOf(other.state));
   const counts: GroupStatus['counts'] = {};
@@ -115,17 +123,22 @@ function membersOf(keys: PartitionKeys, stored: ReadonlyMap<string, KeyRecord>):
     });
 }
 
-function troublesOf(members: readonly Member[]): ReadonlyMap<string, Pick<PartitionStatus, 'state' | 'error'>> {
-  const troubles = new Map<string, Pick<PartitionStatus, 'state' | 'error'>>();
-  for (const state of ['delayed', 'failing', 'stuck'] as const)
+/** What the members report about each partition, the most urgent first. */
+function troublesOf(
+  members: readonly Member[],
+  crashesOf: (name: string) => Partial<CrashRecord> | null,
+): ReadonlyMap<string, readonly Trouble[]> {
+  const troubles = new Map<string, readonly Trouble[]>();
+  for (const state of ['stuck', 'failing', 'delayed'] as const)
     for (const member of members)
       for (const name of listOf(member[state])) {
+        const { deaths, suspects = 1 } = crashesOf(name) ?? {};
         const error = {
-          delayed: 'its last owners died soon after starting it',
+          delayed: deaths === undefined ? 'its last owners died' : describeCrashes({ deaths, suspects }),
           failing: listOf(member.errors).find((each) => each.name === name)?.message ?? "see its owner's log",
           stuck: `the handler on member ${member.id} has not returned since its signal aborted`,
         }[state];
-        troubles.set(name, { state, error });
+        troubles.set(name, [...(troubles.get(name) ?? []), { state, error, member: member.id }]);
       }
   return troubles;
 }

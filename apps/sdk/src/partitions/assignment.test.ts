@@ -30,11 +30,17 @@ describe('the assignment', () => {
             members.reduce((sum, { max }) => sum + max, 0),
           ),
         );
-        const shares = members.map((each) => ({ ...each, size: result.get(each.id)?.length ?? NaN }));
-        const most = Math.max(...shares.map(({ size }) => size));
-        expect(
-          shares.filter(({ size, max, settled }) => size > max || (settled && size < max && size < most - 1)),
-        ).toEqual([]);
+        const shares = members.map((each) => ({ ...each, share: result.get(each.id) ?? [] }));
+        for (const { share, max, settled, stuck } of shares) {
+          expect(share.length).toBeLessThanOrEqual(max);
+          // What it should have taken: from a fuller member, or from one that is stuck on it.
+          const due = shares.flatMap((other) =>
+            settled && other.share.length > share.length + 1
+              ? other.share
+              : other.share.filter((name) => other.stuck.includes(name)),
+          );
+          expect(due.filter((name) => share.length < max && !stuck.includes(name))).toEqual([]);
+        }
         expect(assign(names, members, result)).toEqual(result);
       }),
     );
@@ -68,6 +74,11 @@ describe('the assignment', () => {
         expect(moves).toBe(names.length);
       }),
     );
+  });
+
+  it('balances with the names that are not pinned', () => {
+    const previous = new Map([['a', numbered(4)]]);
+    expect(assign(numbered(4), [member('a'), member('b')], previous, new Set(['1', '2', '3'])).get('b')).toEqual(['0']);
   });
 
   it('avoids giving a member a name on which it is stuck', () => {

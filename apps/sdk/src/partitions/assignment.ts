@@ -16,15 +16,22 @@ type Share = Assignee & { readonly names: string[] };
 /**
  * Decides which member should acquire each name. A name is left out only if every member is at its `max`.
  * @param members oldest first
+ * @param pinned names that are not moved for the sake of balance
  */
-export function assign(names: readonly string[], members: readonly Assignee[], previous: Assignment): Assignment {
+export function assign(
+  names: readonly string[],
+  members: readonly Assignee[],
+  previous: Assignment,
+  pinned: ReadonlySet<string> = new Set(),
+): Assignment {
   const orphans = new Set(names);
   const shares = members.map((member): Share => ({ ...member, names: [] }));
   for (const share of shares)
     for (const name of previous.get(share.id) ?? [])
       if (share.names.length < share.max && orphans.delete(name)) share.names.push(name);
   for (const name of orphans) leastLoaded(shares)?.names.push(name);
-  balance(shares);
+  // Each move frees a stuck name, or narrows a gap of two or more without making a name stuck, so this ends.
+  while (moveStuck(shares) || moveToBalance(shares, pinned));
   return new Map(shares.map((share) => [share.id, share.names]));
 }
 
@@ -36,16 +43,30 @@ function leastLoaded(shares: readonly Share[]): Share | undefined {
   return least;
 }
 
-/** Each move narrows a gap of two or more, so this ends. */
-function balance(shares: readonly Share[]): void {
-  const settled = shares.filter((share) => share.settled);
-  for (;;) {
-    const taker = leastLoaded(settled);
-    if (taker === undefined) return;
-    const giver = shares.reduce((most, share) => (share.names.length > most.names.length ? share : most));
-    if (giver.names.length - taker.names.length <= 1) return;
-    const index = giver.names.findLastIndex((name) => !taker.stuck.includes(name));
-    // Without a better choice, -1 takes the last one.
-    taker.names.push(...giver.names.splice(index, 1));
+/** A member cannot start a name on which it is stuck, even after the lock has been taken from it. */
+function moveStuck(shares: readonly Share[]): boolean {
+  for (const giver of shares)
+    for (const name of giver.stuck) {
+      const index = giver.names.indexOf(name);
+      const taker = index === -1 ? undefined : leastLoaded(shares.filter(({ stuck }) => !stuck.includes(name)));
+      if (taker === undefined) continue;
+      taker.names.push(...giver.names.splice(index, 1));
+      return true;
+    }
+  return false;
+}
+
+function moveToBalance(shares: readonly Share[], pinned: ReadonlySet<string>): boolean {
+  const takers = new Set(shares.filter((share) => share.settled));
+  for (let taker; (taker = leastLoaded([...takers])) !== undefined; takers.delete(taker)) {
+    const { stuck } = taker;
+    for (const giver of shares.toSorted((one, other) => other.names.length - one.names.length)) {
+      if (giver.names.length - taker.names.length <= 1) break;
+      const index = giver.names.findLastIndex((name) => !stuck.includes(name) && !pinned.has(name));
+      if (index === -1) continue;
+      taker.names.push(...giver.names.splice(index, 1));
+      return true;
+    }
   }
+  return false;
 }

@@ -1,35 +1,45 @@
 import {
   MAX_TXN_OPERATIONS,
   partitionNames,
+  type CrashRecord,
   type MemberRecord,
   type PartitionSet,
+  type RefreshedRecord,
   type WireOperation,
   type WireRecord,
 } from '@latchkey/contracts';
 import { LockNotHeldError } from '../errors/latchkey-error.js';
 import { jsonOf, putJson, whileHeld } from '../jobs/records.js';
-import { untilAborted } from '../jobs/waiting.js';
+import { childController, untilAborted } from '../jobs/waiting.js';
 import { operation } from '../kv/operation.js';
 import { toText } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import { assign, type Assignee, type Assignment } from './assignment.js';
+import { blame, isPinned } from './blame.js';
 import { followRange, Wakeup } from './follow-range.js';
 import type { GroupScope } from './group-scope.js';
-import { NameSource } from './name-source.js';
+import { NameSource, type NamesHealth } from './name-source.js';
 
 /** How long a group without owners waits for the replicas that start together. */
 const GATHER_MS = 3_000;
 /** After this, a new coordinator goes on with the stored names, because orphans may be waiting. */
 const FIRST_NAMES_MS = 200;
 
+type Step = {
+  readonly members: readonly Assignee[];
+  readonly isGathering: boolean;
+  readonly outcome: RefreshedRecord | null;
+};
+
 /** Queues for the coordinator's lock, and keeps the assignment current while it holds it. Ends when the signal aborts. */
 export async function coordinate(scope: GroupScope, signal: AbortSignal): Promise<void> {
   const { core, keys, settings, retrier } = scope;
   const gatherUntilMs = core.platform.clock.nowMs() + Math.min(GATHER_MS, settings.settleMs);
+  const health: NamesHealth = { error: null };
   await retrier.repeat(signal, async () => {
     const entry = await core.queues.acquire({ space: 'locks', name: keys.coordinatorLock, signal });
     try {
-      await untilAborted(new Coordinator(scope, entry, gatherUntilMs).run(), signal);
+      await untilAborted(new Coordinator(scope, entry, gatherUntilMs, health).run(), signal);
     } finally {
       // Also after a failure, because another member may be able to do the work.
       void entry.release().catch(() => undefined);
@@ -47,14 +57,17 @@ class Coordinator {
     private readonly scope: GroupScope,
     private readonly entry: HeldEntry,
     private readonly gatherUntilMs: number,
+    health: NamesHealth,
   ) {
-    this.#names = new NameSource(scope, entry.signal, () => this.#wakeup.trigger());
+    this.#names = new NameSource(scope, health, entry.signal, () => this.#wakeup.trigger());
   }
 
+  /** Resolves when the lock is lost, or another member should take it. */
   async run(): Promise<void> {
     const { core, keys } = this.scope;
     const { sleeps } = core.config;
-    const { signal } = this.entry;
+    const term = childController(this.entry.signal);
+    const { signal } = term;
     const gatherMs = this.gatherUntilMs - core.platform.clock.nowMs();
     let isGathering = gatherMs > 0;
     if (isGathering)
@@ -67,31 +80,59 @@ class Coordinator {
     await followRange(core, { range, signal, wakeup: this.#wakeup }, async (records) => {
       this.#names.request(records.find(({ key }) => key === keys.refresh)?.modRevision ?? 0);
       await (firstNames ??= sleeps.outlasts(this.#names.start(), FIRST_NAMES_MS));
-      await this.#write(this.#changes(records, isGathering));
+      const members = this.#members(records);
+      const resigns =
+        this.#names.isFailing && members.some(({ id, max }) => max > 0 && id !== this.entry.parts.lease.id);
+      // The successor may succeed, so it responds to a `refresh()` that is waiting.
+      const outcome = resigns && this.#names.hasJustFailed ? null : this.#names.outcome;
+      await this.#write(this.#changes(records, { members, isGathering, outcome }));
+      if (resigns) term.abort();
     });
   }
 
-  #changes(records: readonly WireRecord[], isGathering: boolean): readonly WireOperation[] {
+  #changes(records: readonly WireRecord[], { members, isGathering, outcome }: Step): readonly WireOperation[] {
     const { keys } = this.scope;
     const stored = new Map(records.map((record) => [record.key, record]));
-    const members = this.#members(records);
     const previous = new Map(members.map(({ id }) => [id, namesIn(stored.get(keys.assigned + id))]));
     const storedNames = jsonOf<{ names?: readonly string[] }>(stored.get(keys.names))?.names;
     const set: PartitionSet = this.#names.set ?? { names: storedNames ?? [...previous.values()].flat() };
+    const names = partitionNames(set);
+    const crashes = this.#crashes(names, stored, previous);
     const wanted = new Map<string, unknown>([[keys.names, set]]);
-    if (!isGathering || [...previous.values()].some((names) => names.length > 0))
-      for (const [id, names] of this.#assign(partitionNames(set), members, previous))
-        wanted.set(keys.assigned + id, names);
+    // Before the assignments, so that a new owner finds its delay.
+    for (const [name, record] of crashes) if (record !== null) wanted.set(keys.crashesOf(name), record);
+    const pinned = new Set([...crashes].filter(([, record]) => isPinned(record)).map(([name]) => name));
+    if (!isGathering || [...previous.values()].some((share) => share.length > 0)) {
+      this.#warnOfUnassigned(names, members);
+      for (const [id, share] of assign(names, members, previous, pinned)) wanted.set(keys.assigned + id, share);
+    }
     // Last, so that `refresh()` resolves only when the new names are assigned.
-    if (this.#names.outcome !== null) wanted.set(keys.refreshed, this.#names.outcome);
+    if (outcome !== null) wanted.set(keys.refreshed, outcome);
+    // First, so that a change that is only partly written never counts a death twice.
     const changes = records
-      .filter(({ key }) => key.startsWith(keys.assigned) && !wanted.has(key))
+      .filter(({ key }) => (key.startsWith(keys.assigned) || key.startsWith(keys.crashes)) && !wanted.has(key))
       .map(({ key }) => operation.delete(key));
     for (const [key, value] of wanted) {
       const record = stored.get(key);
       if (record === undefined || toText(record.value) !== JSON.stringify(value)) changes.push(putJson(key, value));
     }
     return changes;
+  }
+
+  /** A member that leaves deletes its assignment. One that has left it behind has died, in whatever way. */
+  #crashes(
+    names: readonly string[],
+    stored: ReadonlyMap<string, WireRecord>,
+    living: Assignment,
+  ): ReadonlyMap<string, CrashRecord | null> {
+    const { keys } = this.scope;
+    const crashes = new Map(names.map((name) => [name, jsonOf<CrashRecord>(stored.get(keys.crashesOf(name)))]));
+    for (const [key, record] of stored) {
+      if (!key.startsWith(keys.assigned) || living.has(key.slice(keys.assigned.length))) continue;
+      const orphans = namesIn(record).filter((name) => crashes.has(name));
+      for (const [name, changed] of blame(orphans, crashes)) crashes.set(name, changed);
+    }
+    return crashes;
   }
 
   #members(records: readonly WireRecord[]): readonly Assignee[] {
@@ -104,7 +145,7 @@ class Coordinator {
       });
   }
 
-  #assign(names: readonly string[], members: readonly Assignee[], previous: Assignment): Assignment {
+  #warnOfUnassigned(names: readonly string[], members: readonly Assignee[]): void {
     const { keys, log } = this.scope;
     const capacity = members.reduce((sum, { max }) => sum + max, 0);
     const hasUnassigned = capacity > 0 && capacity < names.length;
@@ -113,7 +154,6 @@ class Coordinator {
         `${names.length - capacity} of the ${names.length} partitions of ${keys.group} run nowhere, because every member is at its max; add a replica or raise max`,
       );
     this.#hasUnassigned = hasUnassigned;
-    return assign(names, members, previous);
   }
 
   /** A change that is only partly written does no harm: the locks decide, and the next step completes it. */

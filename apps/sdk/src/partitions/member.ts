@@ -21,6 +21,7 @@ import type { PartitionHandler } from './partition-context.js';
 import { invalid, type PartitionSettings } from './partition-options.js';
 import { PartitionRunner, type RunnerScope } from './partition-runner.js';
 import { Retrier } from './retrier.js';
+import { watchUncaughtErrors } from './uncaught-errors.js';
 
 const DEFAULT_MAX_STALL_MS = 60_000;
 /** How long the handlers of a leaving member go on while the coordinator chooses their successors. */
@@ -28,6 +29,8 @@ const SUCCESSOR_WAIT_MS = 500;
 /** Failures often come for many partitions at once, and share one write. */
 const REPORT_DELAY_MS = 250;
 const MAX_REPORTED_ERRORS = 20;
+/** A member that leaves this soon after an uncaught error has crashed, although it shuts down in good order. */
+const CRASH_SHUTDOWN_MS = 30_000;
 
 const MEMBERS = new WeakMap<ClientCore, Map<string, Member>>();
 
@@ -58,6 +61,8 @@ export class Member {
   #settledLease: KeptLease | null = null;
   #refusal: string | null = null;
   #isReportDue = false;
+  #uncaughtAtMs = -Infinity;
+  #isHandingOver = false;
   #left: Promise<void> | null = null;
   #onRelieved: () => void = () => undefined;
   #onRegistered: () => void = () => undefined;
@@ -75,8 +80,8 @@ export class Member {
       else problems.report(this, refusal);
       troubleChanged();
     });
-    const checkpoints = new CheckpointWriter(core.requests);
-    this.#scope = { ...parts, keys: new PartitionKeys(group), retrier, checkpoints, troubleChanged };
+    const [checkpoints, crashRecords] = [new CheckpointWriter(core.requests), new CheckpointWriter(core.requests)];
+    this.#scope = { ...parts, keys: new PartitionKeys(group), retrier, checkpoints, crashRecords, troubleChanged };
   }
 
   /** Rejects if the cluster would refuse this member. Changes nothing. */
@@ -99,6 +104,7 @@ export class Member {
     MEMBERS.set(core, members.set(keys.group, this));
     core.limitStalls(DEFAULT_MAX_STALL_MS);
     const { signal } = (this.#life = childController(core.closing));
+    watchUncaughtErrors(signal, () => (this.#uncaughtAtMs = core.platform.clock.nowMs()));
     const event: PartitionMemberEvent = { group: keys.group, countOf: (state) => this.#in(state).length };
     PARTITION_MEMBER.start(event);
     return new Promise((resolve, reject) => {
@@ -118,16 +124,24 @@ export class Member {
 
   async #leave(): Promise<void> {
     const { core, keys } = this.#scope;
+    // After a crash, it keeps its assignment to the end, so that the coordinator counts a death.
+    this.#isHandingOver = core.platform.clock.nowMs() - this.#uncaughtAtMs > CRASH_SHUTDOWN_MS;
     this.#recordChanged.trigger();
     const relieved = new Promise<void>((resolve) => (this.#onRelieved = resolve));
-    if (this.runners.size > 0) await core.config.sleeps.outlasts(relieved, SUCCESSOR_WAIT_MS);
+    if (this.#isHandingOver && this.runners.size > 0) await core.config.sleeps.outlasts(relieved, SUCCESSOR_WAIT_MS);
     this.#candidacy?.abort();
     this.#follow([]);
     // The key stays until then: it shows a stuck handler, and keeps the count from changing under it.
     await this.#work.settled();
     this.#life?.abort();
     const lease = this.#lease;
-    if (lease !== null) await withdraw(core, lease, [keys.members + lease.id, keys.assigned + lease.id]);
+    const prefixes = this.#isHandingOver ? [keys.members, keys.assigned] : [keys.members];
+    if (lease !== null)
+      await withdraw(
+        core,
+        lease,
+        prefixes.map((prefix) => prefix + lease.id),
+      );
     MEMBERS.get(core)?.delete(keys.group);
   }
 
@@ -200,7 +214,7 @@ export class Member {
     return {
       instance: core.instance,
       settled: settings.settleMs === 0 || this.#settledLease === lease,
-      leaving: this.#left !== null,
+      leaving: this.#isHandingOver,
       max: settings.max,
       failing: namesOf('failing'),
       stuck: namesOf('stuck'),

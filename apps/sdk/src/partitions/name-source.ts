@@ -6,16 +6,24 @@ import { readNames } from './partition-options.js';
 
 export const NAMES_TIMEOUT_MS = 30_000;
 
+/** Why a member's last evaluation failed, or null. It outlives the member's hold of the coordinator's lock. */
+export type NamesHealth = { error: string | null };
+
 /** Evaluates a coordinator's `names` in the background, so that a slow query never delays a failover. */
 export class NameSource {
   /** The last set that could be evaluated. */
   set: PartitionSet | null = null;
   outcome: RefreshedRecord | null = null;
+  /** Whether another member should try. */
+  isFailing = false;
+  /** Whether the last evaluation failed, but the member's previous one did not. */
+  hasJustFailed = false;
   #requestedRevision = 0;
   #pause: AbortController | null = null;
 
   constructor(
     private readonly scope: GroupScope,
+    private readonly health: NamesHealth,
     private readonly signal: AbortSignal,
     private readonly changed: () => void,
   ) {}
@@ -54,11 +62,16 @@ export class NameSource {
       this.set = await this.#read();
     } catch (cause) {
       error = storedError(core, cause);
-      if (error !== this.outcome?.error && !this.signal.aborted)
+      if (error !== this.health.error && !this.signal.aborted)
         logError(log, `the partitions of ${keys.group} stay as they are, because names() failed`, cause);
     }
+    if (this.signal.aborted) return;
+    this.hasJustFailed = error !== null && this.health.error === null;
+    // A member that failed before keeps the role until its next evaluation, or members that all fail would spin.
+    this.isFailing = this.hasJustFailed || (error !== null && this.outcome !== null);
+    this.health.error = error;
     this.outcome = { revision, error };
-    if (JSON.stringify([this.set, this.outcome]) !== before) this.changed();
+    if (this.isFailing || JSON.stringify([this.set, this.outcome]) !== before) this.changed();
   }
 
   async #read(): Promise<PartitionSet> {

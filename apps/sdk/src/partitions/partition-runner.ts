@@ -1,13 +1,15 @@
+import { describeCrashes, type CrashRecord } from '@latchkey/contracts';
 import { inBackground } from '../background.js';
 import { PARTITION_RUN } from '../diagnostics/channels.js';
 import type { PartitionRunEvent, PartitionState } from '../diagnostics/events.js';
 import { LockNotHeldError } from '../errors/latchkey-error.js';
 import { isCausedBy, logError, storedError } from '../jobs/failures.js';
+import { jsonOf } from '../jobs/records.js';
 import { childController, untilAborted, whenAborted } from '../jobs/waiting.js';
 import { fromJsonBytes } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';
+import { CLEARED_AFTER_MS } from './blame.js';
 import type { CheckpointWriter } from './checkpoint-writer.js';
-import { crashDelayMs } from './crash-delay.js';
 import type { GroupScope } from './group-scope.js';
 import type { PartitionContext, PartitionHandler } from './partition-context.js';
 
@@ -20,6 +22,8 @@ const STUCK_AFTER_MS = 10_000;
 export type RunnerScope = GroupScope & {
   readonly handler: PartitionHandler;
   readonly checkpoints: CheckpointWriter;
+  /** A writer takes one key for each lock, so crash records have their own. */
+  readonly crashRecords: CheckpointWriter;
   /** A partition has become failing, stuck or delayed, or has ceased to be. */
   readonly troubleChanged: () => void;
 };
@@ -34,6 +38,8 @@ export class PartitionRunner {
   /** Null while the handler is not working on the partition. */
   context: PartitionContext | null = null;
   #wanted = new AbortController();
+  /** An operator has taken the lock away during a delay, in order to end it. */
+  #skipsDelay = false;
   /** Settles when every save so far has. */
   #saved: Promise<unknown> = Promise.resolve();
 
@@ -74,6 +80,7 @@ export class PartitionRunner {
     try {
       await this.#work({ entry, signal: hold.signal });
     } finally {
+      this.#skipsDelay = this.state === 'delayed' && !wanted.aborted && hold.signal.reason instanceof LockNotHeldError;
       this.#enter('waiting');
       await entry.release().catch(() => undefined);
     }
@@ -105,16 +112,36 @@ export class PartitionRunner {
     }
   }
 
-  async #delayIfSuspect({ entry, signal }: Hold): Promise<void> {
-    const { core, log } = this.scope;
-    const { holds } = await core.requests.call({ op: 'lockHistory', name: entry.parts.name });
-    const delayMs = crashDelayMs(holds, entry.parts.lease.ttlMs);
-    if (delayMs === 0 || signal.aborted) return;
-    log.warn(
-      `${this.#label} starts in ${Math.ceil(delayMs / 1_000)} s, because its last owners died soon after starting it`,
-    );
-    this.#enter('delayed');
-    await core.config.sleeps.sleep(delayMs, signal);
+  async #delayIfSuspect(hold: Hold): Promise<void> {
+    const { core, keys, log, crashRecords } = this.scope;
+    const key = keys.crashesOf(this.name);
+    const crashes = jsonOf<CrashRecord>((await core.requests.call({ op: 'get', key })).record);
+    if (crashes === null || hold.signal.aborted) return;
+    if (crashes.delayMs > 0) {
+      if (!this.#skipsDelay) {
+        log.warn(
+          `${this.#label} starts in ${Math.ceil(crashes.delayMs / 1_000)} s, because ${describeCrashes(crashes)}`,
+        );
+        this.#enter('delayed');
+        if (!(await core.config.sleeps.sleep(crashes.delayMs, hold.signal))) return;
+      }
+      // Before the handler starts, because it may end the process at once.
+      await crashRecords.save(hold.entry, key, { ...crashes, delayMs: 0 });
+    }
+    void this.#clearIfSurviving(hold, key);
+  }
+
+  /** The owner keeps this time, because the cluster cannot tell a process that hangs from one that works. */
+  async #clearIfSurviving({ entry, signal }: Hold, key: string): Promise<void> {
+    const { core, crashRecords } = this.scope;
+    while (await core.config.sleeps.sleep(CLEARED_AFTER_MS, signal)) {
+      try {
+        entry.assertHeld();
+        return await crashRecords.save(entry, key, null);
+      } catch {
+        // It stays a suspect until the next attempt.
+      }
+    }
   }
 
   /** Resolves when the handler has thrown, or has returned and its signal has aborted; and its saves have settled. */

@@ -142,15 +142,17 @@ describe('a handler', () => {
     const finish = new AbortController();
     const a = await join({ count: 2 }, () => whenAborted(finish.signal));
     const b = await join({ count: 2, settleMs: 5_000 });
-    await pass(16_000);
-    expect([await a.record(), b.calls]).toMatchObject([{ stuck: ['1'] }, []]);
+    await pass(6_000);
+    expect((await a.client.lock('partitions/g/1').inspect()).queue).toHaveLength(1);
     await cluster.expireSession(b.client);
     await pass();
     expect((await a.client.lock('partitions/g/1').inspect()).queue).toEqual([]);
+    await pass(10_000);
+    expect([await a.record(), b.calls]).toMatchObject([{ stuck: ['1'] }, []]);
     expect(a.calls).toHaveLength(2);
     finish.abort();
     await pass();
-    expect(shares(a, b)).toEqual([2, 0]);
+    expect(shares(a, b)).toEqual([1, 1]);
   });
 
   it('keeps its lock until a save that waits behind another is stored', async () => {
@@ -190,9 +192,9 @@ describe('a handler', () => {
       await pass(11_000);
     }
     const next = await join({ count: 1 });
-    await pass(4_000);
+    await pass(14_000);
     expect([await next.record(), next.calls]).toMatchObject([{ delayed: ['0'] }, []]);
-    await pass(6_000);
+    await pass(1_000);
     expect(next.calls).toHaveLength(1);
   });
 });

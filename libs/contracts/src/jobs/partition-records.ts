@@ -23,6 +23,24 @@ export type MemberRecord = {
   readonly refusal: string | null;
 };
 
+/** A partition that was running when its owner died. The coordinator writes it; an owner that survives sets it to null. */
+export type CrashRecord = {
+  /** How many owners in a row have died. */
+  readonly deaths: number;
+  /** How many partitions, including this one, may have caused all of these deaths. */
+  readonly suspects: number;
+  /** Its place in the order in which the suspects start. */
+  readonly position: number;
+  /** How long its next owner waits. The owner sets it to 0 before it starts the handler. */
+  readonly delayMs: number;
+};
+
+/** Why a partition is delayed. */
+export const describeCrashes = ({ deaths, suspects }: Pick<CrashRecord, 'deaths' | 'suspects'>): string =>
+  suspects === 1
+    ? `it is the likely cause of ${deaths} crashes or hangs of its owners in a row`
+    : `it is one of ${suspects} partitions that ran during ${deaths} crashes or hangs, and that now start in turns`;
+
 /** The outcome of the coordinator's last evaluation of `names`. */
 export type RefreshedRecord = {
   /** The `modRevision` that the key `refresh` had before the evaluation began. */
@@ -39,6 +57,8 @@ export class PartitionKeys {
   readonly assigned: string;
   /** The `count` on which all members agree, or null if they use `names`. */
   readonly count: string;
+  /** Followed by an escaped name: a `CrashRecord`. */
+  readonly crashes: string;
   /** Followed by a member's id: a `MemberRecord`. */
   readonly members: string;
   /** A `PartitionSet`. */
@@ -55,6 +75,7 @@ export class PartitionKeys {
     this.prefix = `${this.coordinatorLock}/`;
     this.assigned = `${this.prefix}assigned/`;
     this.count = `${this.prefix}count`;
+    this.crashes = `${this.prefix}crashes/`;
     this.members = `${this.prefix}members/`;
     this.names = `${this.prefix}names`;
     this.refresh = `${this.prefix}refresh`;
@@ -64,6 +85,10 @@ export class PartitionKeys {
 
   lockOf(name: string): string {
     return this.prefix + escapePartitionName(name);
+  }
+
+  crashesOf(name: string): string {
+    return this.crashes + escapePartitionName(name);
   }
 
   checkpointOf(name: string): string {
