@@ -36,6 +36,8 @@ export type ConfigWarning = {
  * - `STORED_WHOLE`: a schema made an import store a map as one setting.
  * - `SECRET_KEPT`: a value given in plain text belongs to a secret, and is not stored as plain text.
  * - `SECRET_ENDED`: a secret becomes plain text.
+ * - `SECRET_SKIPPED`: an import left out a key that a typo had made of a secret's name and value.
+ * - `PLAIN_COPY`, `PLAIN_HISTORY`: a setting, or a past version of it, has a plain value that is named like a secret.
  */
 export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 

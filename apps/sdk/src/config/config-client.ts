@@ -2,6 +2,7 @@ import {
   unrevealedChanges,
   warned,
   type ConfigFileFormat,
+  type ConfigNote,
   type ConfigWarning,
   type EnvNames,
   type RecordedChange,
@@ -301,8 +302,8 @@ export class ConfigClient {
     return configDiff(result, await revealRecords(this.requests, sides, { reveal }));
   }
 
-  /** Drops the past versions of one entry, or of all. Current values stay. */
-  async purgeHistory(key?: string): Promise<HistoryCut> {
+  /** Drops the past versions of one entry, or of all. Current values stay. `notes` name the plain copies of secrets that remain. */
+  async purgeHistory(key?: string): Promise<HistoryCut & { readonly notes?: readonly ConfigNote[] }> {
     return this.requests.call({ op: 'configPurge', namespace: this.namespace, ...(key === undefined ? {} : { key }) });
   }
 

@@ -105,7 +105,11 @@ const changes = z.array(Difference);
 export const Plan = z.object({ revision, changes, warnings, notes: Written.shape.notes, instances, accepted });
 export const Diff = Plan.partial({ warnings: true, instances: true, accepted: true }).extend({ rolloutId });
 export const RollBackSettingResponse = Written.extend({ rolloutId });
-export const Purged = z.object({ revision, purged: z.int().describe('The number of versions removed.') });
+export const Purged = z.object({
+  revision,
+  purged: z.int().describe('The number of versions removed.'),
+  notes: Written.shape.notes,
+});
 export const ChangeSettingsResponse = Written.extend({ changed: z.int() });
 export const ImportNamespaceResponse = Diff.extend({
   warnings: z.array(z.string()),

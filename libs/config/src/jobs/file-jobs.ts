@@ -14,7 +14,7 @@ import {
   type EnvNames,
 } from '@latchkey/contracts';
 import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
-import { reconcileFields, secretFieldKeys } from './object-fields.js';
+import { reconcileFields, runTogetherKeys, secretFieldKeys } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
 import { ValidatorCache } from './validator-cache.js';
@@ -40,6 +40,8 @@ export type ImportedSettings = PackedSettings & {
   readonly wholeKeys: readonly string[];
   /** New keys that spell a field of a secret in another way. */
   readonly secretFieldKeys: readonly string[];
+  /** The secrets that a key of the file runs together with a value. Those keys are left out. */
+  readonly skippedSecrets: readonly string[];
   readonly settingCount: number;
   readonly warnings: readonly string[];
 };
@@ -69,7 +71,9 @@ export function importSettings(
   const imported: { readonly key: string; readonly bytes: Buffer; readonly isSame: boolean }[] = [];
   const missing: string[] = [];
   const differing = { count: 0, bytes: 0 };
+  const skipped = file.format === 'yaml' ? runTogetherKeys(compared, secretKeys) : new Map<string, string>();
   for (const [key, value] of settings) {
+    if (skipped.has(key)) continue;
     const index = indexes.get(key);
     if (value === SECRET_PLACEHOLDER && index === undefined) {
       missing.push(key);
@@ -86,7 +90,7 @@ export function importSettings(
     if (differing.bytes > MAX_DIFFERING_BYTES)
       return { tooLarge: `too many bytes of keys and values in one change; the limit is ${MAX_CHANGE_BYTES}` };
   }
-  const skipped = `${file.name}: masked secrets were not imported (${missing.length}): ${missing.slice(0, MAX_NAMED_PLACEHOLDERS).join(', ')}`;
+  const masked = `${file.name}: masked secrets were not imported (${missing.length}): ${missing.slice(0, MAX_NAMED_PLACEHOLDERS).join(', ')}`;
   return {
     keys: imported.map(({ key }) => key),
     values: packValues(imported.map(({ bytes }) => bytes)),
@@ -94,8 +98,9 @@ export function importSettings(
     replacedKeys,
     wholeKeys,
     secretFieldKeys: secretFieldKeys(compared, secretKeys),
+    skippedSecrets: [...skipped.values()],
     settingCount: settings.size,
-    warnings: missing.length === 0 ? warnings : [...warnings, skipped],
+    warnings: missing.length === 0 ? warnings : [...warnings, masked],
   };
 }
 

@@ -14,4 +14,4 @@ export type { PrefixSchema } from './namespace-schemas.js';
 export { packValues, valueAt, type PackedSettings } from './packed-values.js';
 export { ValidatorCache } from './validator-cache.js';
 export { isSameJson, settingJson } from './setting-json.js';
-export { keysAbove } from '@latchkey/config/rules';
+export { keysAbove, SecretNames, type SecretValueOf } from '@latchkey/config/rules';

@@ -99,7 +99,7 @@ type EncryptionKeyUse = {
 };
 
 type InNamespace = { readonly namespace: string };
-type HistoryCut = { readonly revision: number; readonly purged: number };
+type HistoryCut = Pick<Warned, 'notes'> & { readonly revision: number; readonly purged: number };
 
 /** Sets or deletes one setting. Latchkey 0.2 lacks this operation, so the SDK does not send it. */
 type SetRequest = InNamespace &

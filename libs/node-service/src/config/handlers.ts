@@ -72,6 +72,7 @@ export const CONFIG_HANDLERS = {
       name: bytesOfText(key),
     }),
     toResult: historyCut,
+    settingsOf: ({ namespace }) => ({ namespace, writes: [], isPurge: true }),
   },
   configRetention: {
     toCommand: ({ namespace, versions }) => ({
@@ -162,7 +163,7 @@ async function diff(parts: ConfigParts, request: RequestOf<'configDiff'>): Promi
     snapshotAt(parts, request, request.toRevision ?? revision),
   ]);
   const changes = await schedulerOf(parts.clock).run(oneStep(() => differences(...pair)));
-  const shown = await schedulerOf(parts.clock).run(maskedChanges(parts.reader, settingKey(request.namespace), changes));
+  const shown = await schedulerOf(parts.clock).run(maskedChanges(parts, settingKey(request.namespace), changes));
   const masked = shown.filter((change, index) => change !== changes[index]);
   return { revision, changes, ...(masked.length > 0 && { masked }) };
 }

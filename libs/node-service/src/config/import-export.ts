@@ -9,7 +9,14 @@ import {
   type PackedSettings,
   type PrefixSchema,
 } from '@latchkey/config/jobs';
-import { CONFIG_FILE_FORMATS, SECRET_MASK, warned, type RequestOf, type ResultOf } from '@latchkey/contracts';
+import {
+  CONFIG_FILE_FORMATS,
+  SECRET_MASK,
+  warned,
+  type ConfigNote,
+  type RequestOf,
+  type ResultOf,
+} from '@latchkey/contracts';
 import { eachInSteps, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, prefixRange } from '@latchkey/state-machine';
 import type { RunCall } from '../requests/handler.js';
@@ -21,7 +28,7 @@ import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
 import { withinNamespace } from './schema-findings.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
 import { noteAbout } from './planner/warning-text.js';
-import { keepSecrets, type KeptSecrets } from '../secrets/keep-secrets.js';
+import { keepSecrets, keptKeys, type KeptSecrets } from '../secrets/keep-secrets.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
@@ -55,7 +62,8 @@ export async function importFile(
   refuseSettingAbove(parts, request);
   const stored = await snapshotAt(parts, request, parts.reader.revision);
   const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
-  const hidesValues = request.secret === true || secretKeys.length > 0;
+  const hidesValues =
+    request.secret === true || parts.reader.configHistory.secretKeys(settingKey(namespace)).length > 0;
   const result = await parts.jobs.run({
     name: 'importSettings',
     isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
@@ -97,10 +105,7 @@ export async function importFile(
     fileWarnings: imported.warnings,
   });
   const sentences = warnings.map(({ code, message }) => (code === 'FILE' ? message : `${code}: ${message}`));
-  const notes = [
-    ...noteAbout('STORED_WHOLE', imported.wholeKeys),
-    ...noteAbout('SECRET_KEPT', [...kept.separated, ...imported.secretFieldKeys]),
-  ];
+  const notes = [...notesOf(imported, kept), ...(applied.notes ?? [])];
   return {
     ...applied,
     ...warned([], notes),
@@ -108,6 +113,12 @@ export async function importFile(
     ...(warnings.length > 0 && { warningDetails: warnings }),
   };
 }
+
+const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly ConfigNote[] => [
+  ...noteAbout('STORED_WHOLE', imported.wholeKeys),
+  ...noteAbout('SECRET_KEPT', [...new Set([...keptKeys(kept), ...imported.secretFieldKeys])]),
+  ...noteAbout('SECRET_SKIPPED', imported.skippedSecrets),
+];
 
 /** An empty file is more often a failed export than a wish to delete everything. */
 function refuseEmptyFile(name: string, { settingCount }: ImportedSettings): void {

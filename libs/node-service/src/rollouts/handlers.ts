@@ -138,7 +138,7 @@ function upgraded<Name extends OperationName>(
 }
 
 function* statusOf(
-  { reader, clock }: HandlerParts,
+  { reader, clock, config }: HandlerParts,
   { namespace, id, candidate }: RequestOf<'rolloutStatus'>,
   may: Guard['may'],
 ): Steps<ResultOf<'rolloutStatus'>> {
@@ -153,7 +153,7 @@ function* statusOf(
   const rollout = { ...status, warnings: yield* warningsOfRollout({ reader, clock }, found, may) };
   if (candidate !== true) return { revision, rollout };
   const diff = running === undefined ? triedDiff(found) : yield* candidateDiff(reader, running);
-  const changes = yield* maskedChanges(reader, found.prefix, diff.changes);
+  const changes = yield* maskedChanges(config, found.prefix, diff.changes);
   return { revision, rollout, candidate: { ...diff, changes } };
 }
 

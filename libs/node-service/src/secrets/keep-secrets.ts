@@ -1,13 +1,12 @@
 import { isSameJson, SECRET_PLACEHOLDER, settingJson } from '@latchkey/config/jobs';
 import { SECRET_MASK } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { isSecretValue, type StateReader } from '@latchkey/state-machine';
+import { CONFIG_PREFIX, isSecretValue } from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';
 import { WireError } from '../wire/wire-error.js';
 import { fieldsAt, jsonBytes, mayHaveFields, parsedObject, SecretKeys } from './secret-fields.js';
-import type { SecretSealer } from './secret-sealer.js';
+import { storedSecretNames, type SecretParts } from './secret-mask.js';
 
-export type SecretParts = { readonly reader: StateReader; readonly sealer: SecretSealer };
 /** `secret: false` asks for plain text. */
 type Write = { readonly key: string; readonly value: Uint8Array | null; readonly secret?: boolean | undefined };
 /** With `secret`, the value is plain text that must be encrypted. */
@@ -20,6 +19,8 @@ export type KeptSecrets = {
   readonly separated: Set<string>;
 };
 
+const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
+
 type Context = SecretParts &
   KeptSecrets & {
     readonly secrets: SecretKeys;
@@ -28,7 +29,7 @@ type Context = SecretParts &
   };
 
 /**
- * Finds the plain writes that give a new value to a secret above or below their key, and says what to write instead.
+ * Finds the plain writes that give a new value to a secret above or below their key or under another spelling, and says what to write instead.
  * `SecretWrites` applies this to every command. A planner calls it first, so that its diff shows what will be stored.
  * @param isSwept whether the request deletes a key without naming it
  */
@@ -46,7 +47,7 @@ export function* keepSecrets(
   for (const { key, value, secret } of writes) {
     if (writes.length > 1) yield;
     if (value === null || secret !== undefined || isSecretValue(value)) continue;
-    if (isFieldOfSecret(context, key)) kept.rewrites.set(key, { key, value, secret: true });
+    if (yield* belongsToSecret(context, key, value)) kept.rewrites.set(key, { key, value, secret: true });
     else if (mayHaveFields(value)) separateFields(context, { key, value }, yield* secrets.below(key));
   }
   return kept;
@@ -75,10 +76,22 @@ const isSecretWrite = ({ value, secret }: Write): boolean =>
 const isEnded = ({ named }: Context, key: string): boolean =>
   named.get(key)?.value === null || named.get(key)?.secret === false;
 
-/** A key that is stored in plain text stays so. A secret that this node cannot decrypt may have any field. */
+/** A key that is stored in plain text stays so, because it has readers. The mask has nothing to hide, and cannot be encrypted. */
+function* belongsToSecret(context: Context, key: string, value: Uint8Array): Steps<boolean> {
+  const { reader, secrets } = context;
+  if ((secrets.valueAt(key) !== undefined && !secrets.isStored(key)) || MASK_JSON.equals(value)) return false;
+  if (isFieldOfSecret(context, key)) return true;
+  // The prefix of the request may end before the namespace.
+  const whole = secrets.wholeKey(key);
+  const prefix = whole.slice(0, whole.indexOf('/', CONFIG_PREFIX.length) + 1);
+  const name = textOfBytes(whole.slice(prefix.length));
+  const others = (yield* storedSecretNames(reader, prefix)).spelledLike(name).filter((other) => other !== name);
+  return others.some((other) => !isEnded(context, key.slice(0, key.length - name.length) + other));
+}
+
+/** A secret that this node cannot decrypt may have any field. */
 function isFieldOfSecret(context: Context, key: string): boolean {
   const { secrets, sealer } = context;
-  if (secrets.valueAt(key) !== undefined && !secrets.isStored(key)) return false;
   return secrets.above(key).some((above) => {
     if (isEnded(context, above)) return false;
     const plain = sealer.open(secrets.wholeKey(above), secrets.valueAt(above) ?? new Uint8Array());

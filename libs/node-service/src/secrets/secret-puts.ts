@@ -9,9 +9,8 @@ import {
   type Outcome,
 } from '@latchkey/state-machine';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
-import { wireError } from '../wire/wire-error.js';
-import { keepSecrets, type SecretParts } from './keep-secrets.js';
-import { settingPath } from './secret-sealer.js';
+import { keepSecrets } from './keep-secrets.js';
+import type { SecretParts } from './secret-mask.js';
 
 type Write = Extract<Operation, Command>;
 type Written = Extract<Outcome, { readonly type: 'put' | 'transaction' }>;
@@ -46,22 +45,23 @@ export function* withSecretPuts(
     { key: name, value: operation.value },
     ...deleted.map((key) => ({ key, value: null })),
   ]);
+  // The secret would outlive the lease, or end with it. Such an object is stored as given, and its result has a note.
+  const isLeased = operation.leaseId !== null || (operation.keepLease && isOnLease(parts, operation.key));
+  if (isLeased && rewrites.get(name)?.secret !== true) return operation;
   let own = operation;
   const added: Operation[] = [];
   for (const rewrite of rewrites.values()) {
     const key = toKey(CONFIG_PREFIX + bytesOfText(rewrite.key));
     const value = rewrite.secret ? parts.sealer.seal(key, rewrite.value, requestId) : rewrite.value;
     if (key === operation.key) own = { ...operation, value };
-    else if (operation.leaseId === null && !operation.keepLease)
-      added.push({ ...operation, key, value, expectedModRevision: null, wantPrevious: false });
-    else {
-      const message = `${settingPath(key)} is a secret, which a value on a lease cannot replace; leave that field out`;
-      throw wireError('INVALID_ARGUMENT', message, { field: 'value' });
-    }
+    else added.push({ ...operation, key, value, keepLease: false, expectedModRevision: null, wantPrevious: false });
     yield;
   }
   return added.length === 0 ? own : { type: 'transaction', comparisons: [], success: [own, ...added], failure: [] };
 }
+
+export const isOnLease = ({ reader }: SecretParts, key: string): boolean =>
+  (reader.get(toKey(key))?.leaseId ?? null) !== null;
 
 const deletedSetting = (operation: Operation): readonly string[] =>
   operation.type === 'delete' && isSingleKey(operation.range) && operation.range.start.startsWith(CONFIG_PREFIX)

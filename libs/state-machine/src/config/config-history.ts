@@ -9,6 +9,7 @@ import { decodeWhole } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
 import { CONFIG_PREFIX, type ChangeNote } from './command-types.js';
 import { namedKey, nameOfKey, rowValue } from './config-rows.js';
+import { isSecretValue } from './secret-marker.js';
 import { decodeSettingVersion, settingVersionKey, settingVersionRow, type SettingVersion } from './setting-version.js';
 
 export const NO_NOTE: ChangeNote = { author: '', comment: '' };
@@ -25,6 +26,8 @@ export type ConfigHistoryReader = {
   readonly versions: (key: Key) => readonly SettingVersion[];
   /** The first `limit` keys with a history, in order; 0 for all. */
   readonly keys: (prefix: string, limit: number, after?: string | null) => readonly Key[];
+  /** The settings of a namespace that are secrets, also after an unfinished entry. The same list until they change. */
+  readonly secretKeys: (namespacePrefix: string) => readonly Key[];
   readonly retentionOf: (key: string) => Retention;
   /** Changes up to this revision were made before the upgrade to cluster version 5, and may be missing. */
   readonly sinceRevision: number;
@@ -37,6 +40,10 @@ type Frozen = {
   readonly retentions: Map<string, Retention>;
 };
 
+/** `list` is made on demand. */
+type SecretKeys = { readonly keys: Set<Key>; list: readonly Key[] | null };
+
+const NO_KEYS: readonly Key[] = [];
 const NO_VERSIONS: readonly SettingVersion[] = [];
 
 const namespaceOf = (key: string): string => key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
@@ -49,6 +56,8 @@ export class ConfigHistory {
   /** A list is replaced, never changed: a reader may still have it. */
   readonly #versions = new KeyMap<Key, readonly SettingVersion[]>();
   readonly #index = new KeyIndex();
+  /** By namespace. Derived from the versions, and not stored. */
+  readonly #secrets = new Map<string, SecretKeys>();
   readonly #retentions = new Map<string, Retention>();
   readonly #changedRetentions = new Map<string, Retention>();
   #unsaved = new Set<SettingVersion>();
@@ -64,6 +73,10 @@ export class ConfigHistory {
       versions: (key) => this.#frozen?.versions.get(key) ?? this.#versionsOf(key),
       keys: (prefix, limit, after = null) =>
         (this.#frozen?.index ?? this.#index).keys(rangeAfter(prefixRange(prefix), after), limit),
+      secretKeys: (namespacePrefix) => {
+        const secrets = this.#secrets.get(namespacePrefix);
+        return secrets === undefined ? NO_KEYS : (secrets.list ??= [...secrets.keys]);
+      },
       retentionOf: (key) => this.#frozen?.retentions.get(namespaceOf(key)) ?? this.retentionOf(key),
       get sinceRevision() {
         return retentions.get(WHOLE_CLUSTER)?.sinceRevision ?? 0;
@@ -189,11 +202,24 @@ export class ConfigHistory {
   #replace(key: Key, versions: readonly SettingVersion[]): void {
     const before = this.#versionsOf(key);
     if (this.#frozen !== null && this.#frozen.versions.get(key) === undefined) this.#frozen.versions.set(key, before);
+    if (endsInSecret(before) !== endsInSecret(versions)) this.#toggleSecret(key);
     if (before.length === 0) this.#index.add(key);
     if (versions.length > 0) return this.#versions.set(key, versions);
     this.#versions.delete(key);
     this.#index.delete(key);
   }
+
+  #toggleSecret(key: Key): void {
+    const keys = this.#secrets.get(namespaceOf(key))?.keys ?? new Set<Key>();
+    if (!keys.delete(key)) keys.add(key);
+    if (keys.size === 0) this.#secrets.delete(namespaceOf(key));
+    else this.#secrets.set(namespaceOf(key), { keys, list: null });
+  }
+}
+
+function endsInSecret(versions: readonly SettingVersion[]): boolean {
+  const value = versions.at(-1)?.value ?? null;
+  return value !== null && isSecretValue(value);
 }
 
 function versionOf(

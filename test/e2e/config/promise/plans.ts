@@ -34,7 +34,7 @@ export async function planned(world: World, planner: Caller, change: Change): Pr
   check(abort === null, 'wrongPlan', `the plan has aborted the roll-out: ${abort?.message}`);
   if (plan instanceof LatchkeyError) return plan;
   world.count(plan.accepted === true ? 'planAccepted' : 'planRejected');
-  checkChanges(plan, change);
+  checkChanges(world, plan, change);
   checkVerdicts(world, plan, change);
   if (plan.accepted === true)
     checkWarnings(warnings, change, {
@@ -46,9 +46,17 @@ export async function planned(world: World, planner: Caller, change: Change): Pr
 }
 
 /** A write of an equal value may be listed or not. */
-function checkChanges({ changes }: Prediction, { namespace, intent, before, after, changed }: Change): void {
+function checkChanges(
+  { fleet }: World,
+  { changes }: Prediction,
+  { namespace, intent, before, after, changed }: Change,
+): void {
   const listed = changes.map(({ key }) => key);
-  const sidesOf = (key: string): string => shownSides(key, before[namespace], after[namespace], listed);
+  const layers = fleet.readers
+    .flatMap(({ namespaces }) => (namespaces.includes(namespace) ? namespaces : []))
+    .flatMap((layer) => (layer === namespace ? [] : [before[layer]]));
+  const sidesOf = (key: string): string =>
+    shownSides(key, { before: before[namespace], after: after[namespace], listed, layers });
   for (const { key, ...sides } of changes) {
     const isRight = intent.writes.has(key) && canonical([sides.before, sides.after]) === sidesOf(key);
     check(isRight, 'wrongPlan', `it shows ${key} as ${canonical(sides)}, not ${sidesOf(key)}`);

@@ -111,11 +111,11 @@ function addSet(parent: Command, output: Output): void {
             );
       await deliver(options, output, { namespace, delivery }, async (config, planned) => {
         const { secret, replace = false, ifRevision, ...context } = flags;
-        // The node says whether the value, or a field of it, belongs to a secret.
+        // The node says whether the value, or a field of it, belongs to a secret or is named like one.
         const describe =
           ({ notes = [] }: Warned) =>
           (note: string): string =>
-            `${path} = ${secret === true || notes.some(({ code }) => code === 'SECRET_KEPT') ? SECRET_MASK : showValue(value)} (${note})`;
+            `${path} = ${secret === true || notes.some(({ code }) => code === 'SECRET_KEPT' || code === 'PLAIN_COPY') ? SECRET_MASK : showValue(value)} (${note})`;
         if (delivery.type === 'rollout' || delivery.type === 'dryRun') {
           const write = {
             key,

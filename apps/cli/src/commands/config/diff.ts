@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Option, type Command } from 'commander';
+import { SecretNames } from '@latchkey/config/rules';
 import type { ConfigDifference, ConfigEntry, RevealOptions } from '@latchkey/sdk';
 import { CliError, usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
@@ -59,6 +60,9 @@ function compare(own: readonly ConfigEntry[], others: readonly ConfigEntry[], is
   const byKey = (entries: readonly ConfigEntry[]): ReadonlyMap<string, ConfigEntry> =>
     new Map(entries.map((entry) => [entry.key, entry]));
   const [from, to] = [byKey(own), byKey(others)];
+  const secrets = new SecretNames([...own, ...others].flatMap(({ key, secret }) => (secret === true ? key : [])));
+  const shown = (entry: ConfigEntry | undefined): unknown =>
+    entry === undefined || isRevealed ? entry?.value : secrets.maskedAtOnce(entry.key, entry.value);
   const changes: ConfigDifference[] = [];
   const notCompared: string[] = [];
   for (const key of [...new Set([...from.keys(), ...to.keys()])].sort()) {
@@ -67,7 +71,7 @@ function compare(own: readonly ConfigEntry[], others: readonly ConfigEntry[], is
     else if (before?.secret !== after?.secret || !isDeepStrictEqual(before?.value, after?.value)) {
       const type = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed';
       const secret = before?.secret ?? after?.secret;
-      changes.push({ key, type, before: before?.value, after: after?.value, ...(secret === true ? { secret } : {}) });
+      changes.push({ key, type, before: shown(before), after: shown(after), ...(secret === true ? { secret } : {}) });
     }
   }
   return { changes, notCompared };

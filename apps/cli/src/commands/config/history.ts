@@ -13,6 +13,7 @@ import { addDiffCommand } from './diff.js';
 import { deliver } from './deliver.js';
 import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
+import { remarkLines } from './plan-text.js';
 import { addUndoCommand } from './undo.js';
 import { revealOption } from './secret-flags.js';
 
@@ -100,8 +101,9 @@ function addPurge(config: Command, output: Output): void {
       const options = globalOptions(command);
       const { namespace, key } = path.includes('/') ? parseConfigKey(path) : { namespace: path, key: undefined };
       const result = await withClient(options, (latchkey) => latchkey.config(namespace).purgeHistory(key));
-      if (options.json) output.json(result);
-      else output.line(`versions of ${path} purged: ${result.purged}`);
+      if (options.json) return output.json(result);
+      output.line(`versions of ${path} purged: ${result.purged}`);
+      for (const line of remarkLines([], result.notes)) output.note(line);
     });
 }
 

@@ -11,12 +11,15 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import { textOfBytes } from '../../wire/key-text.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
 import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';
 import { stillRejected } from './still-rejected.js';
 import { findingWarnings, firstOf, noteAbout, warningAbout } from './warning-text.js';
-import { keepSecrets, keptKeys, rewritten, type SecretParts } from '../../secrets/keep-secrets.js';
+import { keepSecrets, keptKeys, rewritten } from '../../secrets/keep-secrets.js';
+import { copiesAfterWrites, remainingCopies } from '../../secrets/plain-copies.js';
+import type { SecretParts } from '../../secrets/secret-mask.js';
+import { isOnLease } from '../../secrets/secret-puts.js';
 
 type ReviewParts = { readonly reader: StateReader; readonly clock: Clock };
 
@@ -31,6 +34,8 @@ export type SettingsWrite = {
   readonly fileWarnings?: readonly string[];
   /** It is refused while another roll-out runs, so it needs no warning of one. */
   readonly startsRollout?: boolean;
+  /** It drops past versions, so its caller wants to know of the plain copies that remain. */
+  readonly isPurge?: boolean;
 };
 
 /** A write through the key-value API, which the SDK's plain `set` and `delete` use. */
@@ -63,10 +68,18 @@ export class Review {
   /** For a write that no planner has seen, once it is stored. */
   *ofDirectWrite(parts: SecretParts): Steps<Warned> {
     const { settings, prefix } = this;
+    const search = { reader: parts.reader, sealer: parts.sealer, namespace: settings.namespace, may: this.may };
+    if (settings.isPurge === true) return warned([], yield* remainingCopies(search));
     const kept = yield* keepSecrets(parts, prefix, settings.writes);
+    // An object on a lease was stored as given.
+    if (kept.separated.size > 0 && settings.writes.some(({ key }) => isOnLease(parts, prefix + bytesOfText(key)))) {
+      kept.separated.clear();
+      kept.rewrites.clear();
+    }
     this.settings = { ...settings, writes: rewritten(settings.writes, kept) };
     const warnings = yield* this.warnings('stored');
-    return warned(warnings, noteAbout('SECRET_KEPT', keptKeys(kept)));
+    const copies = yield* copiesAfterWrites(search, this.settings.writes);
+    return warned(warnings, [...noteAbout('SECRET_KEPT', keptKeys(kept)), ...copies]);
   }
 
   /** @param recalled what the first attempt of a repeated request wrote */

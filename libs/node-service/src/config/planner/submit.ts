@@ -21,6 +21,7 @@ import { Review, type SettingsWrite } from './review.js';
 import type { Write } from './shadows.js';
 import { noteAbout } from './warning-text.js';
 import { isSecretSide, maskedChanges } from '../../secrets/masked-changes.js';
+import { copiesAfterWrites } from '../../secrets/plain-copies.js';
 
 /** A change that has been computed from the present settings. */
 type Submission = {
@@ -50,13 +51,21 @@ const IMPOSSIBLE_BASIS = { revision: 0, count: Number.MAX_SAFE_INTEGER };
 export async function submit(parts: ConfigParts, submission: Submission): Promise<ConfigDiffResult | null> {
   const result = await reviewAndWrite(parts, submission);
   if (result === null) return null;
-  const prefix = settingKey(submission.settings.namespace);
-  const changes = await schedulerOf(parts.clock).share(maskedChanges(parts.reader, prefix, result.changes));
+  const { namespace, writes } = submission.settings;
+  const scheduler = schedulerOf(parts.clock);
+  const changes = await scheduler.share(maskedChanges(parts, settingKey(namespace), result.changes));
+  const copies = await scheduler.share(
+    copiesAfterWrites({ ...parts, namespace, may: submission.call.guard.may }, writes),
+  );
   // Both sides are masked, so the diff does not show this.
   const ended = result.changes
     .filter(({ before, after }) => isSecretSide(before) && after !== null && !isSecretSide(after))
     .map(({ key }) => key);
-  return { ...result, changes, ...warned([], [...(submission.notes ?? []), ...noteAbout('SECRET_ENDED', ended)]) };
+  return {
+    ...result,
+    changes,
+    ...warned([], [...(submission.notes ?? []), ...noteAbout('SECRET_ENDED', ended), ...copies]),
+  };
 }
 
 async function reviewAndWrite(parts: ConfigParts, submission: Submission): Promise<ConfigDiffResult | null> {

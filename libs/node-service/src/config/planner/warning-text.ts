@@ -51,6 +51,8 @@ const NOTES = {
   STORED_WHOLE: (named: string) =>
     `${named}: stored as one value, because the schema describes an object. The fields have no keys of their own; get the object, or read them with live or layers`,
   SECRET_KEPT: (named: string) => `${named}: kept secret, and stored encrypted under a key of its own`,
+  SECRET_SKIPPED: (named: string) =>
+    `${named}: not imported, because its value has become a part of the key; write ": " between them`,
   SECRET_ENDED: (named: string) => `${named}: changes from a secret to plain text`,
 };
 
