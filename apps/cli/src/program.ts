@@ -106,7 +106,9 @@ function asksForJson(argv: readonly string[]): boolean {
 }
 
 function failureLine({ code, message, details }: Omit<FailureReport, 'exitCode'>, json: boolean): string {
-  return json ? printableJson({ error: { code, message, details } }) : `${NAME}: ${printable(message)}`;
+  return json
+    ? printableJson({ error: { code, message, details } })
+    : `${NAME}: ${message.split('\n').map(printable).join('\n')}`;
 }
 
 /** Formats a Commander error, with its suggestion, as one error line of the CLI. */

@@ -7,7 +7,7 @@ import { EXIT_CODE, type ExitCode } from './exit-code.js';
 /** A failure, with its message for the user and its codes for scripts. */
 export type FailureReport = {
   readonly exitCode: ExitCode;
-  /** One line, without `latchkey:`. */
+  /** Without `latchkey:`. One line, unless it has commands to paste. */
   readonly message: string;
   /** For `--json`. */
   readonly code: string;
@@ -61,7 +61,9 @@ export function reportOf(error: unknown): FailureReport {
     };
   if (error instanceof LatchkeyError || error instanceof ServiceError) {
     const exitCode = EXIT_BY_CODE[error.code] ?? EXIT_CODE.failure;
-    return { exitCode, message: messageOf(error) + adviceOn(error), code: error.code, details: error.details };
+    const hasCommands = error.code === 'PERMISSION_DENIED' && error.message.includes('\n  latchkey role grant ');
+    const message = hasCommands ? error.message : messageOf(error) + adviceOn(error);
+    return { exitCode, message, code: error.code, details: error.details };
   }
   return { exitCode: EXIT_CODE.failure, message: messageOf(error), code: 'FAILED', details: {} };
 }

@@ -179,5 +179,11 @@ export { shellWord } from './shell-word.js';
 export { JOB_KINDS, jobResources, type JobKind } from './jobs/job-grants.js';
 export { describeCrashes, escapePartitionName, PartitionKeys, partitionNames } from './jobs/partition-records.js';
 export type { CrashRecord, MemberRecord, PartitionSet, RefreshedRecord } from './jobs/partition-records.js';
-export { CRONER_OPTIONS, CronKeys } from './jobs/cron-records.js';
-export type { CronJobRecord, CronReplicaRecord, CronRunRecord, CronSchedule } from './jobs/cron-records.js';
+export { CRON_CLAIMS, CRON_RECORDS, CRONER_OPTIONS, CronKeys, isSameSchedule } from './jobs/cron-records.js';
+export type {
+  CronJobRecord,
+  CronReplicaRecord,
+  CronRunRecord,
+  CronSchedule,
+  KnownSchedule,
+} from './jobs/cron-records.js';

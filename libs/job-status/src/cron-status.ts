@@ -1,83 +1,150 @@
-import { CRONER_OPTIONS, CronKeys } from '@latchkey/contracts';
-import type { CronJobRecord, CronReplicaRecord, CronRunRecord, CronSchedule } from '@latchkey/contracts';
+import {
+  CRON_CLAIMS,
+  CRON_RECORDS,
+  CRONER_OPTIONS,
+  CronKeys,
+  isSameSchedule,
+  STALLED_LABEL,
+} from '@latchkey/contracts';
+import type { CronJobRecord, CronReplicaRecord, CronRunRecord, CronSchedule, InstanceInfo } from '@latchkey/contracts';
 import { Cron } from 'croner';
 import { jsonIn, listOf, rangeOf, readAll, readHolders, type KeyRecord, type RangeReader } from './key-reader.js';
 
-const JOB_OF_KEY = /^cron\/(.*?)(?:#job|#run|#replica\/[\da-f]{16})?$/s;
 const FIRE_TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
-/** A fire time waits this long for the cluster or for the previous run. */
-const MISSED_AFTER_MS = 60_000;
+/** Allows for the start of a run, and for clocks that differ a little. */
+const MISSED_AFTER_MS = 5_000;
+const MAX_AHEAD_MS = 60_000;
 
 type LastRun = Partial<Omit<CronRunRecord, 'outcome'>> & {
   readonly fireTimeMs: number;
-  /** `unrecorded`: a replica before 0.5 has run it. */
+  /** `unrecorded`: only its claim exists or may be read. */
   readonly outcome: CronRunRecord['outcome'] | 'crashed' | 'unrecorded';
 };
 
-export type JobStatus = {
+type JobFacts = {
   readonly name: string;
   readonly schedules: readonly CronSchedule[];
-  /** Those of 0.5 or later that schedule it now. */
+  /** Those that schedule it now and keep records. */
   readonly replicaCount: number;
   readonly lastRun: LastRun | null;
   /** The first fire time after the last run, if it has passed. */
   readonly missedSinceMs: number | null;
+  /** The first fire time that passed during the current run. */
+  readonly overdueSinceMs: number | null;
+  /** Since when the main thread of the current run's instance has been blocked. */
+  readonly stalledSinceMs: number | null;
   /** Null if no replica is known to schedule it. */
   readonly nextFireTimeMs: number | null;
 };
 
+type Trouble = 'stalled' | 'overdue' | 'blocked' | 'missed' | 'failed' | 'crashed' | 'interrupted' | 'unscheduled';
+
+export type JobStatus = JobFacts & {
+  /** The most pressing of the facts. */
+  readonly state: Trouble | 'ok' | 'running' | 'unknown';
+  readonly needsAttention: boolean;
+};
+
+type Source = {
+  readonly read: RangeReader;
+  readonly inspectLock: (
+    name: string,
+  ) => Promise<{ readonly holders: readonly { readonly instance?: InstanceInfo | null }[] }>;
+};
 type Options = { readonly nowMs: number; readonly only?: string | undefined };
 
-/** The jobs whose keys begin with one of the prefixes. */
+/** The jobs whose claims or records begin with one of the prefixes. */
 export async function readJobs(
-  read: RangeReader,
+  source: Source,
   prefixes: readonly string[],
   { nowMs, only }: Options,
 ): Promise<readonly JobStatus[]> {
-  const jobs: JobStatus[] = [];
+  const byJob = new Map<string, KeyRecord[]>();
+  // One revision for all, because a claim that is newer than its record would look unrecorded.
+  let at: { readonly revision: number } | undefined;
   for (const prefix of prefixes) {
-    const { records, revision } = await readAll(read, rangeOf(prefix));
-    const byJob = new Map<string, KeyRecord[]>();
+    const { records, revision } = await readAll(source.read, { ...rangeOf(prefix), ...at });
+    at = { revision };
     for (const record of records) {
-      const name = JOB_OF_KEY.exec(record.key)?.[1] ?? '';
+      const name = jobOf(record.key);
       if ((only ?? name) === name) byJob.set(name, [...(byJob.get(name) ?? []), record]);
     }
-    for (const [name, own] of byJob) {
-      const job = statusOf(name, own, nowMs);
-      if (job.lastRun !== null || job.schedules.length > 0) jobs.push(await withCrashFound(read, job, revision));
-    }
+  }
+  const jobs: JobStatus[] = [];
+  for (const name of [...byJob.keys()].sort()) {
+    const records = byJob.get(name) ?? [];
+    const stored = factsOf(name, records, nowMs);
+    if (stored.lastRun === null && stored.schedules.length === 0) continue;
+    const job = await withCurrentRun(source, stored, { records, revision: at?.revision ?? 0, nowMs });
+    const state = stateOf(job, nowMs);
+    jobs.push({ ...job, state, needsAttention: !['ok', 'running', 'unknown'].includes(state) });
   }
   return jobs;
 }
 
-async function withCrashFound(read: RangeReader, job: JobStatus, revision: number): Promise<JobStatus> {
-  if (job.lastRun?.outcome !== 'running') return job;
-  const lock = new CronKeys(job.name).claim;
-  const holder = (await readHolders(read, lock, revision)).get(lock);
-  return holder?.fencingToken === job.lastRun.fencingToken
-    ? job
-    : { ...job, lastRun: { ...job.lastRun, outcome: 'crashed' } };
+const jobOf = (key: string): string =>
+  key.startsWith(CRON_CLAIMS) ? key.slice(CRON_CLAIMS.length) : key.slice(CRON_RECORDS.length, key.lastIndexOf('/'));
+
+function stateOf({ lastRun, ...job }: JobFacts, nowMs: number): JobStatus['state'] {
+  if (job.stalledSinceMs !== null) return 'stalled';
+  if (job.overdueSinceMs !== null) return 'overdue';
+  if (lastRun !== null && lastRun.fireTimeMs > nowMs + MAX_AHEAD_MS) return 'blocked';
+  if (job.missedSinceMs !== null) return 'missed';
+  if (lastRun?.outcome === 'unrecorded') return 'unknown';
+  if (lastRun !== null && lastRun.outcome !== 'succeeded') return lastRun.outcome;
+  return job.replicaCount === 0 ? 'unscheduled' : 'ok';
 }
 
-function statusOf(name: string, records: readonly KeyRecord[], nowMs: number): JobStatus {
+/** Finds out whether a run that has reported no end has crashed, hangs, or is simply running. */
+async function withCurrentRun(
+  { read, inspectLock }: Source,
+  job: JobFacts,
+  { records, revision, nowMs }: { readonly records: readonly KeyRecord[]; revision: number; nowMs: number },
+): Promise<JobFacts> {
+  const { lastRun: run } = job;
+  if (run?.outcome !== 'running') return job;
+  const { claim: lock, released } = new CronKeys(job.name);
+  const dueMs = nextFireMs(job.schedules, run.fireTimeMs) ?? Infinity;
+  const running = { ...job, overdueSinceMs: dueMs < nowMs ? dueMs : null };
+  if (records.some(({ key, value }) => key === released && Number(value) === run.fencingToken)) return running;
+  // The caller may have a grant on the keys, but none on the lock.
+  const found = await Promise.all([readHolders(read, lock, revision), inspectLock(lock)]).catch((error: unknown) => {
+    if ((Object(error).body ?? Object(error)).code !== 'PERMISSION_DENIED') throw error;
+  });
+  if (found === undefined) return running;
+  if (found[0].get(lock)?.fencingToken !== run.fencingToken) return { ...job, lastRun: { ...run, outcome: 'crashed' } };
+  return { ...running, stalledSinceMs: Date.parse(found[1].holders[0]?.instance?.labels[STALLED_LABEL] ?? '') || null };
+}
+
+function factsOf(name: string, records: readonly KeyRecord[], nowMs: number): JobFacts {
   const keys = new CronKeys(name);
   const at = (wanted: string): KeyRecord | undefined => records.find(({ key }) => key === wanted);
-  const definition = jsonIn<CronJobRecord>(at(keys.job));
+  const known = listOf(jsonIn<CronJobRecord>(at(keys.job))?.schedules);
   const replicas = records.filter(({ key }) => key.startsWith(keys.replicas)).map(jsonIn<CronReplicaRecord>);
   // During a deploy, the replicas can differ from each other and from the stored schedule.
-  const given = (replicas.length > 0 ? replicas : [definition]).flatMap((each) => listOf(each?.schedules));
+  const given =
+    replicas.length > 0
+      ? replicas.flatMap((each) => listOf(each?.schedules))
+      : known.flatMap(({ expression, timeZone, untilMs }) => (untilMs === null ? { expression, timeZone } : []));
   const schedules = [...new Map(given.map((each) => [JSON.stringify(each), each])).values()];
   const { fireTimeMs = 0, outcome, ...run } = jsonIn<CronRunRecord>(at(keys.run)) ?? {};
   const claimedMs = Date.parse(FIRE_TIME.exec(at(keys.claim)?.value ?? '')?.[0] ?? '');
   const recorded = outcome === undefined ? null : { fireTimeMs, outcome, ...run };
   const lastRun: LastRun | null = claimedMs > fireTimeMs ? { fireTimeMs: claimedMs, outcome: 'unrecorded' } : recorded;
-  const dueMs = nextFireMs(schedules, Math.max(lastRun?.fireTimeMs ?? 0, definition?.sinceMs ?? nowMs));
+  // A new schedule must not hide what the former one has missed.
+  const missed = known.flatMap((each) => {
+    const dueMs = nextFireMs([each], Math.max(lastRun?.fireTimeMs ?? 0, each.sinceMs)) ?? Infinity;
+    const untilMs = schedules.some((own) => isSameSchedule(own, each)) ? nowMs : (each.untilMs ?? 0);
+    return dueMs <= untilMs && dueMs + MISSED_AFTER_MS < nowMs ? dueMs : [];
+  });
   return {
     name,
     schedules,
     replicaCount: replicas.length,
     lastRun,
-    missedSinceMs: dueMs !== null && dueMs + MISSED_AFTER_MS < nowMs ? dueMs : null,
+    missedSinceMs: missed.length === 0 ? null : Math.min(...missed),
+    overdueSinceMs: null,
+    stalledSinceMs: null,
     nextFireTimeMs: replicas.length === 0 ? null : nextFireMs(schedules, Math.max(nowMs, claimedMs || 0)),
   };
 }

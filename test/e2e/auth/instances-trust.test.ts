@@ -76,7 +76,7 @@ it("an instance's text reaches only callers who may read all that it can", async
 
 it('hidden text names the grants on checkpoints and results that the caller lacks', async () => {
   const jobKeys = ['read partitions/feeds/', 'read once/migrate'];
-  const service = await clientOf('worker', 'read work', 'read cron/report', ...jobKeys);
+  const service = await clientOf('worker', 'read work', 'read cron/report', 'read latchkey-jobs/report/', ...jobKeys);
   (await service.config('work').live('limits', { validate: quoting(() => 'MARKER') })).on('error', String);
   const narrow = await textsFor((await clientOf('deploy', 'read work', 'write work')).config('work'));
   expect(narrow).not.toContain('MARKER');

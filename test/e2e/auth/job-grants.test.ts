@@ -1,5 +1,6 @@
 // @module-tag linux
 import { execFileSync } from 'node:child_process';
+import { inspect } from 'node:util';
 import { Test } from '@nestjs/testing';
 import { connect, PermissionDeniedError } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -22,7 +23,7 @@ const admin = (...words: string[]) => callCli([cluster.url], words);
 /** Runs the commands in a message, as a shell splits them, and returns what they grant. */
 async function runPrinted(message: string): Promise<string[]> {
   const granted: string[] = [];
-  for (const [, command] of message.matchAll(/latchkey (role grant .*)/g)) {
+  for (const [, command] of message.matchAll(/^ *latchkey (role grant .*)/gm)) {
     const words = String(execFileSync('sh', ['-c', `printf '%s\\n' ${command}`]))
       .trimEnd()
       .split('\n');
@@ -68,7 +69,7 @@ it.each([
   const error = await start().catch((refusal) => refusal);
   expect(error).toBeInstanceOf(PermissionDeniedError);
   expect(error.stack).toContain(error.message);
-  expect(await runPrinted(error.message)).toEqual(missing);
+  expect(await runPrinted(inspect(error))).toEqual(missing);
   await (await start()).close();
 });
 
@@ -78,7 +79,10 @@ it('a refused cron, join, runOnce or once names its command, which revoke undoes
   const calls = {
     'job a*': async () => (await client.cron('a*b', YEARLY, String)).stop(),
     'partitions feeds': async () => (await client.partitions('feeds', { count: 1 }).join(String)).leave(),
-    'once migrate/v1': () => client.runOnce('migrate/v1', () => undefined),
+    'once migrate': () => client.runOnce('migrate/v1', () => undefined),
+    'once db/migrate': () => client.runOnce('db/migrate/v1/users', () => undefined),
+    'once mail': () => client.runOnce('mail/alice', () => undefined),
+    'once seed-*': () => client.runOnce('seed-v1', () => undefined),
   };
   for (const [grant, call] of Object.entries(calls)) {
     expect(await runPrinted(await call().then(String, String))).toEqual([grant]);
@@ -92,6 +96,16 @@ it('a refused cron, join, runOnce or once names its command, which revoke undoes
   expect(refused).toMatchObject({ code: 9, stdout: '' });
   await runPrinted(refused.stderr);
   expect(await once()).toMatchObject({ code: 0, stdout: 'ran\n' });
+});
+
+it("the command names the token's role, and covers no records of a job with a longer name", async () => {
+  await admin('role', 'create', 'reports');
+  const { token } = JSON.parse((await admin('--json', 'token', 'create', 'svc', '--role', 'reports')).stdout);
+  await using client = await connect({ endpoints: [cluster.url], token });
+  const start = async () => (await client.cron('report', YEARLY, String, { catchUp: true })).stop();
+  expect(await runPrinted(await start().then(String, inspect))).toEqual(['job report']);
+  await start();
+  await expect(client.kv.get('latchkey-jobs/report-2/run')).rejects.toThrow(PermissionDeniedError);
 });
 
 it('a shorthand takes one name or pattern', async () => {

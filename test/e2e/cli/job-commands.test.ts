@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { connect } from '@latchkey/sdk';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { STALLED_LABEL } from '@latchkey/contracts';
+import { connect, type CronContext } from '@latchkey/sdk';
 import { run, runCli } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 
@@ -55,7 +56,9 @@ it('tells running, crashed, failed, missed and unrecorded runs apart', async () 
   const [a, b] = [await client('a'), await client('b')];
   await a.cron('slow', '* * * * * *', () => new Promise(() => undefined), { logger });
   await b.cron('slow2', '*/2 * * * * *', () => Promise.reject(new Error('no paper')), { logger });
-  await expect.poll(shown('jobs slow')).toMatch(/\nslow [* ]+UTC 1 \S+Z \S+Z running - a@\S+\n$/);
+  await expect
+    .poll(shown('jobs slow'))
+    .toMatch(/\nslow OVERDUE [* ]+UTC 1 \S+Z \S+Z running - a@\S+\nwarning: slow is still running .*\n$/);
   await a.close();
   expect(await shown('jobs slow')()).toMatch(/UTC 0 - \S+ crashed.*scheduled by no replica/s);
   await expect.poll(shown('jobs slow2')).toMatch(/failed .* b@.*slow2: Error: no paper/s);
@@ -63,11 +66,31 @@ it('tells running, crashed, failed, missed and unrecorded runs apart', async () 
   await b.kv.put('cron/old', '2020-01-01T00:00:00.000Z');
   await b.cron('old', '0 0 29 2 *', () => undefined);
   expect(JSON.parse((await cli('jobs --json')).stdout).jobs).toMatchObject([
-    { name: 'old', lastRun: { outcome: 'unrecorded' }, missedSinceMs: Date.parse('2020-02-29') },
-    { name: 'slow' },
+    { name: 'old', state: 'missed', lastRun: { outcome: 'unrecorded' }, missedSinceMs: Date.parse('2020-02-29') },
+    { name: 'slow', lastRun: { outcome: 'crashed' } },
     { name: 'slow2' },
   ]);
   expect((await cli('jobs foreign')).code).toBe(4);
+});
+
+it('flags a run on a stalled instance, but not one that has released its lock', async () => {
+  const labels = { [STALLED_LABEL]: '2020-01-01T00:00:00.000Z' };
+  await using stalled = await connect({ endpoints: cluster.endpoints, labels });
+  const healthy = await client('healthy');
+  // With catchUp, an old claim starts a yearly job at once.
+  for (const name of ['hung', 'released']) await healthy.kv.put(`cron/${name}`, '2020-01-01T00:00:00.000Z');
+  const options = { catchUp: true, logger };
+  const released = vi.fn<() => void>();
+  await stalled.cron('hung', '@yearly', () => new Promise(() => undefined), options);
+  const release = ({ lock }: CronContext) => lock.release().then(() => new Promise(() => released()));
+  await healthy.cron('released', '@yearly', release, options);
+  await expect.poll(shown('jobs hung')).toMatch(/\nhung STALLED .*blocked since 2020-01-01T00:00:00Z/s);
+  expect(JSON.parse((await cli('jobs hung --json')).stdout)).toMatchObject({
+    jobs: [{ state: 'stalled', stalledSinceMs: Date.parse('2020-01-01') }],
+    problems: [expect.stringContaining('blocked since')],
+  });
+  await expect.poll(() => released).toHaveBeenCalled();
+  expect(await shown('jobs released')()).toMatch(/\nreleased running .* running - healthy@\S+\n$/);
 });
 
 it('lists only what a narrow token may read', async () => {
@@ -80,7 +103,13 @@ it('lists only what a narrow token may read', async () => {
   for (const line of ['role create team', 'role grant team job mine', 'role grant team partitions mine'])
     await cli(line);
   const { token } = JSON.parse((await cli('token create team --role team --json')).stdout);
+  for (const line of ['role create old', 'role grant old read key cron/']) await cli(line);
+  const old = JSON.parse((await cli('token create old --role old --json')).stdout).token;
   await cli('auth enable');
+  for (const words of [['jobs'], ['jobs', 'old']])
+    expect((await run(words, { LATCHKEY_ENDPOINTS: cluster.url('n1'), LATCHKEY_TOKEN: old })).stdout).toMatch(
+      /\nold +unknown .* 2020-01-01T00:00:00Z +unrecorded/,
+    );
   for (const [command, field] of [
     ['jobs', 'jobs'],
     ['partitions', 'groups'],

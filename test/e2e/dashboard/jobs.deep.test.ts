@@ -20,9 +20,17 @@ it("shows groups, their failing partitions and cron jobs, and groups a group's l
       .join(({ name }) => name === MARKUP && Promise.reject(new Error(MARKUP)));
   await a.cron('invoices', '0 3 29 2 *', () => undefined, { timeZone: 'Europe/Berlin' });
   await b.cron('report', '*/3 * * * * *', () => Promise.reject(new Error('no paper')), { logger });
+  await b.cron('sync', '* * * * * *', () => new Promise(() => undefined), { logger });
+  await a.kv.put('cron/yearly', '2020-01-01T00:00:00.000Z');
+  await a.cron('yearly', '@yearly', () => undefined);
   await a.lock('partitions/unrelated/1').acquire();
   await ui.expectRows('Partition groups', [/^feeds \| 2 \| 1 failing 3 running$/]);
-  await ui.expectRows('Cron jobs', [/^invoices .*Never.* 1 replica$/, /^report .*failed Error: no paper \| orders/]);
+  await ui.expectRows('Cron jobs', [
+    /^invoices .*Never.* 1 replica$/,
+    /^report .*failed Error: no paper \| orders/,
+    /^sync .* \| overdue since .* \| running/,
+    /^yearly .* \| missed since /,
+  ]);
 
   await ui.goTo('Locks');
   await ui.expectRows('Held locks', [/^partitions\/feeds and 4 partitions/, /^partitions\/unrelated\/1/]);

@@ -73,7 +73,7 @@ describe('on a 0.4.0 node with TLS', () => {
     const work = ({ fireTime }: nest.CronContext) => void fireTimes.push(fireTime.getTime());
     const runs = (count: number) =>
       expect.poll(() => fireTimes.length).toBeGreaterThanOrEqual(fireTimes.length + count);
-    await using client = await connect(options);
+    await using client = await connect(await optionsFor('new', 'job report'));
     const catchingUp = () => client.cron('report', EVERY_SECOND, work, { catchUp: true });
 
     const old = await startReplica(OLD, options, work);

@@ -26,17 +26,21 @@ const COLUMNS: Readonly<Record<string, (job: JobStatus) => ReactNode>> = {
       {detail(schedules.map(({ expression, timeZone }) => `${expression} ${timeZone}`).join('; '))}
     </div>
   ),
-  'Last run': ({ lastRun, missedSinceMs }) => (
-    <div>
-      <Text>{lastRun === null ? 'Never' : formatTime(lastRun.fireTimeMs)}</Text>
-      {missedSinceMs !== null && <Tag tone="bad">missed since {formatTime(missedSinceMs)}</Tag>}
-    </div>
-  ),
+  State: ({ state, stalledSinceMs, overdueSinceMs, missedSinceMs }) => {
+    const sinceMs = stalledSinceMs ?? overdueSinceMs ?? missedSinceMs;
+    return (
+      <div>
+        <StateTag state={state} />
+        {sinceMs !== null && detail(`since ${formatTime(sinceMs)}`)}
+      </div>
+    );
+  },
+  'Last run': ({ lastRun }) => (lastRun === null ? 'Never' : formatTime(lastRun.fireTimeMs)),
   Outcome: ({ lastRun: run }) =>
     run && (
       <div>
         <StateTag state={run.outcome} />
-        {run.outcome === 'unrecorded' && detail('by an SDK before 0.5')}
+        {run.outcome === 'unrecorded' && detail('an SDK before 0.5, or a role without the grant')}
         {run.endedAtMs && detail(run.error ?? `after ${formatDuration(run.endedAtMs - Number(run.startedAtMs))}`)}
       </div>
     ),

@@ -1,3 +1,4 @@
+import { CRON_CLAIMS, CRON_RECORDS, type QueueDetail } from '@latchkey/contracts';
 import {
   readablePrefixes,
   readGroups,
@@ -11,6 +12,8 @@ import { LIVE, pollMsOfList, useAuth } from '../api/queries.js';
 import { request } from '../api/request.js';
 
 const read: RangeReader = (query) => request('kv', { query });
+const inspectLock = (name: string): Promise<QueueDetail> =>
+  request('browse/queue', { query: { space: 'locks', name } });
 
 const usePrefixes = (root: string): readonly string[] => readablePrefixes(useAuth().data ?? { enabled: false }, root);
 
@@ -24,10 +27,10 @@ export function useGroups(): UseQueryResult<readonly GroupStatus[]> {
 }
 
 export function useJobs(): UseQueryResult<readonly JobStatus[]> {
-  const prefixes = usePrefixes('cron/');
+  const prefixes = [...usePrefixes(CRON_CLAIMS), ...usePrefixes(CRON_RECORDS)];
   return useQuery({
     queryKey: [LIVE, 'jobs', prefixes],
-    queryFn: () => readJobs(read, prefixes, { nowMs: Date.now() }),
+    queryFn: () => readJobs({ read, inspectLock }, prefixes, { nowMs: Date.now() }),
     refetchInterval: ({ state }) => pollMsOfList(state.data),
   });
 }

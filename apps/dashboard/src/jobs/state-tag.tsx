@@ -3,6 +3,9 @@ import { Tag, type Tone } from '../components/tones.js';
 import { formatCount } from '../format.js';
 
 const TONES: Readonly<Record<string, Tone>> = {
+  ok: 'good',
+  unknown: 'plain',
+  unscheduled: 'warn',
   running: 'good',
   succeeded: 'good',
   moving: 'accent',
@@ -10,7 +13,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   unrecorded: 'plain',
 };
 
-/** The state of a partition, or the outcome of a run. */
+/** The state of a partition or job, or the outcome of a run. */
 export function StateTag({ state, count }: { readonly state: string; readonly count?: number }): ReactNode {
   return <Tag tone={TONES[state] ?? 'bad'}>{count === undefined ? state : `${formatCount(count)} ${state}`}</Tag>;
 }

@@ -25,7 +25,7 @@ async function start(catchUp: boolean, work?: (context: CronContext) => unknown,
   };
   const job = await client.cron('report', schedule, run, { catchUp, logger });
   await cluster.advanceTime(10);
-  return { client, job, lastRun: async () => (await client.kv.get('cron/report#run'))?.json() };
+  return { client, job, lastRun: async () => (await client.kv.get('latchkey-jobs/report/run'))?.json() };
 }
 
 async function goTo(time: string): Promise<void> {
@@ -37,7 +37,7 @@ async function goTo(time: string): Promise<void> {
 describe('latchkey.cron', () => {
   it('runs each fire time once, records it, and ends with stop or close', async () => {
     const [a, b] = [await start(false), await start(false)];
-    const replicas = async () => (await a.client.kv.range({ prefix: 'cron/report#replica/' })).count;
+    const replicas = async () => (await a.client.kv.range({ prefix: 'latchkey-jobs/report/lease-' })).count;
     await expect(a.client.cron('report', '@daily', () => 0)).rejects.toThrow('already');
     await cluster.expireSession(b.client);
     await goTo('01:00');
@@ -63,7 +63,64 @@ describe('latchkey.cron', () => {
   });
 });
 
+describe('the records of a job', () => {
+  const grantsOn = (name: string) =>
+    (['read', 'write'] as const).map((permission) => ({ permission, resource: 'key', name }) as const);
+  const CLAIM = [{ permission: 'lock', resource: 'lock', name: 'cron/report' } as const, ...grantsOn('cron/report')];
+  const RECORDS = grantsOn('latchkey-jobs/report/');
+
+  it('leave only fire times under cron', async () => {
+    const { client } = await start(true);
+    await goTo('01:00');
+    const { entries } = await client.kv.range({ prefix: 'cron' });
+    expect(entries.map((entry) => [entry.key, entry.text()])).toEqual([['cron/report', '2030-01-01T01:00:00.000Z']]);
+  });
+
+  it('are kept only while the role has their grant, which is named once and which only catchUp requires', async () => {
+    cluster = await startVirtualCluster({ nodes: 1, auth: true });
+    const admin = await cluster.connect();
+    const client = await cluster.connect({ token: await cluster.createToken({ grants: CLAIM }) });
+    const work = vi.fn<() => void>();
+    const command = /^ +latchkey role grant \S+ job report$/m;
+    await expect(client.cron('report', '@hourly', work, { catchUp: true })).rejects.toThrow(command);
+    await client.cron('report', '@hourly', work, { logger });
+    const recordedAfter = async (time: string) => {
+      await cluster.advanceTime(61_000);
+      await goTo(time);
+      return (await admin.kv.get('latchkey-jobs/report/run'))?.json();
+    };
+    expect([await recordedAfter('01:00'), await recordedAfter('02:00')]).toEqual([undefined, undefined]);
+    await cluster.createToken({ grants: [...CLAIM, ...RECORDS] });
+    const recorded = await recordedAfter('03:00');
+    expect(recorded).toMatchObject({ outcome: 'succeeded' });
+    await cluster.createToken({ grants: CLAIM });
+    expect(await recordedAfter('04:00')).toEqual(recorded);
+    expect(work).toHaveBeenCalledTimes(4);
+    expect(logged).toEqual([expect.stringMatching(command)]);
+  });
+
+  it('show the success of a run that released its lock, which catchUp does not repeat meanwhile', async () => {
+    let finish = (): void => undefined;
+    const work = ({ lock }: CronContext) => lock.release().then(() => new Promise<void>((end) => (finish = end)));
+    const [a] = [await start(true, work), await start(true, work)];
+    await goTo('01:00');
+    finish();
+    await goTo('01:01');
+    expect([starts, logged, await a.lastRun()]).toMatchObject([['01:00'], [], { outcome: 'succeeded' }]);
+  });
+});
+
 describe('catchUp', () => {
+  it.each([
+    { change: 'a deploy and its rollback', schedules: ['0 * * * *', '15 * * * *', '0 * * * *'] },
+    { change: 'a change that keeps the fire time', schedules: ['0 * * * *', '0 1,5 * * *'] },
+  ])('runs a fire time that was missed during $change', async ({ schedules }) => {
+    for (const schedule of schedules.slice(0, -1)) await (await start(true, undefined, schedule)).client.close();
+    await goTo('01:10');
+    await start(true, undefined, schedules.at(-1));
+    expect(starts).toEqual(['01:00']);
+  });
+
   it('runs only the latest missed fire time, and none for a new job or schedule', async () => {
     await (await start(true)).client.close();
     await goTo('03:30');

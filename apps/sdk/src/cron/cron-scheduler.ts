@@ -1,11 +1,12 @@
+import type { KnownSchedule } from '@latchkey/contracts';
 import { observeCronRun } from '../diagnostics/channels.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { logError } from '../jobs/failures.js';
-import { sleep, untilAborted } from '../jobs/waiting.js';
+import { sleep, untilAborted, withTimeout } from '../jobs/waiting.js';
 import type { CronContext, CronDefinition, CronHost } from './cron-definition.js';
 import { CronStore, type Claim } from './cron-store.js';
 import { MissedRuns, timeOf } from './missed-runs.js';
-import { latestOrNext } from './schedule.js';
+import { latestOrNext, wasDue } from './schedule.js';
 
 /** How long a fire time waits for the cluster or for the previous run. With `catchUp`, it waits until the next one. */
 const MAX_DELAY_MS = 60_000;
@@ -13,6 +14,8 @@ const MAX_DELAY_MS = 60_000;
 const MAX_SLEEP_MS = 10_000;
 const SKEW_WARNING_MS = 60_000;
 const RETRY_DELAY_MS = 1_000;
+/** How long a run without its lock waits for its outcome to be stored, so that `close()` does not come first. */
+const OUTCOME_WAIT_MS = 2_000;
 /** A run that kills its process must not go on to kill every replica for ever. */
 const MAX_ATTEMPTS = 3;
 
@@ -65,14 +68,15 @@ export class CronScheduler {
     log.warn(`${name} has no further fire time`);
   }
 
-  /** A new job or schedule has missed nothing. */
+  /** The latest fire time counts as missed only if the job had it then, under this schedule or a former one. */
   async #latestFireMs(): Promise<number> {
+    const { schedule } = this.job;
     const startMs = Date.now();
-    let afterMs = startMs;
-    await this.host.problems.untilPassing(this, async () => {
-      afterMs = Math.min(startMs, await this.store.define(startMs));
-    });
-    return latestOrNext(this.job.schedule, { afterMs, nowMs: Date.now() });
+    let known: readonly KnownSchedule[] = [];
+    await this.host.problems.untilPassing(this, async () => (known = await this.store.define(startMs)));
+    const afterMs = Math.min(startMs, ...known.map(({ sinceMs }) => sinceMs));
+    const fireMs = latestOrNext(schedule, { afterMs, nowMs: Date.now() });
+    return fireMs > startMs || known.some((each) => wasDue(each, fireMs)) ? fireMs : schedule(fireMs);
   }
 
   /** A replica that has fallen behind goes on with the latest fire time, unless it was running the job then. */
@@ -151,11 +155,12 @@ export class CronScheduler {
     return this.#claimAndCall(context, claim, attempt);
   }
 
-  /** Null if the fire time needs no run. The caller holds the lock, so a run that has not ended has lost it. */
+  /** Null if the fire time needs no run. The caller holds the lock, so a run that has not ended has lost or released it. */
   async #nextAttempt(claim: Claim, dueMs: number): Promise<number | null> {
     const run = this.job.catchUp && claim.fireMs <= dueMs ? await this.store.lastRun() : null;
     if (run?.fireTimeMs !== dueMs) return claim.fireMs < dueMs ? 1 : null;
     if (run.outcome === 'succeeded' || run.outcome === 'failed') return null;
+    if (run.outcome === 'running' && (await this.store.isReleased(run))) return null;
     if (run.attempt < MAX_ATTEMPTS) return run.attempt + 1;
     this.host.log.error(
       `${this.job.name} gives up on ${timeOf(dueMs)}: ${MAX_ATTEMPTS} runs crashed or lost their lock`,
@@ -189,18 +194,20 @@ export class CronScheduler {
       void record('interrupted', error);
       return 'pending';
     }
+    const { hold } = this.store;
+    // A function may return only because its signal aborted. The signal also aborts when the function releases the lock.
+    const hasLostLock = (): boolean => signal.aborted && hold?.isReleased !== true;
     const fromMs = Date.now();
-    const failure = await observeCronRun({ name, fireTime }, signal, () => call(context)).then(
+    const failure = await observeCronRun({ name, fireTime }, hasLostLock, () => call(context)).then(
       () => null,
       (error: unknown) => ({ error }),
     );
     this.#lastRun = { fromMs, toMs: Date.now() };
     if (failure !== null) logError(log, `${name} failed`, failure.error);
-    // A function may have returned only because its signal aborted.
-    const isInterrupted = signal.aborted;
+    const isInterrupted = hasLostLock();
     const recording = record(isInterrupted ? 'interrupted' : failure === null ? 'succeeded' : 'failed', failure?.error);
     // The next holder must find the outcome.
-    await untilAborted(recording, signal);
+    await (hold?.isReleased ? withTimeout(recording, OUTCOME_WAIT_MS) : untilAborted(recording, signal));
     return isInterrupted ? 'pending' : 'done';
   }
 

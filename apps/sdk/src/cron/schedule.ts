@@ -1,4 +1,4 @@
-import { CRONER_OPTIONS } from '@latchkey/contracts';
+import { CRONER_OPTIONS, type KnownSchedule } from '@latchkey/contracts';
 import { Cron } from 'croner';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { kindOf } from '../kv/exact-json.js';
@@ -39,4 +39,15 @@ export function latestOrNext(schedule: Schedule, { afterMs, nowMs }: Record<'aft
   }
   while (fireMs <= nowMs && schedule(fireMs) <= nowMs) fireMs = schedule(fireMs);
   return fireMs;
+}
+
+/** Whether the schedule fired at this time, while the job had it. */
+export function wasDue({ expression, timeZone, sinceMs, untilMs }: KnownSchedule, fireMs: number): boolean {
+  try {
+    const latestMs = latestOrNext(parseSchedule(expression, timeZone), { afterMs: sinceMs, nowMs: fireMs });
+    return latestMs === fireMs && fireMs <= (untilMs ?? Infinity);
+  } catch {
+    // Another replica has stored it, and may know more time zones.
+    return false;
+  }
 }

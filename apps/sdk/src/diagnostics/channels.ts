@@ -62,7 +62,7 @@ export const CONFIG_LIVE: ChannelPair<'config.live'> = new ChannelPair('config.l
 
 export async function observeCronRun(
   event: CronRunEvent,
-  signal: AbortSignal,
+  hasLostLock: () => boolean,
   run: () => Promise<unknown>,
 ): Promise<void> {
   CRON_RUN.start(event);
@@ -72,7 +72,7 @@ export async function observeCronRun(
     event.error = error;
     throw error;
   } finally {
-    if (signal.aborted) event.isInterrupted = true;
+    if (hasLostLock()) event.isInterrupted = true;
     CRON_RUN.end(event);
   }
 }

@@ -16,10 +16,12 @@ export async function checkQueueAccess(core: ClientCore, space: WireQueueSpace, 
   }
 }
 
-/** Rejects unless the job's lock may be taken, and its keys read and written. A refusal names the command that allows it. */
+/** Rejects unless the job's lock may be taken, and its main key read and written. A refusal names the command that allows it. */
 export async function checkJobAccess(core: ClientCore, kind: JobKind, name: string): Promise<void> {
   try {
-    await checkGrant(core, { kind, name });
+    const { lock, key } = jobResources(kind, name);
+    await checkQueueAccess(core, 'locks', lock);
+    await checkKeyAccess(core, key);
   } catch (error) {
     if (hasCode(error, 'PERMISSION_DENIED')) addGrantCommands(error, [{ kind, name }]);
     throw error;
@@ -50,8 +52,12 @@ async function checkGrant(core: ClientCore, { kind, name }: NeededGrant): Promis
   if (kind === 'reveal config') return core.requests.call({ op: 'configReveal', namespace: name, secrets: [] });
   if (kind === 'read config')
     return new Transaction(core.requests).if(compare(`config/${name}/any`).version.lessThan(0)).commit();
-  const { lock, key } = jobResources(kind, name);
-  await checkQueueAccess(core, 'locks', lock);
-  // Writes nothing, because the comparison never holds.
+  await checkJobAccess(core, kind, name);
+  const { records } = jobResources(kind, name);
+  return records && checkKeyAccess(core, records);
+}
+
+/** Rejects unless the key may be read and written. Writes nothing, because the comparison never holds. */
+export function checkKeyAccess(core: ClientCore, key: string): Promise<unknown> {
   return new Transaction(core.requests).if(compare(key).version.lessThan(0)).then(operation.put(key, '')).commit();
 }

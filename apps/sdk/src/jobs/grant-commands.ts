@@ -7,25 +7,34 @@ export type NeededGrant = {
   readonly name: string;
 };
 
-/** A refusal names the identity, but not its roles. */
-const ADVICE = '.\nAsk an administrator to run this, with the name of the role if it differs from the identity:';
+const ADVICE = '.\nAsk an administrator to run this:';
+/** Node and loggers append text to a message, which must not end up on the line of a command. */
+const CLOSING = 'Change the name of the role if another one should get the grant.';
 
 export const withoutGrantCommands = (message: string): string => message.split(ADVICE)[0] ?? message;
 
 /** Ends the message of a refusal with the commands that give these grants. */
 export function addGrantCommands(error: LatchkeyError, grants: readonly NeededGrant[]): void {
-  const { identity } = error.details;
+  const { identity, roles } = error.details;
   if (grants.length === 0 || typeof identity !== 'string') return;
-  const commands = new Set(grants.map((grant) => grantCommand(identity, grant)));
+  // Nodes before 0.5 name no roles.
+  const role = Array.isArray(roles) && !roles.includes(identity) ? String(roles[0] ?? identity) : identity;
+  const commands = new Set(grants.map((grant) => grantCommand(role, grant)));
   const { message, stack = '' } = error;
-  error.message = [message + ADVICE, ...commands].join('\n  ');
+  error.message = `${[message + ADVICE, ...commands].join('\n  ')}\n${CLOSING}`;
   // The stack has a copy of the message, and is what Node prints.
   error.stack = stack.replace(message, () => error.message);
 }
 
 function grantCommand(role: string, { kind, name }: NeededGrant): string {
   // Only a pattern covers a name that is empty or contains an asterisk.
-  const pattern = name.replace(/^$|\*.*/s, '*');
+  const pattern = (kind === 'once' ? withoutVersion(name) : name).replace(/^$|\*.*/s, '*');
   const endOfOptions = role.startsWith('-') || name.startsWith('-') ? '-- ' : '';
   return `latchkey role grant ${endOfOptions}${shellWord(role)} ${kind} ${shellWord(pattern)}`;
+}
+
+/** The next release has another name, so this gives `migrate` for `migrate/v42/users`, and `seed-*` for `seed-v3`. */
+function withoutVersion(name: string): string {
+  if (!name.includes('/')) return name.replace(/(?<=.[-_:.@ ])v?\d.*/s, '*');
+  return name.replace(/(?<=.)\/(?:[^/]*\d.*|[^/]*)$/s, '');
 }

@@ -3,12 +3,16 @@ import type { Clock, Timer } from '../ports/clock.js';
 import { namesOf, type EntryTarget } from './entry-request.js';
 import type { HeldEntry } from './held-entry.js';
 
+/** Callers of `runOnce` are meant to wait for each other, and it refuses a nested call itself. */
+export const HELD_BY_RUN_ONCE: WeakSet<HeldEntry> = new WeakSet();
+
 /** Until it is cancelled, checks once per session TTL whether the request waits for a lock that its own client holds. */
 export function warnOfSelfWait(request: EntryTarget, held: Iterable<HeldEntry>, clock: Clock, ttlMs: number): Timer {
   const check = (): void => {
-    // Callers of `runOnce` are meant to wait for each other, and it refuses a nested call itself.
-    const wanted = namesOf(request).filter((name) => !name.startsWith('once/'));
-    for (const { parts } of held) {
+    const wanted = namesOf(request);
+    for (const entry of held) {
+      if (HELD_BY_RUN_ONCE.has(entry)) continue;
+      const { parts } = entry;
       const name = parts.space === 'locks' ? namesOf(parts).find((each) => wanted.includes(each)) : undefined;
       if (name === undefined) continue;
       return warnOnce(

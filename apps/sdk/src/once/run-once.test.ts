@@ -77,3 +77,37 @@ it('refuses a nested call, a key of the application, and a caller that could not
   });
   expect(work).not.toHaveBeenCalled();
 });
+
+it('records the success of a function that released its lock', async () => {
+  const { a, b } = await start();
+  expect(await a.runOnce('m', ({ lock }) => lock.release().then(() => 'a'))).toBe('a');
+  expect(await b.runOnce('m', () => 'b')).toBe('a');
+});
+
+it('says that the function has run if its record is refused', async () => {
+  const cluster = await startVirtualCluster({ nodes: 1, auth: true });
+  const grants = [
+    { permission: 'lock', resource: 'lock', name: 'once/m' },
+    { permission: 'read', resource: 'key', name: 'once/m' },
+    { permission: 'write', resource: 'key', name: 'once/m' },
+  ] as const;
+  const client = await cluster.connect({ token: await cluster.createToken({ grants }) });
+  await expect(client.runOnce('m', () => cluster.createToken({ grants: grants.slice(0, 2) }))).rejects.toMatchObject({
+    code: 'PERMISSION_DENIED',
+    message: expect.stringContaining('once/m has run'),
+    details: { hasRun: true },
+  });
+});
+
+it('still warns of a client that waits for its own lock, if the application names that once/…', async () => {
+  const { cluster, a } = await start();
+  const warn = vi
+    .spyOn(process, 'emitWarning')
+    .mockImplementation(() => undefined)
+    .mockClear();
+  const held = await a.lock('once/own').acquire();
+  const waiting = a.lock('once/own').acquire();
+  await cluster.advanceTime(38_000);
+  await held.release().then(() => waiting);
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining('once/own'), { code: 'LATCHKEY_SELF_WAIT' }]]);
+});

@@ -4,6 +4,7 @@ import {
   DeadlockError,
   hasCode,
   InvalidArgumentError,
+  LatchkeyError,
   LockNotHeldError,
   OutcomeUnknownError,
 } from '../errors/latchkey-error.js';
@@ -17,6 +18,7 @@ import { enclosingEntries } from '../locks/call-chain.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import type { LockContext } from '../locks/lock-handle.js';
 import { exclusiveLock } from '../locks/lock-kinds.js';
+import { HELD_BY_RUN_ONCE } from '../locks/self-wait-warning.js';
 import { optionCheck, warnOnce } from '../option-warnings.js';
 import { ExpiredRecords } from './expired-records.js';
 import { readOnceRecord, storableResult, type OnceRecord } from './once-record.js';
@@ -38,7 +40,7 @@ export type RunOnceOptions = {
   readonly forMs?: number | undefined;
   /** How long to wait while another caller runs the function. Default: no limit. */
   readonly waitMs?: number | undefined;
-  /** Cancels that wait. It does not stop a function that has begun. */
+  /** Cancels that wait, and the wait for room if the cluster is at its quota after the run. It does not stop a function that has begun. */
   readonly signal?: AbortSignal | undefined;
   /** Is called in place of the function. */
   readonly onSkip?: ((run: RecordedRun) => void) | undefined;
@@ -81,6 +83,7 @@ export class OnceRunner {
     const runLocked = async (held: LockContext): Promise<OnceRecord | null> => {
       const entry = ownEntry();
       if (entry === undefined) return null;
+      HELD_BY_RUN_ONCE.add(entry);
       // The queue entry tells the cluster's time when this caller arrived, so no host's clock matters.
       const [latest, queued] = await Promise.all([kv.get(key), kv.get(keyOfEntry(entry))]);
       if (queued === null || entry.remainingMs === 0) return null;
@@ -89,7 +92,7 @@ export class OnceRunner {
         return skip(latest, options);
       const result = await callJob(work, held);
       const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };
-      await this.#store(entry, record);
+      await this.#store(entry, record, signal);
       if (forMs !== null) await this.#expired.sweepBeside(key, arrivedAtMs);
       return record;
     };
@@ -110,33 +113,47 @@ export class OnceRunner {
     }
   }
 
-  /** A function that has lost its lock may have returned only because its signal aborted, which is no success. */
-  async #store(entry: HeldEntry, record: OnceRecord): Promise<void> {
-    const key = entry.parts.name;
+  /**
+   * A function that has lost its lock may have returned only because its signal aborted, which is no success. While the record
+   * has to wait, the lock keeps other callers from repeating the work.
+   */
+  async #store(entry: HeldEntry, record: OnceRecord, cancel: AbortSignal | undefined): Promise<void> {
+    const { name: key, lease } = entry.parts;
+    const info = { details: { hasRun: true } };
+    const unrecorded = `${key} has run, but no success is recorded, so the next caller will run it again`;
+    // A function that has released the lock itself has lost nothing.
+    const conditions = entry.isReleased ? [] : whileHeld(entry);
     let mayBeStored = false;
-    while (!entry.signal.aborted) {
+    while (entry.isReleased ? lease.isLive : !entry.signal.aborted) {
       try {
-        if (
-          (
-            await this.kv
-              .txn()
-              .if(...whileHeld(entry))
-              .then(putJson(key, record))
-              .commit()
-          ).succeeded
-        )
-          return;
+        const store = this.kv.txn().if(...conditions);
+        if ((await store.then(putJson(key, record)).commit()).succeeded) return;
         break;
       } catch (error) {
-        if (!isOutage(error)) throw error;
         mayBeStored ||= hasCode(error, 'OUTCOME_UNKNOWN');
-        await this.core.config.sleeps.sleep(RETRY_DELAY_MS, entry.signal);
+        if (hasCode(error, 'QUOTA_EXCEEDED') && cancel?.aborted !== true)
+          warnOnce(
+            'LATCHKEY_RECORD_DELAYED',
+            `${key} has run, and waits for room to record that. If this process ends first, the next caller will run it again: ${error.message}`,
+          );
+        else if (!isOutage(error)) {
+          if (mayBeStored) break;
+          throw error instanceof LatchkeyError ? withPreface(error, unrecorded, info.details) : error;
+        }
+        await this.core.config.sleeps.sleep(RETRY_DELAY_MS);
       }
     }
-    const info = { cause: entry.signal.reason };
-    if (mayBeStored) throw new OutcomeUnknownError(`${key} has run, but no node confirmed its record`, info);
-    throw new LockNotHeldError(`${key} was lost during the run, so no success is recorded`, info);
+    const ended = { ...info, cause: entry.signal.reason };
+    if (mayBeStored) throw new OutcomeUnknownError(`${key} has run, but no node confirmed its record`, ended);
+    throw new LockNotHeldError(`${unrecorded}: its lock was lost`, ended);
   }
+}
+
+/** Keeps the error's class and code. It is a copy, because several requests can share one error. */
+function withPreface(error: LatchkeyError, preface: string, details: object): LatchkeyError {
+  const info = { details: { ...error.details, ...details }, cause: error };
+  const copy = new LatchkeyError(error.code, `${preface}: ${error.message}`, info);
+  return Object.assign(Object.setPrototypeOf(copy, Object.getPrototypeOf(error)), { name: error.name });
 }
 
 /** The shorter period counts, so that adding `forMs` to a call also limits the record that exists. */

@@ -5,13 +5,16 @@ import { PartitionKeys } from './partition-records.js';
 export const JOB_KINDS = ['job', 'partitions', 'once'] as const;
 export type JobKind = (typeof JOB_KINDS)[number];
 
-/** The lock that a job takes, and the prefix of the keys that it reads and writes. */
-export function jobResources(kind: JobKind, name: string): Readonly<Record<'lock' | 'key', string>> {
+type JobResources = { readonly lock: string; readonly key: string; readonly records?: string };
+
+/** The lock that a job takes, and the prefixes of the keys that it reads and writes. */
+export function jobResources(kind: JobKind, name: string): JobResources {
   if (kind === 'partitions') {
     const { coordinatorLock: lock, prefix } = new PartitionKeys(name);
     // A grant can have an asterisk only at its end.
     return { lock, key: name.endsWith('*') ? lock : prefix };
   }
-  const lock = kind === 'job' ? new CronKeys(name).claim : `once/${name}`;
-  return { lock, key: lock };
+  if (kind === 'once') return { lock: `once/${name}`, key: `once/${name}` };
+  const { claim, records } = new CronKeys(name);
+  return { lock: claim, key: claim, records: /[*/]$/.test(name) ? records.slice(0, -1) : records };
 }

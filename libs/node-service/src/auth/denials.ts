@@ -28,10 +28,11 @@ export function unauthenticated(auth: AuthReader, { credential }: Principal): Er
 }
 
 /** Names only what the caller asked for, never what is stored there or who owns it. */
-export function permissionDenied({ identity }: Actor, need: Need): ErrorBody {
+export function permissionDenied({ identity, roles }: Actor, need: Need): ErrorBody {
   return errorBody('PERMISSION_DENIED', `identity ${quoted(identity)} ${lack(need)}`, {
     identity: textOfBytes(identity),
     permission: need.permission,
+    roles: roles.map(textOfBytes),
   });
 }
 

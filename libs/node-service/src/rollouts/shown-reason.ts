@@ -1,3 +1,4 @@
+import { CRON_RECORDS } from '@latchkey/contracts';
 import { needsOfAudience, type Audience, type LeaseId, type StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import { textOfBytes } from '../wire/key-text.js';
@@ -14,9 +15,11 @@ type InstanceText = { readonly leaseId: LeaseId; readonly reason: string; readon
 /** Every text from an instance passes through here on its way to a caller. */
 export function shownReason(
   reader: StateReader,
-  { leaseId, reason, audience }: InstanceText,
+  { leaseId, reason, audience: stored }: InstanceText,
   may: Guard['may'],
 ): string {
+  // The records of cron jobs are the SDK's own. `audienceOf` cannot leave them out, because all releases must store the same audience.
+  const audience = stored?.filter(({ resource, name }) => resource !== 'key' || !name.startsWith(CRON_RECORDS)) ?? null;
   const mayQuoteSecrets = !WITHHOLDING_SDK.test(reader.instances.lastKnown(leaseId)?.version ?? '');
   const covers = (grants: Audience): boolean => needsOfAudience(grants, mayQuoteSecrets).every(may);
   if (covers(audience)) return textOfBytes(reason);

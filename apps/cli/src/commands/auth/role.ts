@@ -103,11 +103,13 @@ function jobGrants(kind: JobKind, name: string | undefined, extra: string | unde
   // An empty name, as from an unset variable, would cover every job.
   if (!name || extra !== undefined) throw usageError(`${kind} takes one name, as in "${kind} orders"; use '*' for all`);
   if (kind === 'partitions' && name.includes('/')) throw usageError('the name of a group cannot contain "/"');
-  const { lock, key } = jobResources(kind, name);
+  const { lock, key, records } = jobResources(kind, name);
   return [
     { permission: 'lock', resource: 'lock', name: lock },
-    { permission: 'read', resource: 'key', name: key },
-    { permission: 'write', resource: 'key', name: key },
+    ...(records === undefined ? [key] : [key, records]).flatMap((prefix): Grant[] => [
+      { permission: 'read', resource: 'key', name: prefix },
+      { permission: 'write', resource: 'key', name: prefix },
+    ]),
   ];
 }
 

@@ -16,13 +16,16 @@ export const readerOf =
     };
   };
 
-export async function grantedPrefixes(root: string, options: HttpOptions, output: Output): Promise<readonly string[]> {
+export async function grantedPrefixes(
+  roots: string | readonly string[],
+  options: HttpOptions,
+  output: Output,
+): Promise<readonly string[]> {
   // The wire contract of the path.
-  const prefixes = readablePrefixes(
-    (await requestJson(options, { method: 'GET', path: '/v1/auth' })) as AuthInfo,
-    root,
-  );
-  if (!prefixes.includes(root)) output.note('latchkey: showing only what your roles can read');
+  const auth = (await requestJson(options, { method: 'GET', path: '/v1/auth' })) as AuthInfo;
+  const wanted = [roots].flat();
+  const prefixes = wanted.flatMap((root) => readablePrefixes(auth, root));
+  if (wanted.some((root) => !prefixes.includes(root))) output.note('latchkey: showing only what your roles can read');
   return prefixes;
 }
 
