@@ -4,7 +4,14 @@ import { inspect } from 'node:util';
 import { Test } from '@nestjs/testing';
 import { connect, PermissionDeniedError } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { CronOnce, LatchkeyModule, LeaderOnly, OnConfigChange, Partitioned } from '../../../apps/sdk/src/nest/index.js';
+import {
+  CronOnce,
+  LatchkeyModule,
+  LeaderOnly,
+  Locked,
+  OnConfigChange,
+  Partitioned,
+} from '../../../apps/sdk/src/nest/index.js';
 import { run } from '../../support/cli.js';
 import { callCli } from '../../support/in-process-cli.js';
 import { SecuredCluster } from '../../support/secured-cluster.js';
@@ -45,15 +52,17 @@ class Worker {
   @CronOnce(YEARLY, { name: "-it's $HOME" }) odd() {}
   @Partitioned('outbox', { count: 2 }) async send() {}
   @OnConfigChange(['base', 'shop']) changed() {}
+  @Locked(['orders/:id', 'ledger', ':id']) async charge(_id: string) {}
 }
 const FEATURES = [{ namespace: 'shop' }, { namespace: 'db', reveal: true }];
 const SETTINGS = ['read config shop', 'reveal config db'];
+const LOCKS = ['lock lock orders/*', 'lock lock ledger'];
 const JOBS = ['lock election relay', 'partitions outbox', 'job Worker.report', "job -it's $HOME"];
 
 it.each([
-  { role: 'jobs', features: [], runJobs: true, missing: ['read config shop', ...JOBS] },
-  { role: 'all', features: FEATURES, runJobs: true, missing: [...SETTINGS, ...JOBS] },
-  { role: 'script', features: FEATURES, runJobs: false, missing: SETTINGS },
+  { role: 'jobs', features: [], runJobs: true, missing: ['read config shop', ...LOCKS, ...JOBS] },
+  { role: 'all', features: FEATURES, runJobs: true, missing: [...SETTINGS, ...LOCKS, ...JOBS] },
+  { role: 'script', features: FEATURES, runJobs: false, missing: [...SETTINGS, ...LOCKS] },
 ])('a failed Nest start prints the commands that let it start: $role', async ({ role, features, runJobs, missing }) => {
   const { token } = await cluster.issue(role, [
     { permission: 'read', resource: 'config', name: 'base' },

@@ -49,6 +49,7 @@ async function missingGrants(core: ClientCore, needed: readonly NeededGrant[]): 
 
 async function checkGrant(core: ClientCore, { kind, name }: NeededGrant): Promise<unknown> {
   if (kind === 'lock election') return checkQueueAccess(core, 'elections', name);
+  if (kind === 'lock lock') return checkQueueAccess(core, 'locks', name.replace(/\*$/, 'any'));
   if (kind === 'reveal config') return core.requests.call({ op: 'configReveal', namespace: name, secrets: [] });
   if (kind === 'read config')
     return new Transaction(core.requests).if(compare(`config/${name}/any`).version.lessThan(0)).commit();

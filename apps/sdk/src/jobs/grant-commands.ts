@@ -3,7 +3,7 @@ import type { LatchkeyError } from '../errors/latchkey-error.js';
 
 /** In the words of `latchkey role grant <role> <kind> <name>`. */
 export type NeededGrant = {
-  readonly kind: JobKind | 'lock election' | 'read config' | 'reveal config';
+  readonly kind: JobKind | 'lock election' | 'lock lock' | 'read config' | 'reveal config';
   readonly name: string;
 };
 

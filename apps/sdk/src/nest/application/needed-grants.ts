@@ -3,6 +3,7 @@ import { rethrowWithMissingGrants } from '../../jobs/access.js';
 import type { NeededGrant } from '../../jobs/grant-commands.js';
 import { configGrants, FEATURE_OPTIONS } from '../config/config-source.js';
 import { nameJobs } from '../cron/job-names.js';
+import { declaredLocks } from '../locks/declared-locks.js';
 import { decoratedMethodsOf, type Declaration } from './discovery.js';
 import type { LatchkeyRuntime } from './latchkey.runtime.js';
 
@@ -15,24 +16,34 @@ export function failStart(error: unknown, runtime: LatchkeyRuntime, discovery: D
 function neededGrants(discovery: DiscoveryService, runsJobs: boolean): readonly NeededGrant[] {
   const wrappers = [...discovery.getProviders(), ...discovery.getControllers()];
   const scanner = new MetadataScanner();
-  const declarations = wrappers.flatMap(({ instance: built, token, host }): Declaration[] => {
+  const providers = wrappers.flatMap(({ instance: built, token, host }) => {
     // Until a factory has been called, its token is all that tells what it builds.
     const instance: unknown = built ?? (typeof token === 'function' ? Object.create(token.prototype ?? null) : null);
     if (typeof instance !== 'object' || instance === null) return [];
-    const provider = { instance, moduleName: host?.name ?? 'a module', call: () => undefined };
-    return decoratedMethodsOf(instance, scanner).map((method) => ({ ...method, ...provider }));
+    return { instance, moduleName: host?.name ?? 'a module', call: () => undefined };
   });
+  const declarations = providers.flatMap((provider): Declaration[] =>
+    decoratedMethodsOf(provider.instance, scanner).map((method) => ({ ...method, ...provider })),
+  );
+  const locks = providers
+    .flatMap(({ instance }) => declaredLocks(instance))
+    .map((name): NeededGrant => ({ kind: 'lock lock', name }));
   const triggers = declarations.map(({ trigger }) => trigger);
   const settings = [
     ...wrappers.flatMap(({ metatype }) => FEATURE_OPTIONS.get(Object(metatype)) ?? []),
     ...triggers.flatMap((trigger) => (trigger.decorator === 'OnConfigChange' ? trigger : [])),
   ].flatMap(configGrants);
-  if (!runsJobs) return settings;
+  if (!runsJobs) return [...settings, ...locks];
   const groups = triggers.flatMap((trigger): NeededGrant[] => {
     if (trigger.decorator === 'LeaderOnly') return [{ kind: 'lock election', name: trigger.name }];
     return trigger.decorator === 'Partitioned' ? [{ kind: 'partitions', name: trigger.group }] : [];
   });
-  return [...settings, ...groups, ...jobNames(declarations).map((name): NeededGrant => ({ kind: 'job', name }))];
+  return [
+    ...settings,
+    ...locks,
+    ...groups,
+    ...jobNames(declarations).map((name): NeededGrant => ({ kind: 'job', name })),
+  ];
 }
 
 function jobNames(declarations: readonly Declaration[]): readonly string[] {

@@ -8,6 +8,7 @@ import { optionCheck } from '../../option-warnings.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { isOutermost, isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
 import { isHoldingLock, type HeldLock } from './current-lock.js';
+import { declareLocks } from './declared-locks.js';
 import { compileName, type Warn } from './name-template.js';
 import { isInTransaction } from './transactions.js';
 
@@ -96,6 +97,7 @@ function lockDecorator(
     if (problem !== null) throw new TypeError(problem);
     const label = labelOf(target, key);
     const namesOf = namer(name, target, key);
+    declareLocks(target, name);
     const { owner = label } = given;
     const checkOrder = ({ warnOnce }: LatchkeyRuntime): boolean => {
       const isFirst = isOutermost(wrapper, target, key);

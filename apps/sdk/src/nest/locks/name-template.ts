@@ -67,6 +67,9 @@ export function compileName(
   };
 }
 
+/** The text before the first placeholder. */
+export const fixedStartOf = (template: string): string => template.split(PLACEHOLDER)[0] ?? '';
+
 /** Finds such text for a parameter that no placeholder uses. */
 function lookalikeIn(template: string, parameters: readonly string[]): string | undefined {
   const used = [...template.matchAll(PLACEHOLDER)].map(([, path = '']) => path.split('.')[0]);
