@@ -98,8 +98,8 @@ export const JOB_MUTANTS = [
     id: 'once-recorded-without-the-lock',
     breaks: 'a run that lost its lock counts as a success',
     file: 'apps/sdk/src/once/run-once.ts',
-    find: '...whileHeld(entry)',
-    replace: '',
+    find: 'entry.isReleased ? [] : whileHeld(entry)',
+    replace: '[]',
     tests: ONCE,
   },
   {
