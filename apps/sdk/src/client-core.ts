@@ -138,7 +138,7 @@ export class ClientCore {
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.sessions, sessionTtlMs });
     const sleeps = new Sleeps(clock);
     const readers = new ReaderRegistry({ requests, sleeps, clock, random });
-    const observed = observeReveals(observeConfigWrites(requests), () => (readers.hasSeenSecrets = true));
+    const observed = observeReveals(observeConfigWrites(requests), readers);
     this.config = { requests: observed, watches, sleeps, readers };
   }
 

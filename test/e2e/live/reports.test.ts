@@ -217,6 +217,27 @@ describe('a reason', () => {
     }
   });
 
+  it('names the broken rule, although the client has revealed a secret', async () => {
+    const fleet = await Fleet.start();
+    await fleet.finish(fleet.config.set('limits/password', SECRET, { secret: true }));
+    await fleet.add({ reveal: true, validate: z.object({ max: z.number().max(1_000, `not with ${SECRET}`) }) });
+    const { abort } = await fleet.ended(await fleet.roll(5_000));
+    expect(abort?.message).toContain('limits/max: must be at most 1000');
+    expect(abort?.message).not.toContain(SECRET);
+  });
+
+  it('gives the process the message of its health hook, without the secret', async () => {
+    const fleet = await Fleet.start();
+    await fleet.finish(fleet.config.set('limits/password', `${SECRET} & co`, { secret: true }));
+    const quoted = [encodeURIComponent(`${SECRET} & co`), btoa(`user:${SECRET} & co`).slice(8, 20)];
+    const health = () =>
+      Promise.reject(Object.assign(new Error(`no pool: ${quoted.join(', ')}`), { code: 'ECONNREFUSED' }));
+    const { errors } = await fleet.add({ reveal: true, health });
+    const { abort } = await fleet.ended(await fleet.roll(2));
+    expect(errors).toMatchObject([{ message: 'health failed: no pool: ********, ********' }]);
+    expect(abort?.message).toMatch(/health failed with ECONNREFUSED \(the message is withheld/);
+  });
+
   it.each([
     [`a\n\u0000\ud800${'😀'.repeat(500)}`, `apply failed: a \ufffd${'😀'.repeat(123)}`],
     [Object.create(null), 'apply failed: an error that has no text'],

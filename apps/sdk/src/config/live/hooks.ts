@@ -1,7 +1,6 @@
 import { MAX_REASON_BYTES } from '@latchkey/contracts';
 import { inBackground } from '../../background.js';
 import { brandError } from '../../errors/error-brand.js';
-import { SchemaViolationError } from '../../errors/latchkey-error.js';
 import { detached } from '../../locks/call-chain.js';
 import type { Candidate, Findings } from '../readers/reader.js';
 import type { ConfigState } from './config-feed.js';
@@ -11,11 +10,22 @@ import { appliedBy, refuseGeneratorFunction, valuesOf } from './hook-results.js'
 import { copyOfJson } from './json-copy.js';
 import type { LiveConfigParts } from './live-options.js';
 import { folderOf, objectOf } from './settings-object.js';
-import { undeclaredFields, validated } from './validation.js';
+import { safeTextOf, undeclaredFields, validated } from './validation.js';
 import type { Outcome } from './value-paths.js';
 
 export const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
-const WITHHELD = '(the message is withheld, because it may quote a secret)';
+const WITHHELD = "(the message is withheld, because it may quote a secret; see the instance's log)";
+const RULES_ONLY = "(the validator's own message is withheld, because it may quote a secret)";
+const NOT_MASKED = '(the message is withheld, because it may quote a secret)';
+/** Results and codes that consist of our own words, or the system's. */
+const PLAIN_RESULT = /^(false|null|no value|an error|ok: false|(the status )?[345]\d\d|the exit code \d{1,3})$/;
+const SYSTEM_CODE =
+  /^E(CONN(REFUSED|RESET|ABORTED)|TIMEDOUT|NOTFOUND|HOSTUNREACH|PIPE|NOENT|ACCES|NOSPC|MFILE|ADDRINUSE)$/;
+/** After this long, the search for findings lets the application run. */
+const MAX_BUSY_MS = 10;
+
+/** What other callers may be told of a hook's error, where that is less than its message. */
+const SHARED_TEXTS = new WeakMap<object, string>();
 
 type Validated<Value> = {
   readonly candidate: Candidate;
@@ -24,7 +34,7 @@ type Validated<Value> = {
   readonly output: Value;
 };
 
-/** An `apply` or `health` hook failed, or took too long. `cause` is what it threw. The message contains no secret. */
+/** An `apply` or `health` hook failed, or took too long. `cause` is what it threw. In the message, revealed secrets are masked. */
 export class HookError extends Error {
   override readonly name = 'HookError';
 }
@@ -50,17 +60,24 @@ export class Hooks<Value extends object> {
     const { path, namespaces } = this.parts;
     // Later values are built from the same settings, so neither a validator nor a caller may get hold of them.
     const input = copyOfJson(objectOf(path, settings, namespaces));
-    const secretPaths = settings
-      .filter(({ secret }) => secret)
-      .map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
+    const secrets = settings.filter(({ secret }) => secret);
+    // Those of a last-known-good file were revealed by an earlier process.
+    for (const { value } of secrets) this.parts.readers.secrets.add(value);
+    const secretPaths = secrets.map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
     return this.#validateInput(input, secretPaths);
   }
 
   /** What a candidate does, whose `state` the validator has turned into `output`. */
   async findings({ candidate, stored, state, output }: Validated<Value>, signal: AbortSignal): Promise<Findings> {
     const { path, namespaces, options } = this.parts;
+    let busySinceMs = this.parts.watches.clock.nowMs();
     const [before, input] = [stored, state].map(({ settings }) => copyOfJson(objectOf(path, settings, namespaces)));
+    const { clock } = this.parts.watches;
     const run = async (each: unknown): Promise<Outcome | null> => {
+      if (clock.nowMs() - busySinceMs >= MAX_BUSY_MS) {
+        await this.parts.sleeps.sleep(1);
+        busySinceMs = clock.nowMs();
+      }
       signal.throwIfAborted();
       return this.#validateInput(copyOfJson(each), []).then(
         (result) => ({ input: each, output: result }),
@@ -115,18 +132,28 @@ export class Hooks<Value extends object> {
       ),
     );
     if (result === null) return;
-    const mayQuoteSecret = this.parts.readers.hasSeenSecrets && result !== 'false';
-    throw new HookError(mayQuoteSecret ? `health did not return true ${WITHHELD}` : `health returned ${result}`);
+    if (PLAIN_RESULT.test(result)) throw new HookError(`health returned ${result}`);
+    throw this.#failure({ start: 'health returned ', text: result, shared: 'health did not return true' });
   }
 
   /** One line within the limit of a report. */
   reasonOf(error: unknown): string {
-    if (error instanceof HookError) return asReason(error.message);
+    if (error instanceof HookError) return asReason(SHARED_TEXTS.get(error) ?? error.message);
     if (!this.parts.readers.hasSeenSecrets) return asReason(messageOf(error));
-    if (!(error instanceof SchemaViolationError)) return `validate failed ${WITHHELD}`;
-    // These paths end at a secret, and never lead into one.
-    const paths = new Set(error.violations.map(({ key, path }) => key + path));
-    return asReason(`invalid configuration: ${[...paths].join(', ')} ${WITHHELD}`);
+    const rules = safeTextOf(error);
+    return asReason(rules === undefined ? `validate failed ${WITHHELD}` : `${rules} ${RULES_ONLY}`);
+  }
+
+  #failure(
+    { start, text, shared }: Readonly<Record<'start' | 'text' | 'shared', string>>,
+    options?: ErrorOptions,
+  ): HookError {
+    const { hasSeenSecrets, secrets } = this.parts.readers;
+    if (!hasSeenSecrets) return new HookError(start + text, options);
+    const masked = secrets.masked(text);
+    const error = new HookError(masked === null ? `${shared} ${NOT_MASKED}` : start + masked, options);
+    SHARED_TEXTS.set(error, `${shared} ${WITHHELD}`);
+    return error;
   }
 
   async #validateInput(input: unknown, secretPaths: readonly string[]): Promise<Value> {
@@ -143,8 +170,11 @@ export class Hooks<Value extends object> {
     try {
       return await this.#enter(() => hook(hookTimeoutMs));
     } catch (cause) {
-      const message = this.parts.readers.hasSeenSecrets ? ` ${WITHHELD}` : `: ${messageOf(cause)}`;
-      throw new HookError(`${name} failed${message}`, { cause });
+      const code = [cause, Object(cause).cause]
+        .map((each) => Object(each).code)
+        .find((each) => typeof each === 'string' && SYSTEM_CODE.test(each));
+      const shared = `${name} failed${code === undefined ? '' : ` with ${code}`}`;
+      throw this.#failure({ start: `${name} failed: `, text: messageOf(cause), shared }, { cause });
     }
   }
 

@@ -1,5 +1,6 @@
 import type { ValidationError } from 'class-validator';
 import { InvalidArgumentError, SchemaViolationError } from '../../errors/latchkey-error.js';
+import { ruleOfConstraint, ruleOfIssue } from './broken-rules.js';
 
 type StandardIssue = {
   readonly message: string;
@@ -17,7 +18,18 @@ export type ConfigValidator<Value> =
     }
   | (new () => Value);
 
-type Problem = { readonly path: string; readonly rule: string; readonly message: string };
+/** `brokenRule` says what is wrong in words of our own. It is null for a secret, about which even that tells something. */
+type Problem = {
+  readonly path: string;
+  readonly rule: string;
+  readonly message: string;
+  readonly brokenRule: string | null;
+};
+
+const SAFE_TEXTS = new WeakMap<object, string>();
+
+/** What a violation says without the validator's messages; undefined for any other error. */
+export const safeTextOf = (error: unknown): string | undefined => SAFE_TEXTS.get(Object(error));
 
 /**
  * Returns the validator's output, with its defaults and conversions.
@@ -41,7 +53,7 @@ export async function validated<Value extends object>(
   if (validator.prototype === undefined)
     throw invalidOption('must be a Standard Schema or a class, not a plain function');
   if (typeof input !== 'object' || input === null || Array.isArray(input))
-    throw violation(key, [{ path: '', rule: 'type', message: 'must be an object' }]);
+    throw violation(key, [{ path: '', rule: 'type', message: 'must be an object', brokenRule: 'must be an object' }]);
   const [{ validate }, { plainToInstance }] = classLibraries();
   const instance = plainToInstance(validator, input);
   const errors = await validate(instance);
@@ -79,35 +91,49 @@ function classLibraries(): [typeof import('class-validator'), typeof import('cla
 /** Validators may quote the value that they refuse, and these errors are logged. */
 const withoutSecrets = (problems: readonly Problem[], secretPaths: readonly string[]): readonly Problem[] =>
   problems.map((problem) => {
-    const { path, rule } = problem;
+    const { path, rule, brokenRule } = problem;
     const enclosing = secretPaths.find((secret) => `${path}/`.startsWith(`${secret}/`));
     if (enclosing === undefined && !secretPaths.some((secret) => secret.startsWith(`${path}/`))) return problem;
     return {
       path: enclosing ?? path,
       rule,
-      message: 'is not valid (the reason is withheld, because it may quote a secret)',
+      message: `is not valid (the reason is withheld, because it may quote a secret): it ${brokenRule}`,
+      brokenRule: enclosing === undefined ? brokenRule : null,
     };
   });
 
-const problemOfIssue = ({ message, path = [] }: StandardIssue): Problem => ({
-  path: Array.from(path, (segment) => `/${String(typeof segment === 'object' ? segment.key : segment)}`).join(''),
+const problemOfIssue = (issue: StandardIssue): Problem => ({
+  path: Array.from(
+    issue.path ?? [],
+    (segment) => `/${String(typeof segment === 'object' ? segment.key : segment)}`,
+  ).join(''),
   rule: 'validate',
-  message,
+  message: issue.message,
+  brokenRule: ruleOfIssue(issue),
 });
 
 const problemsOfErrors = (errors: readonly ValidationError[], parent: string): Problem[] =>
   errors.flatMap(({ property, constraints = {}, children = [] }) => [
-    ...Object.entries(constraints).map(([rule, message]) => ({ path: `${parent}/${property}`, rule, message })),
+    ...Object.entries(constraints).map(([rule, message]) => ({
+      path: `${parent}/${property}`,
+      rule,
+      message,
+      brokenRule: ruleOfConstraint(rule, message),
+    })),
     ...problemsOfErrors(children, `${parent}/${property}`),
   ]);
 
-const violation = (key: string, problems: readonly Problem[]): SchemaViolationError =>
-  new SchemaViolationError(
+function violation(key: string, problems: readonly Problem[]): SchemaViolationError {
+  const violations = problems.map(({ path, rule, message }) => ({ key, prefix: key, path, rule, message }));
+  const error = new SchemaViolationError(
     `invalid configuration: ${problems.map(({ path, message }) => `${key}${path}: ${message}`).join('; ')}`,
-    {
-      details: { violations: problems.map((problem) => ({ key, prefix: key, ...problem })) },
-    },
+    { details: { violations } },
   );
+  // These paths end at a secret, and never lead into one.
+  const rules = new Set(problems.map(({ path, brokenRule }) => `${key}${path}: ${brokenRule ?? 'is not valid'}`));
+  SAFE_TEXTS.set(error, `invalid configuration: ${[...rules].join('; ')}`);
+  return error;
+}
 
 const invalidOption = (problem: string): InvalidArgumentError =>
   new InvalidArgumentError(`validate ${problem}`, { details: { field: 'validate' } });

@@ -1,6 +1,7 @@
 import type { WatchFrame } from '@latchkey/contracts';
 import type { Clock } from '../../ports/clock.js';
 import type { KeptLease } from '../../session/kept-lease.js';
+import { RevealedSecrets } from '../secrets/revealed-secrets.js';
 import { AssignmentWatch } from './assignment-watch.js';
 import type { Reader } from './reader.js';
 import { ReportSender } from './report-sender.js';
@@ -32,6 +33,7 @@ type Session = {
 export class ReaderRegistry {
   /** The client has revealed a secret, which the message of any validator or hook may quote. */
   hasSeenSecrets = false;
+  readonly secrets: RevealedSecrets = new RevealedSecrets();
   readonly #entries = new Map<number, Entry>();
   /** Never reused, so that no assignment can name a later reader. */
   #lastNumber = 0;
