@@ -6,12 +6,15 @@ import {
 } from '@latchkey/contracts';
 import { eachInSteps, schedulerOf, sortInSteps, type Steps } from '@latchkey/scheduler';
 import {
+  ChangedNames,
   CONFIG_PREFIX,
   mayStillRead,
   namesOf,
   type ConfigChangeCommand,
   type LeaseId,
   type Participant,
+  type Reader,
+  type Rollout,
   type RunningRollout,
 } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
@@ -39,6 +42,8 @@ export async function askInstances(
 ): Promise<Answers> {
   const command = rolloutCommandOf({ ...change, lock: null, basis: null }, { stages: [], timeoutMs }, { isPlan: true });
   const start = async (): Promise<number> => (await startRollout(parts, command, withoutRetry(origin)))?.rolloutId ?? 0;
+  const prefix = change.prefix.slice(0, change.prefix.indexOf('/', CONFIG_PREFIX.length) + 1);
+  const readers = [...parts.reader.readers.inNamespace(prefix)];
   let plan: RunningRollout | null = null;
   // A wait holds little memory, and must not keep imports from running.
   parts.running.count -= 1;
@@ -50,9 +55,34 @@ export async function askInstances(
     parts.running.count += 1;
   }
   throwIfDenied(guard.denial());
-  const prefix = change.prefix.slice(0, change.prefix.indexOf('/', CONFIG_PREFIX.length) + 1);
   const instances = await schedulerOf(parts.clock).run(verdicts(parts, prefix, plan, guard.may));
-  return { instances, findings: plan === null ? [] : findingWarnings(plan.rollout) };
+  if (plan === null) return { instances, findings: [] };
+  const findings = await schedulerOf(parts.clock).run(withEvidence(parts, plan, readers));
+  return { instances, findings: findingWarnings({ ...plan.rollout, findings }) };
+}
+
+/**
+ * The state machine calls a key unused if no reader that is left at the end keeps it. But an instance that has gone meanwhile,
+ * or whose list of unused keys was cut, has not said that it drops the key.
+ * @param readers those at the start of the plan
+ */
+function* withEvidence(
+  { reader, clock }: ConfigParts,
+  { rollout: { findings }, participants, candidate }: RunningRollout,
+  readers: readonly Reader[],
+): Steps<Rollout['findings']> {
+  if (findings === null) return null;
+  let { unused, hasNoEffect } = findings;
+  for (const each of readers) {
+    yield;
+    const own = participants.get(each.leaseId)?.findings ?? null;
+    const isGone = (reader.readers.get(each.leaseId, each.readerId) ?? null) === null;
+    if (!(isGone || own?.isCut === true) || !mayStillRead(reader.auth, each, clock.wallTimeMs())) continue;
+    const isDropped = (path: string): boolean => own?.unused.some((key) => `${path}/`.startsWith(`${key}/`)) === true;
+    unused = unused.filter((path) => isDropped(path) || !new ChangedNames([path]).touches(each));
+    if (own === null && namesOf(candidate).touches(each)) hasNoEffect = false;
+  }
+  return { ...findings, unused, hasNoEffect };
 }
 
 function* verdicts(
