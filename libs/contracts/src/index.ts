@@ -10,6 +10,8 @@ export {
   MAX_IDEMPOTENCY_KEY_CHARACTERS,
   MAX_KEY_BYTES,
   MAX_LABELS,
+  MAX_LABEL_VALUE_BYTES,
+  MAX_COMMENT_BYTES,
   MAX_LAYERS,
   MAX_LEASE_TTL_MS,
   MAX_LISTED_INSTANCES,
@@ -108,6 +110,7 @@ export type {
   SchemaViolation,
   WireDifference,
 } from './operations/config.js';
+export type { HandEdit, SYNC_OPERATIONS } from './operations/config-sync.js';
 export type { LockMode } from './records.js';
 export { hasLockKind, isTraceparent, LOCK_MODES } from './validation/check-locks.js';
 export {

@@ -34,6 +34,8 @@ export type ConfigWarning = {
 /**
  * What a write did that is worth knowing, and is no mistake. `strict` ignores notes, and later releases may add codes.
  * - `STORED_WHOLE`: a schema made an import store a map as one setting.
+ * - `REPLACED`: an import replaces the value of another author.
+ * - `SPELLING`: a strict import has a `FILE` warning about a value that does not change.
  * - `SECRET_KEPT`: a value given in plain text belongs to a secret, and is not stored as plain text.
  * - `SECRET_ENDED`: a secret becomes plain text.
  * - `SECRET_SKIPPED`: an import left out a key that a typo had made of a secret's name and value.

@@ -27,7 +27,7 @@ export async function rollBackConfig(run: ScenarioRun): Promise<void> {
 /** An object is written over one of its fields: planned, refused as strict, and then with `replace`. */
 export async function replaceObject(run: ScenarioRun): Promise<void> {
   const namespace = namespaceOf(run);
-  await run.call({ op: 'configChange', namespace, changes: [{ key: 'a/b', value: bytesOf('1') }] });
+  await run.call({ op: 'configSync', namespace, fileName: 'a.yaml', format: 'yaml', content: bytesOf('a: {b: 1}') });
   const write = { key: 'a', value: bytesOf('{"b":2}') };
   const request = { op: 'configApply', namespace, changes: [write] } as const;
   const { warnings = [] } = await run.call({ ...request, dryRun: true, check: true });

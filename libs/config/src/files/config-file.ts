@@ -36,9 +36,16 @@ export type ParsedConfigFile = {
   /** New settings that are one value only because of a schema. Absent if there are none. */
   readonly wholeKeys?: readonly string[];
   readonly warnings: readonly string[];
+  /** With `isUnchanged`: the warnings about how a value is spelt that stays as it is. They are not in `warnings`. */
+  readonly spellings?: readonly string[];
 };
 
-type NamespaceRules = { readonly schemas?: NamespaceSchemas; readonly secretKeys?: readonly string[] };
+type NamespaceRules = {
+  readonly schemas?: NamespaceSchemas;
+  readonly secretKeys?: readonly string[];
+  /** Whether the namespace has this value already, in the setting `key` or in the field of it that `fields` lead to. */
+  readonly isUnchanged?: ((key: string, fields: readonly string[], value: unknown) => boolean) | undefined;
+};
 type PlainImport = {
   readonly tree: Tree;
   readonly settings: Settings;
@@ -68,7 +75,7 @@ export function formatOfFileName(path: string): ConfigFormat | undefined {
 export function readConfigFile(
   { name, format, bytes, documents, depth, prefix = '', hidesValues, prune = false }: ConfigFile,
   current: Settings,
-  { schemas = NO_SCHEMAS, secretKeys = [] }: NamespaceRules = {},
+  { schemas = NO_SCHEMAS, secretKeys = [], isUnchanged }: NamespaceRules = {},
 ): ParsedConfigFile {
   const file = new SourceFile(name, bytes, format === 'properties', hidesValues);
   const areFlags = format === 'flagd';
@@ -105,9 +112,31 @@ export function readConfigFile(
   return {
     settings,
     replacedKeys: replaced,
-    warnings: file.warnings,
+    ...(isUnchanged === undefined
+      ? { warnings: file.warnings() }
+      : sortedWarnings(file, settings, { isUnchanged, areFlags })),
     ...(whole.bySchema.length > 0 && { wholeKeys: whole.bySchema }),
   };
+}
+
+function sortedWarnings(
+  file: SourceFile,
+  settings: Settings,
+  {
+    isUnchanged,
+    areFlags,
+  }: { readonly isUnchanged: NonNullable<NamespaceRules['isUnchanged']>; readonly areFlags: boolean },
+): Pick<ParsedConfigFile, 'warnings' | 'spellings'> {
+  const isFileUnchanged = [...settings].every(([key, value]) => isUnchanged(key, [], value));
+  const isSpelling = (given: readonly string[] | undefined): boolean => {
+    if (given === undefined) return false;
+    const path = areFlags && given[0] === 'flags' ? given.slice(1) : given;
+    const end = path.findLastIndex((_, at) => settings.has(path.slice(0, at + 1).join('/'))) + 1;
+    const key = path.slice(0, end).join('/');
+    // A place such as flagd's `$evaluators` may be part of any setting.
+    return end === 0 ? isFileUnchanged : isUnchanged(key, path.slice(end), settings.get(key));
+  };
+  return { warnings: file.warnings((path) => !isSpelling(path)), spellings: file.warnings(isSpelling) };
 }
 
 function flagdSyntax(name: string, { text }: SourceFile): 'json' | 'yaml' {
@@ -134,7 +163,7 @@ export function readJsonFile(
   const value = readJsonValue(file);
   if (value === undefined) throw file.error('the file is empty');
   // As plain objects, which the SDK expects.
-  return { value: JSON.parse(JSON.stringify(value)), warnings: file.warnings };
+  return { value: JSON.parse(JSON.stringify(value)), warnings: file.warnings() };
 }
 
 /** The same settings always give the same text. @throws ConfigFileError */

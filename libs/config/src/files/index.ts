@@ -1,4 +1,4 @@
 export { ConfigFileError } from './config-file-error.js';
 export { formatOfFileName, readConfigFile, readJsonFile, writeConfigFile, type ConfigFile } from './config-file.js';
-export { SECRET_PLACEHOLDER } from './settings-tree.js';
+export { nest, SECRET_PLACEHOLDER } from './settings-tree.js';
 export type { NamespaceSchemas } from './whole-values.js';

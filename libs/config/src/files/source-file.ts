@@ -1,10 +1,15 @@
 import { isUtf8 } from 'node:buffer';
 import { MAX_CONFIG_FILE_BYTES, SECRET_MASK } from '@latchkey/contracts';
 import { ConfigFileError } from './config-file-error.js';
-import { MAX_MESSAGE_CHARACTERS, MAX_WARNINGS } from './limits.js';
+import { MAX_KEPT_WARNINGS, MAX_MESSAGE_CHARACTERS, MAX_WARNINGS } from './limits.js';
 
 /** A place in the text: a character offset, or a line counted from 1. */
 export type Position = number | { readonly line: number };
+
+/** `path` leads from the top of the file to the value that it is about, if it is about one. */
+type Warning = { readonly cause: string; readonly position: Position | undefined; path?: readonly string[] };
+
+const placeOf = (position: Position): number => (typeof position === 'number' ? position : -position.line);
 
 const HINTS: readonly (readonly [RegExp, string])[] = [
   [/^```/, 'a Markdown code fence'],
@@ -16,7 +21,8 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
 /** The decoded text of a file, with LF line ends, and the messages that refer to it. */
 export class SourceFile {
   readonly text: string;
-  readonly warnings: string[] = [];
+  readonly #warnings: Warning[] = [];
+  readonly #byPlace = new Map<number, Warning[]>();
 
   /** @throws ConfigFileError */
   constructor(
@@ -51,9 +57,29 @@ export class SourceFile {
   }
 
   /** Reports something that is valid but may not be what the author meant. */
-  warn(cause: string, position?: Position): void {
-    if (this.warnings.length < MAX_WARNINGS) this.warnings.push(this.describe(cause, position));
-    else this.warnings[MAX_WARNINGS] = this.describe('further warnings are not shown');
+  warn(cause: string, position?: Position, path?: readonly string[]): void {
+    if (this.#warnings.length > MAX_KEPT_WARNINGS) return;
+    const warning = { cause, position, ...(path && { path }) };
+    this.#warnings.push(warning);
+    if (position !== undefined && this.#byPlace.get(placeOf(position))?.push(warning) === undefined)
+      this.#byPlace.set(placeOf(position), [warning]);
+  }
+
+  hasWarningAt(position: Position): boolean {
+    return this.#byPlace.has(placeOf(position));
+  }
+
+  /** Says which value the warnings at a position are about. */
+  locate(position: Position, pathOf: () => readonly string[]): void {
+    for (const warning of this.#byPlace.get(placeOf(position)) ?? []) warning.path = pathOf();
+  }
+
+  /** The messages of all warnings, or of those with a certain path. */
+  warnings(isWanted: (path: readonly string[] | undefined) => boolean = () => true): readonly string[] {
+    const isCut = this.#warnings.length > MAX_KEPT_WARNINGS && isWanted(undefined);
+    const wanted = this.#warnings.filter(({ path }) => isWanted(path));
+    const shown = wanted.slice(0, MAX_WARNINGS).map(({ cause, position }) => this.describe(cause, position));
+    return isCut || wanted.length > MAX_WARNINGS ? [...shown, this.describe('further warnings are not shown')] : shown;
   }
 
   private describe(cause: string, position?: Position): string {
@@ -82,7 +108,7 @@ export class SourceFile {
     // ISO 8859-1 has no characters at 0x80 to 0x9F, so such a file has some other encoding.
     if (!allowsLatin1 || /[\x80-\x9f]/.test(text))
       throw this.error('the text is not valid UTF-8; save the file as UTF-8', { line });
-    this.warn('the text is not valid UTF-8 and was read as ISO 8859-1', { line });
+    this.warn('the text is not valid UTF-8 and was read as ISO 8859-1', { line }, []);
     return text;
   }
 }

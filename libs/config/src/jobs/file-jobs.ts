@@ -13,6 +13,7 @@ import {
   type ConfigFileFormat,
   type EnvNames,
 } from '@latchkey/contracts';
+import { checkFileSchema } from './file-schema.js';
 import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
 import { reconcileFields, runTogetherKeys, secretFieldKeys } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
@@ -29,6 +30,10 @@ type ImportInput = {
   readonly current: PackedSettings;
   readonly schemas?: readonly PrefixSchema[];
   readonly secretKeys?: readonly string[];
+  /** JSON text of a schema for this file alone. */
+  readonly fileSchema?: Uint8Array | undefined;
+  /** Gives the warnings about unchanged values as `spellings`. */
+  readonly separatesSpellings?: boolean;
 };
 
 export type ImportedSettings = PackedSettings & {
@@ -44,6 +49,7 @@ export type ImportedSettings = PackedSettings & {
   readonly skippedSecrets: readonly string[];
   readonly settingCount: number;
   readonly warnings: readonly string[];
+  readonly spellings: readonly string[];
 };
 
 /**
@@ -51,7 +57,7 @@ export type ImportedSettings = PackedSettings & {
  * @throws ConfigFileError
  */
 export function importSettings(
-  { file, current, schemas = [], secretKeys = [] }: ImportInput,
+  { file, current, schemas = [], secretKeys = [], fileSchema, separatesSpellings }: ImportInput,
   cache: ValidatorCache = new ValidatorCache(),
 ): ImportedSettings | { readonly tooLarge: string } {
   const indexes = new Map(current.keys.map((key, index) => [key, index]));
@@ -61,10 +67,13 @@ export function importSettings(
     replacedKeys,
     wholeKeys = [],
     warnings: fileWarnings,
+    spellings = [],
   } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
     schemas: namespaceSchemas(schemas, cache),
     secretKeys,
+    isUnchanged: separatesSpellings === true ? unchangedIn(current, indexes, secretKeys) : undefined,
   });
+  if (fileSchema !== undefined) checkFileSchema(file, settings, fileSchema);
   const stored = new Set(current.keys);
   const compared = { file, settings, stored, heldAt: (key: string) => heldAt(indexes.get(key) ?? 0) };
   const warnings = fileWarnings.concat(reconcileFields(compared));
@@ -100,7 +109,27 @@ export function importSettings(
     secretFieldKeys: secretFieldKeys(compared, secretKeys),
     skippedSecrets: [...skipped.values()],
     settingCount: settings.size,
+    spellings,
     warnings: missing.length === 0 ? warnings : [...warnings, masked],
+  };
+}
+
+/** A secret always counts as changed, or a warning would confirm a guess of it. */
+function unchangedIn(
+  { values }: PackedSettings,
+  indexes: ReadonlyMap<string, number>,
+  secretKeys: readonly string[],
+): (key: string, fields: readonly string[], value: unknown) => boolean {
+  const [secrets, parsed] = [new Set(secretKeys), new Map<number, unknown>()];
+  return (key, fields, value) => {
+    const index = indexes.get(key);
+    if (index === undefined || secrets.has(key)) return value === SECRET_PLACEHOLDER;
+    const held = parsed.get(index) ?? valueOf(valueAt(values, index));
+    if (fields.length > 0) parsed.set(index, held);
+    const [before, after] = [held, value].map((whole) =>
+      fields.reduce((each: unknown, name) => Object(each)[name], whole),
+    );
+    return isSameJson(held, value) || (after !== undefined && isSameJson(before, after));
   };
 }
 

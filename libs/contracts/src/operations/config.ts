@@ -178,7 +178,7 @@ const ofKeyRollback = (check: FieldCheck): FieldCheck =>
     if (request['key'] === undefined || request['dryRun'] === true) refuse(field, 'needs a key, and no dry run');
     check(value, field, request, limits);
   });
-const REVIEW: Readonly<Record<keyof ReviewOptions, FieldCheck>> = {
+export const REVIEW: Readonly<Record<keyof ReviewOptions, FieldCheck>> = {
   dryRun: flag,
   strict: flag,
   check: optional((value, field, { dryRun }) => {

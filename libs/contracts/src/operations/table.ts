@@ -1,5 +1,6 @@
 import { CLUSTER_OPERATIONS } from './cluster.js';
 import { CONFIG_OPERATIONS } from './config.js';
+import { SYNC_OPERATIONS } from './config-sync.js';
 import { INSTANCE_OPERATIONS } from './instances.js';
 import { KV_OPERATIONS } from './kv.js';
 import { LEASE_OPERATIONS } from './leases.js';
@@ -12,6 +13,7 @@ export const OPERATIONS: typeof KV_OPERATIONS &
   typeof LEASE_OPERATIONS &
   typeof LOCK_OPERATIONS &
   typeof CONFIG_OPERATIONS &
+  typeof SYNC_OPERATIONS &
   typeof ROLLOUT_OPERATIONS &
   typeof CLUSTER_OPERATIONS = {
   ...KV_OPERATIONS,
@@ -19,6 +21,7 @@ export const OPERATIONS: typeof KV_OPERATIONS &
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,
   ...CONFIG_OPERATIONS,
+  ...SYNC_OPERATIONS,
   ...ROLLOUT_OPERATIONS,
   ...CLUSTER_OPERATIONS,
 };

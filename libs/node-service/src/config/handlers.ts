@@ -1,4 +1,12 @@
-import type { CONFIG_OPERATIONS, OperationName, RequestOf, ResultOf } from '@latchkey/contracts';
+import type {
+  ChangeContext,
+  ReviewOptions,
+  CONFIG_OPERATIONS,
+  OperationName,
+  RequestOf,
+  ResultOf,
+  SYNC_OPERATIONS,
+} from '@latchkey/contracts';
 import { oneStep, schedulerOf } from '@latchkey/scheduler';
 import { ADMIN_ONLY, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
@@ -18,6 +26,7 @@ import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
 import { isConditionalChange, isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { differences, snapshotAt } from './snapshots.js';
+import { syncFile } from './sync/sync-file.js';
 import { undoChange } from './undo-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
 
@@ -41,7 +50,7 @@ function plannedChange({
   dryRun,
   check,
   ifLockHeld,
-}: RequestOf<'configApply' | 'configImport' | 'configRollback' | 'configUndo'>): readonly Need[] {
+}: ChangeContext & ReviewOptions & { readonly namespace: string }): readonly Need[] {
   if (dryRun === true) return onNamespace(namespace, check === true ? 'plan' : 'read');
   const needs = onNamespace(namespace, 'read', 'write');
   return ifLockHeld === undefined ? needs : [...needs, queueNeed('read', 'locks', bytesOfText(ifLockHeld.name))];
@@ -103,6 +112,7 @@ export const CONFIG_HANDLERS = {
     needs: plannedChange,
     run: limited<'configImport'>(importFile),
   },
+  configSync: { needs: plannedChange, run: limited<'configSync'>(syncFile) },
   configExport: {
     needs: ({ namespace, reveal }) => onNamespace(namespace, reveal === true ? 'reveal' : 'read'),
     run: largeRead<'configExport'>(exportFile),
@@ -126,7 +136,7 @@ export const CONFIG_HANDLERS = {
     needs: () => ADMIN_ONLY,
     run: limited<'secretReencrypt'>((parts, _request, { origin }) => reencrypt(parts, withoutRetry(origin))),
   },
-} satisfies Handlers<typeof CONFIG_OPERATIONS>;
+} satisfies Handlers<typeof CONFIG_OPERATIONS & typeof SYNC_OPERATIONS>;
 
 /** For work that reads many settings. It runs after a read barrier. */
 function limited<Name extends OperationName>(work: Work<Name>): RunHandler<Name>['run'] {

@@ -13,6 +13,7 @@ import {
   CONFIG_FILE_FORMATS,
   SECRET_MASK,
   warned,
+  type ConfigFileFormat,
   type ConfigNote,
   type RequestOf,
   type ResultOf,
@@ -25,6 +26,7 @@ import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { outputOf } from './job-output.js';
 import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
+import { replacedNotes } from './planner/replaced-values.js';
 import { withinNamespace } from './schema-findings.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
 import { noteAbout } from './planner/warning-text.js';
@@ -40,6 +42,8 @@ const MAX_SMALL_NAMESPACE_KEYS = 20_000;
 type Import = {
   readonly request: RequestOf<'configImport'>;
   readonly mayReveal: boolean;
+  /** The file may hold secrets. */
+  readonly hidesValues: boolean;
   /** What the file was compared with. */
   readonly stored: Snapshot;
   readonly imported: ImportedSettings;
@@ -51,7 +55,7 @@ export async function importFile(
   request: RequestOf<'configImport'>,
   call: RunCall,
 ): Promise<ResultOf<'configImport'>> {
-  const { namespace, content: bytes, fileName: name = 'file', documents, depth, prefix, prune = false } = request;
+  const { fileName: name = 'file', prune = false } = request;
   const { format = formatOfFileName(name) } = request;
   if (format === undefined)
     throw wireError(
@@ -60,38 +64,17 @@ export async function importFile(
       { field: 'format' },
     );
   refuseSettingAbove(parts, request);
-  const stored = await snapshotAt(parts, request, parts.reader.revision);
-  const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
-  const hidesValues =
-    request.secret === true || parts.reader.configHistory.secretKeys(settingKey(namespace)).length > 0;
-  const result = await parts.jobs.run({
-    name: 'importSettings',
-    isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
-    input: async () => ({
-      file: { name, format, bytes, documents, depth, prefix, hidesValues, prune },
-      schemas: schemasOf(parts, namespace),
-      secretKeys,
-      current: await packed(parts, stored, (key, value) => {
-        const plain = parts.sealer.open(settingKey(namespace, key), value);
-        return plain instanceof WireError ? PLACEHOLDER_JSON : plain;
-      }),
-    }),
-  });
-  const imported = outputOf(result, {
-    field: 'content',
-    exceeded: (limit) => `${name}: the file could not be processed within ${limit}; split it`,
-  });
-  if ('tooLarge' in imported) throw wireError('TOO_LARGE', `changes: ${imported.tooLarge}`, { field: 'changes' });
+  const { revision } = parts.reader;
+  const stored = await snapshotAt(parts, request, revision);
+  const parsed = await parseFile(parts, { ...request, format, fileName: name }, { stored, call });
+  const { imported, hidesValues } = parsed;
   refuseKeysOutside(request, imported.keys);
   if (prune) refusePrunedSiblings(request, imported.keys, stored);
   if (prune && stored.size > 0) refuseEmptyFile(name, imported);
-  const mayReveal = call.guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
   const names = await schedulerOf(parts.clock).run(namesOf(request, imported));
   let kept: KeptSecrets = { rewrites: new Map(), separated: new Set() };
   const targetOf = async (current: Snapshot): Promise<Snapshot> => {
-    const planned = await schedulerOf(parts.clock).run(
-      importTarget(parts, { request, mayReveal, stored, imported }, current),
-    );
+    const planned = await schedulerOf(parts.clock).run(importTarget(parts, parsed, current));
     kept = planned.kept;
     return planned.target;
   };
@@ -105,7 +88,9 @@ export async function importFile(
     fileWarnings: imported.warnings,
   });
   const sentences = warnings.map(({ code, message }) => (code === 'FILE' ? message : `${code}: ${message}`));
-  const notes = [...notesOf(imported, kept), ...(applied.notes ?? [])];
+  const replaced = await schedulerOf(parts.clock).run(replacedNotes(parts, request, { ...applied, call, revision }));
+  const spellings = imported.spellings.map((message) => ({ code: 'SPELLING', keys: [], message }));
+  const notes = [...notesOf(imported, kept), ...(applied.notes ?? []), ...replaced, ...spellings];
   return {
     ...applied,
     ...warned([], notes),
@@ -114,11 +99,49 @@ export async function importFile(
   };
 }
 
-const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly ConfigNote[] => [
+export const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly ConfigNote[] => [
   ...noteAbout('STORED_WHOLE', imported.wholeKeys),
   ...noteAbout('SECRET_KEPT', [...new Set([...keptKeys(kept), ...imported.secretFieldKeys])]),
   ...noteAbout('SECRET_SKIPPED', imported.skippedSecrets),
 ];
+
+/** Reads a file against the settings that decide what its format leaves open. @throws WireError */
+export async function parseFile(
+  parts: ConfigParts,
+  request: RequestOf<'configImport'> & { readonly format: ConfigFileFormat; readonly fileName: string },
+  {
+    stored,
+    call,
+    schema,
+  }: { readonly stored: Snapshot; readonly call: RunCall; readonly schema?: Uint8Array | undefined },
+): Promise<Import> {
+  const { namespace, content: bytes, fileName: name, format, documents, depth, prefix, prune = false } = request;
+  const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
+  const hidesValues =
+    request.secret === true || parts.reader.configHistory.secretKeys(settingKey(namespace)).length > 0;
+  const result = await parts.jobs.run({
+    name: 'importSettings',
+    isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
+    input: async () => ({
+      file: { name, format, bytes, documents, depth, prefix, hidesValues, prune },
+      schemas: schemasOf(parts, namespace),
+      fileSchema: schema,
+      separatesSpellings: request.strict === true,
+      secretKeys,
+      current: await packed(parts, stored, (key, value) => {
+        const plain = parts.sealer.open(settingKey(namespace, key), value);
+        return plain instanceof WireError ? PLACEHOLDER_JSON : plain;
+      }),
+    }),
+  });
+  const imported = outputOf(result, {
+    field: 'content',
+    exceeded: (limit) => `${name}: the file could not be processed within ${limit}; split it`,
+  });
+  if ('tooLarge' in imported) throw wireError('TOO_LARGE', `changes: ${imported.tooLarge}`, { field: 'changes' });
+  const mayReveal = call.guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
+  return { request, mayReveal, hidesValues, stored, imported };
+}
 
 /** An empty file is more often a failed export than a wish to delete everything. */
 function refuseEmptyFile(name: string, { settingCount }: ImportedSettings): void {
@@ -184,7 +207,7 @@ function refusePrunedSiblings(
   throw wireError('INVALID_ARGUMENT', message, { field: 'prefix' });
 }
 
-function* importTarget(
+export function* importTarget(
   parts: ConfigParts,
   from: Import,
   current: Snapshot,

@@ -1,6 +1,7 @@
 import type {
   ClientResult,
   ErrorBody,
+  HandEdit,
   InstanceInfo,
   ReaderStatus,
   WireLock,
@@ -31,7 +32,8 @@ export function answerBytes(result: ClientResult): number {
   if ('changes' in result)
     return (
       sum(result.changes, ({ key, before, after }) => key.length + (before?.length ?? 0) + (after?.length ?? 0)) +
-      ownerBytes(result.instances)
+      ownerBytes(result.instances) +
+      ('edits' in result ? sum(result.edits, editBytes) : 0)
     );
   if ('instances' in result) return sum(result.instances, listedBytes);
   if ('schemas' in result) return sum(result.schemas, ({ schema }) => schema.length);
@@ -112,3 +114,6 @@ function sum<Element>(elements: readonly Element[], bytesOf: (element: Element) 
   for (const element of elements) byteCount += bytesOf(element);
   return byteCount;
 }
+
+const editBytes = ({ key, comment, file, stored, base }: HandEdit<Uint8Array>): number =>
+  RECORD_OVERHEAD_BYTES + key.length + comment.length + sum([file, stored, base], (value) => value?.length ?? 0);

@@ -3,6 +3,8 @@ import { binary, event, http, rule, type Rule, type Scene } from './calls.js';
 const key = 'x';
 const value = Buffer.from('1');
 
+const SYNCED = { fileName: 'app.json', format: 'json', content: Buffer.from('{"x":2}') } as const;
+
 export function configReadRules({ name: namespace, revision }: Scene): readonly Rule[] {
   const base = `/v1/config/{${namespace}}`;
   const reads = [false, true].map((reveal) =>
@@ -31,6 +33,7 @@ export function configReadRules({ name: namespace, revision }: Scene): readonly 
       binary({ op: 'configSchemas', namespace }),
       binary({ op: 'configRollback', namespace, toRevision: revision, dryRun: true }),
       binary({ op: 'configImport', namespace, format: 'json', content: Buffer.from('{"x":2}'), dryRun: true }),
+      binary({ op: 'configSync', namespace, ...SYNCED, dryRun: true }),
       binary({ op: 'configUndo', namespace, revision, dryRun: true }),
       http(`GET ${base}/-/schemas`),
       http(`GET /v1/browse/setting?path=${namespace}/x`),
@@ -58,6 +61,7 @@ export function configWriteRules({ name: namespace, revision, fencingToken }: Sc
       binary({ op: 'configRollback', namespace, toRevision: revision }),
       binary({ op: 'configRollback', namespace, key, toRevision: revision }),
       binary({ op: 'configImport', namespace, format: 'json', content: Buffer.from('{"x":2}') }),
+      binary({ op: 'configSync', namespace, ...SYNCED }),
       binary({ op: 'configUndo', namespace, revision }),
       http(`POST ${base}/rollback`, { revision }),
       http(`POST ${base}/{x}/rollback`, { revision }),

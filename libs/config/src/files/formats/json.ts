@@ -37,8 +37,9 @@ export function readJsonValue(file: SourceFile): unknown {
         if (next in (open.at(-1) ?? root)) throw file.error(`duplicate key ${JSON.stringify(next)}`, offset);
         name = next;
       },
-      onLiteralValue: (value, offset, length) => {
+      onLiteralValue: (value, offset, length, _line, _column, pathOf) => {
         if (typeof value === 'number') checkNumber(file, file.text.slice(offset, offset + length), offset);
+        file.locate(offset, () => pathOf().map(String));
         add(value);
       },
       onError: (code, offset) => {

@@ -21,7 +21,6 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
   const settings = new Map<string, unknown>();
   for (const { key, text, position } of entries) {
     if (key === '') throw file.error('the key is empty', position);
-    if (settings.has(key)) file.warn(`${JSON.stringify(key)} is given again; the last value is used`, position);
     const held = current.get(key);
     const value = typedLike(held, text);
     warnOfTypeChange(file, { key, held, value }, position);
@@ -33,6 +32,9 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
         position,
       );
     }
+    file.locate(position, () => [key]);
+    // Not a matter of spelling: an edit of the earlier line changes nothing.
+    if (settings.has(key)) file.warn(`${JSON.stringify(key)} is given again; the last value is used`, position);
     settings.set(key, value);
   }
   return settings;

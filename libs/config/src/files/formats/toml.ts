@@ -26,7 +26,21 @@ export function readToml(file: SourceFile): Tree {
     const isLongInteger = /^[+-]?[\d_]+$/.test(token) && !Number.isSafeInteger(Number(token.replaceAll('_', '')));
     return isLongInteger ? `${token}e0` : token;
   });
-  return checkedTree(file, parseOrThrow(file, text), 0);
+  const tree = checkedTree(file, parseOrThrow(file, text), 0);
+  locateWarnings(file);
+  return tree;
+}
+
+/** Finds the key of each number that has a warning, by parsing the text with that number's offset in its place. */
+function locateWarnings(file: SourceFile): void {
+  if (file.warnings().length === 0) return;
+  const text = replaceValues(file.text, (token, offset) => (file.hasWarningAt(offset) ? `"\\u0000${offset}"` : token));
+  const visit = (value: unknown, path: readonly string[]): void => {
+    if (typeof value === 'string' && value.startsWith('\0')) file.locate(Number(value.slice(1)), () => path);
+    if (typeof value !== 'object' || value === null) return;
+    for (const [name, child] of Object.entries(value)) visit(child, [...path, name]);
+  };
+  visit(parseOrThrow(file, text), []);
 }
 
 /** The parser lets February 30 run over into March. */

@@ -1,4 +1,4 @@
-import { isNode, isScalar, visit, type Node } from 'yaml';
+import { isNode, isPair, isScalar, isSeq, visit, type Node } from 'yaml';
 import { checkedTree, emptyTree, isTree, type Tree } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
 import { checkYaml11Value } from './yaml-1-1.js';
@@ -41,10 +41,17 @@ function treeOf(file: SourceFile, { contents, offset, isYaml11 }: YamlDocument):
 
 const offsetOf = (node: Node): number => node.range?.[0] ?? 0;
 
+/** The keys and positions that lead through these nested nodes. */
+const pathOf = (nodes: readonly unknown[]): readonly string[] =>
+  nodes.flatMap((node, at) => {
+    if (isSeq(node)) return String(node.items.indexOf(nodes[at + 1]));
+    return isPair(node) && isScalar(node.key) && node.key.value !== '<<' ? String(node.key.value) : [];
+  });
+
 function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
   const anchors = new Set<string | undefined>();
   /** Plain values with an anchor and no alias, such as a password that starts with "&". */
-  const unused = new Map<string, Node>();
+  const unused = new Map<string, readonly [Node, readonly unknown[]]>();
   visit(root, {
     Alias: (_, alias) => {
       unused.delete(alias.source);
@@ -62,12 +69,14 @@ function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
         if (key.value !== '<<') names.add(key.value);
       }
     },
-    Pair: (_, { key, value }) => {
+    Pair: (_, pair, path) => {
+      const { key, value } = pair;
       // An explicit null would be a node, so this is a bare key in braces, such as a template's `{name}`.
       if (value === null && isScalar(key))
         file.warn(
           `${file.quote(JSON.stringify(key.value))} is read as a key with the value null; add ": " and a value, or put the text in quotes`,
           offsetOf(key),
+          pathOf([...path, pair]),
         );
     },
     Scalar: (role, scalar, path) => {
@@ -75,13 +84,16 @@ function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
       if (role === 'key') return;
       if (!namesVariant(scalar, path)) checkYamlValue(file, scalar);
       if (isYaml11) checkYaml11Value(file, scalar);
-      if (scalar.anchor !== undefined && scalar.type === 'PLAIN') unused.set(scalar.anchor, scalar);
+      file.locate(offsetOf(scalar), () => pathOf([...path, scalar]));
+      if (scalar.anchor !== undefined && scalar.type === 'PLAIN')
+        unused.set(scalar.anchor, [scalar, [...path, scalar]]);
     },
   });
-  for (const [name, scalar] of unused)
+  for (const [name, [scalar, nodes]] of unused)
     file.warn(
       `&${file.quote(name)} is an anchor and not part of the value; remove it, or put the whole value in quotes`,
       offsetOf(scalar),
+      pathOf(nodes),
     );
 }
 

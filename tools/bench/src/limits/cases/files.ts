@@ -94,6 +94,23 @@ export const FILE_CASES: readonly LimitCase[] = [
       };
     },
   },
+  {
+    name: 'sync-keys',
+    drives: ['configSync'],
+    unit: 'keys beside four times as many, written, changed and compared',
+    sizes: { tenfold: 500, limit: 10_000 },
+    prepare: async ({ caller }, size) => {
+      await putSettings(caller, 4 * size);
+      const wire = await caller.wire();
+      return async () => {
+        for (const letter of 'xyy') {
+          const settings = times(size, (index) => [`synced${index}`, JSON.stringify(letter.repeat(100))] as const);
+          const content = Buffer.from(fileOf('yaml', settings));
+          await wire.ask({ op: 'configSync', namespace: 'app', fileName: 'app.yaml', format: 'yaml', content });
+        }
+      };
+    },
+  },
   importsCase('imports-large-values', { tenfold: 190, limit: 256 }, (caller, mib) =>
     putKeys(caller, 'data/', 2 * mib, 512 * 1024),
   ),

@@ -1,0 +1,24 @@
+import { ConfigFileError, nest, type ConfigFile } from '@latchkey/config/files';
+import { compileSchema, objectStance, SchemaError, WorkBudget } from '@latchkey/config/schemas';
+import { settingJson } from './setting-json.js';
+
+/**
+ * Checks a file against the schema that lies beside it. As in an editor, the schema describes the whole file. One that cannot be
+ * meant so describes each setting: that of a file of flags, or one that allows other values than objects.
+ * @throws ConfigFileError
+ */
+export function checkFileSchema(file: ConfigFile, settings: ReadonlyMap<string, unknown>, text: Uint8Array): void {
+  const schema = settingJson(text);
+  const isOfFile = file.format !== 'flagd' && objectStance(schema) === 'wants';
+  try {
+    const validate = compileSchema(schema);
+    for (const [key, value] of isOfFile ? [['', JSON.parse(JSON.stringify(nest(settings)))] as const] : settings) {
+      const problem = validate(value, new WorkBudget());
+      if (problem === null) continue;
+      const place = (key + problem.path).replace(/^\//, '') || 'the file';
+      throw new ConfigFileError(`${file.name}: refused by its schema: ${place} ${problem.message} (${problem.rule})`);
+    }
+  } catch (error) {
+    throw error instanceof SchemaError ? new ConfigFileError(`the schema of ${file.name}: ${error.message}`) : error;
+  }
+}

@@ -1,0 +1,39 @@
+import type { ChangeContext, ConfigNote, WireDifference } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
+import { key as toKey } from '@latchkey/state-machine';
+import type { RunCall } from '../../requests/handler.js';
+import { textOfBytes } from '../../wire/key-text.js';
+import { settingKey } from '../config-command.js';
+import type { ConfigParts } from '../config-parts.js';
+import { warningAbout } from './warning-text.js';
+
+const MAX_NOTES = 20;
+
+/** `revision` is the one that the changes were computed from. */
+type Replacement = { readonly changes: readonly WireDifference[]; readonly call: RunCall; readonly revision: number };
+
+/** Names the authors and comments of the values that an import replaces, unless they are the caller's own. */
+export function* replacedNotes(
+  { reader, clock }: ConfigParts,
+  request: ChangeContext & { readonly namespace: string },
+  { changes, call, revision }: Replacement,
+): Steps<readonly ConfigNote[]> {
+  const actor = reader.auth.isEnabled ? reader.auth.actor(call.origin.credential ?? '', clock.wallTimeMs()) : null;
+  const own = actor === null ? (request.author ?? '') : textOfBytes(actor.identity);
+  const byOrigin = new Map<string, string[]>();
+  for (const { key } of changes) {
+    yield;
+    const versions = reader.configHistory.versions(toKey(settingKey(request.namespace, key)));
+    const version = versions.findLast(({ modRevision }) => modRevision <= revision);
+    if (version === undefined) continue;
+    const [author, comment] = [textOfBytes(version.author), textOfBytes(version.comment)];
+    // Without names, only a comment tells that a person had a reason.
+    const isOwn = author === own && (own !== '' || comment === '' || comment === request.comment);
+    if (isOwn) continue;
+    const origin = `${author || 'an unnamed author'}${comment && ` (${JSON.stringify(comment)})`}`;
+    if (byOrigin.get(origin)?.push(key) === undefined && byOrigin.size < MAX_NOTES) byOrigin.set(origin, [key]);
+  }
+  return [...byOrigin].flatMap(([origin, keys]) =>
+    warningAbout('REPLACED', keys, (named) => `${named}: replaces a change by ${origin}`),
+  );
+}

@@ -1,0 +1,165 @@
+import { valueAt } from '@latchkey/config/jobs';
+import {
+  MAX_CHANGE_BYTES,
+  MAX_CHANGE_KEYS,
+  warned,
+  type HandEdit,
+  type RequestOf,
+  type ResultOf,
+  type WireDifference,
+} from '@latchkey/contracts';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
+import { key as toKey } from '@latchkey/state-machine';
+import { withoutRetry } from '../../auth/principal.js';
+import type { RunCall } from '../../requests/handler.js';
+import { maskedChanges } from '../../secrets/masked-changes.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { changeCommandOf, settingKey } from '../config-command.js';
+import { commit, type ConfigParts } from '../config-parts.js';
+import { importTarget, notesOf, parseFile } from '../import-export.js';
+import { applyPlan } from '../planner/planned-change.js';
+import { snapshotAt, type Snapshot } from '../snapshots.js';
+import { adoptionComment, basesOf, isSyncComment, MAX_DROPPED_PER_COMMENT, syncComment, type Bases } from './bases.js';
+import { compareThreeWays, isSame, shapeOf, type Comparison, type Edit } from './three-way.js';
+
+type Request = RequestOf<'configSync'>;
+type Result = ResultOf<'configSync'>;
+type Compared = Comparison & { readonly stored: Snapshot; readonly bases: Bases; readonly revision: number };
+
+/** Writes what a file has changed since the last sync, and keeps the hand edits. @throws WireError */
+export async function syncFile(parts: ConfigParts, request: Request, call: RunCall): Promise<Result> {
+  const run = <Value>(steps: Steps<Value>): Value | Promise<Value> => schedulerOf(parts.clock).run(steps);
+  const { namespace, fileName, ifSyncRevision } = request;
+  const present = (): Promise<Snapshot> => snapshotAt(parts, { namespace }, parts.reader.revision);
+  const shape = await run(shapeOf(await present(), await run(basesOf(parts.reader, namespace))));
+  // With `prune`, the target holds the file's keys and no others. `strict` sets harmless spellings apart.
+  const parsed = await parseFile(
+    parts,
+    { ...request, prune: true, strict: true },
+    { stored: shape, call, schema: request.schema },
+  );
+  const { imported } = parsed;
+  const { target: file, kept } = await run(importTarget(parts, parsed, shape));
+  const plainAt = (key: string): Uint8Array | null =>
+    imported.keys.includes(key) ? valueAt(imported.values, imported.keys.indexOf(key)) : null;
+  const overwritten = new Set(request.overwrite === true ? [] : request.overwrite);
+  const overwrites = (key: string): boolean => request.overwrite === true || overwritten.has(key);
+  const compare = async (stored: Snapshot, revision: number): Promise<Compared> => {
+    const bases = await run(basesOf(parts.reader, namespace));
+    return { ...(await run(compareThreeWays({ file, plainAt, stored, bases, overwrites }))), stored, bases, revision };
+  };
+  const compareNow = async (): Promise<Compared> => {
+    const { revision } = parts.reader;
+    return compare(await present(), revision);
+  };
+  if (request.adopt === true) await adopt(parts, request, call, await compareNow());
+
+  let compared: Compared | undefined;
+  const wanted = request.onlyKeys === undefined ? null : new Set(request.onlyKeys);
+  const targetOf = async (stored: Snapshot): Promise<Snapshot> => {
+    compared = await compare(stored, parts.reader.revision);
+    const isOutdated = ifSyncRevision !== undefined && ifSyncRevision !== compared.bases.syncRevision;
+    if (isOutdated || (request.dryRun !== true && compared.edits.some(({ state }) => state === 'conflict')))
+      return stored;
+    const target = new Map(stored);
+    for (const [key, value] of compared.changes) {
+      if (wanted?.has(key) === false) continue;
+      if (value === null) target.delete(key);
+      else target.set(key, value);
+    }
+    return target;
+  };
+  const result = await applyPlan(parts, {
+    request: { ...request, comment: syncComment(fileName, request.comment), ...(request.adopt && { dryRun: true }) },
+    call,
+    // A hand edit between the comparison and the write requires a new comparison.
+    isExact: true,
+    targetOf,
+    // An unchanged key must not abort a person's roll-out.
+    names: () => false,
+    mayHoldSecrets: parsed.hidesValues,
+    fileWarnings: imported.warnings,
+  });
+  compared ??= await compareNow();
+  return {
+    ...result,
+    ...warned([], [...(result.notes ?? []), ...notesOf(imported, kept)]),
+    edits: await run(describedEdits(parts, namespace, compared.edits)),
+    keyCount: imported.settingCount,
+    adoptionCount: adoptionsOf(parts, namespace, compared).reduce((sum, { keys }) => sum + keys.length, 0),
+    syncRevision: compared.bases.syncRevision,
+    running: runningRollout(parts, namespace, compared),
+  };
+}
+
+type Adoption = { readonly keys: readonly string[]; readonly dropped: readonly string[] };
+
+/** The changes that record a comparison. Each writes stored values again. That would abort a roll-out of them, so those wait. */
+function adoptionsOf({ reader }: ConfigParts, namespace: string, compared: Compared): readonly Adoption[] {
+  const candidate = reader.rollouts.running.get(settingKey(namespace))?.candidate;
+  const isFree = (key: string): boolean => candidate?.has(bytesOfText(key)) !== true;
+  const adoptions: { keys: string[]; dropped: string[] }[] = [];
+  let byteCount = Infinity;
+  for (const key of compared.adopted.filter(isFree)) {
+    const size = Buffer.byteLength(key) + (compared.stored.get(key)?.length ?? 0);
+    byteCount += size;
+    if (byteCount > MAX_CHANGE_BYTES || adoptions.at(-1)?.keys.length === MAX_CHANGE_KEYS) {
+      adoptions.push({ keys: [], dropped: [] });
+      byteCount = size;
+    }
+    adoptions.at(-1)?.keys.push(key);
+  }
+  const adopted = new Set(compared.adopted);
+  const bearer = compared.equal.find((key) => isFree(key) && !adopted.has(key)) ?? adoptions[0]?.keys[0];
+  if (bearer === undefined) return adoptions;
+  for (let at = 0; at < compared.dropped.length; at += MAX_DROPPED_PER_COMMENT)
+    adoptions.push({ keys: [bearer], dropped: compared.dropped.slice(at, at + MAX_DROPPED_PER_COMMENT) });
+  return adoptions.length === 0 && compared.bases.isPurged ? [{ keys: [bearer], dropped: [] }] : adoptions;
+}
+
+/** @throws WireError REVISION_MISMATCH if one of the keys is written meanwhile */
+async function adopt(parts: ConfigParts, request: Request, { origin }: RunCall, compared: Compared): Promise<void> {
+  const { namespace, fileName, author = '' } = request;
+  if (compared.edits.some(({ state }) => state === 'conflict')) return;
+  const revisions = new Map<string, number>();
+  // A later revision than the comparison's belongs to another value, so it must fail the condition.
+  const revisionOf = (key: string): number =>
+    revisions.get(key) ??
+    Math.min(compared.revision, parts.reader.get(toKey(settingKey(namespace, key)))?.modRevision ?? compared.revision);
+  for (const { keys, dropped } of adoptionsOf(parts, namespace, compared)) {
+    const changes = keys.map((key) => ({ key, value: compared.stored.get(key) ?? null, ifRevision: revisionOf(key) }));
+    const command = changeCommandOf({ namespace, changes, author, comment: adoptionComment(fileName, dropped) });
+    const outcome = await commit(parts, command, withoutRetry(origin));
+    for (const key of keys) revisions.set(key, outcome?.revision ?? 0);
+  }
+}
+
+function runningRollout({ reader }: ConfigParts, namespace: string, compared: Compared): Result['running'] {
+  const running = reader.rollouts.running.get(settingKey(namespace));
+  if (running === undefined) return null;
+  const isTakenBack = ([name, value]: readonly [string, Uint8Array | null]): boolean =>
+    !compared.changes.has(textOfBytes(name)) && !isSame(value, compared.stored.get(textOfBytes(name)) ?? null);
+  const { id, comment } = running.rollout;
+  return { id, isReverted: isSyncComment(comment) && [...running.candidate].some(isTakenBack) };
+}
+
+/** Adds who made each edit, and masks its values as a diff would. */
+function* describedEdits(parts: ConfigParts, namespace: string, edits: readonly Edit[]): Steps<Result['edits']> {
+  const masked = (side: 'file' | 'base'): Steps<readonly WireDifference[]> =>
+    maskedChanges(
+      parts,
+      settingKey(namespace),
+      edits.map((edit) => ({ key: edit.key, before: edit.stored, after: edit[side] })),
+    );
+  const [toFile, toBase] = [yield* masked('file'), yield* masked('base')];
+  const described: HandEdit<Uint8Array>[] = [];
+  for (const [index, edit] of edits.entries()) {
+    const version = parts.reader.configHistory.versions(toKey(settingKey(namespace, edit.key))).at(-1);
+    const { author = '', comment = '', updatedAtMs = null } = version ?? {};
+    const { before: stored = null, after: file = null } = toFile[index] ?? {};
+    const values = { stored, file, base: toBase[index]?.after ?? null };
+    described.push({ ...edit, ...values, author: textOfBytes(author), comment: textOfBytes(comment), updatedAtMs });
+    yield;
+  }
+  return described.sort((one, other) => (one.key < other.key ? -1 : 1));
+}

@@ -1,0 +1,109 @@
+// Compares three values for each key, as `kubectl apply` does: the file's, the stored one, and the base.
+import { isSameJson, keysAbove, settingJson } from '@latchkey/config/jobs';
+import type { HandEdit } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
+import { isSecretValue } from '@latchkey/state-machine';
+import type { Snapshot } from '../snapshots.js';
+import type { Bases } from './bases.js';
+
+type Value = Uint8Array | null;
+export type Edit = Omit<HandEdit<Uint8Array>, 'author' | 'comment' | 'updatedAtMs'>;
+
+type Sides = {
+  /** The file's settings as they would be stored, so a secret is encrypted. */
+  readonly file: Snapshot;
+  /** The same before encryption. */
+  readonly plainAt: (key: string) => Value;
+  readonly stored: Snapshot;
+  readonly bases: Bases;
+  readonly overwrites: (key: string) => boolean;
+};
+
+export type Comparison = {
+  /** What to store; null deletes. */
+  readonly changes: Map<string, Value>;
+  readonly edits: Edit[];
+  /** The keys whose stored value is the file's. */
+  readonly equal: string[];
+  /** Those of them whose base is another value. */
+  readonly adopted: string[];
+  /** Keys of the base that are neither stored nor in the file. */
+  readonly dropped: string[];
+};
+
+export function* compareThreeWays(sides: Sides): Steps<Comparison> {
+  const { file, stored, bases } = sides;
+  const comparison: Comparison = { changes: new Map(), edits: [], equal: [], adopted: [], dropped: [] };
+  for (const key of new Set([...file.keys(), ...bases.known.keys(), ...stored.keys()])) {
+    compareKey(sides, key, comparison);
+    yield;
+  }
+  return comparison;
+}
+
+function compareKey(sides: Sides, key: string, comparison: Comparison): void {
+  const stored = sides.stored.get(key) ?? null;
+  const isSecret = stored !== null && isSecretValue(stored);
+  const { file, base } = fileAndBase(sides, key, stored !== null && !isSecret);
+  // A secret belongs to no file: dropping its key, or giving the placeholder, leaves it alone.
+  if (isSecret && (file === null || isSame(file, stored))) return;
+  const isBaseKnown = base !== null || !(sides.bases.unknown.has(key) || (stored === null && sides.bases.isPurged));
+  if (file === null && base === null)
+    return void comparison.edits.push({ key, state: 'extra', file, stored: null, base, isBaseKnown });
+  if (isSame(file, stored)) {
+    if (file !== null) comparison.equal.push(key);
+    if (!isSame(file, base)) comparison[file === null ? 'dropped' : 'adopted'].push(key);
+    return;
+  }
+  if (isBaseKnown && !isSecret && isSame(stored, base)) return void comparison.changes.set(key, file);
+  const isFileUnchanged = base !== null && isSame(isSecret ? sides.plainAt(key) : file, base);
+  const state = sides.overwrites(key) ? 'overwritten' : isFileUnchanged ? 'kept' : 'conflict';
+  comparison.edits.push({ key, state, file, stored, base, isBaseKnown });
+  if (state === 'overwritten') comparison.changes.set(key, file);
+}
+
+/** A key that is stored below an object of the file overrides that field, so the field is what the file says of it. */
+function fileAndBase({ file, bases }: Sides, key: string, mayOverride: boolean): { file: Value; base: Value } {
+  const own = { file: file.get(key) ?? null, base: bases.known.get(key)?.value ?? null };
+  const above = own.file === null && mayOverride ? keysAbove(key).findLast((each) => file.has(each)) : undefined;
+  if (above === undefined) return own;
+  const names = key.slice(above.length + 1).split('/');
+  return {
+    file: fieldAt(file.get(above), names),
+    base: own.base ?? fieldAt(bases.known.get(above)?.value, names),
+  };
+}
+
+function fieldAt(bytes: Uint8Array | undefined, names: readonly string[]): Value {
+  let value = bytes === undefined ? undefined : settingJson(bytes);
+  for (const name of names) {
+    if (typeof value !== 'object' || value === null || Array.isArray(value) || !Object.hasOwn(value, name)) return null;
+    value = Reflect.get(value, name);
+  }
+  return Buffer.from(JSON.stringify(value));
+}
+
+export function isSame(one: Value, other: Value): boolean {
+  if (one === null || other === null) return one === other;
+  if (Buffer.compare(one, other) === 0) return true;
+  const json = settingJson(one);
+  return json !== undefined && isSameJson(json, settingJson(other));
+}
+
+/**
+ * The settings that a file is read against. They decide what its format leaves open, such as the type of `PORT=80` or whether a map
+ * is one value. Hand edits are left out, or a file that has not changed would seem to have.
+ */
+export function* shapeOf(stored: Snapshot, { known }: Bases): Steps<Snapshot> {
+  const shape = new Map(stored);
+  for (const [key, { value }] of known) {
+    const held = stored.get(key);
+    if (!isSecretValue(value) && (held === undefined || !isSecretValue(held))) shape.set(key, value);
+    for (const above of keysAbove(key)) {
+      const object = stored.get(above);
+      if (object !== undefined && !known.has(above) && !isSecretValue(object)) shape.delete(above);
+    }
+    yield;
+  }
+  return shape;
+}
