@@ -12,6 +12,7 @@ export type ClientOptions = {
   readonly sessionTtlMs?: number;
   readonly signal?: AbortSignal;
   readonly waitForCluster?: boolean;
+  readonly labels?: Readonly<Record<string, string>>;
 };
 
 /** Runs `work` with a connected client. Always closes the client, which would otherwise keep the process and its session alive. */

@@ -84,13 +84,13 @@ export class Cluster {
   }
 
   /** All clients run in one process, so each is given a pid. */
-  async connect(name: string, { token }: Credential, pid: number = 0): Promise<Latchkey> {
+  async connect(name: string, { token }: Credential, pid: number = 0, labels = {}): Promise<Latchkey> {
     // The cluster takes canaries in the order of their leases, which must not be the order of their starts.
     const newLeaseId = (): string =>
       (Math.floor(this.random() * 2 ** 20) * 2 ** 20 + (this.leaseCount += 1)).toString(16).padStart(16, '0');
     const parts = { clock: this.clock, nodes: [this.node], newLeaseId, random: this.random };
     const settings = readSettings({ endpoints: [endpointOf(NODE)], clientName: name, token });
-    const instance = { name, pid, host: 'model', version: '0', labels: {} };
+    const instance = { name, pid, host: 'model', version: '0', labels };
     const { core } = new TestClient(parts, { ...settings, instance });
     await core.open();
     return new Latchkey(core);

@@ -20,6 +20,9 @@ type Wait = {
   readonly allowStarting: boolean;
 };
 
+/** `advice` says how to take a rejected change back, if not by `config undo`. */
+type Acceptance = { readonly timeoutMs: number | undefined; readonly allowStarting: boolean; readonly advice?: string };
+
 /** `--wait`: prints a write, and then whether the instances use it. @throws CliError (notAccepted) */
 export async function awaitAcceptance(
   config: ConfigClient,
@@ -65,10 +68,10 @@ const sessionCount = (instances: ConfigStatus['instances']): number =>
   new Set(instances.map(({ lease }) => lease)).size;
 
 /** Null after Ctrl-C. @throws CliError (notAccepted) */
-async function acceptedBy(
+export async function acceptedBy(
   config: ConfigClient,
-  { result: { revision }, isUnchanged = false }: Written,
-  { timeoutMs: givenMs, allowStarting }: { readonly timeoutMs: number | undefined; readonly allowStarting: boolean },
+  { result: { revision }, isUnchanged = false }: Pick<Written, 'result' | 'isUnchanged'>,
+  { timeoutMs: givenMs, allowStarting, advice }: Acceptance,
   { json, output, interrupt }: Following,
 ): Promise<ConfigStatus['instances'] | null> {
   const timeoutMs = givenMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS;
@@ -96,9 +99,9 @@ async function acceptedBy(
       const message = `revision ${revision} is stored, but the instances could not be asked: ${messageOf(error)}`;
       throw new CliError(EXIT_CODE.notAccepted, message, 'NOT_ACCEPTED', { revision });
     }
-    const advice = isUnchanged ? '' : `; to revert it: latchkey config undo ${namespace} --revision ${revision}`;
+    const undo = isUnchanged ? '' : `; to revert it: latchkey config undo ${namespace} --revision ${revision}`;
     const details = { ...error.details, instances: error.instances };
-    throw new CliError(EXIT_CODE.notAccepted, problemText(error) + advice, error.code, details);
+    throw new CliError(EXIT_CODE.notAccepted, problemText(error) + (advice ?? undo), error.code, details);
   }
 }
 

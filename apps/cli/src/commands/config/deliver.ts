@@ -9,6 +9,8 @@ import {
 } from '@latchkey/sdk';
 import { listenForInterrupt } from '../../client/interrupt.js';
 import { withClient } from '../../client/with-client.js';
+import { effectsOf } from '../../effects/effects.js';
+import { readFleet } from '../../effects/fleet.js';
 import type { Output } from '../../output/output.js';
 import type { GlobalOptions } from '../arguments/global-options.js';
 import { followRollout, type Following } from '../rollouts/follow-rollout.js';
@@ -52,9 +54,9 @@ export async function deliver(
     if (delivery.type === 'dryRun') {
       const written = await run(delivery.options);
       const { instances, accepted = false, warnings = [], ...diff } = written.diff ?? { revision: 0, changes: [] };
-      if (instances !== undefined)
-        return showPlan({ ...diff, warnings, instances, accepted }, namespace, { ...format, json }, output);
-      return print(options, output, written, 'dry run, nothing written');
+      if (instances === undefined) return print(options, output, written, 'dry run, nothing written');
+      const effects = effectsOf(await readFleet(latchkey, [namespace]), new Map([[namespace, diff.changes]]));
+      return showPlan({ ...diff, ...effects, warnings, instances, accepted }, namespace, { ...format, json }, output);
     }
     // It needs the same permission and cluster version as the wait, which must not be refused after the write.
     if (delivery.type === 'wait') await config.getRollout();

@@ -78,7 +78,7 @@ export function splitDelivery<Flags extends DeliveryFlags>(
 }
 
 /** The SDK checks their sizes and order. */
-function parseStages(text: string): readonly RolloutStage[] {
+export function parseStages(text: string): readonly RolloutStage[] {
   return text.split(',').map((word): RolloutStage => {
     const [, size, percent] = /^ *(\d{1,9})(%?) *$/.exec(word) ?? [];
     if (size === undefined) throw new InvalidArgumentError('Expected counts or percentages, such as 1,25%,100%.');
@@ -86,7 +86,10 @@ function parseStages(text: string): readonly RolloutStage[] {
   });
 }
 
-function parseLabel(text: string, earlier: Readonly<Record<string, string>> = {}): Readonly<Record<string, string>> {
+export function parseLabel(
+  text: string,
+  earlier: Readonly<Record<string, string>> = {},
+): Readonly<Record<string, string>> {
   const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
   if (name === undefined || value === undefined) throw new InvalidArgumentError('Expected name=value, such as zone=a.');
   if (Object.hasOwn(earlier, name)) throw new InvalidArgumentError(`An instance has only one value of ${name}.`);

@@ -5,10 +5,13 @@ import type { Written } from './written.js';
 const TYPES = ['added', 'changed', 'removed'] as const;
 
 /** One line per setting, then a summary that ends with `note`. Values are JSON, so that 1 and "1" differ. */
-export function diffText({ changes }: Pick<ConfigDiff, 'changes'>, note: string): string {
+export const diffText = ({ changes }: Pick<ConfigDiff, 'changes'>, note: string): string =>
+  [...changes.map(lineOf), summaryOf(changes, note)].join('\n');
+
+export function summaryOf(changes: ConfigDiff['changes'], note: string): string {
   if (changes.length === 0) return 'no changes';
   const counts = TYPES.map((type) => `${changes.filter((change) => change.type === type).length} ${type}`);
-  return [...changes.map(lineOf), `${counts.join(', ')} (${note})`].join('\n');
+  return `${counts.join(', ')} (${note})`;
 }
 
 /** The outcome of an import, rollback or undo. */

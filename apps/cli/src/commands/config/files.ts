@@ -14,6 +14,7 @@ import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { failureMarkdown } from './plan-text.js';
 import { revealOption } from './secret-flags.js';
 import type { PlanFormat } from './show-plan.js';
+import { addSync, planOfFolder, withFolderFlags, type FolderFlags } from './sync.js';
 
 type ImportFlags = Omit<ConfigImportOptions, keyof DeliveryFlags> & DeliveryFlags;
 type Import = {
@@ -24,16 +25,19 @@ type Import = {
 };
 
 export function addFileCommands(config: Command, output: Output): void {
+  addSync(config, output);
   addPlan(config, output);
   addImport(config, output);
   addExport(config, output);
   addApply(config, output);
 }
 
-const withFileArguments = (command: Command): Command =>
+const NAMESPACE_HELP = 'with a key prefix (payments/limits/), the file may have only keys under it';
+const FILE_HELP = 'a path, or - for standard input';
+const FILE_FLAGS = ['format', 'documents', 'depth', 'secret', 'prune', 'strict'];
+
+const withFileFlags = (command: Command): Command =>
   command
-    .argument('<namespace>', 'with a key prefix (payments/limits/), the file may have only keys under it')
-    .argument('<file>', 'a path, or - for standard input')
     .addOption(new Option('--format <format>', 'default: by the file name').choices(CONFIG_FILE_FORMATS))
     .option('--documents <numbers>', 'the YAML documents to merge, such as 1,3', parseDocuments)
     .option('--depth <n>', 'keep a map as one setting once its key has n segments', parseDepth)
@@ -41,31 +45,50 @@ const withFileArguments = (command: Command): Command =>
     .option('--prune', 'delete the settings that the file lacks');
 
 function addImport(parent: Command, output: Output): void {
-  withFileArguments(withChangeFlags(parent.command('import')))
+  withFileFlags(withChangeFlags(parent.command('import')))
+    .argument('<namespace>', NAMESPACE_HELP)
+    .argument('<file>', FILE_HELP)
     .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
     .action((path: string, fileName: string, flags: ImportFlags, command: Command) =>
       importFile({ path, fileName, flags }, globalOptions(command), output),
     );
 }
 
+type PlanFlags = ImportFlags & FolderFlags & Omit<PlanFormat, 'json'>;
+
 function addPlan(parent: Command, output: Output): void {
-  withFileArguments(parent.command('plan'))
-    .description('Asks the running instances what importing a file would do. Stores nothing.')
-    .option('--strict', 'exit with 10 if there is a warning')
-    .option('--exit-code', 'exit with 12 if the file differs from the stored settings')
+  const plan = parent
+    .command('plan')
+    .description('Asks the running instances what syncing a folder, or importing a file, would do. Stores nothing.')
+    .usage('[options] <folder>\n       latchkey config plan [options] <namespace> <file>')
+    .argument('<namespace>', `or, alone, a folder as for "config sync"; ${NAMESPACE_HELP}`)
+    .argument('[file]', FILE_HELP)
+    .option('--exit-code', 'exit with 12 if the stored settings differ from the files')
     .option('--markdown', 'print a comment for a pull request')
-    .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)')
-    .action(async (path: string, fileName: string, given: ImportFlags & Omit<PlanFormat, 'json'>, command: Command) => {
+    .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)');
+  withFolderFlags(plan.optionsGroup('For a folder:'));
+  withFileFlags(plan.optionsGroup('For one file:'))
+    .option('--strict', 'exit with 10 if there is a warning')
+    .action(async (path: string, fileName: string | undefined, given: PlanFlags, command: Command) => {
       const { markdown = false, exitCode = false, ...rest } = given;
       const options = globalOptions(command);
       if (markdown && options.json) throw usageError('--markdown cannot be combined with --json');
-      const flags = { ...rest, dryRun: true, check: true } as const;
-      await importFile({ path, fileName, flags, format: { markdown, exitCode } }, options, output).catch(
-        (error: unknown) => {
-          if (markdown) output.line(failureMarkdown(path, messageOf(error)));
-          throw error;
-        },
+      const misplaced = (fileName === undefined ? FILE_FLAGS : ['overwrite', 'allowEmpty']).find(
+        (name) => name in rest,
       );
+      if (misplaced !== undefined) {
+        const flag = command.options.find((option) => option.attributeName() === misplaced)?.long;
+        throw usageError(`${flag} needs ${fileName === undefined ? 'a namespace and a file' : 'a folder'}`);
+      }
+      const format = { markdown, exitCode };
+      await (
+        fileName === undefined
+          ? planOfFolder({ path, flags: rest, format: { ...format, json: options.json } }, options, output)
+          : importFile({ path, fileName, flags: { ...rest, dryRun: true, check: true }, format }, options, output)
+      ).catch((error: unknown) => {
+        if (markdown) output.line(failureMarkdown(path, messageOf(error)));
+        throw error;
+      });
     });
 }
 

@@ -4,7 +4,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Read:': ['get', 'list', 'namespaces', 'watch', 'exec', 'status'],
   'Change:': ['set', 'delete', 'apply', 'schema'],
   'History:': ['history', 'diff', 'rollback', 'undo', 'purge', 'retention'],
-  'Files:': ['plan', 'import', 'export'],
+  'Files:': ['sync', 'plan', 'import', 'export'],
 };
 
 /** Sorts the subcommands of `config` under headings in its help. */

@@ -1,12 +1,21 @@
 import type { ConfigNote, ConfigPlan, ConfigWarning, InstanceVerdict } from '@latchkey/sdk';
+import { effectText, isFallback, type Effects } from '../../effects/effects.js';
 import { instanceText } from '../../output/instance-text.js';
 import { printable } from '../../output/printable.js';
 import { counted, firstOf } from '../rollouts/rollout-text.js';
-import { diffText } from './diff-text.js';
+import { changeLines, type Line } from './change-lines.js';
+import { summaryOf } from './diff-text.js';
 
 /** A comment on GitHub holds 65,536 characters. */
 const MAX_BLOCK_LINES = 100;
+const MAX_BLOCK_CHARACTERS = 30_000;
 const MAX_LINE_CHARACTERS = 300;
+/** Room for a key. Vital lines are cut to this before the comment may exceed its size. */
+const MIN_LINE_CHARACTERS = 80;
+const LAST_LINES = 10;
+const MAX_EFFECT_LINES = 50;
+
+export type ShownPlan = ConfigPlan & Effects;
 
 const VERDICTS: Readonly<Record<InstanceVerdict['verdict'], string>> = {
   rejected: 'rejected',
@@ -24,11 +33,13 @@ export const remarkLines = (
   notes: readonly ConfigNote[] = [],
 ): readonly string[] => [...notes.map(({ message }) => printable(`note: ${message}`)), ...warnings.map(warningText)];
 
-export const planText = (plan: ConfigPlan, namespace: string): string =>
-  [changeLines(plan), verdictLines(plan, namespace)].map((lines) => lines.join('\n')).join('\n\n');
+export const planText = (plan: ShownPlan, namespace: string): string =>
+  [diffLines(plan, 'whole'), verdictLines(plan, namespace)]
+    .map((lines) => lines.map(({ text }) => text).join('\n'))
+    .join('\n\n');
 
 /** Keys, values and reasons stand only in code blocks, where they cannot become links, mentions or markup. */
-export function planMarkdown(plan: ConfigPlan, namespace: string): string {
+export function planMarkdown(plan: ShownPlan, namespace: string): string {
   const { accepted, warnings, changes, instances } = plan;
   const hasFailed = instances.some(({ verdict }) => verdict === 'rejected' || verdict === 'silent');
   const passed = changes.length === 0 ? 'no changes' : instances.length === 0 ? 'no instance is running' : 'accepted';
@@ -37,20 +48,40 @@ export function planMarkdown(plan: ConfigPlan, namespace: string): string {
     namespace,
     outcome + (warnings.length === 0 ? '' : `, with ${counted(warnings.length, 'warning')}`),
   );
-  const diff = changes.length === 0 ? [] : [block('diff', changeLines(plan))];
+  const diff = changes.length === 0 ? [] : [block('diff', diffLines(plan, 'parts'))];
   return [title, ...diff, block('text', verdictLines(plan, namespace))].join('\n\n');
 }
 
 /** For a file that the node refuses, so that the pull request still gets its comment. */
 export const failureMarkdown = (namespace: string, message: string): string =>
-  `${heading(namespace, 'failed')}\n\n${block('text', [printable(message)])}`;
+  `${heading(namespace, 'failed')}\n\n${block('text', [{ text: printable(message) }])}`;
 
-const changeLines = (plan: ConfigPlan): readonly string[] => diffText(plan, 'plan, nothing written').split('\n');
+const diffLines = ({ changes }: ShownPlan, form: 'whole' | 'parts'): readonly Line[] => [
+  ...changeLines(changes, form),
+  { text: summaryOf(changes, 'plan, nothing written'), isVital: true },
+];
 
-function verdictLines({ instances, warnings, notes }: ConfigPlan, namespace: string): readonly string[] {
+function verdictLines(plan: ShownPlan, namespace: string): readonly Line[] {
+  const { instances, warnings, notes } = plan;
   const remarks = remarkLines(warnings, notes);
+  const unused = warnings.flatMap(({ code, keys }) => (code === 'UNUSED' ? keys : []));
+  const absence = printable(`no running instance reads ${namespace} with live(), so none was asked`);
+  return [
+    ...(instances.length === 0 ? [{ text: absence }] : serviceLines(plan, unused)),
+    ...(remarks.length === 0 ? [] : ['', ...remarks]).map((text) => ({ text })),
+  ];
+}
+
+/**
+ * The verdict of each group of like instances, and what changes for them.
+ * @param unusedByAll a key that another service uses is no concern
+ */
+export function serviceLines(
+  plan: Effects & Pick<ConfigPlan, 'instances'>,
+  unusedByAll: readonly string[],
+): readonly Line[] {
   const groups = new Map<string, InstanceVerdict[]>();
-  for (const instance of instances) {
+  for (const instance of plan.instances) {
     const { name, verdict, reason, unused, defaulted, masked } = instance;
     const group = JSON.stringify([name, verdict, reason, unused, defaulted, masked]);
     if (groups.get(group)?.push(instance) === undefined) groups.set(group, [instance]);
@@ -58,16 +89,22 @@ function verdictLines({ instances, warnings, notes }: ConfigPlan, namespace: str
   const order = Object.keys(VERDICTS);
   const rankOf = ([first]: readonly InstanceVerdict[]): number => order.indexOf(first?.verdict ?? '');
   const services = [...groups.values()].sort((one, other) => rankOf(one) - rankOf(other));
-  const unused = warnings.flatMap(({ code, keys }) => (code === 'UNUSED' ? keys : []));
-  return [
-    ...(instances.length === 0 ? [`no running instance reads ${namespace} with live(), so none was asked`] : []),
-    ...services.flatMap((group) => groupLines(group, unused, services)),
-  ]
-    .map(printable)
-    .concat(remarks.length === 0 ? [] : ['', ...remarks]);
+  return services.flatMap((group) => {
+    const name = group[0]?.name;
+    const isLast = services.findLast(([first]) => first?.name === name) === group;
+    const lines = groupLines(group, unusedByAll, services).map((text) => ({ text: printable(text), isVital: true }));
+    return isLast ? [...lines, ...effectLines(plan, name)] : lines;
+  });
 }
 
-/** @param unusedByAll a key that another service uses is no concern */
+function effectLines({ effects, hiddenLayers }: Effects, name: string | undefined): readonly Line[] {
+  const own = new Map(effects.filter(({ service }) => service === name).map((each) => [effectText(each), each]));
+  const lines = Array.from(own, ([text, effect]) => ({ text: `  ${text}`, isVital: isFallback(effect) }));
+  const hidden = new Set(hiddenLayers.flatMap(({ service, namespaces }) => (service === name ? namespaces : [])));
+  const hint = printable(`  to see its values, the token needs "read config" on ${[...hidden].join(', ')}`);
+  return [...shortened(lines, MAX_EFFECT_LINES), ...(hidden.size === 0 ? [] : [{ text: hint }])];
+}
+
 function groupLines(
   group: readonly InstanceVerdict[],
   unusedByAll: readonly string[],
@@ -98,19 +135,26 @@ function groupLines(
 const fenceFor = (text: string, minLength: number): string =>
   '`'.repeat((text.match(/`+/g) ?? []).reduce((length, run) => Math.max(length, run.length + 1), minLength));
 
-function heading(namespace: string, outcome: string): string {
+export function heading(namespace: string, outcome: string): string {
   const fence = fenceFor(namespace, 1);
   const name = fence.length === 1 ? printable(namespace) : ` ${printable(namespace)} `;
   return `### Plan for ${fence}${name}${fence}: ${outcome}`;
 }
 
-function block(language: string, lines: readonly string[]): string {
-  const cutCount = lines.length - MAX_BLOCK_LINES;
-  // The summary and the warnings come last.
-  const kept = cutCount > 0 ? lines.toSpliced(MAX_BLOCK_LINES - 10, cutCount, `… ${cutCount} more lines`) : lines;
-  const text = kept
-    .map((line) => (line.length > MAX_LINE_CHARACTERS ? `${line.slice(0, MAX_LINE_CHARACTERS)}…` : line))
-    .join('\n');
+export function block(language: string, lines: readonly Line[]): string {
+  const kept = shortened(lines, MAX_BLOCK_LINES);
+  const limit = Math.max(MIN_LINE_CHARACTERS, Math.min(MAX_LINE_CHARACTERS, MAX_BLOCK_CHARACTERS / kept.length));
+  const text = kept.map((line) => (line.text.length > limit ? `${line.text.slice(0, limit)}…` : line.text)).join('\n');
   const fence = fenceFor(text, 3);
   return `${fence}${language}\n${text}\n${fence}`;
+}
+
+/** Keeps every vital line, the last lines, which sum up, and as many of the first as fit. */
+function shortened(lines: readonly Line[], maxCount: number): readonly Line[] {
+  const optional = [...lines.keys()].filter((at) => lines[at]?.isVital !== true && at < lines.length - LAST_LINES);
+  const cut = optional.slice(Math.max(0, optional.length - Math.max(0, lines.length - maxCount)));
+  const dropped = new Set(cut);
+  return lines.flatMap((line, at) =>
+    at === cut[0] ? { text: `… ${cut.length} more lines` } : dropped.has(at) ? [] : line,
+  );
 }

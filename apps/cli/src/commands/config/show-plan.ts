@@ -1,14 +1,13 @@
-import type { ConfigPlan } from '@latchkey/sdk';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
-import { planMarkdown, planText } from './plan-text.js';
+import { planMarkdown, planText, type ShownPlan } from './plan-text.js';
 
 export type PlanFormat = { readonly json: boolean; readonly markdown?: boolean; readonly exitCode?: boolean };
 
 /** Prints a plan, also one that is not accepted, and sets the exit code. */
-export function showPlan(plan: ConfigPlan, namespace: string, format: PlanFormat, output: Output): void {
-  const { revision, accepted, changes, warnings, notes, instances } = plan;
-  if (format.json) output.json({ revision, accepted, changes, warnings, notes, instances });
+export function showPlan(plan: ShownPlan, namespace: string, format: PlanFormat, output: Output): void {
+  const { revision, accepted, changes, warnings, notes, instances, effects, hiddenLayers } = plan;
+  if (format.json) output.json({ revision, accepted, changes, warnings, notes, instances, effects, hiddenLayers });
   else output.line(format.markdown === true ? planMarkdown(plan, namespace) : planText(plan, namespace));
   if (!accepted) {
     const hasFailed = instances.some(({ verdict }) => verdict === 'rejected' || verdict === 'silent');

@@ -8,7 +8,13 @@ import { warningText } from '../config/plan-text.js';
 import { followAdvice, headline, positionOf, rolloutCommand, titleOf } from './rollout-text.js';
 import { RolloutView } from './rollout-view.js';
 
-export type Following = { readonly json: boolean; readonly output: Output; readonly interrupt: Interrupt };
+export type Following = {
+  readonly json: boolean;
+  readonly output: Output;
+  readonly interrupt: Interrupt;
+  /** The caller has shown what the instances find, for a larger change of which this is a step. */
+  readonly hidesWarnings?: boolean;
+};
 
 /** `newWarnings` were not known at the start. */
 type Ended = RolloutStatus & { readonly newWarnings: readonly ConfigWarning[] };
@@ -56,7 +62,7 @@ const unknownOf = ({ warnings = [] }: RolloutStatus, known: readonly ConfigWarni
 
 async function lastStatus(
   rollout: Rollout,
-  { json, output, interrupt }: Following,
+  { json, output, interrupt, hidesWarnings = false }: Following,
   known: readonly ConfigWarning[],
 ): Promise<RolloutStatus> {
   const view = json ? null : new RolloutView(output);
@@ -65,7 +71,10 @@ async function lastStatus(
     for await (const status of rollout.progress({ signal: interrupt.signal })) {
       if (last === null) view?.note(headline(status));
       // The message of a strict abort has them.
-      const news = status.abort?.cause === 'warning' ? [] : unknownOf(status, [...known, ...(last?.warnings ?? [])]);
+      const news =
+        hidesWarnings || status.abort?.cause === 'warning'
+          ? []
+          : unknownOf(status, [...known, ...(last?.warnings ?? [])]);
       last = status;
       for (const warning of news) view?.note(warningText(warning));
       if (status.phase !== 'promoted' && status.phase !== 'aborted') view?.show(status);

@@ -1,0 +1,93 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { Option, type Command } from 'commander';
+import { MAX_COMMENT_BYTES } from '@latchkey/contracts';
+import type { Latchkey } from '@latchkey/sdk';
+import { usageError } from '../../cli-error.js';
+import { listenForInterrupt } from '../../client/interrupt.js';
+import { withClient } from '../../client/with-client.js';
+import type { Output } from '../../output/output.js';
+import { readSettingsFolder, type SettingsFolder } from '../../sync/settings-folder.js';
+import { showFolderPlan, syncFolder } from '../../sync/sync-folder.js';
+import type { SyncJob } from '../../sync/sync-job.js';
+import { TURN_LABEL, turnOf } from '../../sync/turn.js';
+import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
+import { parseLabel, parseStages, splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import type { PlanFormat } from './show-plan.js';
+
+export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'instanceTimeout'> & {
+  readonly overwrite?: true | readonly string[];
+  readonly allowEmpty?: true;
+  readonly author?: string;
+  readonly comment?: string;
+};
+
+export const withFolderFlags = (command: Command): Command =>
+  command
+    .option('--overwrite [keys...]', "replace hand edits with the files' values: all, or those of <namespace>/<key>")
+    .option('--allow-empty', 'let a file without settings delete those that it had');
+
+export function addSync(parent: Command, output: Output): void {
+  withFolderFlags(parent.command('sync'))
+    .summary('Writes what the files of a folder have changed, and keeps changes made by hand.')
+    .description(
+      'Writes what the files of a folder have changed since the last sync, if the running instances accept it, and waits until they use it. A value that was set by hand stays.',
+    )
+    .argument('<folder>', 'one file for each namespace, such as orders.yaml')
+    .addOption(new Option('--rollout <stages>', 'try it on more and more instances: 1,25%,100%').argParser(parseStages))
+    .option('--bake <duration>', 'how long each stage must stay healthy (default: 1m)')
+    .option('--label <name=value>', 'the first stage takes only instances with this label; repeatable', parseLabel)
+    .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)')
+    .option('--author <name>', 'who makes the change, kept in the history')
+    .option('-m, --comment <text>', 'why, kept in the history')
+    .action(async (path: string, flags: FolderFlags, command: Command) => {
+      const options = globalOptions(command);
+      const folder = await readSettingsFolder(path, output);
+      const jobOf = jobsOf(folder, flags);
+      const turn = turnOf(
+        folder.files.map(({ namespace }) => namespace),
+        Date.now(),
+      );
+      const work = async (latchkey: Latchkey): Promise<void> => {
+        const interrupt = listenForInterrupt();
+        const sleep = (durationMs: number): Promise<void> => delay(durationMs, undefined, { signal: interrupt.signal });
+        await syncFolder(jobOf(latchkey), { json: options.json, output, interrupt }, { turn, sleep }).finally(
+          interrupt.stopListening,
+        );
+      };
+      await withClient(options, work, { labels: { [TURN_LABEL]: turn } });
+    });
+}
+
+export async function planOfFolder(
+  { path, flags, format }: { readonly path: string; readonly flags: FolderFlags; readonly format: PlanFormat },
+  options: GlobalOptions,
+  output: Output,
+): Promise<void> {
+  const jobOf = jobsOf(await readSettingsFolder(path, output), flags);
+  await withClient(options, (latchkey) => showFolderPlan(jobOf(latchkey), path, format, output));
+}
+
+/** Checks the flags before there is a client. @throws CliError (usage) */
+function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey) => SyncJob {
+  const { delivery, flags } = splitDelivery({ ...given, ...(given.rollout === undefined && { check: true as const }) });
+  const { overwrite = [], allowEmpty = false, author, comment } = flags;
+  const namespaces = folder.files.map(({ namespace }) => namespace);
+  const byNamespace = new Map<string, true | readonly string[]>();
+  for (const path of overwrite === true ? namespaces : overwrite) {
+    const [namespace = '', ...names] = path.split('/');
+    if (!namespaces.includes(namespace) || names.at(-1) === '')
+      throw usageError(`--overwrite ${path}: expected <namespace>/<key>, in one of ${namespaces.join(', ')}`);
+    const known = byNamespace.get(namespace) ?? [];
+    byNamespace.set(namespace, names.length === 0 || known === true ? true : [...known, names.join('/')]);
+  }
+  const rollout = delivery.type === 'rollout' ? delivery.plan : { stages: [] };
+  const context = {
+    ...(author !== undefined && { author }),
+    ...(comment !== undefined && { comment: shortened(comment) }),
+  };
+  return (latchkey) => ({ ...folder, latchkey, overwrite: byNamespace, allowEmpty, context, rollout });
+}
+
+/** A long commit message must not stop a pipeline. */
+const shortened = (text: string): string =>
+  new TextDecoder().decode(Buffer.from(text).subarray(0, MAX_COMMENT_BYTES), { stream: true });

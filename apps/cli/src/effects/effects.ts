@@ -1,0 +1,80 @@
+import { SecretNames } from '@latchkey/config/rules';
+import { printable } from '../output/printable.js';
+import { hasMask, isWithin, reads, viewOf, type Changes, type Fleet, type Stack } from './fleet.js';
+import { differingParts, partText, shortJson, type Part } from './value-parts.js';
+
+/** What a change means for the instances of one name. Where `before` equals `after`, another layer hides the change. */
+export type Effect = Part & {
+  readonly service: string;
+  /** The layer that the value then comes from; null if none has it. */
+  readonly namespace: string | null;
+  readonly previousNamespace: string | null;
+  /** The service's layers. */
+  readonly namespaces: readonly string[];
+};
+
+export type Effects = {
+  readonly effects: readonly Effect[];
+  /** By service, the layers that the caller may not read. Such a service has no effects, because they could be wrong. */
+  readonly hiddenLayers: readonly { readonly service: string; readonly namespaces: readonly string[] }[];
+};
+
+export function effectsOf(fleet: Fleet, changes: Changes): Effects {
+  const touched = fleet.stacks.filter(({ namespaces }) => namespaces.some((each) => changes.get(each)?.length));
+  const hiddenOf = ({ namespaces }: Stack): readonly string[] => namespaces.filter((each) => !fleet.layers.has(each));
+  return {
+    effects: touched.filter((each) => hiddenOf(each).length === 0).flatMap((each) => ofStack(fleet, each, changes)),
+    hiddenLayers: touched
+      .filter((stack) => hiddenOf(stack).length > 0)
+      .flatMap((stack) => servicesOf(stack).map((service) => ({ service, namespaces: hiddenOf(stack) }))),
+  };
+}
+
+const servicesOf = ({ readers }: Stack): readonly string[] => [...new Set(readers.map(({ name }) => name))];
+
+function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[] {
+  const { namespaces, readers } = stack;
+  const [old, now] = [viewOf(fleet, namespaces, new Map()), viewOf(fleet, namespaces, changes)];
+  const changed = namespaces.flatMap((namespace) => changes.get(namespace) ?? []);
+  const secrets = new Set(changed.filter(({ secret }) => secret).map(({ key }) => key));
+  const stored = namespaces.flatMap((namespace) => fleet.layers.get(namespace) ?? []);
+  // The node has masked the changes, but a plain copy of a secret may come to light in another layer.
+  const names = new SecretNames([...secrets, ...stored.flatMap(({ key, secret }) => (secret ? key : []))]);
+  const parts = new Map<string, Omit<Effect, 'service'>>();
+  for (const key of new Set(changed.map((change) => change.key))) {
+    const [before, after] = [old, now].map((view) => names.maskedAtOnce(key, view.get(key)[0]?.value));
+    const differing = differingParts(key, before, after);
+    // The mask hides whether a secret changes.
+    const isShown = after !== undefined && !hasMask(after);
+    for (const part of differing.length === 0 && isShown ? [{ path: key, before, after }] : differing) {
+      const [previousNamespace = null, namespace = null] = [old, now].map(
+        (view) => (view.get(part.path)[0] ?? view.get(key)[0] ?? view.sourcesOf(key)[0])?.namespace,
+      );
+      parts.set(part.path, {
+        ...part,
+        namespace: after === undefined ? null : namespace,
+        previousNamespace,
+        namespaces,
+      });
+    }
+  }
+  return servicesOf(stack).flatMap((service) => {
+    const own = [...new Map(readers.filter(({ name }) => name === service).map((each) => [each.path, each])).values()];
+    return [...parts.values()]
+      .filter(({ path }) => own.some((each) => reads(each, path)))
+      .map((part) => ({ service, ...part }));
+  });
+}
+
+/** Whether the service loses a value, or gets it from an earlier layer than before. */
+export const isFallback = ({ after, namespace, previousNamespace, namespaces }: Effect): boolean =>
+  after === undefined || namespaces.indexOf(namespace ?? '') < namespaces.indexOf(previousNamespace ?? '');
+
+export function effectText(effect: Effect): string {
+  const { path, before, after, namespace, namespaces } = effect;
+  const isSame = differingParts(path, before, after).length === 0;
+  const change = isSame ? `${printable(path)}: stays ${shortJson(after)}` : partText(effect);
+  return namespace === null || namespaces.length === 1 ? change : `${change}, from ${printable(namespace)}`;
+}
+
+export const overlap = (one: string, other: string): boolean => isWithin(one, other) || isWithin(other, one);

@@ -1,0 +1,149 @@
+// What a sync would do, and whether it may. `config plan` prints this, and `config sync` carries it out.
+import { keysAbove, type LayerSetting } from '@latchkey/config/rules';
+import { LatchkeyError, type InstanceVerdict } from '@latchkey/sdk';
+import { effectsOf, type Effects } from '../effects/effects.js';
+import { isWithin, readFleet, reads, settingsOf, type Changes, type Fleet } from '../effects/fleet.js';
+import { checkedSteps, hasFailed, mergedVerdicts, type CheckedStep } from './checked-steps.js';
+import { misspellingsOf, placesOf, type Misspelling, type Place } from './misspellings.js';
+import { allowedFallbacks } from './settings-folder.js';
+import { callSync, type ComparedFile, type SyncJob } from './sync-job.js';
+import type { Step } from './write-order.js';
+
+export type FolderPlan = Effects & {
+  readonly files: readonly ComparedFile[];
+  readonly ignored: readonly string[];
+  readonly steps: readonly CheckedStep[];
+  readonly instances: readonly InstanceVerdict[];
+  /** Namespaces with changes and without a live object. */
+  readonly unchecked: readonly string[];
+  /** As `namespace/key`: settings of the files that no running instance uses. */
+  readonly unused: readonly string[];
+  /** As `namespace/key`: keys that are in no file, and override a file's value. */
+  readonly overriding: readonly string[];
+  readonly misspellings: readonly Misspelling[];
+  /** Files without settings, which would delete some. */
+  readonly emptied: readonly string[];
+  readonly isAccepted: boolean;
+};
+
+/** @param checksStored also asks which of the unchanged settings are unused */
+export async function planFolder(
+  job: SyncJob,
+  files: readonly ComparedFile[],
+  checksStored: boolean = false,
+): Promise<FolderPlan> {
+  const changes: Changes = new Map(files.map(({ file, changes: list }) => [file.namespace, list]));
+  const fleet = await readFleet(job.latchkey, [...changes.keys()]);
+  const { timeoutMs } = job.rollout;
+  const timeout = timeoutMs === undefined ? {} : { timeoutMs };
+  const askAlone = async (step: Step): Promise<readonly InstanceVerdict[]> => {
+    const options = { dryRun: true, check: true, ...timeout, ...keysOf(step) };
+    return (await callSync(job, fileOf(files, step).file, options)).instances ?? [];
+  };
+  const steps = await checkedSteps({ latchkey: job.latchkey, fleet, timeout, askAlone }, changes);
+  const instances = mergedVerdicts(steps.flatMap(({ verdicts }) => verdicts));
+  const isUnused = unusedBy(fleet, instances);
+  const effects = effectsOf(fleet, changes);
+  const allowed = job.files.flatMap(allowedFallbacks);
+  const misspellings = misspellingsOf(changes, { effects: effects.effects, verdicts: instances, isUnused }).filter(
+    ({ removed }) => !allowed.some((key) => isWithin(removed.path, key)),
+  );
+  const emptied = files.filter((each) => each.keyCount === 0 && each.changes.length > 0 && !job.allowEmpty);
+  const written = [...changes].flatMap(([namespace, list]) =>
+    list.flatMap(({ key: path, type, after: value }) => (type === 'changed' ? { namespace, path, value } : [])),
+  );
+  const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
+  for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
+  const hasConflict = files.some(({ edits }) => edits.some(({ state }) => state === 'conflict'));
+  return {
+    ...effects,
+    files,
+    ignored: job.ignored,
+    steps,
+    instances,
+    unchecked: [...new Set(steps.map(({ namespace }) => namespace))].filter((each) => !isRead(fleet, each)),
+    unused: [...new Set(unused.map(({ namespace, path }) => `${namespace}/${path}`))],
+    overriding: await overridingKeys(job, fleet, files),
+    misspellings,
+    emptied: emptied.map(({ file }) => file.fileName),
+    isAccepted: !hasConflict && !instances.some(hasFailed) && misspellings.length + emptied.length === 0,
+  };
+}
+
+export const keysOf = ({ isWhole, changes }: Step): { readonly onlyKeys?: readonly string[] } =>
+  isWhole ? {} : { onlyKeys: changes.map(({ key }) => key) };
+
+export function fileOf(files: readonly ComparedFile[], { namespace }: Step): ComparedFile {
+  const found = files.find(({ file }) => file.namespace === namespace);
+  if (found === undefined) throw new Error(`no file has the namespace ${namespace}`);
+  return found;
+}
+
+/** Whether anything stored differs from the files. */
+export const hasDrift = ({ files, overriding }: FolderPlan): boolean =>
+  overriding.length > 0 ||
+  files.some(({ changes, edits }) => changes.length > 0 || edits.some(({ state }) => state !== 'extra'));
+
+const isRead = ({ stacks }: Fleet, namespace: string): boolean =>
+  stacks.some(({ namespaces }) => namespaces.includes(namespace));
+
+/** It takes evidence: the namespace has live objects, and each either does not read the place, or has said that it drops it. */
+function unusedBy({ stacks }: Fleet, verdicts: readonly InstanceVerdict[]): (place: Place) => boolean {
+  const dropped = new Map(verdicts.map(({ lease, unused }) => [lease, unused]));
+  return ({ namespace, path }) => {
+    const own = stacks.filter(({ namespaces }) => namespaces.includes(namespace));
+    const isUsed = own.some(({ readers }) =>
+      readers.some((each) => reads(each, path) && !dropped.get(each.lease)?.some((key) => isWithin(path, key))),
+    );
+    return own.length > 0 && !isUsed;
+  };
+}
+
+/** Instances are asked only about written keys, so this plans to write the stored values again. */
+async function unusedOfStored(job: SyncJob, fleet: Fleet, compared: ComparedFile): Promise<readonly Place[]> {
+  const { namespace } = compared.file;
+  const others = new Set([...compared.edits, ...compared.changes].map(({ key }) => key));
+  const settings = (fleet.layers.get(namespace) ?? []).filter(({ key, secret }) => !secret && !others.has(key));
+  const ask = async (some: readonly LayerSetting[]): Promise<readonly Place[]> => {
+    try {
+      const writes = some.map(({ key, value }) => ({ key, value }));
+      const { instances } = await job.latchkey.config(namespace).plan(writes);
+      const keys = new Set(writes.map(({ key }) => key));
+      const fields = instances.flatMap(({ unused }) => unused).filter((path) => !keys.has(path));
+      return [...keys, ...fields].map((path) => ({ namespace, path, value: null })).filter(unusedBy(fleet, instances));
+    } catch (error) {
+      if (!(error instanceof LatchkeyError) || error.code !== 'TOO_LARGE' || some.length === 1) throw error;
+      const half = some.length >>> 1;
+      return [...(await ask(some.slice(0, half))), ...(await ask(some.slice(half)))];
+    }
+  };
+  return settings.length === 0 ? [] : ask(settings);
+}
+
+/** Those that lie at, above or below a file's key, in the same layer or a later one. */
+async function overridingKeys(job: SyncJob, fleet: Fleet, files: readonly ComparedFile[]): Promise<readonly string[]> {
+  const extraOf = ({ edits }: ComparedFile): string[] =>
+    edits.flatMap(({ key, state }) => (state === 'extra' ? key : []));
+  const overriding: string[] = [];
+  for (const compared of files.filter((each) => extraOf(each).length > 0)) {
+    const { namespace } = compared.file;
+    const earlier = fleet.stacks.flatMap(({ namespaces }) => namespaces.slice(0, namespaces.indexOf(namespace) + 1));
+    const [keys, folders] = [new Set<string>(), new Set<string>()];
+    for (const layer of files.filter((each) => each === compared || earlier.includes(each.file.namespace))) {
+      const extra = new Set(extraOf(layer));
+      const settings = fleet.layers.get(layer.file.namespace) ?? (await settingsOf(job.latchkey, layer.file.namespace));
+      for (const { key } of settings.filter((each) => !extra.has(each.key) && !each.secret)) {
+        keys.add(key);
+        for (const above of layer === compared ? [] : keysAbove(key)) folders.add(above);
+      }
+    }
+    const overrides = (key: string): boolean =>
+      folders.has(key) || [key, ...keysAbove(key)].some((each) => keys.has(each));
+    overriding.push(
+      ...extraOf(compared)
+        .filter(overrides)
+        .map((key) => `${namespace}/${key}`),
+    );
+  }
+  return overriding;
+}

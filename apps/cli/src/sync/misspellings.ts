@@ -1,0 +1,86 @@
+// A new key and a dropped key are each harmless. Together, with like names, they are probably a typing mistake.
+import type { InstanceVerdict } from '@latchkey/sdk';
+import { isFallback, overlap, type Effect } from '../effects/effects.js';
+import type { Changes } from '../effects/fleet.js';
+import { differingParts } from '../effects/value-parts.js';
+
+export type Place = { readonly namespace: string; readonly path: string; readonly value: unknown };
+export type Misspelling = { readonly removed: Place; readonly added: Place; readonly service: string };
+
+type Evidence = {
+  readonly effects: readonly Effect[];
+  readonly verdicts: readonly InstanceVerdict[];
+  readonly isUnused: (place: Place) => boolean;
+};
+
+/** Beyond this many new keys, a change is a new structure, and the most likely ones are enough. */
+const MAX_COMPARED_KEYS = 200;
+
+/** The innermost places that the changes add or remove. */
+export function placesOf(changes: Changes, side: 'added' | 'removed'): readonly Place[] {
+  return [...changes].flatMap(([namespace, list]) =>
+    list
+      .flatMap(({ key, before, after }) => differingParts(key, before, after))
+      .filter(({ before, after }) => (side === 'added' ? before : after) === undefined)
+      .map(({ path, before, after }) => ({ namespace, path, value: side === 'added' ? after : before })),
+  );
+}
+
+export function misspellingsOf(changes: Changes, { effects, verdicts, isUnused }: Evidence): readonly Misspelling[] {
+  const all = placesOf(changes, 'added');
+  const unused = new Set(all.filter(isUnused));
+  const added = [...unused, ...all.filter((each) => !unused.has(each))].slice(0, MAX_COMPARED_KEYS);
+  const fallbacks = effects.filter(isFallback);
+  return (added.length === 0 ? [] : placesOf(changes, 'removed')).flatMap((removed) => {
+    const twin = added.find((each) => each.path !== removed.path && areAlike(removed, each));
+    if (twin === undefined) return [];
+    const defaulting = verdicts.find(({ defaulted }) => defaulted.some((path) => overlap(path, removed.path)));
+    // A service that loses the old key and uses the new one has been prepared for a new name.
+    const falling = fallbacks.find(
+      ({ path, before, after, namespaces, service }) =>
+        overlap(path, removed.path) &&
+        namespaces.includes(removed.namespace) &&
+        (after === undefined
+          ? unused.has(twin) && verdicts.some(({ name, verdict }) => name === service && verdict !== 'unaffected')
+          : unused.has(twin) || differingParts(path, before, after).length > 0),
+    );
+    const service = defaulting?.name ?? falling?.service;
+    return service === undefined ? [] : [{ removed, added: twin, service }];
+  });
+}
+
+/** Names are alike if the part in which they differ is; or if only that part differs, and the value is the same. */
+function areAlike(one: Place, other: Place): boolean {
+  const [left, right] = [one.path.split('/'), other.path.split('/')];
+  const bare = (names: readonly string[]): string =>
+    names
+      .join('')
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\p{N}]/gu, '');
+  if (bare(left) === bare(right)) return true;
+  // A wrong indentation moves a key into or out of a section.
+  if (left.length !== right.length) return left.at(-1) === right.at(-1);
+  const differing = left.flatMap((name, at) => (name === right[at] ? [] : [[bare([name]), bare([right[at] ?? ''])]]));
+  const [[old = '', now = ''] = []] = differing;
+  if (differing.length > 1 || /^\d+$/.test(old + now)) return false;
+  const isSameValue = typeof one.value !== 'boolean' && differingParts('', one.value, other.value).length === 0;
+  const allowed = Math.max(1, Math.floor(Math.max(old.length, now.length) / 3));
+  return isSameValue || old.includes(now) || now.includes(old) || editDistance(old, now) <= allowed;
+}
+
+/** Insertions, deletions, replacements and swaps of neighbours count as one each. */
+function editDistance(one: string, other: string): number {
+  const rows = [Array.from({ length: other.length + 1 }, (_, at) => at)];
+  const cell = (row: number, column: number): number => rows[row]?.[column] ?? Infinity;
+  for (let row = 1; row <= one.length; row += 1) {
+    const cells = [row];
+    rows.push(cells);
+    for (let column = 1; column <= other.length; column += 1) {
+      const isSwap = one[row - 1] === other[column - 2] && one[row - 2] === other[column - 1];
+      const replaced = cell(row - 1, column - 1) + Number(one[row - 1] !== other[column - 1]);
+      const swapped = isSwap ? cell(row - 2, column - 2) + 1 : Infinity;
+      cells.push(Math.min(replaced, swapped, cell(row - 1, column) + 1, cell(row, column - 1) + 1));
+    }
+  }
+  return cell(one.length, other.length);
+}

@@ -1,0 +1,78 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ConfigFileFormat } from '@latchkey/sdk';
+import { messageOf, usageError } from '../cli-error.js';
+import { readInput, readJsonInput } from '../commands/arguments/input-file.js';
+import { refuseEmptyPath, statOf } from '../files/path-arguments.js';
+import type { Output } from '../output/output.js';
+
+const MAX_FILES = 200;
+const FORMATS: Readonly<Record<string, ConfigFileFormat>> = {
+  json: 'json',
+  jsonc: 'json',
+  yaml: 'yaml',
+  yml: 'yaml',
+  toml: 'toml',
+  env: 'env',
+  properties: 'properties',
+};
+const SETTINGS_FILE = new RegExp(`^(.+?)(\\.flagd)?\\.(${Object.keys(FORMATS).join('|')})$`, 'i');
+const SCHEMA_FILE = /^(.+)\.schema\.json$/i;
+/** Nobody expects these to be synced. */
+const NOT_SETTINGS = /^\.(?!env)|^(CODE)?OWNERS$|^README$|\.md$/i;
+const ALLOWED_FALLBACK = /latchkey:[ \t]*allow-fallback[ \t]+(\S+)/g;
+
+export type SettingsFile = {
+  readonly namespace: string;
+  readonly fileName: string;
+  readonly format: ConfigFileFormat;
+  readonly content: Uint8Array;
+  readonly schema?: Uint8Array;
+};
+
+export type SettingsFolder = { readonly files: readonly SettingsFile[]; readonly ignored: readonly string[] };
+
+/** Each file is one namespace, which it is named after. @throws CliError (usage) */
+export async function readSettingsFolder(folder: string, output: Output): Promise<SettingsFolder> {
+  const [files, schemas, ignored] = [new Map<string, SettingsFile>(), new Map<string, string>(), new Array<string>()];
+  for (const fileName of namesIn(folder).filter((name) => !NOT_SETTINGS.test(name))) {
+    const path = join(folder, fileName);
+    const [, namespace, flagd, extension = ''] = SETTINGS_FILE.exec(fileName) ?? [];
+    const format = flagd === undefined ? FORMATS[extension.toLowerCase()] : 'flagd';
+    const [, described] = SCHEMA_FILE.exec(fileName) ?? [];
+    if (namespace === undefined || format === undefined || fileName.startsWith('.') || statOf(path)?.isDirectory())
+      ignored.push(fileName);
+    else if (described !== undefined) schemas.set(described, path);
+    else if (files.has(namespace))
+      throw usageError(
+        `${files.get(namespace)?.fileName} and ${fileName} are both for the namespace ${namespace}; keep one`,
+      );
+    else if (files.size === MAX_FILES) throw usageError(`${folder} has more than ${MAX_FILES} files; split it`);
+    else files.set(namespace, { namespace, fileName, format, content: await readInput(path) });
+  }
+  if (files.size === 0) throw usageError(`${folder} has no file of settings, such as orders.yaml; nothing was changed`);
+  for (const [namespace, path] of schemas) {
+    const file = files.get(namespace) ?? files.get(namespace.replace(/\.flagd$/i, ''));
+    if (file === undefined) throw usageError(`${path} has no file to describe, such as ${namespace}.yaml`);
+    files.set(file.namespace, { ...file, schema: Buffer.from(JSON.stringify(await readJsonInput(path, output))) });
+  }
+  return { files: [...files.values()], ignored };
+}
+
+function namesIn(folder: string): readonly string[] {
+  refuseEmptyPath(folder);
+  if (statOf(folder)?.isFile() === true)
+    throw usageError(`${folder} is a file; name its folder, in which each file is one namespace`);
+  try {
+    return readdirSync(folder).sort();
+  } catch (error) {
+    throw usageError(`cannot read the folder ${folder}: ${messageOf(error)}`);
+  }
+}
+
+/** The keys that a comment such as `# latchkey: allow-fallback limits/max` names. */
+export function allowedFallbacks({ content }: SettingsFile): readonly string[] {
+  // Without its zero bytes, ASCII text in UTF-16 reads the same.
+  const text = Buffer.from(content.filter((byte) => byte !== 0)).toString();
+  return Array.from(text.matchAll(ALLOWED_FALLBACK), ([, key = '']) => key);
+}

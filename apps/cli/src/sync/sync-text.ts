@@ -1,0 +1,151 @@
+import type { SettingEdit } from '@latchkey/sdk-core';
+import { changeLines, type Line } from '../commands/config/change-lines.js';
+import { block, heading, serviceLines } from '../commands/config/plan-text.js';
+import { counted } from '../commands/rollouts/rollout-text.js';
+import { differingParts, partText, shortJson } from '../effects/value-parts.js';
+import { printable } from '../output/printable.js';
+import { shellWord } from '../output/shell-word.js';
+import { hasFailed } from './checked-steps.js';
+import type { FolderPlan } from './folder-plan.js';
+import type { ComparedFile } from './sync-job.js';
+
+const MAX_NAMED_KEYS = 20;
+const MAX_PARTS = 10;
+/** The plan says these itself, for the whole folder. */
+const REPLACED_WARNINGS = ['SHADOWED', 'ROLLOUT_RUNNING'];
+
+export const folderText = (plan: FolderPlan): string =>
+  [fileLines(plan), ...otherSections(plan)]
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.map(({ text }) => text).join('\n'))
+    .join('\n\n');
+
+export function folderMarkdown(plan: FolderPlan, folder: string): string {
+  const passed =
+    plan.steps.length === 0 ? 'no changes' : plan.instances.length === 0 ? 'no instance is running' : 'accepted';
+  const kept = plan.files.flatMap(({ edits }) => edits).filter(({ state }) => state === 'kept').length;
+  const outcome = plan.isAccepted
+    ? passed + (kept === 0 ? '' : `, and keeps ${counted(kept, 'hand edit')}`)
+    : 'not accepted';
+  const sections = otherSections(plan).filter((lines) => lines.length > 0);
+  return [
+    heading(folder, outcome),
+    block('diff', fileLines(plan)),
+    ...sections.map((lines) => block('text', lines)),
+  ].join('\n\n');
+}
+
+const otherSections = (plan: FolderPlan): readonly (readonly Line[])[] => [
+  serviceLines(plan, []),
+  noteLines(plan).map((text) => ({ text: printable(text) })),
+  refusalLines(plan).map((text) => ({ text: printable(text), isVital: true })),
+];
+
+const fileLines = ({ files, overriding }: FolderPlan): readonly Line[] =>
+  files.flatMap(({ file, changes, edits }) => {
+    const shown = edits.filter(
+      ({ key, state }) => state !== 'extra' || overriding.includes(`${file.namespace}/${key}`),
+    );
+    const title = `${printable(file.fileName)}: ${changes.length === 0 ? 'no changes' : counted(changes.length, 'change')}`;
+    const editLines = shown.flatMap(linesOfEdit).map((text) => ({ text: printable(text), isVital: true }));
+    return [{ text: title, isVital: true }, ...changeLines(changes, 'parts'), ...editLines];
+  });
+
+function linesOfEdit(edit: SettingEdit): readonly string[] {
+  const { key, state, file, stored, base, isBaseKnown } = edit;
+  const by = `by ${edit.author || 'hand'}${edit.updatedAtMs === null ? '' : ` at ${timeText(edit.updatedAtMs)}`}`;
+  const who = `${stored === undefined && state !== 'extra' ? 'deleted' : 'set'} ${by}${edit.comment && `: ${JSON.stringify(edit.comment)}`}`;
+  if (state === 'extra') return [`! ${key} is in no file, and overrides a file's value; ${who}`];
+  if (state === 'overwritten') return [`! ${key} is overwritten; it was ${who}`];
+  const text = (value: unknown): string => (value === undefined ? 'absent' : shortJson(value));
+  const partsOf = (from: unknown, to: unknown): string => {
+    const parts = differingParts(key, from, to);
+    return parts[0]?.path === key ? text(to) : listed(parts.map(partText), MAX_PARTS, '; ');
+  };
+  const isWhole = differingParts(key, file, stored)[0]?.path === key;
+  if (state === 'kept')
+    return isWhole
+      ? [`! ${key} stays ${text(stored)}, although the file has ${text(file)}; ${who}`]
+      : [`! ${key} stays different from the file; ${who}`, `    ${partsOf(file, stored)}`];
+  if (edit.secret) return [`! ${key} is in conflict: it is a secret, so take it out of the file; ${who}`];
+  const unknown = isBaseKnown ? 'none' : 'unknown, because its history was purged or cut';
+  return [
+    `! ${key} is in conflict${edit.updatedAtMs === null ? '' : `; ${who}`}`,
+    `    last synced: ${base === undefined ? unknown : text(base)}`,
+    `    stored:      ${base === undefined ? partsOf(file, stored) : partsOf(base, stored)}`,
+    `    file:        ${partsOf(base, file)}`,
+  ];
+}
+
+const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
+
+const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separator: string = ', '): string =>
+  names.slice(0, limit).join(separator) + (names.length > limit ? ` and ${names.length - limit} more` : '');
+
+const keysIn = (files: readonly ComparedFile[], wanted: SettingEdit['state']): readonly string[] =>
+  files.flatMap(({ file, edits }) =>
+    edits.flatMap(({ key, state }) => (state === wanted ? `${file.namespace}/${key}` : [])),
+  );
+
+function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan): readonly string[] {
+  const about = (names: readonly string[], text: (named: string) => string): readonly string[] =>
+    names.length === 0 ? [] : [text(listed(names))];
+  const [kept, hidden] = [keysIn(files, 'kept'), new Set(overriding)];
+  const extra = keysIn(files, 'extra').filter((key) => !hidden.has(key));
+  return [
+    ...about(ignored, (named) => `not read: ${named}; a file of settings is named as in orders.yaml`),
+    ...files.flatMap(({ warnings = [], notes = [] }) =>
+      [...warnings.filter(({ code }) => !REPLACED_WARNINGS.includes(code)), ...notes].map(({ message }) => message),
+    ),
+    ...files.flatMap(({ file, changes, running }) => {
+      const rollout = `roll-out ${running?.id} of ${file.namespace}`;
+      if (running?.isReverted === true) return `a sync would abort ${rollout}, which ${file.fileName} reverts`;
+      return running !== null && changes.length > 0 ? `a sync would first wait for ${rollout}` : [];
+    }),
+    ...about(
+      unchecked,
+      (named) => `no running instance reads ${named} with live(), so nothing has checked its changes`,
+    ),
+    ...about(
+      unused,
+      (named) => `no running instance uses ${named}; check the spelling, or deploy the code that reads it`,
+    ),
+    ...about(extra, (named) => `stored, but in no file: ${named}`),
+    ...about(kept, () => `to end a hand edit, put its value in the file, or sync with ${overwriteFlag(kept)}`),
+  ].map((text) => `note: ${text}`);
+}
+
+const overwriteFlag = ([first = '']: readonly string[]): string => `--overwrite ${shellWord(first)}`;
+
+export function refusalLines({ files, instances, misspellings, emptied }: FolderPlan): readonly string[] {
+  const conflicts = keysIn(files, 'conflict');
+  return [
+    ...(conflicts.length === 0
+      ? []
+      : [
+          `${listed(conflicts)}: changed by hand and in the file. Put the stored value in the file, or sync with ${overwriteFlag(conflicts)}`,
+        ]),
+    ...(instances.some(hasFailed) ? ['not every instance accepts the change'] : []),
+    ...misspellings.map(
+      ({ removed, added, service }) =>
+        `${added.path} looks like a misspelling of ${removed.path}, for which ${service || 'a service'} falls back. ` +
+        `If that is meant, add the comment "latchkey: allow-fallback ${removed.path}" to the file`,
+    ),
+    ...emptied.map((name) => `${name} has no settings. To delete those that it had, add --allow-empty`),
+  ].map((text) => `refused: ${text}`);
+}
+
+/** The document of `--json`. */
+export function folderJson(plan: FolderPlan): object {
+  const { isAccepted: accepted, instances, effects, hiddenLayers, unchecked, unused, overriding, ignored } = plan;
+  const files = plan.files.map(({ file, changes, edits, warnings = [], notes = [], running }) => ({
+    file: file.fileName,
+    namespace: file.namespace,
+    changes,
+    edits,
+    notes: [...warnings.filter(({ code }) => !REPLACED_WARNINGS.includes(code)), ...notes],
+    running,
+  }));
+  const refusals = refusalLines(plan).map((line) => line.replace('refused: ', ''));
+  return { accepted, refusals, files, instances, effects, hiddenLayers, unchecked, unused, overriding, ignored };
+}

@@ -1,0 +1,95 @@
+// Syncs of the same namespaces take turns. A lock would need a grant of its own, so each sync labels its session instead, and
+// waits for the earlier ones of its identity. For any other, the node refuses a write that was planned before that one's.
+import { randomUUID } from 'node:crypto';
+import { MAX_LABEL_VALUE_BYTES } from '@latchkey/contracts';
+import { instanceText } from '../output/instance-text.js';
+import { printable } from '../output/printable.js';
+import { compareFiles, type ComparedFile, type SyncJob } from './sync-job.js';
+
+export const TURN_LABEL = 'latchkey/sync';
+const POLL_MS = 250;
+const TIME_DIGITS = 15;
+
+export type Waiting = {
+  /** The value of this session's `TURN_LABEL`. */
+  readonly turn: string;
+  readonly sleep: (durationMs: number) => Promise<unknown>;
+  readonly note: (text: string) => void;
+};
+
+/** Sorts by the time. A list of namespaces that does not fit is left out, which stands for all. */
+export function turnOf(namespaces: readonly string[], nowMs: number): string {
+  const start = `${String(Math.floor(nowMs)).padStart(TIME_DIGITS, '0')}-${randomUUID().slice(0, 8)}`;
+  const turn = [start, ...namespaces].join('/');
+  return Buffer.byteLength(turn) > MAX_LABEL_VALUE_BYTES ? start : turn;
+}
+
+/**
+ * Compares the files once no earlier sync runs, and no roll-out in a namespace that they change. Aborts each roll-out that they revert,
+ * also if another file is invalid: otherwise the reverted value would be stored.
+ */
+export async function compareInTurn(
+  job: SyncJob,
+  waiting: Waiting,
+  aborted: number[],
+): Promise<readonly ComparedFile[]> {
+  for (let told = ''; ;) {
+    const before = await obstacles(job, waiting.turn);
+    const { compared, errors } = await compareFiles(job);
+    const reverted = compared.filter(({ running }) => running?.isReverted);
+    for (const each of reverted) aborted.push(...(await abortReverted(job, each, waiting)));
+    if (errors.length > 0) throw errors[0];
+    if (reverted.length > 0) continue;
+    const awaited = [
+      ...before.syncs,
+      ...compared.flatMap(({ file, changes, running }) =>
+        running !== null && changes.length > 0 ? `roll-out ${running.id} of ${file.namespace}` : [],
+      ),
+    ].join(', ');
+    if (awaited === '') return compared;
+    if (awaited !== told) waiting.note(printable(`waiting for ${awaited}`));
+    told = awaited;
+    // A comparison reads every file, so it is repeated only when something has started or ended.
+    do await waiting.sleep(POLL_MS);
+    while (JSON.stringify(await obstacles(job, waiting.turn)) === JSON.stringify(before));
+  }
+}
+
+async function obstacles(
+  { latchkey, files }: SyncJob,
+  turn: string,
+): Promise<{ syncs: string[]; rollouts: unknown[] }> {
+  const namespaces = files.map(({ namespace }) => namespace);
+  const [instances, rollouts] = await Promise.all([latchkey.instances(), latchkey.rollouts()]);
+  const earlier = instances.filter(({ labels }) => {
+    const other = labels[TURN_LABEL];
+    const others = other?.split('/').slice(1) ?? [];
+    return (
+      other !== undefined && other < turn && (others.length === 0 || others.some((each) => namespaces.includes(each)))
+    );
+  });
+  return {
+    syncs: earlier.map((each) => `an earlier sync, by ${instanceText(each)}`),
+    rollouts: rollouts
+      .filter(({ namespace }) => namespaces.includes(namespace))
+      .map(({ id, phase }) => [id, phase === 'promoted' || phase === 'aborted']),
+  };
+}
+
+/** None if it has ended meanwhile. The next comparison then takes back what it has stored. */
+async function abortReverted(
+  job: SyncJob,
+  { file, running }: ComparedFile,
+  { note }: Waiting,
+): Promise<readonly number[]> {
+  const rollout = await job.latchkey.config(file.namespace).getRollout(running?.id);
+  try {
+    await rollout?.abort(`reverted by ${file.fileName}`);
+  } catch (error) {
+    if (Object(error).code === 'CONFLICT') return [];
+    throw error;
+  }
+  if (rollout === null) return [];
+  note(printable(`aborted roll-out ${rollout.id} of ${file.namespace}, which ${file.fileName} reverts`));
+  return [rollout.id];
+}
