@@ -1,6 +1,7 @@
-import { symlinkSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
 import { expect, it, vi } from 'vitest';
+import { parse } from 'yaml';
 import { callCli } from '../../support/in-process-cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { readSource, ROOT } from '../rules/source-files.js';
@@ -9,7 +10,7 @@ import { linkedProject, open, printed, type Terminal } from './page-shell.js';
 
 const PAGE = 'docs/guide/plans.md';
 
-it('the guide to plans works as it is printed', { tags: ['linux'] }, async () => {
+it('the guide to settings in git works as it is printed', { tags: ['linux', 'git'] }, async () => {
   await using cluster = await ServerCluster.start({ storage: 'memory', size: 1 });
   const folder = linkedProject();
   symlinkSync(join(ROOT, 'node_modules/zod'), join(folder, 'node_modules/zod'));
@@ -25,8 +26,10 @@ it('the guide to plans works as it is printed', { tags: ['linux'] }, async () =>
   for (const { info = '', text, line } of codeBlocks({ path: PAGE, text: readSource(PAGE) }, /.*/)) {
     const [kind = '', value = '0'] = info.split('=');
     const step = `${PAGE}:${line}`;
-    if (kind.endsWith(' file')) writeFileSync(join(folder, value), text);
-    else if (kind === 'sh terminal') service = run(text);
+    if (kind.endsWith(' file')) {
+      mkdirSync(dirname(join(folder, value)), { recursive: true });
+      writeFileSync(join(folder, value), text);
+    } else if (kind === 'sh terminal') service = run(text);
     else if (kind === 'text terminal') {
       await vi.waitFor(() => expect(service?.output(), step).toMatch(printed(text)), { timeout: 60_000 });
       // The first value is applied before the instance has reported.
@@ -39,5 +42,21 @@ it('the guide to plans works as it is printed', { tags: ['linux'] }, async () =>
       expect(exitCode, `${step}: ${lastOutput}`).toBe(Number(value));
     } else expect(kind, `${step}: a block that this test cannot run`).toBe('ts');
   }
-  expect(service?.output()).toMatch(/^the limit is 120\nthe limit is 20\n/);
+
+  writeFileSync(join(folder, 'settings/base.yaml'), 'limits: { max: 50 }');
+  await run('git init -q && git -c user.name=test -c user.email=test commit -q --allow-empty -m "Lower the limit"')
+    .exitCode;
+  const workflow = parse(readFileSync(join(folder, '.github/workflows/settings.yml'), 'utf8'));
+  const runJob = (job: string): Promise<unknown> => {
+    const steps: { run?: string; env: { LATCHKEY_TOKEN: string } }[] = workflow.jobs[job].steps;
+    const { run: script, env } = steps.find((step) => step.run?.includes('latchkey')) ?? expect.fail(job);
+    const role = /secrets\.LATCHKEY_(\w+)/.exec(env.LATCHKEY_TOKEN)?.[1]?.toLowerCase();
+    return run(`LATCHKEY_TOKEN=$(cat ${role}.token) ${script?.replace('--rollout', '--bake 100ms --rollout')}`)
+      .exitCode;
+  };
+  expect([await runJob('drift'), await runJob('plan'), await runJob('sync'), await runJob('drift')]).toEqual([
+    12, 0, 0, 0,
+  ]);
+  expect(readFileSync(join(folder, 'plan.md'), 'utf8')).toContain('limits/max: 100 → 50, from base');
+  expect(service?.output()).toMatch(/checkout true, limit 100\ncheckout true, limit 50\n$/);
 });
