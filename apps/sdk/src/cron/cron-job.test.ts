@@ -121,6 +121,15 @@ describe('catchUp', () => {
     expect(starts).toEqual(['01:00']);
   });
 
+  it('adds no run after a rollback, if the job has run under the other schedule', async () => {
+    await (await start(true, undefined, '0 2 * * *')).client.close();
+    const { client } = await start(true, undefined, '0 1 * * *');
+    await goTo('02:10');
+    await client.close();
+    await start(true, undefined, '0 2 * * *');
+    expect(starts).toEqual(['01:00']);
+  });
+
   it('runs only the latest missed fire time, and none for a new job or schedule', async () => {
     await (await start(true)).client.close();
     await goTo('03:30');

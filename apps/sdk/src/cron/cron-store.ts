@@ -167,11 +167,12 @@ export class CronStore {
     const entry = await this.#kv.get(this.keys.job);
     const known = jsonOf<CronJobRecord>(entry)?.schedules ?? [];
     // Replicas before 0.5 stored only the claim.
-    const claim = entry === null ? await this.lastClaim() : null;
-    const firstMs = claim !== null && claim.revision > 0 ? Math.min(claim.fireMs, nowMs) : nowMs;
+    const claim = await this.lastClaim();
+    const firstMs = entry === null && claim.revision > 0 ? Math.min(claim.fireMs, nowMs) : nowMs;
     const current = this.job.schedules.map((own): KnownSchedule => {
-      const { sinceMs = firstMs } = known.find((each) => isSameSchedule(each, own)) ?? {};
-      return { ...own, sinceMs, untilMs: null };
+      const { sinceMs = firstMs, untilMs = null } = known.find((each) => isSameSchedule(each, own)) ?? {};
+      // If the job has run under the schedule that replaced this one, a rollback must not add a second run.
+      return { ...own, sinceMs: claim.fireMs > (untilMs ?? Infinity) ? nowMs : sinceMs, untilMs: null };
     });
     const former = known
       .filter((each) => !current.some((own) => isSameSchedule(each, own)))

@@ -39,7 +39,7 @@ export type CrashRecord = {
 export const describeCrashes = ({ deaths, suspects }: Pick<CrashRecord, 'deaths' | 'suspects'>): string =>
   suspects === 1
     ? `it is the likely cause of ${deaths} crashes or hangs of its owners in a row`
-    : `it is one of ${suspects} partitions that ran during ${deaths} crashes or hangs, and that now start in turns`;
+    : `it is one of ${suspects} partitions that ran during ${deaths} crashes, hangs or outages, and that now start in turns`;
 
 /** The outcome of the coordinator's last evaluation of `names`. */
 export type RefreshedRecord = {
