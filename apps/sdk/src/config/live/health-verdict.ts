@@ -10,7 +10,7 @@ const TERMINUS_HEALTHY = ['ok', 'up', 'degraded'];
 const HEALTHY =
   /^\s*\+?(ok(ay)?|up|pong|healthy|pass(ed|ing)?|ready|alive|live|connected|serving|running|online|available|operational|active|success(ful)?|good|fine|green|yellow|degraded|warn|fulfilled|true|yes|1|2\d\d( ok)?)[.!]?\s*$/i;
 const UNHEALTHY =
-  /^(down|error|fail(ed|ing|ure)?|unhealthy|unavailable|unreachable|unknown|disconnected|offline|dead|critical|red|rejected|timeout|not[ _-]?(ok|ready|serving)|out_of_service|shutting_down)$/i;
+  /^(down|error|fail(ed|ing|ure)?|unhealthy|unavailable|unreachable|unknown|disconnected|offline|dead|critical|red|rejected|timeout|not[ _-]?(ok|ready|serving)|out_of_service|shutting_down|E(CONN(REFUSED|RESET)|TIMEDOUT|NOTFOUND|HOSTUNREACH))$/i;
 const FLAGS = ['ok', 'healthy', 'up', 'ready', 'alive', 'connected', 'success'].flatMap((name) => [
   name,
   `is${name.charAt(0).toUpperCase()}${name.slice(1)}`,
@@ -35,7 +35,8 @@ export function unhealthyResult(value: unknown, depth: number = 0): string | nul
   // Other text may well be an error message.
   if (typeof value === 'string') return HEALTHY.test(value) ? null : `${JSON.stringify(value)} instead of true`;
   if (typeof value !== 'object' || isError(value)) return 'neither true nor a result of Terminus';
-  if (Array.isArray(value)) return unhealthyList(value, depth);
+  if (Buffer.isBuffer(value)) return failingPart('output', value.toString('utf8', 0, 40).trim(), depth);
+  if (Array.isArray(value) || value instanceof Set) return unhealthyList([...value], depth);
   return unhealthyObject(value instanceof Map ? Object.fromEntries(value) : value, depth);
 }
 
@@ -69,6 +70,8 @@ function unhealthyObject(fields: Fields, depth: number): string | null {
   if (isHealthyText(status) || FLAGS.some((name) => fields[name] === true)) return failingIndicators(details);
   const bad = STATUS_FIELDS.find((name) => isBadStatus(fields[name], depth));
   if (bad !== undefined) return `the status ${String(fields[bad])}`;
+  if (isReport(fields) && typeof fields['code'] === 'number' && isHttpFailure(fields['code']) && depth === 0)
+    return `the status ${fields['code']}`;
   if (depth > 0 && isRow(fields)) return null;
   if (['error', 'errors', 'err'].some((name) => hasContent(fields[name]))) return 'an error';
   if (Array.isArray(rows)) return firstProblem(rows, (row) => failingRow(Object(row)));

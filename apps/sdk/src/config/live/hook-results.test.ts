@@ -67,6 +67,10 @@ describe('the result of a health hook', () => {
     ['api: 503', { api: Object.assign(Object.create(Object.create({})), { statusCode: 503 }) }],
     ['neither true nor a result of Terminus', [[new Error('READONLY'), null]]],
     ['null', [null, 'PONG']],
+    ['db: ECONNREFUSED', { db: 'ECONNREFUSED' }],
+    ['the status 503', { code: 503 }],
+    ['output: DOWN', Buffer.from('DOWN\n')],
+    ['false', new Set([true, false])],
     [
       'Error: late',
       concat(

@@ -23,6 +23,7 @@ it.each<[string, string, unknown, string]>([
   [':orders.0.id', 'user, ...orders', { id: 7 }, '7'],
   [':rest.id', 'user, { note, ...rest }', { id: 7 }, '7'],
   [':more.0', 'user, [first, ...more]', [1, 7], '7'],
+  [':id', 'user = /[,(/]\\)/, id', 7, '7'],
   [':ids.0', 'user, ...others', 7, 'other warns of :0.ids.0'],
 ])('fills %s from (%s)', (template, parameters, argument, name) => {
   expect(fill(template, parameters, { ...USER, ids: ['other'] }, argument)).toBe(name);

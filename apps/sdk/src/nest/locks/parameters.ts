@@ -1,4 +1,6 @@
-const COMMENT_OR_STRING = /\/\*.*?\*\/|\/\/[^\n]*|(["'`])(?:\\.|(?!\1)[^\\])*\1/gs;
+/** Also a regular expression that is a default value. */
+const COMMENT_OR_STRING =
+  /\/\*.*?\*\/|\/\/[^\n]*|(?<== ?)\/(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\[\n])+\/|(["'`])(?:\\.|(?!\1)[^\\])*\1/gs;
 /** What minifiers and compilers for old targets leave of a name: `e`, `_x2`, `_0`, `id_1`. */
 const GENERATED_NAME = /^(.{1,2}|_x?\d+|.+_\d+)$/;
 const QUOTED_KEY = '#';
