@@ -191,3 +191,29 @@ it.each([{ 'db/password': PASSWORD }, { db: DB }, { DB_PASSWORD: PASSWORD }, { d
     }
   },
 );
+
+describe('a file that repeats the value of a secret', () => {
+  it('encrypts the copy in a YAML anchor', async () => {
+    const config = await namespaceWith({ db: { host: 'a' } });
+    await imported(config, 'yaml', `defaults: &d\n  password: ${PASSWORD}\ndb:\n  <<: *d\n  host: b`);
+    expect(await stored(config)).not.toContain(PASSWORD);
+    expect((await config.get('defaults/password', { reveal: true }))?.value).toBe(PASSWORD);
+  });
+
+  it('masks and names any other copy, which its readers still get', async () => {
+    const config = await namespaceWith({});
+    const url = 'postgres://app:correct-horse@db';
+    const { changes, notes } = await config.import(`db: {password: correct-horse}\nurl: ${url}`, { format: 'yaml' });
+    expect(JSON.stringify(changes)).not.toContain('horse');
+    expect(notes).toContainEqual(expect.objectContaining({ code: 'PLAIN_COPY', keys: ['url'] }));
+    expect((await config.get('url'))?.value).toBe(url);
+  });
+
+  it.each<[ConfigFileFormat, string]>([
+    ['yaml', `db: {host: b, password: Xy,${PASSWORD}}`],
+    ['env', `API_KEY=-----BEGIN KEY-----\n${PASSWORD}==`],
+  ])('is refused if a missing quote would make a key of it (%s)', async (format, text) => {
+    const refusal = await (await namespaceWith({})).import(text, { format }).then(JSON.stringify, String);
+    expect([refusal.includes('in quotes'), refusal.includes(PASSWORD)]).toEqual([true, false]);
+  });
+});

@@ -29,7 +29,8 @@ export class SourceFile {
     private readonly name: string,
     bytes: Uint8Array,
     allowsLatin1: boolean,
-    private readonly hidesValues: boolean = false,
+    /** The file may hold secrets. */
+    readonly hidesValues: boolean = false,
   ) {
     if (bytes.length > MAX_CONFIG_FILE_BYTES)
       throw this.error(`the file has ${bytes.length} bytes; the limit is ${MAX_CONFIG_FILE_BYTES}`);

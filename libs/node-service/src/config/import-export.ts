@@ -30,6 +30,7 @@ import { replacedNotes } from './planner/replaced-values.js';
 import { withinNamespace } from './schema-findings.js';
 import { snapshotAt, type Snapshot } from './snapshots.js';
 import { noteAbout } from './planner/warning-text.js';
+import { FileSecrets } from '../secrets/copies-in-file.js';
 import { keepSecrets, keptKeys, type KeptSecrets } from '../secrets/keep-secrets.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
@@ -73,9 +74,10 @@ export async function importFile(
   if (prune && stored.size > 0) refuseEmptyFile(name, imported);
   const names = await schedulerOf(parts.clock).run(namesOf(request, imported));
   let kept: KeptSecrets = { rewrites: new Map(), separated: new Set() };
+  let secrets = new FileSecrets();
   const targetOf = async (current: Snapshot): Promise<Snapshot> => {
     const planned = await schedulerOf(parts.clock).run(importTarget(parts, parsed, current));
-    kept = planned.kept;
+    ({ kept, secrets } = planned);
     return planned.target;
   };
   const { warnings = [], ...applied } = await applyPlan(parts, {
@@ -90,9 +92,11 @@ export async function importFile(
   const sentences = warnings.map(({ code, message }) => (code === 'FILE' ? message : `${code}: ${message}`));
   const replaced = await schedulerOf(parts.clock).run(replacedNotes(parts, request, { ...applied, call, revision }));
   const spellings = imported.spellings.map((message) => ({ code: 'SPELLING', keys: [], message }));
-  const notes = [...notesOf(imported, kept), ...(applied.notes ?? []), ...replaced, ...spellings];
+  const { changes, notes: copies } = await schedulerOf(parts.clock).run(secrets.maskedChanges(applied.changes));
+  const notes = [...notesOf(imported, kept), ...(applied.notes ?? []), ...copies, ...replaced, ...spellings];
   return {
     ...applied,
+    changes,
     ...warned([], notes),
     warnings: sentences,
     ...(warnings.length > 0 && { warningDetails: warnings }),
@@ -211,23 +215,31 @@ export function* importTarget(
   parts: ConfigParts,
   from: Import,
   current: Snapshot,
-): Steps<{ readonly target: Snapshot; readonly kept: KeptSecrets }> {
+): Steps<{ readonly target: Snapshot; readonly kept: KeptSecrets; readonly secrets: FileSecrets }> {
   const { namespace } = from.request;
   const writes: { readonly key: string; readonly value: Uint8Array }[] = [];
-  const target = new Map<string, Uint8Array>();
+  const [target, secrets] = [new Map<string, Uint8Array>(), new FileSecrets()];
   if (from.request.prune !== true) yield* eachInSteps(current, ([key, value]) => target.set(key, value));
   yield* eachInSteps(from.imported.replacedKeys, (key) => target.delete(key));
   for (const [index, key] of from.imported.keys.entries()) {
     const value = importedValue(parts, from, current, { key, index });
     if (value !== undefined) target.set(key, value);
-    if (value !== undefined && !PLACEHOLDER_JSON.equals(valueAt(from.imported.values, index)))
+    const plain = valueAt(from.imported.values, index);
+    if (value !== undefined && !PLACEHOLDER_JSON.equals(plain)) {
       writes.push({ key, value });
+      if (isSecretValue(value)) secrets.add(key, plain);
+    }
     yield;
   }
   const kept = yield* keepSecrets(parts, settingKey(namespace), writes, (key) => !target.has(key));
   for (const key of kept.separated) {
     const held = current.get(key);
     if (held !== undefined && !target.has(key)) target.set(key, held);
+  }
+  for (const { key, value, secret } of kept.rewrites.values()) if (secret) secrets.add(key, value);
+  for (const { key, value } of secrets.isEmpty ? [] : writes) {
+    if (!current.has(key) && secrets.isTwin(key, value)) kept.rewrites.set(key, { key, value, secret: true });
+    yield;
   }
   for (const { key, value, secret } of kept.rewrites.values()) {
     const [held, wholeKey] = [current.get(key), settingKey(namespace, key)];
@@ -237,7 +249,7 @@ export function* importTarget(
     else target.set(key, secret ? parts.sealer.seal(wholeKey, value) : value);
     yield;
   }
-  return { target, kept };
+  return { target, kept, secrets };
 }
 
 /** What to store for one setting of a file; undefined for nothing. @throws WireError */

@@ -50,3 +50,7 @@ describe('values on the command line', () => {
     expect([showValue('a b'), showValue(100), showValue({ a: [1] })]).toEqual(['a b', '100', '{"a":[1]}']);
   });
 });
+
+it('does not repeat malformed JSON, which may hold a password', () => {
+  expect(() => parseValue('{"password":"hunter2",}', false)).not.toThrow('hunter2');
+});

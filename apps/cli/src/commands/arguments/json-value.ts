@@ -16,7 +16,9 @@ export function parseValue(text: string, asText: boolean, note: (line: string) =
   try {
     value = JSON.parse(text);
   } catch {
-    if (MEANT_AS_JSON.test(text)) throw usageError(`the value is not valid JSON (${AS_STRING}): ${text}`);
+    // The text may hold a password.
+    if (MEANT_AS_JSON.test(text))
+      throw usageError(`the value is not valid JSON (${AS_STRING}); check its quotes and commas`);
     return text;
   }
   const fix = typeof value === 'number' ? AS_STRING : 'put it in double quotes, or use --string for the whole value';

@@ -51,6 +51,9 @@ function* entriesOf(file: SourceFile): Generator<TextEntry> {
       if (!NOTHING.test(text.slice(close + 1, end)))
         throw file.error(`the value of ${key} lacks its closing quote, or has text after it`, position);
       pitfall = quotedPitfall(key, text.slice(start, close + 1), text.slice(close + 1, end));
+    } else if (file.hidesValues && /^-----BEGIN (?!.*-----END )/.test(text.slice(start, end))) {
+      // The next line would become a key, which no mask can hide.
+      throw file.error(`the value of ${key} goes on in the next lines; put it in quotes`, position);
     } else pitfall = barePitfall(key, head, text.slice(start, end));
     if (pitfall !== null) file.warn(pitfall, position);
     yield { key, text: valueOf(text.slice(start, end)), position };

@@ -37,7 +37,7 @@ export function readJsonValue(file: SourceFile): unknown {
         if (next in (open.at(-1) ?? root)) throw file.error(`duplicate key ${JSON.stringify(next)}`, offset);
         name = next;
       },
-      onLiteralValue: (value, offset, length, _line, _column, pathOf) => {
+      onLiteralValue: (value, offset, length, ...[, , pathOf]) => {
         if (typeof value === 'number') checkNumber(file, file.text.slice(offset, offset + length), offset);
         file.locate(offset, () => pathOf().map(String));
         add(value);

@@ -71,6 +71,14 @@ function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
     },
     Pair: (_, pair, path) => {
       const { key, value } = pair;
+      // The rest of a secret would become a key, which no mask can hide.
+      if (
+        value === null &&
+        isScalar(key) &&
+        file.hidesValues &&
+        /: +[^\s,{}"']+,$/.test(file.text.slice(Math.max(0, offsetOf(key) - 200), offsetOf(key)))
+      )
+        throw file.error('a comma ends the value before it; put the whole value in quotes', offsetOf(key));
       // An explicit null would be a node, so this is a bare key in braces, such as a template's `{name}`.
       if (value === null && isScalar(key))
         file.warn(

@@ -39,7 +39,7 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
     { stored: shape, call, schema: request.schema },
   );
   const { imported } = parsed;
-  const { target: file, kept } = await run(importTarget(parts, parsed, shape));
+  const { target: file, kept, secrets } = await run(importTarget(parts, parsed, shape));
   const plainAt = (key: string): Uint8Array | null =>
     imported.keys.includes(key) ? valueAt(imported.values, imported.keys.indexOf(key)) : null;
   const overwritten = new Set(request.overwrite === true ? [] : request.overwrite);
@@ -81,10 +81,13 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
     fileWarnings: imported.warnings,
   });
   compared ??= await compareNow();
+  const { changes, notes } = await run(secrets.maskedChanges(result.changes));
+  const edits = compared.edits.map((edit) => ({ ...edit, file: secrets.masked(edit.file) }));
   return {
     ...result,
-    ...warned([], [...(result.notes ?? []), ...notesOf(imported, kept)]),
-    edits: await run(describedEdits(parts, namespace, compared.edits)),
+    changes,
+    ...warned([], [...(result.notes ?? []), ...notes, ...notesOf(imported, kept)]),
+    edits: await run(describedEdits(parts, namespace, edits)),
     keyCount: imported.settingCount,
     adoptionCount: adoptionsOf(parts, namespace, compared).reduce((sum, { keys }) => sum + keys.length, 0),
     syncRevision: compared.bases.syncRevision,
