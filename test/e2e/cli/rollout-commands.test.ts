@@ -61,7 +61,7 @@ it('--wait gives an apply hook its hookTimeoutMs, unless it has a timeout of its
   const live = await config.live('limits', { apply, hookTimeoutMs: 60_000 });
   expect((await latchkey('config set slow/limits/max 2 --wait')).code).toBe(0);
   expect((await latchkey('config set slow/limits/max 3 --wait --instance-timeout 200ms')).code).toBe(11);
-  void live.close();
+  live.close();
 });
 
 it('--check exits with 11 while an instance cannot apply what it stored, and --wait does not say "accepted" of a hidden value', async () => {

@@ -22,7 +22,7 @@ it.each([
     const result = await load(other, true);
     expect([result.warnings, result.notes?.map(({ message }) => message)]).toEqual([[], warnings]);
   }
-  const misspelt = { env: '3#x', properties: '"3"' }[String(format)] ?? '3.0';
+  const misspelt = format === 'env' ? '3#x' : format === 'properties' ? '"3"' : '3.0';
   await expect(load(misspelt, true)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
 });
 
@@ -49,6 +49,6 @@ it.each(['crashes', 'shuts down'])(
     await fleet.pass(500);
     if (end === 'crashes') await fleet.finish(fleet.cluster.expireSession(client));
     else await fleet.finish(client.close());
-      expect((await fleet.finish(planning)).warnings).toEqual([]);
+    expect((await fleet.finish(planning)).warnings).toEqual([]);
   },
 );

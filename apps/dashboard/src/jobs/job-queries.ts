@@ -1,5 +1,7 @@
-import { CRON_CLAIMS, CRON_RECORDS, type QueueDetail } from '@latchkey/contracts';
 import {
+  CRON_CLAIMS,
+  CRON_RECORDS,
+  type QueueDetail,
   readablePrefixes,
   readGroups,
   readJobs,

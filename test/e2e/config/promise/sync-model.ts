@@ -20,7 +20,7 @@ const STEP_COUNT = 25;
 
 /** Values by `namespace/key`. */
 type Settings = ReadonlyMap<string, number>;
-type Job = { readonly ended: Promise<{ code: number; text: string }>; readonly cancel: () => void };
+type Job = { readonly ended: Promise<{ code: number | null; text: string }>; readonly cancel: () => void };
 
 const show = (settings: Settings): string => PATHS.map((path) => `${path}=${settings.get(path) ?? '-'}`).join(' ');
 const viewOf = (settings: Settings, name: string): number | undefined =>
@@ -131,7 +131,7 @@ export class SyncModel {
       .catch((error: unknown) =>
         error instanceof CliError ? { code: error.exitCode, text: error.message } : Promise.reject(error),
       )
-      .finally(() => client.close());
+      .then((outcome) => client.close().then(() => outcome));
     return { ended, cancel: () => stop.abort() };
   }
 

@@ -10,7 +10,7 @@ export const observeReveals = (requests: RequestPort, observer: Observer): Reque
   requestTimeoutMs: requests.requestTimeoutMs,
   submit: (request, options) => requests.submit(request, options),
   call: (request, options) => {
-    const isExport = 'reveal' in request && Boolean(request.reveal);
+    const isExport = 'reveal' in request && request.reveal;
     if (request.op === 'configReveal' || isExport) observer.hasSeenSecrets = true;
     if (isExport) observer.secrets.addUnknown();
     const result = requests.call(request, options);
