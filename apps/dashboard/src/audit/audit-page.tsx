@@ -63,7 +63,9 @@ function Entries(filter: { readonly identity: string; readonly action: string })
               keyOf={({ id }) => id}
               columns={{
                 Time: ({ atMs }) => formatTime(atMs),
-                Identity: ({ identity }) => <span className="wrap">{identity}</span>,
+                Identity: ({ identity, onBehalfOf }) => (
+                  <span className="wrap">{onBehalfOf === undefined ? identity : `${onBehalfOf}, by roll-out`}</span>
+                ),
                 Action: ({ action }) => <Tag tone="plain">{action}</Tag>,
                 Target: ({ target }) => target && <span className="mono wrap">{target}</span>,
                 Detail: ({ detail }) => detail && <span className="wrap">{detail}</span>,

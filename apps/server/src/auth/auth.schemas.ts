@@ -39,5 +39,9 @@ export const AuditEntry = z.object({
   action: z.string(),
   target: z.string(),
   detail: z.string(),
+  onBehalfOf: z
+    .string()
+    .optional()
+    .describe("For the cluster's promotion of a roll-out and its change: the identity that started the roll-out."),
 });
 export const GetAuditLogResponse = z.object({ entries: z.array(AuditEntry), more });

@@ -63,6 +63,8 @@ export type AuditEntry = {
   readonly action: string;
   readonly target: string;
   readonly detail: string;
+  /** For the cluster's promotion of a roll-out and its change: the identity that started the roll-out. */
+  readonly onBehalfOf?: string;
 };
 
 export type AuditFilter = {

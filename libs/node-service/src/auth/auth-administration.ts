@@ -27,6 +27,7 @@ import { WireError, wireError } from '../wire/wire-error.js';
 import type { AccessControl } from './access-control.js';
 import { throwIfDenied } from './denials.js';
 import { principalOf, type Principal } from './principal.js';
+import { rolloutAuthors } from './rollout-authors.js';
 import { storedGrant, wireGrant, wireMapping, wireToken } from './wire-shapes.js';
 
 const TOKEN_BYTES = 32;
@@ -130,18 +131,19 @@ export class AuthAdministration {
     await this.begin(principal, () => checkAuditFilter(filter));
     const { before = Infinity, limit = DEFAULT_AUDIT_LIMIT, action = '' } = filter;
     const identity = bytesOfText(filter.identity ?? '');
-    const matching = this.reader.auth.audit
-      .entries()
-      .filter(
-        (entry) =>
-          entry.id < before && entry.action.startsWith(action) && (identity === '' || entry.identity === identity),
-      );
+    const all = this.reader.auth.audit.entries();
+    const authors = rolloutAuthors(all);
+    const matching = all.filter(
+      (entry) =>
+        entry.id < before && entry.action.startsWith(action) && (identity === '' || entry.identity === identity),
+    );
     const entries = matching.slice(0, limit).map((entry) => ({
       ...entry,
       identity: textOfBytes(entry.identity),
       tokenId: entry.tokenId === '' ? null : entry.tokenId,
       target: textOfBytes(entry.target),
       detail: textOfBytes(entry.detail),
+      ...(authors.has(entry.id) && { onBehalfOf: textOfBytes(authors.get(entry.id) ?? '') }),
     }));
     return { entries, more: matching.length > limit };
   }
