@@ -4,6 +4,7 @@ import { useElementSize } from '@mantine/hooks';
 import { useEffect, useRef, useState, type ReactNode } from 'react';
 import UPlot from 'uplot';
 import { formatCount, formatTime } from '../format.js';
+import { windowed } from './windowed.js';
 
 const HEIGHT_PIXELS = 200;
 const MIN_SPAN_MS = 30_000;
@@ -34,9 +35,10 @@ export function Chart({ samples, series, unit }: Props): ReactNode {
     return () => created.destroy();
   }, [series, unit, isDark, width]);
   useEffect(() => {
+    const points = windowed(samples);
     plot?.setData([
-      samples.map(({ atMs }) => atMs),
-      ...series.map(({ field }) => samples.map((sample) => sample[field])),
+      points.map(({ atMs }) => atMs),
+      ...series.map(({ field }) => points.map((sample) => sample[field])),
     ]);
   }, [plot, samples, series]);
   return (
@@ -83,13 +85,12 @@ function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Om
     ],
     series: [
       { label: 'Time', value: legend(formatTime) },
-      // Points keep a single measurement between two idle intervals visible.
       ...series.map(({ label, color }) => ({
         label,
         stroke: color,
         fill: `${color}14`,
         width: 1.5,
-        points: { show: true, size: 2, fill: color },
+        points: { show: false },
         value: legend(withUnit),
       })),
     ],

@@ -9,6 +9,7 @@ import { Notice, Tag } from '../components/tones.js';
 import { formatBytes, formatCount, formatDuration } from '../format.js';
 import { MAX_HEALTHY_LAG_ENTRIES } from '../shell/freshness.js';
 import { Chart, type Series } from './chart.js';
+import { WINDOW_MS } from './windowed.js';
 
 const THROUGHPUT: readonly Series[] = [
   { field: 'writesPerSecond', label: 'Writes', color: '#5c7cfa' },
@@ -26,7 +27,7 @@ export function ClusterPage(): ReactNode {
   const status = ownMember(cluster.data)?.report?.status;
   const source = activity.data && (
     <Text size="xs" c="dimmed">
-      Measured on {activity.data.nodeId}
+      Measured on {activity.data.nodeId}, over {formatDuration(WINDOW_MS)}
     </Text>
   );
   return (
@@ -122,7 +123,7 @@ function Tile({ label, value, note, children }: TileProps): ReactNode {
   );
 }
 
-function Members({ members, leaderId }: ClusterHealthResult): ReactNode {
+function Members({ members, leaderId, peerScheme }: ClusterHealthResult): ReactNode {
   return (
     <DataTable
       label="Members"
@@ -136,7 +137,9 @@ function Members({ members, leaderId }: ClusterHealthResult): ReactNode {
         Lag: ({ lagEntries: lag }) => (lag === null ? null : `${formatCount(lag)} ${lag === 1 ? 'entry' : 'entries'}`),
         'Disk write': ({ report }) => (report?.disk.writes ? formatDuration(report.disk.meanMs) : null),
         Version: ({ version, reachable }) => version ?? (reachable ? '0.1' : null),
-        'Peer address': ({ peerUrl }) => <span className="mono">{peerUrl}</span>,
+        'Peer address': ({ peerUrl }) => (
+          <span className="mono">{peerScheme ? peerUrl?.replace(/^https?(?=:)/, peerScheme) : peerUrl}</span>
+        ),
       }}
     />
   );

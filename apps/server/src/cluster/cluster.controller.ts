@@ -6,6 +6,7 @@ import { Public } from '../auth/auth.guard.js';
 import { ApiFileRoute, ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
 import { Metrics } from '../metrics/metrics.js';
+import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { StreamedReply } from '../transport/http/route-parameters.js';
 
 /** The health and status of this node and of its cluster. */
@@ -17,6 +18,7 @@ export class ClusterController {
     @Inject(ClusterNode) private readonly node: ClusterNode,
     @Inject(Metrics) private readonly nodeMetrics: Metrics,
     @Inject(ClusterHealth) private readonly clusterHealth: ClusterHealth,
+    @Inject(SETTINGS) private readonly settings: NodeSettings,
   ) {}
 
   @Get('healthz')
@@ -58,7 +60,10 @@ export class ClusterController {
   @Get('v1/cluster')
   @Header('cache-control', 'no-store')
   @ApiRoute({ id: 'getClusterHealth', summary: 'Probe every member', response: 'GetClusterHealthResponse' })
-  cluster(): ReturnType<ClusterHealth['survey']> {
-    return this.clusterHealth.survey();
+  async cluster(): ReturnType<ClusterHealth['survey']> {
+    const health = await this.clusterHealth.survey();
+    const { transport, peerTls } = this.settings;
+    if (transport !== 'socketio' || peerTls?.mode === 'optional') return health;
+    return { ...health, peerScheme: peerTls === null ? 'http' : 'https' };
   }
 }

@@ -82,6 +82,16 @@ export const MemberHealth = Member.extend({
 
 export const GetHealthResponse = z.object({ status: z.literal('ok') });
 export const GetReadinessResponse = z.object({ status: z.literal('ready'), versionSkew: Versions.optional() });
-export const GetClusterHealthResponse = z.object({ nodeId: z.string(), leaderId, members: z.array(MemberHealth) });
+export const GetClusterHealthResponse = z.object({
+  nodeId: z.string(),
+  leaderId,
+  members: z.array(MemberHealth),
+  peerScheme: z
+    .enum(['http', 'https'])
+    .optional()
+    .describe(
+      'How this node dials its peers, whatever their `peerUrl` says. Absent if TLS is optional, or the transport is a plug-in.',
+    ),
+});
 export const TransferLeadershipResponse = z.object({ leaderId: z.string() });
 export const SafeToStopResponse = z.object({ nodeId: z.string(), safe: z.boolean(), reason: z.string() });

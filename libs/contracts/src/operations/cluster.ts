@@ -102,6 +102,8 @@ export type ClusterHealthResult<Status = StatusResult> = {
   readonly nodeId: string;
   readonly leaderId: string | null;
   readonly members: readonly MemberHealth<Status>[];
+  /** How this node dials its peers, whatever their `peerUrl` says. Absent if TLS is optional, or the transport is a plug-in. */
+  readonly peerScheme?: 'http' | 'https';
 };
 
 /** Members and leadership are managed over HTTP only, by the node service's `Administration`. */
