@@ -92,3 +92,12 @@ export type ActivitySample = {
 
 /** `nodeId` took the samples: the leader if it can be asked, otherwise the answering node. */
 export type ActivityResult = { readonly nodeId: string; readonly samples: readonly ActivitySample[] };
+
+/** A key that a file of `config sync` has. */
+export type SyncedKey = {
+  readonly key: string;
+  readonly fileName: string;
+  readonly state: 'synced' | 'edited' | 'deleted';
+  /** The start of the file's value, with masks for secrets. Null if it is the stored one. */
+  readonly filePreview: string | null;
+};

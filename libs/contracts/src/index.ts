@@ -150,6 +150,7 @@ export type {
   SessionSummary,
   SettingSummary,
   SettingTreeEntry,
+  SyncedKey,
 } from './browse.js';
 export { SECRET_MASK, storedSecretBytes, unrevealedChanges } from './secrets.js';
 export { onlyRevision, type Precondition } from './precondition.js';

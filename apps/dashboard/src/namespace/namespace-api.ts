@@ -80,16 +80,18 @@ export const useSchemas = (namespace: string): UseQueryResult<Schemas> =>
 const GRANTED_BY = { read: ['read', 'reveal', 'plan'], plan: ['plan', 'write'], write: ['write'], reveal: ['reveal'] };
 
 /** Decides what the page offers. The node decides what is allowed. */
-export function useMay(permission: keyof typeof GRANTED_BY, namespace: string): boolean {
+export function useMay(permission: keyof typeof GRANTED_BY, ...namespaces: readonly string[]): boolean {
   const { admin = true, grants = [] } = useAuth().data ?? {};
   return (
     admin ||
-    grants.some(
-      (grant) =>
-        grant.permission !== 'admin' &&
-        GRANTED_BY[permission].includes(grant.permission) &&
-        grant.resource === 'config' &&
-        (grant.name.endsWith('*') ? namespace.startsWith(grant.name.slice(0, -1)) : grant.name === namespace),
+    namespaces.every((namespace) =>
+      grants.some(
+        (grant) =>
+          grant.permission !== 'admin' &&
+          GRANTED_BY[permission].includes(grant.permission) &&
+          grant.resource === 'config' &&
+          (grant.name.endsWith('*') ? namespace.startsWith(grant.name.slice(0, -1)) : grant.name === namespace),
+      ),
     )
   );
 }

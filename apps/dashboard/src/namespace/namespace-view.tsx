@@ -8,6 +8,7 @@ import { hrefOf, navigate, useRoute } from '../shell/route.js';
 import { CompareTab } from './compare-tab.js';
 import { DraftBar } from './draft-bar.js';
 import { useDraft } from './drafts.js';
+import { useOrigins } from './file-origin.js';
 import { useMay, useSchemas, useSettings } from './namespace-api.js';
 import { ReadersTab } from './readers-tab.js';
 import { RolloutsTab } from './rollouts-tab.js';
@@ -31,11 +32,13 @@ export function NamespaceView({ namespace, openKey }: Props): ReactNode {
   const tab = TABS.find(({ id }) => id === options.get('tab')) ?? TABS[0];
   const [prefix, setPrefix] = useState('');
   const [refusals, setRefusals] = useState<Workspace['refusals']>(new Map());
+  const settings = useSettings(namespace, prefix);
   const workspace: Workspace = {
     namespace,
     canWrite: useMay('write', namespace),
     canEdit: useMay('plan', namespace),
-    settings: useSettings(namespace, prefix),
+    settings,
+    origins: useOrigins(namespace, openKey ?? prefix, settings.isSuccess),
     schemas: useSchemas(namespace),
     readers: useReaders(namespace),
     rollouts: useRollouts(namespace),

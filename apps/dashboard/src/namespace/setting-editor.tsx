@@ -1,3 +1,4 @@
+import type { SyncedKey } from '@latchkey/contracts';
 import { ActionIcon, Stack, Text } from '@mantine/core';
 import { Trash2, Undo2 } from 'lucide-react';
 import type { ReactNode } from 'react';
@@ -6,6 +7,7 @@ import { parsed, typeOf } from '../config/value-types.js';
 import { ChangeTag, EditWarning, ValuePreview } from './change-list.js';
 import { dropEdits, putEdits } from './drafts.js';
 import { changesNothing, editProblem, isOutdated, shownText, type Edit, type Stored } from './edit.js';
+import { OriginNote, OriginTag } from './file-origin.js';
 import { KeyReaders } from './key-readers.js';
 import type { Entry } from './namespace-api.js';
 import { hintsOf } from './schema-hints.js';
@@ -37,21 +39,13 @@ export function editorOf(workspace: Workspace, key: string, current: Stored, opt
     if (isUndone) dropEdits(namespace, [key]);
     else putEdits(namespace, [{ key, base, input: next, secret: isSecret }]);
   };
+  const origin = workspace.origins.get(key);
   const isEditable = canEdit && input !== null;
   return {
     secret,
     setSecret: (isSecret) => change(input, isSecret),
-    tags: <Tags entry={workspace.settings.data?.entries.get(key)} {...{ edit, current, secret }} />,
-    notes: (
-      <div className="notes">
-        {hints.description !== undefined && (
-          <Text size="xs" c="dimmed" className="wrap" lineClamp={2}>
-            {hints.description}
-          </Text>
-        )}
-        <KeyReaders readers={workspace.readers.data} name={key} />
-      </div>
-    ),
+    tags: <Tags entry={workspace.settings.data?.entries.get(key)} {...{ edit, current, secret, origin }} />,
+    notes: <Notes {...{ workspace, edit, isLarge }} name={key} isSecret={base.secret} />,
     value: (
       <Stack gap={2}>
         {isEditable ? (
@@ -77,6 +71,29 @@ export function editorOf(workspace: Workspace, key: string, current: Stored, opt
   };
 }
 
+type NotesProps = {
+  readonly workspace: Workspace;
+  readonly name: string;
+  readonly edit: Edit | undefined;
+  readonly isSecret: boolean;
+  readonly isLarge: boolean;
+};
+
+function Notes({ workspace, name, edit, isSecret, isLarge }: NotesProps): ReactNode {
+  const { description } = hintsOf(workspace.schemas.data, name);
+  return (
+    <div className="notes">
+      {description !== undefined && (
+        <Text size="xs" c="dimmed" className="wrap" lineClamp={2}>
+          {description}
+        </Text>
+      )}
+      <OriginNote origin={workspace.origins.get(name)} isDrafted={edit !== undefined && !changesNothing(edit)} />
+      <KeyReaders {...{ workspace, name, isSecret }} prefix={isLarge ? name : workspace.prefix} />
+    </div>
+  );
+}
+
 function typeName({ json }: Stored): string | null {
   const value = parsed(json);
   return value === undefined ? null : typeOf(value);
@@ -85,13 +102,15 @@ function typeName({ json }: Stored): string | null {
 type TagsProps = {
   readonly entry: Entry | undefined;
   readonly edit: Edit | undefined;
+  readonly origin: SyncedKey | undefined;
   readonly current: Stored;
   readonly secret: boolean;
 };
 
-function Tags({ entry, edit, current, secret }: TagsProps): ReactNode {
+function Tags({ entry, edit, current, secret, origin }: TagsProps): ReactNode {
   return (
     <>
+      <OriginTag origin={origin} />
       {secret && <Tag tone="warn">secret</Tag>}
       {entry?.raw === true && <Tag tone="warn">raw text</Tag>}
       {typeof entry?.lease === 'string' && <Tag tone="plain">{edit ? 'leaves its lease' : 'on a lease'}</Tag>}

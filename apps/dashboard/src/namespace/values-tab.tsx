@@ -95,10 +95,13 @@ function ValuesTable({ workspace, settings, running, search, isDraftOnly }: Tabl
         .map(({ key }) => key),
     [settings, sought],
   );
-  const added = [...draft.edits.keys()].filter(
+  const deleted = [...workspace.origins.values()].flatMap(({ key, state }) =>
+    state === 'deleted' && !isDraftOnly ? key : [],
+  );
+  const added = [...new Set([...draft.edits.keys(), ...deleted])].filter(
     (key) => !settings.entries.has(key) && key.toLowerCase().includes(sought),
   );
-  // New keys come first, where they are seen.
+  // New keys, and those of a file that were deleted by hand, come first, where they are seen.
   const keys = [...added.sort(), ...(isDraftOnly ? stored.filter((key) => draft.edits.has(key)) : stored)];
   if (keys.length === 0)
     return search === '' && settings.prefix === '' ? (

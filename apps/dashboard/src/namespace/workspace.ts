@@ -1,3 +1,4 @@
+import type { SyncedKey } from '@latchkey/contracts';
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { Readers, Rollouts } from '../rollouts/rollouts-api.js';
 import type { Draft } from './drafts.js';
@@ -15,6 +16,8 @@ export type Workspace = {
   /** These two stay without data on a cluster that is too old. */
   readonly readers: UseQueryResult<Readers>;
   readonly rollouts: UseQueryResult<Rollouts>;
+  /** The keys that come from a file. */
+  readonly origins: ReadonlyMap<string, SyncedKey>;
   readonly draft: Draft;
   /** Why the node refused these edits. Changing an edit replaces it, and so clears its refusal. */
   readonly refusals: ReadonlyMap<Edit, string>;

@@ -8,6 +8,7 @@ import type {
   SessionSummary,
   SettingSummary,
   SettingTreeEntry,
+  SyncedKey,
 } from '@latchkey/contracts';
 import type { NodeService, PageRequest, Principal } from '@latchkey/node-service';
 import { Caller } from '../auth/auth.guard.js';
@@ -20,6 +21,7 @@ import {
   BrowseQueueQuery,
   BrowseSettingQuery,
   BrowseSettingsQuery,
+  BrowseSyncedQuery,
 } from './browse.dto.js';
 
 const pageRequest = ({ search = '', offset = '0', limit = '50' }: BrowseQuery): PageRequest => ({
@@ -92,6 +94,16 @@ export class BrowseController {
     @Caller() principal: Principal,
   ): Promise<{ setting: SettingSummary | null }> {
     return { setting: await this.service.browse.setting(path, principal) };
+  }
+
+  @Get('synced')
+  @ApiRoute({
+    id: 'browseSynced',
+    summary: 'List the keys of a namespace that come from a file: up to 1,000 hand edits, then up to 10,000 others',
+    response: 'BrowseSyncedResponse',
+  })
+  synced(@QueryFields() query: BrowseSyncedQuery, @Caller() principal: Principal): Promise<BrowsePage<SyncedKey>> {
+    return this.service.browse.synced(query.namespace, query.prefix ?? '', principal);
   }
 
   @Get('changes')

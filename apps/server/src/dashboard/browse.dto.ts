@@ -37,3 +37,8 @@ export class BrowseQueueQuery {
   @IsOneOf(['locks', 'elections'], 'must be locks or elections', 'The kind of queue.') space!: WireQueueSpace;
   @IsName('The lock or election.') name!: string;
 }
+
+export class BrowseSyncedQuery {
+  @IsTextLike(/^[^/]+$/, 'must be a name without a slash', 'The namespace.') namespace!: string;
+  @OptionalField() @IsPrefix('Only keys that start with this text.') prefix?: string;
+}

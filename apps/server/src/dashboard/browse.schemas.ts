@@ -74,3 +74,14 @@ export const BrowseSessionsResponse = pageOf(
   z.object({ id: leaseId, instance, identity, ttlMs: z.int(), keyCount: z.int(), keys: z.array(z.string()) }),
 );
 export const GetActivityResponse = z.object({ nodeId: z.string(), samples: z.array(ActivitySample) });
+export const BrowseSyncedResponse = pageOf(
+  z.object({
+    key: z.string(),
+    fileName: z.string(),
+    state: z.enum(['synced', 'edited', 'deleted']),
+    filePreview: z
+      .string()
+      .nullable()
+      .describe("The first 512 bytes of the file's value, with masks for secrets. Null if it is the stored one."),
+  }),
+);

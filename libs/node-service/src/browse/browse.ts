@@ -7,12 +7,15 @@ import {
   type SessionSummary,
   type SettingSummary,
   type SettingTreeEntry,
+  type SyncedKey,
   type WireQueueSpace,
 } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
-import { BEHAVIOURS, key as toKey, queueNeed, singleKey, type Need } from '@latchkey/state-machine';
+import { schedulerOf } from '@latchkey/scheduler';
+import { BEHAVIOURS, key as toKey, prefixRange, queueNeed, singleKey, type Need } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
+import { settingKey } from '../config/config-command.js';
 import type { LockView } from '../locks/lock-view.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
@@ -24,6 +27,7 @@ import { listSessions } from './session-listing.js';
 import { describeSetting, listChanges, listSettingTree, SETTINGS_ROOT } from './setting-listing.js';
 import type { AccessControl } from '../auth/access-control.js';
 import type { Principal } from '../auth/principal.js';
+import { listSynced } from './synced-listing.js';
 import { viewerOf } from './viewer.js';
 
 /** Each may hold a list of all names. */
@@ -82,6 +86,16 @@ export class Browse {
       );
     return this.run(principal, [{ permission: 'read', range: singleKey(toKey(key)) }], (context) =>
       describeSetting(context, toKey(key)),
+    );
+  }
+
+  async synced(namespace: string, prefix: string, principal: Principal): Promise<BrowsePage<SyncedKey>> {
+    if (settingKey(namespace).length > MAX_KEY_BYTES)
+      throw wireError('INVALID_ARGUMENT', 'namespace: is too long for a key', { field: 'namespace' });
+    return this.run(
+      principal,
+      [{ permission: 'read', range: prefixRange(settingKey(namespace)) }],
+      ({ reader, clock }) => schedulerOf(clock).share(listSynced(reader, namespace, prefix)),
     );
   }
 

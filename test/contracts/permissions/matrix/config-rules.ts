@@ -36,6 +36,7 @@ export function configReadRules({ name: namespace, revision }: Scene): readonly 
       binary({ op: 'configSync', namespace, ...SYNCED, dryRun: true }),
       binary({ op: 'configUndo', namespace, revision, dryRun: true }),
       http(`GET ${base}/-/schemas`),
+      http(`GET /v1/browse/synced?namespace=${namespace}`),
       http(`GET /v1/browse/setting?path=${namespace}/x`),
     ),
     rule(

@@ -23,6 +23,7 @@ const DENSE_PATHS = [
   '/v1/layers?namespaces=app',
   '/v1/kv/{config/app/k0}',
   '/v1/browse/setting?path=app/k0',
+  '/v1/browse/synced?namespace=app',
 ];
 const LOCK_PATHS = [
   '/v1/locks',

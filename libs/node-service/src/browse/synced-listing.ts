@@ -1,0 +1,59 @@
+import { keysAbove, settingJson } from '@latchkey/config/jobs';
+import { SecretNames } from '@latchkey/config/rules';
+import { SECRET_MASK, type BrowsePage, type SyncedKey } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
+import { isSecretValue, type StateReader } from '@latchkey/state-machine';
+import { settingKey } from '../config/config-command.js';
+import { withinNamespace } from '../config/schema-findings.js';
+import { basesOf } from '../config/sync/bases.js';
+import { compareThreeWays } from '../config/sync/three-way.js';
+import { currentKeys } from '../kv/pages.js';
+import { previewOf } from './listing.js';
+
+const MAX_EDITED_KEYS = 1_000;
+const MAX_SYNCED_KEYS = 10_000;
+/** A larger value is not parsed, so its parts cannot be masked one by one. */
+const MAX_MASKED_BYTES = 65_536;
+
+/** What a sync of the unchanged file would find: the hand edits first, then the keys that have the file's value. */
+export function* listSynced(reader: StateReader, namespace: string, prefix: string): Steps<BrowsePage<SyncedKey>> {
+  const bases = yield* basesOf(reader, namespace);
+  if (bases.known.size === 0) return { total: 0, items: [] };
+  const [stored, file, secrets] = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>(), new SecretNames()];
+  for (const key of currentKeys(reader, settingKey(namespace))) {
+    const value = reader.get(key)?.value;
+    if (value !== undefined) stored.set(withinNamespace(key), value);
+    if (value !== undefined && isSecretValue(value)) secrets.add(withinNamespace(key));
+    yield;
+  }
+  for (const [key, { value }] of bases.known) {
+    file.set(key, value);
+    yield 1;
+  }
+  const plainAt = (key: string): Uint8Array | null => file.get(key) ?? null;
+  const { edits, equal } = yield* compareThreeWays({ file, plainAt, stored, bases, overwrites: () => false });
+  const fileNameOf = (key: string): string =>
+    bases.known.get([...keysAbove(key), key].findLast((each) => file.has(each)) ?? key)?.fileName ?? '';
+  const edited = edits.filter(({ key, file: value }) => value !== null && key.startsWith(prefix));
+  const synced = equal.filter((key) => key.startsWith(prefix));
+  const items: SyncedKey[] = [];
+  for (const { key, file: value, stored: held } of edited.slice(0, MAX_EDITED_KEYS)) {
+    const filePreview = value && (yield* maskedPreview(secrets, key, value));
+    items.push({ key, fileName: fileNameOf(key), state: held === null ? 'deleted' : 'edited', filePreview });
+    yield;
+  }
+  for (const key of synced.slice(0, MAX_SYNCED_KEYS)) {
+    items.push({ key, fileName: fileNameOf(key), state: 'synced', filePreview: null });
+    yield 1;
+  }
+  return { total: edited.length + synced.length, items };
+}
+
+/** The file may have had, in plain text, what has since become a secret. */
+function* maskedPreview(secrets: SecretNames, key: string, value: Uint8Array): Steps<string> {
+  if (isSecretValue(value)) return SECRET_MASK;
+  if (!secrets.concerns(key)) return previewOf(value);
+  const json = value.length > MAX_MASKED_BYTES ? undefined : settingJson(value);
+  const shown = json === undefined ? SECRET_MASK : yield* secrets.masked(key, json);
+  return shown === SECRET_MASK ? SECRET_MASK : previewOf(Buffer.from(JSON.stringify(shown)));
+}
