@@ -29,7 +29,9 @@ it('keeps a changed and a deleted value through other merges, and says who made 
   team.commit({ 'app.yaml': 'checkout: true\nbeta: 1\nother: 2' });
   const { code, text } = await team.sync('-m', 'x'.repeat(2_000));
   expect([code, await team.stored()]).toEqual([0, { checkout: false, other: 2 }]);
-  expect(text).toMatch(/! checkout stays false, although the file has true; set by oncall-kept at \d{4}.*Z: "incident 7"/);
+  expect(text).toMatch(
+    /! checkout stays false, although the file has true; set by oncall-kept at \d{4}.*Z: "incident 7"/,
+  );
   expect(text).toMatch(/! beta stays absent.*deleted by oncall/);
   expect((await team.plan('--exit-code')).code).toBe(12);
   expect((await team.sync('--overwrite', `${team.app}/beta`)).code).toBe(0);

@@ -1,7 +1,7 @@
+import type { QueueDetail } from '@latchkey/contracts';
 import {
   CRON_CLAIMS,
   CRON_RECORDS,
-  type QueueDetail,
   readablePrefixes,
   readGroups,
   readJobs,
