@@ -160,3 +160,27 @@ it('lets an import name the person whose value it replaces, also with --strict',
   const { code, text } = await team.deploy('import', team.app, file, '--strict');
   expect([code, text]).toEqual([0, expect.stringMatching(/note: .*checkout.*oncall.*incident 7/)]);
 });
+
+it('takes a value in a file without types for the hand edit that it spells', async () => {
+  const team = await teamOf('text');
+  team.commit({ 'app.env': 'DEBUG=true\nPORT=80' });
+  await team.sync();
+  await team.config.set('DEBUG', false);
+  await team.config.set('PORT', 80);
+  team.commit({ 'app.env': 'DEBUG=false\nPORT=80' });
+  expect([(await team.sync()).code, (await team.plan('--exit-code')).code]).toEqual([0, 0]);
+  team.commit({ 'app.env': 'DEBUG=true\nPORT=80' });
+  expect([(await team.sync()).code, await team.stored()]).toEqual([0, { DEBUG: true, PORT: 80 }]);
+});
+
+it('compares the fields of an object that was set by hand, and deletes it on request', async () => {
+  const team = await teamOf('object');
+  team.commit({ 'app.yaml': 'db: {host: a}' });
+  await team.sync();
+  await team.config.set('db', { host: 'b', port: 2 }, { replace: true });
+  team.commit({ 'app.yaml': 'db: {host: a, port: 3}' });
+  expect(await team.sync()).toMatchObject({ code: 10, text: expect.stringContaining('db/port is in conflict') });
+  team.commit({ 'app.yaml': 'db: {host: b, port: 2}' });
+  expect((await team.sync()).code).toBe(0);
+  expect([(await team.sync('--overwrite')).code, await team.stored()]).toEqual([0, { 'db/host': 'b', 'db/port': 2 }]);
+});

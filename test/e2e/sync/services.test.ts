@@ -163,3 +163,28 @@ it("leaves a person's roll-out alone", async () => {
   const rollout = await team.config.rollout([{ key: 'limits/max', value: 7 }], { stages: [1], bakeMs: 3_600_000 });
   expect([(await team.sync()).code, (await rollout.status()).abort]).toEqual([0, null]);
 });
+
+it('keeps a value that a person has pinned to stop its roll-out', async () => {
+  const { team, job } = await rollingOut('stopped');
+  await team.config.set('limits/max', 40, { comment: 'incident 12' });
+  expect((await job.ended).code).toBe(10);
+  expect(await team.sync()).toMatchObject({ code: 10, text: expect.stringContaining('incident 12') });
+  team.commit({ 'app.yaml': 'limits: {max: 40}' });
+  await team.sync();
+  team.commit({ 'app.yaml': 'limits: {max: 50}' });
+  expect([(await team.sync()).code, await team.stored()]).toEqual([0, { 'limits/max': 50 }]);
+});
+
+it.each([
+  ['new-chekout-1', 10],
+  ['new-checkout-2', 0],
+  ['dark-mode', 0],
+])('a flag that is replaced by %s exits with %i', async (name, code) => {
+  const team = await teamOf(`flag${name.length}`);
+  const flags = (key: string) => JSON.stringify({ flags: { [key]: { state: 'ENABLED', variants: { on: true } } } });
+  team.commit({ 'app.flagd.json': flags('new-checkout-1') });
+  await team.sync();
+  await (await team.serve()).client.config(team.app).live('');
+  team.commit({ 'app.flagd.json': flags(name) });
+  expect((await team.sync()).code).toBe(code);
+});

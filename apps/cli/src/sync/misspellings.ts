@@ -41,13 +41,17 @@ export function misspellingsOf(changes: Changes, { effects, verdicts, isUnused }
         overlap(path, removed.path) &&
         namespaces.includes(removed.namespace) &&
         (after === undefined
-          ? unused.has(twin) && verdicts.some(({ name, verdict }) => name === service && verdict !== 'unaffected')
+          ? (unused.has(twin) || isFlag(removed)) &&
+            verdicts.some(({ name, verdict }) => name === service && verdict !== 'unaffected')
           : unused.has(twin) || differingParts(path, before, after).length > 0),
     );
     const service = defaulting?.name ?? falling?.service;
     return service === undefined ? [] : [{ removed, added: twin, service }];
   });
 }
+
+/** A provider keeps every flag, so it cannot tell whether any code asks for the new one. */
+const isFlag = ({ value }: Place): boolean => 'state' in Object(value) && 'variants' in Object(value);
 
 /** Names are alike if the part in which they differ is; or if only that part differs, and the value is the same. */
 function areAlike(one: Place, other: Place): boolean {
@@ -65,6 +69,9 @@ function areAlike(one: Place, other: Place): boolean {
   if (differing.length > 1 || /^\d+$/.test(old + now)) return false;
   const isSameValue = typeof one.value !== 'boolean' && differingParts('', one.value, other.value).length === 0;
   const allowed = Math.max(1, Math.floor(Math.max(old.length, now.length) / 3));
+  // Flags often have the same value, and names such as `test-1` and `test-2`.
+  if (isFlag(one))
+    return old.replaceAll(/\d/g, '') !== now.replaceAll(/\d/g, '') && editDistance(old, now) <= Math.min(2, allowed);
   return isSameValue || old.includes(now) || now.includes(old) || editDistance(old, now) <= allowed;
 }
 

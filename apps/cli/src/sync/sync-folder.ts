@@ -40,7 +40,7 @@ export async function syncFolder(job: SyncJob, following: Following, waiting: Om
   } catch (error) {
     const exitCode = interrupt.exitCode();
     if (exitCode !== null) {
-      output.note(printable(`latchkey: interrupted; ${progressText(plan, written)}`));
+      output.note(printable(`latchkey: interrupted; ${progressText(plan, written, true)}`));
       return output.exitWith(exitCode);
     }
     const report = reportOf(error);

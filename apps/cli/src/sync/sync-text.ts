@@ -115,11 +115,16 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
   ].map((text) => `note: ${text}`);
 }
 
-const overwriteFlag = ([first = '']: readonly string[]): string => `--overwrite ${shellWord(first)}`;
+const overwriteFlag = (keys: readonly string[]): string =>
+  ['--overwrite', ...keys.slice(0, MAX_NAMED_KEYS).map(shellWord)].join(' ');
 
 export function refusalLines({ files, instances, misspellings, emptied }: FolderPlan): readonly string[] {
-  const conflicts = keysIn(files, 'conflict');
+  const secrets = files.flatMap(({ file, edits }) =>
+    edits.flatMap(({ key, state, secret }) => (state === 'conflict' && secret ? `${file.namespace}/${key}` : [])),
+  );
+  const conflicts = keysIn(files, 'conflict').filter((key) => !secrets.includes(key));
   return [
+    ...(secrets.length === 0 ? [] : [`${listed(secrets)}: stored as a secret. Take it out of the file`]),
     ...(conflicts.length === 0
       ? []
       : [

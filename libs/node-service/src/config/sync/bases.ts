@@ -17,7 +17,13 @@ const DROPPED = `${ADOPTED}; dropped:`;
 const HASH_CHARACTERS = 8;
 export const MAX_DROPPED_PER_COMMENT = 64;
 
-export type Base = { readonly value: Uint8Array; readonly revision: number; readonly fileName: string };
+export type Base = {
+  readonly value: Uint8Array;
+  readonly revision: number;
+  readonly fileName: string;
+  /** A person has written the stored value again, as one does to stop a roll-out of another. That is an edit too. */
+  readonly isPinned: boolean;
+};
 
 export type Bases = {
   /** The keys that the file had. */
@@ -54,7 +60,13 @@ export function* basesOf(reader: StateReader, namespace: string): Steps<Bases> {
     if (last === undefined && versions[0]?.isFirst === false) unknown.add(withinNamespace(key));
     if (last !== undefined && last.value !== null) {
       const fileName = textOfBytes(last.comment.slice(MARK.length).replace(/\]( .*)?$/s, ''));
-      known.set(withinNamespace(key), { value: last.value, revision: last.modRevision, fileName });
+      const [previous, current] = [versions.at(-2)?.value, versions.at(-1)?.value];
+      const isPinned =
+        versions.at(-1) !== last &&
+        previous instanceof Uint8Array &&
+        current instanceof Uint8Array &&
+        Buffer.compare(previous, current) === 0;
+      known.set(withinNamespace(key), { value: last.value, revision: last.modRevision, fileName, isPinned });
     }
     yield versions.length;
   }

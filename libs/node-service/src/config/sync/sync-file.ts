@@ -43,10 +43,17 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
   const plainAt = (key: string): Uint8Array | null =>
     imported.keys.includes(key) ? valueAt(imported.values, imported.keys.indexOf(key)) : null;
   const overwritten = new Set(request.overwrite === true ? [] : request.overwrite);
-  const overwrites = (key: string): boolean => request.overwrite === true || overwritten.has(key);
+  const overwrites = (key: string, { isInFile }: { readonly isInFile: boolean }): boolean =>
+    (isInFile && request.overwrite === true) || overwritten.has(key);
+  const isText = request.format === 'env' || request.format === 'properties';
   const compare = async (stored: Snapshot, revision: number): Promise<Compared> => {
     const bases = await run(basesOf(parts.reader, namespace));
-    return { ...(await run(compareThreeWays({ file, plainAt, stored, bases, overwrites }))), stored, bases, revision };
+    return {
+      ...(await run(compareThreeWays({ file, plainAt, stored, bases, overwrites, isText }))),
+      stored,
+      bases,
+      revision,
+    };
   };
   const compareNow = async (): Promise<Compared> => {
     const { revision } = parts.reader;

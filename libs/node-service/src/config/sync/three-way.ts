@@ -16,7 +16,10 @@ type Sides = {
   readonly plainAt: (key: string) => Value;
   readonly stored: Snapshot;
   readonly bases: Bases;
-  readonly overwrites: (key: string) => boolean;
+  /** `isInFile`: the file has this key, or one above or below it. */
+  readonly overwrites: (key: string, place: { readonly isInFile: boolean }) => boolean;
+  /** The file's format has no types, so its `80` equals both the text and the number. */
+  readonly isText?: boolean;
 };
 
 export type Comparison = {
@@ -42,24 +45,52 @@ export function* compareThreeWays(sides: Sides): Steps<Comparison> {
 }
 
 function compareKey(sides: Sides, key: string, comparison: Comparison): void {
-  const stored = sides.stored.get(key) ?? null;
-  const isSecret = stored !== null && isSecretValue(stored);
-  const { file, base } = fileAndBase(sides, key, stored !== null && !isSecret);
+  const own = sides.stored.get(key) ?? null;
+  const isSecret = own !== null && isSecretValue(own);
+  const { file: given, base } = fileAndBase(sides, key, own !== null && !isSecret);
   // A secret belongs to no file: dropping its key, or giving the placeholder, leaves it alone.
-  if (isSecret && (file === null || isSame(file, stored))) return;
+  if (isSecret && (given === null || isSame(given, own))) return;
+  const stored = own ?? (given && fieldSetByHand(sides, key));
+  const file =
+    sides.isText === true && given !== null && stored !== null && textOf(given) === textOf(stored) ? stored : given;
   const isBaseKnown = base !== null || !(sides.bases.unknown.has(key) || (stored === null && sides.bases.isPurged));
-  if (file === null && base === null)
+  const isPinned = sides.bases.known.get(key)?.isPinned === true;
+  const isExtra = file === null && base === null;
+  if (isExtra && !sides.overwrites(key, { isInFile: overlapsFile(sides, key) }))
     return void comparison.edits.push({ key, state: 'extra', file, stored: null, base, isBaseKnown });
   if (isSame(file, stored)) {
+    // The field gets its own key back, which can have a base.
+    if (own !== stored) return void comparison.changes.set(key, file);
     if (file !== null) comparison.equal.push(key);
-    if (!isSame(file, base)) comparison[file === null ? 'dropped' : 'adopted'].push(key);
+    if (isPinned || !isSame(file, base)) comparison[file === null ? 'dropped' : 'adopted'].push(key);
     return;
   }
-  if (isBaseKnown && !isSecret && isSame(stored, base)) return void comparison.changes.set(key, file);
+  if (isBaseKnown && !isSecret && !isPinned && isSame(stored, base)) return void comparison.changes.set(key, file);
   const isFileUnchanged = base !== null && isSame(isSecret ? sides.plainAt(key) : file, base);
-  const state = sides.overwrites(key) ? 'overwritten' : isFileUnchanged ? 'kept' : 'conflict';
+  const state =
+    isExtra || sides.overwrites(key, { isInFile: true }) ? 'overwritten' : isFileUnchanged ? 'kept' : 'conflict';
   comparison.edits.push({ key, state, file, stored, base, isBaseKnown });
   if (state === 'overwritten') comparison.changes.set(key, file);
+}
+
+/** What readers get for a key that is not stored, from an object that a person has set above it. */
+function fieldSetByHand({ stored, file, bases }: Sides, key: string): Value {
+  const above = keysAbove(key).findLast((each) => stored.has(each));
+  if (above === undefined || file.has(above) || bases.known.has(above)) return null;
+  return fieldAt(stored.get(above), key.slice(above.length + 1).split('/'));
+}
+
+const FOLDERS = new WeakMap<Snapshot, ReadonlySet<string>>();
+
+function overlapsFile({ file }: Sides, key: string): boolean {
+  const folders = FOLDERS.get(file) ?? new Set([...file.keys()].flatMap((each) => keysAbove(each)));
+  FOLDERS.set(file, folders);
+  return folders.has(key) || keysAbove(key).some((each) => file.has(each));
+}
+
+function textOf(bytes: Uint8Array): string {
+  const json = settingJson(bytes);
+  return typeof json === 'string' ? json : Buffer.from(bytes).toString();
 }
 
 /** A key that is stored below an object of the file overrides that field, so the field is what the file says of it. */
