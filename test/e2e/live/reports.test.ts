@@ -232,9 +232,12 @@ describe('a reason', () => {
     const quoted = [encodeURIComponent(`${SECRET} & co`), btoa(`user:${SECRET} & co`).slice(8, 20)];
     const health = () =>
       Promise.reject(Object.assign(new Error(`no pool: ${quoted.join(', ')}`), { code: 'ECONNREFUSED' }));
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const { errors } = await fleet.add({ reveal: true, health });
     const { abort } = await fleet.ended(await fleet.roll(2));
-    expect(errors).toMatchObject([{ message: 'health failed: no pool: ********, ********' }]);
+    expect(warn.mock.calls.map(([text]) => text)).toContain('health failed: no pool: ********, ********');
+    warn.mockRestore();
+    expect(errors).toMatchObject([{ message: expect.not.stringContaining('no pool') }]);
     expect(abort?.message).toMatch(/health failed with ECONNREFUSED \(the message is withheld/);
   });
 

@@ -217,3 +217,31 @@ describe('a file that repeats the value of a secret', () => {
     expect([refusal.includes('in quotes'), refusal.includes(PASSWORD)]).toEqual([true, false]);
   });
 });
+
+describe('a program of 0.4.0', () => {
+  it('imports plain values that only resemble a secret', async () => {
+    const config = await namespaceWith({}, { DB_HOST: 'db.internal' });
+    const text = 'DB_HOST=db.internal\nMETRICS_HOST=db.internal\nPEM_HEADER=-----BEGIN CERTIFICATE-----\nPORT=80';
+    await config.import(text, { format: 'env' });
+    await config.import('roles: {admin: all,viewer}', { format: 'yaml' });
+    expect((await config.get('METRICS_HOST'))?.value).toBe('db.internal');
+  });
+
+  it('copies the plain values of diff --with --json', async () => {
+    const from = await namespaceWith({ 'api.key.header': 'X-Api-Key' }, { 'api.key': 'old' });
+    const { namespace } = await namespaceWith({}, {});
+    expect(await printed(['diff', namespace, '--with', from.namespace, '--json'])).toContain('X-Api-Key');
+  });
+
+  it('posts the plan of many deletions as one comment', async () => {
+    const config = await namespaceWith({}, {});
+    await config.apply(
+      Array.from({ length: 1_500 }, (_, index) => ({ key: `tenants/${index}`, value: 'x'.repeat(50) })),
+    );
+    const comment = await printed(
+      ['plan', config.namespace, '-', '--format', 'json', '--prune', '--markdown'],
+      '{"a":1}',
+    );
+    expect([comment.length < 65_536, comment.match(/^- tenants/gm)?.length]).toEqual([true, 1_500]);
+  });
+});

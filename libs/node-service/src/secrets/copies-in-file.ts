@@ -11,6 +11,7 @@ const MIN_CHARACTERS = 4;
 /** Only a value of this length is looked for inside other text. */
 const MIN_PART_CHARACTERS = 8;
 const MAX_SEARCHED_SECRETS = 100;
+const CREDENTIAL = /(password|secret|token)$/;
 const MASK_JSON = jsonBytes(SECRET_MASK);
 
 const lastNameOf = (key: string): string =>
@@ -37,7 +38,10 @@ export class FileSecrets {
 
   /** `defaults/password` with the value of `db/password`. A `db/user` that happens to equal it has readers that expect plain text. */
   isTwin(key: string, value: Uint8Array): boolean {
-    return this.#namesByText.get(Buffer.from(value).toString())?.has(lastNameOf(key)) === true;
+    return (
+      CREDENTIAL.test(lastNameOf(key)) &&
+      this.#namesByText.get(Buffer.from(value).toString())?.has(lastNameOf(key)) === true
+    );
   }
 
   /** Returns the same bytes unless they contain one of the secrets. */

@@ -15,6 +15,7 @@ import { revealOption } from './secret-flags.js';
 
 type DiffFlags = RevealOptions & { readonly from?: number; readonly to?: number; readonly with?: string };
 type Pair = RevealOptions & { readonly namespace: string; readonly other: string; readonly prefix: string };
+type Display = { readonly isRevealed: boolean; readonly isJson: boolean };
 type Comparison = { readonly changes: readonly ConfigDifference[]; readonly notCompared: readonly string[] };
 
 export function addDiffCommand(config: Command, output: Output): void {
@@ -49,20 +50,25 @@ async function diffNamespaces(options: GlobalOptions, pair: Pair, output: Output
   // Two misspelt names must not pass for equal.
   if (own.length + others.length === 0)
     throw new CliError(EXIT_CODE.notFoundOrHeld, `nothing under ${namespace}/${prefix} or ${other}/${prefix}`);
-  const { changes, notCompared } = compare(own, others, reveal === true);
+  const { changes, notCompared } = compare(own, others, { isRevealed: reveal === true, isJson: options.json });
   if (options.json) return output.json({ namespace, with: other, changes, notCompared });
   for (const key of notCompared) output.line(`? ${printable(key)} is a secret in both; --reveal compares them`);
   if (changes.length > 0) output.line(diffText({ changes }, `from ${namespace} to ${other}`));
   else output.line(notCompared.length === 0 ? 'no differences' : 'no other differences');
 }
 
-function compare(own: readonly ConfigEntry[], others: readonly ConfigEntry[], isRevealed: boolean): Comparison {
+function compare(own: readonly ConfigEntry[], others: readonly ConfigEntry[], display: Display): Comparison {
+  const { isRevealed, isJson } = display;
   const byKey = (entries: readonly ConfigEntry[]): ReadonlyMap<string, ConfigEntry> =>
     new Map(entries.map((entry) => [entry.key, entry]));
   const [from, to] = [byKey(own), byKey(others)];
   const secrets = new SecretNames([...own, ...others].flatMap(({ key, secret }) => (secret === true ? key : [])));
-  const shown = (entry: ConfigEntry | undefined): unknown =>
-    entry === undefined || isRevealed ? entry?.value : secrets.maskedAtOnce(entry.key, entry.value);
+  const shown = (entry: ConfigEntry | undefined): unknown => {
+    if (entry === undefined || isRevealed) return entry?.value;
+    const masked = secrets.maskedAtOnce(entry.key, entry.value);
+    // Scripts copy values from the JSON, so a key that only lies below a secret, as `api.key.header`, stays readable.
+    return isJson && typeof masked === 'string' && secrets.spelledLike(entry.key).length === 0 ? entry.value : masked;
+  };
   const changes: ConfigDifference[] = [];
   const notCompared: string[] = [];
   for (const key of [...new Set([...from.keys(), ...to.keys()])].sort()) {
@@ -70,8 +76,10 @@ function compare(own: readonly ConfigEntry[], others: readonly ConfigEntry[], is
     if (!isRevealed && before?.secret === true && after?.secret === true) notCompared.push(key);
     else if (before?.secret !== after?.secret || !isDeepStrictEqual(before?.value, after?.value)) {
       const type = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed';
-      const secret = before?.secret ?? after?.secret;
-      changes.push({ key, type, before: shown(before), after: shown(after), ...(secret === true ? { secret } : {}) });
+      const values = { before: shown(before), after: shown(after) };
+      const isMasked = values.before !== before?.value || values.after !== after?.value;
+      const secret = isMasked || (before?.secret ?? after?.secret);
+      changes.push({ key, type, ...values, ...(secret === true ? { secret } : {}) });
     }
   }
   return { changes, notCompared };

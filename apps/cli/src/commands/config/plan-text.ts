@@ -8,10 +8,9 @@ import { summaryOf } from './diff-text.js';
 
 /** A comment on GitHub holds 65,536 characters. */
 const MAX_BLOCK_LINES = 100;
-const MAX_BLOCK_CHARACTERS = 30_000;
+const MAX_DIFF_CHARACTERS = 40_000;
+const MAX_TEXT_CHARACTERS = 8_000;
 const MAX_LINE_CHARACTERS = 300;
-/** Room for a key. Vital lines are cut to this before the comment may exceed its size. */
-const MIN_LINE_CHARACTERS = 80;
 const LAST_LINES = 10;
 const MAX_EFFECT_LINES = 50;
 
@@ -102,7 +101,11 @@ function effectLines({ effects, hiddenLayers }: Effects, name: string | undefine
   const lines = Array.from(own, ([text, effect]) => ({ text: `  ${text}`, isVital: isFallback(effect) }));
   const hidden = new Set(hiddenLayers.flatMap(({ service, namespaces }) => (service === name ? namespaces : [])));
   const hint = printable(`  to see its values, the token needs "read config" on ${[...hidden].join(', ')}`);
-  return [...shortened(lines, MAX_EFFECT_LINES), ...(hidden.size === 0 ? [] : [{ text: hint }])];
+  // The diff has every deletion, so a comment need not repeat them for each service.
+  return [
+    ...shortened(lines, MAX_EFFECT_LINES).map(({ text }) => ({ text })),
+    ...(hidden.size === 0 ? [] : [{ text: hint }]),
+  ];
 }
 
 function groupLines(
@@ -143,8 +146,19 @@ export function heading(namespace: string, outcome: string): string {
 
 export function block(language: string, lines: readonly Line[]): string {
   const kept = shortened(lines, MAX_BLOCK_LINES);
-  const limit = Math.max(MIN_LINE_CHARACTERS, Math.min(MAX_LINE_CHARACTERS, MAX_BLOCK_CHARACTERS / kept.length));
-  const text = kept.map((line) => (line.text.length > limit ? `${line.text.slice(0, limit)}…` : line.text)).join('\n');
+  const maxLength = language === 'diff' ? MAX_DIFF_CHARACTERS : MAX_TEXT_CHARACTERS;
+  const whole = kept.map(({ text }) =>
+    text.length > MAX_LINE_CHARACTERS ? `${text.slice(0, MAX_LINE_CHARACTERS)}…` : text,
+  );
+  // A deletion gives up its old value before any line is left out.
+  const short = whole.join('\n').length > maxLength ? whole.map((line) => line.replace(/^(- .*?) = .*/, '$1')) : whole;
+  let room = maxLength;
+  const fitting = short.filter((line) => (room -= line.length + 1) >= 0);
+  const cutCount = short.length - fitting.length;
+  const text = [
+    ...fitting,
+    ...(cutCount > 0 ? [`… ${cutCount} more lines do not fit; run it without --markdown`] : []),
+  ].join('\n');
   const fence = fenceFor(text, 3);
   return `${fence}${language}\n${text}\n${fence}`;
 }

@@ -6,8 +6,8 @@ export type PlanFormat = { readonly json: boolean; readonly markdown?: boolean; 
 
 /** Prints a plan, also one that is not accepted, and sets the exit code. */
 export function showPlan(plan: ShownPlan, namespace: string, format: PlanFormat, output: Output): void {
-  const { revision, accepted, changes, warnings, notes, instances, effects, hiddenLayers } = plan;
-  if (format.json) output.json({ revision, accepted, changes, warnings, notes, instances, effects, hiddenLayers });
+  const { revision, accepted, changes, warnings, notes, instances } = plan;
+  if (format.json) output.json({ revision, accepted, changes, warnings, notes, instances });
   else output.line(format.markdown === true ? planMarkdown(plan, namespace) : planText(plan, namespace));
   if (!accepted) {
     const hasFailed = instances.some(({ verdict }) => verdict === 'rejected' || verdict === 'silent');

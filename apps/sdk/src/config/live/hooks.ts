@@ -1,7 +1,8 @@
-import { MAX_REASON_BYTES } from '@latchkey/contracts';
+import { MAX_REASON_BYTES, SECRET_MASK } from '@latchkey/contracts';
 import { inBackground } from '../../background.js';
 import { brandError } from '../../errors/error-brand.js';
 import { detached } from '../../locks/call-chain.js';
+import { warnOnce } from '../../option-warnings.js';
 import type { Candidate, Findings } from '../readers/reader.js';
 import type { ConfigState } from './config-feed.js';
 import { findingsOf } from './findings.js';
@@ -16,16 +17,12 @@ import type { Outcome } from './value-paths.js';
 export const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
 const WITHHELD = "(the message is withheld, because it may quote a secret; see the instance's log)";
 const RULES_ONLY = "(the validator's own message is withheld, because it may quote a secret)";
-const NOT_MASKED = '(the message is withheld, because it may quote a secret)';
 /** Results and codes that consist of our own words, or the system's. */
 const PLAIN_RESULT = /^(false|null|no value|an error|ok: false|(the status )?[345]\d\d|the exit code \d{1,3})$/;
 const SYSTEM_CODE =
   /^E(CONN(REFUSED|RESET|ABORTED)|TIMEDOUT|NOTFOUND|HOSTUNREACH|PIPE|NOENT|ACCES|NOSPC|MFILE|ADDRINUSE)$/;
 /** After this long, the search for findings lets the application run. */
 const MAX_BUSY_MS = 10;
-
-/** What other callers may be told of a hook's error, where that is less than its message. */
-const SHARED_TEXTS = new WeakMap<object, string>();
 
 type Validated<Value> = {
   readonly candidate: Candidate;
@@ -34,7 +31,7 @@ type Validated<Value> = {
   readonly output: Value;
 };
 
-/** An `apply` or `health` hook failed, or took too long. `cause` is what it threw. In the message, revealed secrets are masked. */
+/** An `apply` or `health` hook failed, or took too long. `cause` is what it threw. The message contains no secret. */
 export class HookError extends Error {
   override readonly name = 'HookError';
 }
@@ -138,7 +135,7 @@ export class Hooks<Value extends object> {
 
   /** One line within the limit of a report. */
   reasonOf(error: unknown): string {
-    if (error instanceof HookError) return asReason(SHARED_TEXTS.get(error) ?? error.message);
+    if (error instanceof HookError) return asReason(error.message);
     if (!this.parts.readers.hasSeenSecrets) return asReason(messageOf(error));
     const rules = safeTextOf(error);
     return asReason(rules === undefined ? `validate failed ${WITHHELD}` : `${rules} ${RULES_ONLY}`);
@@ -150,10 +147,10 @@ export class Hooks<Value extends object> {
   ): HookError {
     const { hasSeenSecrets, secrets } = this.parts.readers;
     if (!hasSeenSecrets) return new HookError(start + text, options);
+    // Programs may pass an error's message on, so the text goes only to the process's own log.
     const masked = secrets.masked(text);
-    const error = new HookError(masked === null ? `${shared} ${NOT_MASKED}` : start + masked, options);
-    SHARED_TEXTS.set(error, `${shared} ${WITHHELD}`);
-    return error;
+    if (masked !== null) warnOnce('LATCHKEY_HOOK_FAILED', asReason(start + masked));
+    return new HookError(`${shared} ${WITHHELD}`, { cause: new Error(start + (masked ?? SECRET_MASK)), ...options });
   }
 
   async #validateInput(input: unknown, secretPaths: readonly string[]): Promise<Value> {

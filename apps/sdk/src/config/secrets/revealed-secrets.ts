@@ -1,8 +1,10 @@
+import querystring from 'node:querystring';
 import { SECRET_MASK } from '@latchkey/contracts';
 
 /** A parser's error may quote only the start of a value. */
 const FRAGMENT_CHARACTERS = 6;
 const MAX_KEPT_CHARACTERS = 512 * 1024;
+const BASE64 = /^[\w+/-]{12,}=*$/;
 const MAX_TEXT_CHARACTERS = 2_000;
 
 /**
@@ -29,7 +31,11 @@ export class RevealedSecrets {
     const shifted = [0, 1, 2].map((start) => bytes.subarray(start, bytes.length - ((bytes.length - start) % 3)));
     const encoded = shifted.flatMap((each) => [each.toString('base64'), each.toString('base64url')]);
     const escaped = [JSON.stringify(text).slice(1, -1), encodeURIComponent(bytes.toString()), bytes.toString('hex')];
-    for (const spelling of [text, ...escaped, ...encoded].map((each) => each.toLowerCase())) {
+    const decoded = [
+      querystring.unescape(text),
+      ...(BASE64.test(text) ? [Buffer.from(text, 'base64').toString()] : []),
+    ];
+    for (const spelling of [text, ...decoded, ...escaped, ...encoded].map((each) => each.toLowerCase())) {
       if (spelling !== '' && !this.#spellings.has(spelling)) this.#characterCount += spelling.length;
       if (spelling !== '') this.#spellings.add(spelling);
     }

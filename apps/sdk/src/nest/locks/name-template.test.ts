@@ -19,7 +19,7 @@ it.each<[string, string, unknown, string]>([
   [':id', "user, { 'order-id': id }", { 'order-id': 7 }, '7 warns of :1.order-id'],
   [':key', 'user, { "a,b:(c": key = 1 }', { 'a,b:(c': 7 }, '7'],
   [':order.id', "user, { 'order': { id } }", { order: { id: 7 } }, '7'],
-  [':ids.0', 'user, ...ids', 7, '7 warns of :1'],
+  [':ids.0', 'user, ...ids', 7, 'other warns of :0.ids.0'],
   [':orders.0.id', 'user, ...orders', { id: 7 }, '7'],
   [':rest.id', 'user, { note, ...rest }', { id: 7 }, '7'],
   [':more.0', 'user, [first, ...more]', [1, 7], '7'],

@@ -125,7 +125,10 @@ function finderFor(
     if (chosen === undefined && renamed !== undefined && args[renamed.index] !== undefined)
       return orPlain(doubtIf(true, renamed, DOUBTS.renamed));
     if (chosen === undefined)
-      return inRest(bindings, name, keys, args) ?? doubtIf(hasRival(name, args), first, DOUBTS.rival);
+      return (
+        (hasValue(first) ? undefined : inRest(bindings, name, keys, args)) ??
+        doubtIf(hasRival(name, args), first, DOUBTS.rival)
+      );
     // Another variable has the name, or may have had it.
     const other = chosen === named ? undefined : (named ?? renamed ?? (isGenerated ? bindings[1] : undefined));
     if (other !== undefined || (property !== undefined && property.index !== chosen.index))

@@ -51,7 +51,10 @@ function* entriesOf(file: SourceFile): Generator<TextEntry> {
       if (!NOTHING.test(text.slice(close + 1, end)))
         throw file.error(`the value of ${key} lacks its closing quote, or has text after it`, position);
       pitfall = quotedPitfall(key, text.slice(start, close + 1), text.slice(close + 1, end));
-    } else if (file.hidesValues && /^-----BEGIN (?!.*-----END )/.test(text.slice(start, end))) {
+    } else if (
+      file.hidesValues &&
+      /^-----BEGIN .*\n[A-Za-z\d+/]+=+(\n|$)/.test(text.slice(start, endOfLine(end + 1)))
+    ) {
       // The next line would become a key, which no mask can hide.
       throw file.error(`the value of ${key} goes on in the next lines; put it in quotes`, position);
     } else pitfall = barePitfall(key, head, text.slice(start, end));

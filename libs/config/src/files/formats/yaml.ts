@@ -76,7 +76,9 @@ function checkNodes(file: SourceFile, root: Node, isYaml11: boolean): void {
         value === null &&
         isScalar(key) &&
         file.hidesValues &&
-        /: +[^\s,{}"']+,$/.test(file.text.slice(Math.max(0, offsetOf(key) - 200), offsetOf(key)))
+        /(password|secret|token|key)["']?: +[^\s,{}"']+,$/i.test(
+          file.text.slice(Math.max(0, offsetOf(key) - 200), offsetOf(key)),
+        )
       )
         throw file.error('a comma ends the value before it; put the whole value in quotes', offsetOf(key));
       // An explicit null would be a node, so this is a bare key in braces, such as a template's `{name}`.
