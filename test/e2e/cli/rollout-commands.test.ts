@@ -93,7 +93,7 @@ it('config plan keeps text from files and instances inside its code blocks', asy
   const { code, stdout } = await latchkey(`config plan planned ${file} --markdown`);
   expect(code).toBe(10);
   expect(stdout).toMatch(
-    /^### Plan for `planned`: not accepted\n\n````diff\n.*\n.*@team"\n.*\n````\n\n```text\napp-a.*rejected\n.*positive/,
+    /^### Plan for `planned`: not accepted\n\n````diff\n.*\n.*@team"\n.*\n````\n\n````text\napp-a.*rejected\n.*positive.*\n(?:[^`].*\n)+````\n$/,
   );
   expect(stdout).not.toContain(CONTROLS);
   expect(await json('config set planned/limits/max 1 --dry-run --check')).toMatchObject({
