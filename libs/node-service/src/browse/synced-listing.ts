@@ -1,5 +1,4 @@
-import { keysAbove, settingJson } from '@latchkey/config/jobs';
-import { SecretNames } from '@latchkey/config/rules';
+import { keysAbove, SecretNames, settingJson } from '@latchkey/config/jobs';
 import { SECRET_MASK, type BrowsePage, type SyncedKey } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, type StateReader } from '@latchkey/state-machine';
