@@ -62,19 +62,12 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
   if (request.adopt === true) await adopt(parts, request, call, await compareNow());
 
   let compared: Compared | undefined;
-  const wanted = request.onlyKeys === undefined ? null : new Set(request.onlyKeys);
   const targetOf = async (stored: Snapshot): Promise<Snapshot> => {
     compared = await compare(stored, parts.reader.revision);
     const isOutdated = ifSyncRevision !== undefined && ifSyncRevision !== compared.bases.syncRevision;
     if (isOutdated || (request.dryRun !== true && compared.edits.some(({ state }) => state === 'conflict')))
       return stored;
-    const target = new Map(stored);
-    for (const [key, value] of compared.changes) {
-      if (wanted?.has(key) === false) continue;
-      if (value === null) target.delete(key);
-      else target.set(key, value);
-    }
-    return target;
+    return withChanges(stored, compared, request);
   };
   const result = await applyPlan(parts, {
     request: { ...request, comment: syncComment(fileName, request.comment), ...(request.adopt && { dryRun: true }) },
@@ -100,6 +93,17 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
     syncRevision: compared.bases.syncRevision,
     running: runningRollout(parts, namespace, compared),
   };
+}
+
+function withChanges(stored: Snapshot, { changes }: Compared, { onlyKeys }: Request): Snapshot {
+  const wanted = onlyKeys === undefined ? null : new Set(onlyKeys);
+  const target = new Map(stored);
+  for (const [key, value] of changes) {
+    if (wanted?.has(key) === false) continue;
+    if (value === null) target.delete(key);
+    else target.set(key, value);
+  }
+  return target;
 }
 
 type Adoption = { readonly keys: readonly string[]; readonly dropped: readonly string[] };
