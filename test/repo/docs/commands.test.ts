@@ -21,7 +21,7 @@ function problemOf(line: string): string | null {
         .findLast(({ long, short }) => [long, short].includes(name));
       if (option === undefined) return `unknown option ${name}`;
       if (option.required && name === word) words.shift();
-      while (option.variadic && name === word && words[0]?.startsWith('-') === false) words.shift();
+      if (option.variadic && name === word) while (words[0]?.startsWith('-') === false) words.shift();
     } else if (command.commands.length > 0 && name !== '--help') {
       const child = command.commands.find((each) => each.name() === word);
       if (child === undefined) return `unknown command ${word}`;
