@@ -28,13 +28,21 @@ const OUTCOMES: Readonly<Record<keyof RolloutCounts, true>> = {
 };
 
 describe('simulated roll-outs under faults of nodes and instances', () => {
-  it('keep every invariant, and reach promotions, plans, every cause of an abort and changes of leader', async () => {
+  const runs = new Map<number, ReturnType<typeof simulate>>();
+  function runOf(seed: number) {
+    const run = runs.get(seed) ?? simulate({ seed, seconds: 20, profile: 'fleet' });
+    runs.set(seed, run);
+    return run;
+  }
+
+  it.each(SEEDS)('keep every invariant, seed %i', async (seed) => {
+    const result = await runOf(seed);
+    if (result.violation !== null) expect.fail(reportOf(result));
+  });
+
+  it('reach promotions, plans, every cause of an abort and changes of leader', async () => {
     const missing = new Set(Object.keys(OUTCOMES));
-    for (const seed of SEEDS) {
-      const result = await simulate({ seed, seconds: 20, profile: 'fleet' });
-      if (result.violation !== null) expect.fail(reportOf(result));
-      for (const outcome of Object.keys(result.rollouts)) missing.delete(outcome);
-    }
+    for (const seed of SEEDS) for (const outcome of Object.keys((await runOf(seed)).rollouts)) missing.delete(outcome);
     expect([...missing]).toEqual([]);
   });
 });
