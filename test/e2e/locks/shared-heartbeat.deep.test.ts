@@ -5,7 +5,7 @@ import { ServerCluster } from '../../support/server-cluster.js';
 
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
 /** Longer than the default TTL. A shorter session would start the thread in `connect`. */
-const STALL_MS = 11_000;
+const STALL_MS = 13_000;
 
 const PROGRAM = `
   import { connect } from '${BUILT_SDK}';
@@ -47,7 +47,8 @@ it('one late thread keeps locks in two clusters through a stall right after acqu
     ['--input-type=module', '-e', PROGRAM, options],
     { timeout: 60_000 },
   );
-  expect(stderr).toBe('');
+  // The two clients that hold locks share one warning.
+  expect(stderr).toMatch(/^\(node:\d+\) \[LATCHKEY_STALLED\] [^\n]*\n$/);
   expect(JSON.parse(stdout)).toEqual({
     threadsOfReaders: 0,
     threadsOfHolders: 1,

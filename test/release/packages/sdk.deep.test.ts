@@ -17,7 +17,7 @@ export async function scenario(name: string): Promise<object> {
   try {
     await holder.config(name).set('limits', { max: [100] });
     const lock = await holder.lock(name).acquire();
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4_000);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5_000);
     lock.assertHeld();
     const refusal = await other.lock(name).acquire({ waitMs: 1 }).catch((error: unknown) => error);
     const limits = (await other.config(name).get('limits'))?.value;

@@ -42,6 +42,8 @@ type Client = {
 const clients = new Map<number, Client>();
 /** How long the last ping has been waiting for the main thread. Null if it has responded. */
 let stalledMs: number | null = null;
+/** The warnings about the current stall. Clients with the same options word theirs alike, and one line is enough. */
+const printed = new Set<string>();
 
 function open(clientId: number, { endpoints, clientName, credentials }: HeartbeatTarget): void {
   const sentAt = new Map<string, BigInt64Array>();
@@ -62,9 +64,7 @@ function open(clientId: number, { endpoints, clientName, credentials }: Heartbea
     gone,
   });
   const stalls = new StallGuard({
-    // `process.stderr` goes through the main thread, and a synchronous write to a full pipe would stop the renewals.
-    print: (line) =>
-      write(STANDARD_ERROR, `(node:${process.pid}) [LATCHKEY_STALLED] LatchkeyWarning: ${line}\n`, () => undefined),
+    print: printOnce,
     register: (lease, instance) => renewer.announce({ op: 'instanceRegister', lease, instance }),
     stopRenewals: (reason) => {
       for (const leaseId of sentAt.keys()) {
@@ -75,6 +75,13 @@ function open(clientId: number, { endpoints, clientName, credentials }: Heartbea
   });
   clients.set(clientId, { renewer, sentAt, stalls });
   renewer.start();
+}
+
+function printOnce(line: string): void {
+  if (printed.has(line)) return;
+  printed.add(line);
+  // `process.stderr` goes through the main thread, and a synchronous write to a full pipe would stop the renewals.
+  write(STANDARD_ERROR, `(node:${process.pid}) [LATCHKEY_STALLED] LatchkeyWarning: ${line}\n`, () => undefined);
 }
 
 /** Counts intervals instead of reading the clock, so a pause of the whole process is not taken for a stall. */
@@ -90,6 +97,7 @@ function checkMainThread(): void {
 function handle(message: ToHeartbeatWorker): void {
   if (message === 'pong') {
     stalledMs = null;
+    printed.clear();
     return clients.forEach(({ stalls }) => stalls.resumed());
   }
   if (message.type === 'open') return open(message.clientId, message.target);
