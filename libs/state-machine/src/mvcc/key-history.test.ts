@@ -1,5 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { collectWholeHeap } from '../../../../test/support/heap.js';
 import { key, revision } from '../ids.js';
 import { KeyHistory, isTombstone, type KeyVersion } from './key-history.js';
 import { StoredRecord } from './stored-record.js';
@@ -77,6 +79,16 @@ describe('history of a key', () => {
       }),
       { seed: SEED, numRuns: HISTORIES },
     );
+  });
+
+  it('lets a dropped version be collected while most of the history remains', async () => {
+    const history = new KeyHistory([1, 2, 3, 4, 5, 6, 7].map(record));
+    const dropped = history.dropBefore(revision(3), Infinity).map((version) => new WeakRef(version));
+    // A new WeakRef keeps its target until the end of the turn.
+    await setImmediate();
+    collectWholeHeap();
+    expect(dropped.map((version) => version.deref())).toEqual([undefined, undefined]);
+    expect(history.length).toBe(5);
   });
 
   it('drops versions in bounded batches, and never leaves a tombstone as the oldest version', () => {

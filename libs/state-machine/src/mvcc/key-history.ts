@@ -1,6 +1,6 @@
 import { at } from '../at.js';
 import type { ColdRecord } from './cold-record.js';
-import type { Key, Revision } from '../ids.js';
+import { key, revision as revisionOf, type Key, type Revision } from '../ids.js';
 import type { StoredRecord } from './stored-record.js';
 
 /** A deletion, as a version of its key. */
@@ -16,6 +16,8 @@ type Tombstone = {
 export type KeyVersion = StoredRecord | ColdRecord | Tombstone;
 
 const NOTHING: readonly KeyVersion[] = [];
+/** Fills the slot of a dropped version, whose value may keep a whole log entry in memory. Never read. */
+const RELEASED: Tombstone = { key: key('-'), content: null, modRevision: revisionOf(0), updatedAtMs: 0 };
 
 export const isTombstone = (version: KeyVersion): version is Tombstone => version.content === null;
 
@@ -79,6 +81,7 @@ export class KeyHistory {
     let end = Math.min(firstVisible, this.#dropped + limit);
     if (end < firstVisible && isTombstone(at(this.#versions, end))) end += 1;
     const dropped = this.#versions.slice(this.#dropped, end);
+    this.#versions.fill(RELEASED, this.#dropped, end);
     this.#dropped = end;
     if (this.#dropped * 2 < this.#versions.length) return dropped;
     this.#versions = this.#versions.slice(this.#dropped);
