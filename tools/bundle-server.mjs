@@ -66,6 +66,9 @@ export async function bundleServer(root) {
     dir: folder,
     format: 'esm',
     sourcemap: true,
+    // A node keeps its maps and its code in memory. V8 takes two bytes for each character of a file that is not all Latin-1.
+    sourcemapExcludeSources: true,
+    charset: 'ascii',
     comments: { jsdoc: false },
     chunkFileNames: 'chunks/[name]-[hash].js',
   });
