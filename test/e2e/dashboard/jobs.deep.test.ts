@@ -24,7 +24,7 @@ it("shows groups, their failing partitions and cron jobs, and groups a group's l
   await a.kv.put('cron/yearly', '2020-01-01T00:00:00.000Z');
   await a.cron('yearly', '@yearly', () => undefined);
   await a.lock('partitions/unrelated/1').acquire();
-  await ui.expectRows('Partition groups', [/^feeds \| 2 \| 1 failing 3 running$/]);
+  await ui.expectRows('Partition groups', [/^feeds \| 2 \| (2 orders on \S+, pid \d+ ){2}\| 1 failing 3 running$/]);
   await ui.expectRows('Cron jobs', [
     /^invoices .*Never.* 1 replica$/,
     /^report .*failed Error: no paper \| orders/,

@@ -11,11 +11,13 @@ import { useRoute } from '../shell/route.js';
 import { CronPanel } from './cron-panel.js';
 import { GroupPanel } from './group-panel.js';
 import { useGroups } from './job-queries.js';
+import { Shares } from './shares.js';
 import { StateTag } from './state-tag.js';
 
 const COLUMNS: Readonly<Record<string, (group: GroupStatus) => ReactNode>> = {
   Group: ({ name }) => <NameLink page="jobs" name={name} />,
   Members: ({ members }) => members.length,
+  Shares: (group) => <Shares group={group} />,
   Partitions: ({ counts, problems }) => (
     <Group gap={6}>
       {Object.entries(counts).map(([state, count]) => (
