@@ -1,7 +1,11 @@
 const COUNT = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
+const FRACTION = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
 export const formatCount = (count: number): string => COUNT.format(count);
+
+/** One write in 30 s is 0.033 a second, not 0. */
+export const formatMeasure = (value: number): string => (value < 1 ? FRACTION : COUNT).format(value);
 
 export const counted = (count: number, noun: string): string =>
   `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;

@@ -88,6 +88,9 @@ export type ActivitySample = {
   readonly commitMeanMs: number | null;
   readonly commitMaxMs: number | null;
   readonly diskMeanMs: number | null;
+  /** How many measurements each mean has. A leader before 0.5.0 omits them. */
+  readonly commitCount?: number;
+  readonly diskCount?: number;
 };
 
 /** `nodeId` took the samples: the leader if it can be asked, otherwise the answering node. */

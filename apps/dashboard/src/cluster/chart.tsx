@@ -3,7 +3,7 @@ import { useComputedColorScheme } from '@mantine/core';
 import { useElementSize } from '@mantine/hooks';
 import { useEffect, useRef, useState, type ReactNode } from 'react';
 import UPlot from 'uplot';
-import { formatCount, formatTime } from '../format.js';
+import { formatMeasure, formatTime } from '../format.js';
 import { windowed } from './windowed.js';
 
 const HEIGHT_PIXELS = 200;
@@ -38,7 +38,7 @@ export function Chart({ samples, series, unit }: Props): ReactNode {
     const points = windowed(samples);
     plot?.setData([
       points.map(({ atMs }) => atMs),
-      ...series.map(({ field }) => points.map((sample) => sample[field])),
+      ...series.map(({ field }) => points.map((sample) => sample[field] ?? null)),
     ]);
   }, [plot, samples, series]);
   return (
@@ -55,7 +55,7 @@ function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Om
     grid: { stroke: '#8890a426', width: 1 },
     ticks: { show: false },
   };
-  const withUnit = (value: number): string => formatCount(value) + unit;
+  const withUnit = (value: number): string => formatMeasure(value) + unit;
   const legend =
     (format: (value: number) => string): UPlot.Series.Value =>
     (plot, _value, row, index) => {
@@ -68,7 +68,7 @@ function optionsOf(series: readonly Series[], unit: string, isDark: boolean): Om
     cursor: { y: false, drag: { x: false } },
     scales: {
       x: { range: (_plot, min, max) => (max === null ? [null, null] : [Math.min(min, max - MIN_SPAN_MS), max]) },
-      y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.1)] },
+      y: { range: (_plot, _min, max) => [0, Math.max(1, max * 1.1)] },
     },
     axes: [
       {

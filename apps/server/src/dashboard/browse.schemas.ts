@@ -56,6 +56,8 @@ export const ActivitySample = z.object({
   commitMeanMs: latencyMs,
   commitMaxMs: latencyMs,
   diskMeanMs: latencyMs,
+  commitCount: z.int().optional().describe('The measurements in `commitMeanMs`.'),
+  diskCount: z.int().optional().describe('The measurements in `diskMeanMs`.'),
 });
 
 export const BrowseLocksResponse = pageOf(QueueSummary);
