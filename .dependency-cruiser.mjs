@@ -244,7 +244,13 @@ export default {
     mayImportOnly(
       'dashboard',
       '^apps/dashboard/',
-      ['apps/dashboard/', 'libs/(contracts|job-status)/', 'apps/server/src/.*\\.schemas\\.ts$', '.*node_modules/'],
+      [
+        'apps/dashboard/',
+        'libs/(contracts|job-status)/',
+        'libs/config/src/rules/',
+        'apps/server/src/.*\\.schemas\\.ts$',
+        '.*node_modules/',
+      ],
       'The dashboard is a client of the HTTP API.',
     ),
     noBuiltIns('dashboard', '^apps/dashboard/'),

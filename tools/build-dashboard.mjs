@@ -8,7 +8,7 @@ import { recordBundledPackages } from './packaging/bundled-packages.mjs';
 export async function buildDashboard() {
   // It imports only types from the rest of the repository.
   const inputs = fingerprint(
-    ['apps/dashboard', 'libs/job-status', 'libs/contracts'],
+    ['apps/dashboard', 'libs/job-status', 'libs/contracts', 'libs/config/src/rules', 'libs/scheduler'],
     ['package-lock.json', 'tools/build-dashboard.mjs', 'tools/packaging/bundled-packages.mjs'],
   );
   await buildIfStale('dist/dashboard', bundle, inputs);
@@ -31,9 +31,12 @@ async function bundle(folder) {
     root: join(ROOT, 'apps/dashboard'),
     base: './',
     resolve: {
-      alias: Object.fromEntries(
-        ['job-status', 'contracts'].map((name) => [`@latchkey/${name}`, join(ROOT, `libs/${name}/src/index.ts`)]),
-      ),
+      alias: {
+        '@latchkey/job-status': join(ROOT, 'libs/job-status/src/index.ts'),
+        '@latchkey/contracts': join(ROOT, 'libs/contracts/src/index.ts'),
+        '@latchkey/config/rules': join(ROOT, 'libs/config/src/rules/index.ts'),
+        '@latchkey/scheduler/steps': join(ROOT, 'libs/scheduler/src/steps/index.ts'),
+      },
     },
     logLevel: 'warn',
     build: {

@@ -103,4 +103,8 @@ export type SyncedKey = {
   readonly state: 'synced' | 'edited' | 'deleted';
   /** The start of the file's value, with masks for secrets. Null if it is the stored one. */
   readonly filePreview: string | null;
+  /** The version of this key that has the file's value. Null if it is the stored one, or a field of another key. */
+  readonly fileRevision: number | null;
+  /** The key's latest change, unless it has the file's value or no history. */
+  readonly handEdit: { readonly author: string; readonly comment: string; readonly updatedAtMs: number } | null;
 };

@@ -65,7 +65,10 @@ export function useNote(comment: string): Note {
 }
 
 /** Deletes the setting if `target` has no value. */
-export function restoreSetting({ path, current, note }: Change, target: Version | undefined): Promise<Written> {
+export function restoreSetting(
+  { path, current, note }: Change,
+  target: Pick<Version, 'type' | 'revision'> | undefined,
+): Promise<Written> {
   const query = { key: keyOf(path) };
   const ifMatch = tagOf(current);
   if (target?.type !== 'set')

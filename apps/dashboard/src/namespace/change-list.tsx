@@ -1,3 +1,4 @@
+import type { SecretNames } from '@latchkey/config/rules';
 import { Checkbox, Group, Stack, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { Paged } from '../components/listing.js';
@@ -7,15 +8,20 @@ import { TypeWarning } from '../config/type-warning.js';
 import { parsed, typeOf } from '../config/value-types.js';
 import { counted } from '../format.js';
 import { editedText, shownText, typeChangesOf, type Edit } from './edit.js';
+import { maskedText } from './secret-copies.js';
 import { FIELD_TYPES, type Input } from './typed-input.js';
 
 const PAGE_SIZE = 10;
 const MAX_PREVIEW_CHARACTERS = 2_000;
 
-type Props = { readonly edits: readonly Edit[]; readonly children?: (edit: Edit) => ReactNode };
+type Props = {
+  readonly edits: readonly Edit[];
+  readonly secrets: SecretNames;
+  readonly children?: (edit: Edit) => ReactNode;
+};
 
 /** Each edit as a diff, followed by what `children` says about it. */
-export function ChangeList({ edits, children }: Props): ReactNode {
+export function ChangeList({ edits, secrets, children }: Props): ReactNode {
   return (
     <Paged items={edits} size={PAGE_SIZE}>
       {(page) =>
@@ -27,7 +33,9 @@ export function ChangeList({ edits, children }: Props): ReactNode {
               </Text>
               <ChangeTag edit={edit} />
             </Group>
-            <Diff
+            <MaskedDiff
+              name={edit.key}
+              secrets={secrets}
               label={`Change of ${edit.key}`}
               before={shownText({ ...edit.base, secret: edit.base.secret || (edit.secret && edit.base.revision > 0) })}
               after={editedText(edit)}
@@ -38,6 +46,22 @@ export function ChangeList({ edits, children }: Props): ReactNode {
         ))
       }
     </Paged>
+  );
+}
+
+type DiffProps = Readonly<Record<'label' | 'name' | 'before' | 'after', string>> & { readonly secrets: SecretNames };
+
+export function MaskedDiff({ label, name, secrets, before, after }: DiffProps): ReactNode {
+  const shown = { before: maskedText(secrets, name, before), after: maskedText(secrets, name, after) };
+  return (
+    <>
+      <Diff label={label} {...shown} />
+      {(shown.before !== before || shown.after !== after) && (
+        <Text size="xs" c="dimmed">
+          Values that are named like a secret are hidden, and so are their changes.
+        </Text>
+      )}
+    </>
   );
 }
 

@@ -1,3 +1,4 @@
+import type { SecretNames } from '@latchkey/config/rules';
 import { Button, Checkbox, Group, Text } from '@mantine/core';
 import { useMemo, useState, type ReactNode } from 'react';
 import { DataTable } from '../components/data-table.js';
@@ -9,12 +10,13 @@ import { textOf } from '../config/settings-api.js';
 import { formatCount } from '../format.js';
 import { navigate, useRoute } from '../shell/route.js';
 import { ValuePreview } from './change-list.js';
-import { compare, type Compared, type Verdict } from './comparison.js';
+import { compare, shownOf, type Compared, type Verdict } from './comparison.js';
 import { dropEdits, putEdits } from './drafts.js';
-import { MASK, type Edit } from './edit.js';
+import type { Edit } from './edit.js';
 import { lookUp, useSettings, type Entry, type Settings } from './namespace-api.js';
 import { NamespaceForm } from './namespace-form.js';
 import { PrefixFilter } from './prefix-filter.js';
+import { namesOf, useSecretKeys } from './secret-copies.js';
 import { inputOf } from './typed-input.js';
 import type { Workspace } from './workspace.js';
 
@@ -49,6 +51,11 @@ type Props = { readonly workspace: Workspace; readonly other: string };
 
 function Comparison({ workspace, other }: Props): ReactNode {
   const theirs = useSettings(other, workspace.prefix);
+  const theirSecretKeys = useSecretKeys(theirs.data);
+  const secrets = useMemo(
+    () => namesOf(workspace.secretKeys, theirSecretKeys),
+    [workspace.secretKeys, theirSecretKeys],
+  );
   return (
     <>
       <PrefixFilter
@@ -56,19 +63,22 @@ function Comparison({ workspace, other }: Props): ReactNode {
         isCut={theirs.data?.more === true || workspace.settings.data?.more === true}
       />
       <Loaded query={workspace.settings}>
-        {(here) => <Loaded query={theirs}>{(there) => <Differences {...{ workspace, other, here, there }} />}</Loaded>}
+        {(here) => (
+          <Loaded query={theirs}>{(there) => <Differences {...{ workspace, other, here, there, secrets }} />}</Loaded>
+        )}
       </Loaded>
     </>
   );
 }
 
-const cell = (entry: Entry | undefined): ReactNode =>
-  entry && <ValuePreview text={entry.secret === true ? MASK : textOf(entry)} />;
+const cell = (entry: Entry | undefined, secrets: SecretNames): ReactNode =>
+  entry && <ValuePreview text={shownOf(entry, secrets)} />;
 
-/** Null for a value that the page does not have exactly. */
-function copyOf({ key, there, verdict }: Compared, here: Settings): Edit | null {
+/** Null for a value that the page does not have exactly, or does not show in full. */
+function copyOf({ key, there, verdict }: Compared, here: Settings, secrets: SecretNames): Edit | null {
   if (there === undefined || there.secret === true || there.raw === true || verdict === 'same' || verdict === 'secret')
     return null;
+  if (shownOf(there, secrets) !== textOf(there)) return null;
   const base = lookUp(here, key);
   return base === undefined ? null : { key, base, input: inputOf(textOf(there)), secret: false };
 }
@@ -90,13 +100,14 @@ function Differences({
   other,
   here,
   there,
-}: Props & Readonly<Record<'here' | 'there', Settings>>): ReactNode {
+  secrets,
+}: Props & Readonly<Record<'here' | 'there', Settings>> & { readonly secrets: SecretNames }): ReactNode {
   const { namespace, canEdit, draft } = workspace;
   const [showsSame, setShowsSame] = useState(false);
   const all = useMemo(() => compare(here, there), [here, there]);
   const unequal = all.filter(({ verdict }) => verdict !== 'same');
   const secretCount = all.filter(({ verdict }) => verdict === 'secret').length;
-  const copies = unequal.flatMap((row) => (draft.edits.has(row.key) ? [] : (copyOf(row, here) ?? [])));
+  const copies = unequal.flatMap((row) => (draft.edits.has(row.key) ? [] : (copyOf(row, here, secrets) ?? [])));
   return (
     <>
       <Group gap="sm">
@@ -133,10 +144,12 @@ function Differences({
                   {key}
                 </Text>
               ),
-              [`Here: ${namespace}`]: (row: Compared) => cell(row.here),
-              [`There: ${other}`]: (row: Compared) => cell(row.there),
+              [`Here: ${namespace}`]: (row: Compared) => cell(row.here, secrets),
+              [`There: ${other}`]: (row: Compared) => cell(row.there, secrets),
               Difference: ({ verdict }) => <Tag tone={VERDICTS[verdict][0]}>{VERDICTS[verdict][1]}</Tag>,
-              ...(canEdit ? { Action: (row: Compared) => copyButton(workspace, row.key, copyOf(row, here)) } : {}),
+              ...(canEdit
+                ? { Action: (row: Compared) => copyButton(workspace, row.key, copyOf(row, here, secrets)) }
+                : {}),
             }}
           />
         )}

@@ -1,5 +1,9 @@
+import type { SecretNames } from '@latchkey/config/rules';
+import { textOf } from '../config/settings-api.js';
 import { isSameValue, typeOf } from '../config/value-types.js';
+import { MASK } from './edit.js';
 import { lookUp, type Entry, type Settings } from './namespace-api.js';
+import { maskedText } from './secret-copies.js';
 
 export type Verdict = 'same' | 'differs' | 'otherType' | 'onlyHere' | 'onlyThere' | 'secret';
 export type Compared = {
@@ -21,6 +25,9 @@ export function compare(ours: Settings, theirs: Settings): readonly Compared[] {
       return { key, here, there, verdict: verdictOf(here, there) };
     });
 }
+
+export const shownOf = (entry: Entry, secrets: SecretNames): string =>
+  entry.secret === true ? MASK : maskedText(secrets, entry.key, textOf(entry));
 
 function verdictOf(here: Entry | undefined, there: Entry | undefined): Verdict {
   if (here === undefined) return 'onlyThere';

@@ -4,6 +4,7 @@ import { parsed, typeChanges, type TypeChange } from '../config/value-types.js';
 import { inputProblem, jsonOf, type Input } from './typed-input.js';
 
 export const MASK = '********';
+export const NEW_SECRET = `${MASK} (new secret)`;
 /** Formatting takes quadratic time. */
 const MAX_FORMATTED_CHARACTERS = 20_000;
 
@@ -36,7 +37,7 @@ export const shownText = ({ json, secret }: Stored): string => (secret ? MASK : 
 /** Indented like a stored value, so that a diff shows only real changes. Numbers stay as typed. */
 export function editedText({ input, secret }: Edit): string {
   if (input === null) return '';
-  if (secret) return `${MASK} (new secret)`;
+  if (secret) return NEW_SECRET;
   const json = jsonOf(input);
   if (input.type !== 'json' || json.length > MAX_FORMATTED_CHARACTERS || parsed(json) === undefined) return json;
   return applyEdits(json, format(json, undefined, { insertSpaces: true, tabSize: 2, eol: '\n' }));

@@ -3,6 +3,7 @@ import { Text } from '@mantine/core';
 import { useMemo, type ReactNode } from 'react';
 import { pollMsOfList, useLive } from '../api/queries.js';
 import { Tag } from '../components/tones.js';
+import { formatTime } from '../format.js';
 
 type Props = { readonly origin: SyncedKey | undefined };
 
@@ -22,16 +23,36 @@ export function OriginTag({ origin }: Props): ReactNode {
   return state === 'synced' ? <Tag tone="plain">{fileName}</Tag> : <Tag tone="warn">{state} by hand</Tag>;
 }
 
-export function OriginNote({ origin, isDrafted }: Props & { readonly isDrafted: boolean }): ReactNode {
+/** Who changed or deleted the key, when and why. */
+export function handEditText({ state, handEdit }: SyncedKey): string | null {
+  if (handEdit === null) return null;
+  const { author, comment, updatedAtMs } = handEdit;
+  const verb = state === 'deleted' ? 'Deleted' : 'Edited';
+  return `${verb}${author && ` by ${author}`} at ${formatTime(updatedAtMs)}${comment && `: ${comment}`}`;
+}
+
+export function FileValue({ origin: { fileName, filePreview } }: { readonly origin: SyncedKey }): ReactNode {
+  if (filePreview === null) return null;
+  return (
+    <Text size="xs" c="dimmed" className="wrap" lineClamp={3}>
+      {fileName} has <span className="mono">{filePreview}</span>
+    </Text>
+  );
+}
+
+type NoteProps = Props & { readonly isDrafted: boolean; readonly showsValue: boolean };
+
+export function OriginNote({ origin, isDrafted, showsValue }: NoteProps): ReactNode {
   if (origin === undefined) return null;
-  const { fileName, filePreview } = origin;
+  const { fileName, handEdit } = origin;
   return (
     <>
-      {filePreview !== null && (
+      {handEdit !== null && (
         <Text size="xs" c="dimmed" className="wrap" lineClamp={3}>
-          {fileName} has <span className="mono">{filePreview}</span>
+          {handEditText(origin)}
         </Text>
       )}
+      {showsValue && <FileValue origin={origin} />}
       {isDrafted && (
         <Text size="xs" fw={600} c="var(--warn)" className="wrap">
           This edit stays until {fileName} changes this key.

@@ -14,6 +14,7 @@ import { putEdits, updateDraft } from './drafts.js';
 import { typeChangesOf } from './edit.js';
 import { importDirectly, planImport, askAboutImport, type ImportOptions, type ImportPlan } from './import-plan.js';
 import { PlanView, usePlan } from './plan-view.js';
+import { namesOf, secretKeysOf } from './secret-copies.js';
 import { SendButtons } from './send-buttons.js';
 import { Refusal } from './violations.js';
 import type { Workspace } from './workspace.js';
@@ -123,7 +124,7 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
         </Text>
       )}
       {hasSecrets && <PlanView query={verdicts} />}
-      <ChangeList edits={edits} />
+      <ChangeList edits={edits} secrets={namesOf(workspace.secretKeys, secretKeysOf(draft.edits.values()))} />
       <Stack gap="sm" className="dialog-footer">
         <Refusal title="The import failed" error={direct.error} />
         <TypeConsent count={retypedCount} checked={hasConsent} onChange={setConsent} />

@@ -4,7 +4,9 @@ import type { ReactNode } from 'react';
 import { pollMsOfList, useLive } from '../api/queries.js';
 import { counted, formatCount } from '../format.js';
 import { instanceCountOf, readsKey } from '../rollouts/rollouts-api.js';
+import { MASK } from './edit.js';
 import { useMay, type Entry } from './namespace-api.js';
+import { namesOf, secretKeysOf } from './secret-copies.js';
 import type { Workspace } from './workspace.js';
 
 /** Each list of layers costs a request per poll. */
@@ -85,7 +87,8 @@ function LayeredValue(props: Props & Readers & { readonly layers: readonly strin
   if (count === 0 || data === undefined || isPlaceholderData) return `${all} with layers`;
   const subject = `${services}: ${counted(count, 'instance')} ${count === 1 ? 'has' : 'have'}`;
   if (entry === undefined) return `${subject} no setting with this key`;
-  const text = isSecret || entry.secret === true ? 'a hidden value' : JSON.stringify(entry.value);
+  const shown = namesOf(props.workspace.secretKeys, secretKeysOf(data.entries)).maskedAtOnce(name, entry.value);
+  const text = isSecret || entry.secret === true || shown === MASK ? 'a hidden value' : JSON.stringify(shown);
   const value = text.length > MAX_VALUE_CHARACTERS ? `${text.slice(0, MAX_VALUE_CHARACTERS)}…` : text;
   // An object may combine the fields of several layers.
   const isObject = typeof entry.value === 'object' && entry.value !== null && !Array.isArray(entry.value);

@@ -13,6 +13,7 @@ import { useMay, useSchemas, useSettings } from './namespace-api.js';
 import { ReadersTab } from './readers-tab.js';
 import { RolloutsTab } from './rollouts-tab.js';
 import { SchemasTab } from './schemas-tab.js';
+import { useSecretKeys } from './secret-copies.js';
 import { useCatchUp } from './use-catch-up.js';
 import { ValuesTab } from './values-tab.js';
 import type { Workspace } from './workspace.js';
@@ -39,6 +40,7 @@ export function NamespaceView({ namespace, openKey }: Props): ReactNode {
     canEdit: useMay('plan', namespace),
     settings,
     origins: useOrigins(namespace, openKey ?? prefix, settings.isSuccess),
+    secretKeys: useSecretKeys(settings.data),
     schemas: useSchemas(namespace),
     readers: useReaders(namespace),
     rollouts: useRollouts(namespace),

@@ -14,6 +14,7 @@ import { updateDraft } from './drafts.js';
 import { changesBody, editProblem, type Edit } from './edit.js';
 import { PlanView, usePlan, type ConfigPlan } from './plan-view.js';
 import { ReplaceOffer } from './replace-offer.js';
+import { namesOf, secretKeysOf } from './secret-copies.js';
 import { SendButtons } from './send-buttons.js';
 import { sendDraft } from './send-draft.js';
 import { useReview, type Review } from './use-review.js';
@@ -89,16 +90,17 @@ type ChangesProps = Pick<Props, 'workspace'> & {
 };
 
 function Changes({ workspace, review: { edits, conflicts }, plan, isSaving }: ChangesProps): ReactNode {
-  const { namespace, refusals } = workspace;
+  const { namespace, refusals, secretKeys } = workspace;
+  const secrets = namesOf(secretKeys, secretKeysOf(edits));
   return (
-    <ChangeList key={`${refusals.size} ${conflicts.size}`} edits={edits}>
+    <ChangeList key={`${refusals.size} ${conflicts.size}`} edits={edits} secrets={secrets}>
       {(edit) => {
         const problem = editProblem(edit) ?? refusals.get(edit);
         const current = isSaving ? undefined : conflicts.get(edit);
         return (
           <>
             {problem !== undefined && <Text className="wrap problem">{problem}</Text>}
-            {current && <Conflict namespace={namespace} edit={edit} current={current} />}
+            {current && <Conflict namespace={namespace} edit={edit} current={current} secrets={secrets} />}
             <ReplaceOffer {...{ workspace, edit, plan }} />
           </>
         );

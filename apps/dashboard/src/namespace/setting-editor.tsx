@@ -1,5 +1,5 @@
 import type { SyncedKey } from '@latchkey/contracts';
-import { ActionIcon, Stack, Text } from '@mantine/core';
+import { ActionIcon, Group, Stack, Text } from '@mantine/core';
 import { Trash2, Undo2 } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Tag } from '../components/tones.js';
@@ -7,9 +7,10 @@ import { parsed, typeOf } from '../config/value-types.js';
 import { ChangeTag, EditWarning, ValuePreview } from './change-list.js';
 import { dropEdits, putEdits } from './drafts.js';
 import { changesNothing, editProblem, isOutdated, shownText, type Edit, type Stored } from './edit.js';
-import { OriginNote, OriginTag } from './file-origin.js';
+import { FileValue, OriginNote, OriginTag } from './file-origin.js';
 import { KeyReaders } from './key-readers.js';
 import type { Entry } from './namespace-api.js';
+import { RestoreButton } from './restore-button.js';
 import { hintsOf } from './schema-hints.js';
 import { inputOf, type Input } from './typed-input.js';
 import { TypeSelect, ValueField } from './value-field.js';
@@ -41,11 +42,12 @@ export function editorOf(workspace: Workspace, key: string, current: Stored, opt
   };
   const origin = workspace.origins.get(key);
   const isEditable = canEdit && input !== null;
-  return {
+  const isDeleted = origin?.state === 'deleted' && current.revision === 0 && edit === undefined;
+  const editor: Editor = {
     secret,
     setSecret: (isSecret) => change(input, isSecret),
     tags: <Tags entry={workspace.settings.data?.entries.get(key)} {...{ edit, current, secret, origin }} />,
-    notes: <Notes {...{ workspace, edit, isLarge }} name={key} isSecret={base.secret} />,
+    notes: <Notes {...{ workspace, edit, isLarge, isDeleted }} name={key} isSecret={base.secret} />,
     value: (
       <Stack gap={2}>
         {isEditable ? (
@@ -69,6 +71,29 @@ export function editorOf(workspace: Workspace, key: string, current: Stored, opt
       <RowAction name={key} onClick={() => (edit ? dropEdits(namespace, [key]) : change(null))} isEdited={!!edit} />
     ),
   };
+  if (!isDeleted) return editor;
+  const offer = <RestoreOffer workspace={workspace} origin={origin} />;
+  // The setting's own page still takes another value.
+  if (isLarge)
+    return {
+      ...editor,
+      notes: (
+        <div>
+          {editor.notes}
+          {offer}
+        </div>
+      ),
+    };
+  return { ...editor, value: offer, type: null, action: null };
+}
+
+function RestoreOffer({ workspace, origin }: { readonly workspace: Workspace; readonly origin: SyncedKey }): ReactNode {
+  return (
+    <Group gap="xs" mih={30}>
+      <FileValue origin={origin} />
+      {workspace.canWrite && <RestoreButton namespace={workspace.namespace} origin={origin} />}
+    </Group>
+  );
 }
 
 type NotesProps = {
@@ -77,9 +102,10 @@ type NotesProps = {
   readonly edit: Edit | undefined;
   readonly isSecret: boolean;
   readonly isLarge: boolean;
+  readonly isDeleted: boolean;
 };
 
-function Notes({ workspace, name, edit, isSecret, isLarge }: NotesProps): ReactNode {
+function Notes({ workspace, name, edit, isSecret, isLarge, isDeleted }: NotesProps): ReactNode {
   const { description } = hintsOf(workspace.schemas.data, name);
   return (
     <div className="notes">
@@ -88,7 +114,11 @@ function Notes({ workspace, name, edit, isSecret, isLarge }: NotesProps): ReactN
           {description}
         </Text>
       )}
-      <OriginNote origin={workspace.origins.get(name)} isDrafted={edit !== undefined && !changesNothing(edit)} />
+      <OriginNote
+        origin={workspace.origins.get(name)}
+        isDrafted={edit !== undefined && !changesNothing(edit)}
+        showsValue={!isDeleted}
+      />
       <KeyReaders {...{ workspace, name, isSecret }} prefix={isLarge ? name : workspace.prefix} />
     </div>
   );

@@ -154,7 +154,7 @@ function SettingRow({ workspace, settings, running, name: key }: RowProps): Reac
       <Table.Td data-heading="Value">{value}</Table.Td>
       <Table.Td data-heading="Type">{type}</Table.Td>
       <Table.Td data-heading="Updated">{entry && formatTime(entry.updatedAt)}</Table.Td>
-      {action && <Table.Td data-heading="Action">{action}</Table.Td>}
+      {workspace.canEdit && <Table.Td data-heading="Action">{action}</Table.Td>}
     </Table.Tr>
   );
 }

@@ -18,6 +18,7 @@ export type Workspace = {
   readonly rollouts: UseQueryResult<Rollouts>;
   /** The keys that come from a file. */
   readonly origins: ReadonlyMap<string, SyncedKey>;
+  readonly secretKeys: ReadonlySet<string>;
   readonly draft: Draft;
   /** Why the node refused these edits. Changing an edit replaces it, and so clears its refusal. */
   readonly refusals: ReadonlyMap<Edit, string>;

@@ -85,5 +85,15 @@ export const BrowseSyncedResponse = pageOf(
       .string()
       .nullable()
       .describe("The first 512 bytes of the file's value, with masks for secrets. Null if it is the stored one."),
+    fileRevision: z
+      .int()
+      .nullable()
+      .describe(
+        "The version of this key that has the file's value. Null if it is the stored one, or a field of another key.",
+      ),
+    handEdit: z
+      .object({ author: z.string(), comment: z.string(), updatedAtMs: z.int() })
+      .nullable()
+      .describe("The key's latest change, unless it has the file's value or no history."),
   }),
 );

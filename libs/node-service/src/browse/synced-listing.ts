@@ -1,12 +1,13 @@
 import { keysAbove, SecretNames, settingJson } from '@latchkey/config/jobs';
 import { SECRET_MASK, type BrowsePage, type SyncedKey } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { isSecretValue, type StateReader } from '@latchkey/state-machine';
+import { isSecretValue, key as toKey, type StateReader } from '@latchkey/state-machine';
 import { settingKey } from '../config/config-command.js';
 import { withinNamespace } from '../config/schema-findings.js';
 import { basesOf } from '../config/sync/bases.js';
 import { compareThreeWays } from '../config/sync/three-way.js';
 import { currentKeys } from '../kv/pages.js';
+import { textOfBytes } from '../wire/key-text.js';
 import { previewOf } from './listing.js';
 
 const MAX_EDITED_KEYS = 1_000;
@@ -38,14 +39,30 @@ export function* listSynced(reader: StateReader, namespace: string, prefix: stri
   const items: SyncedKey[] = [];
   for (const { key, file: value, stored: held } of edited.slice(0, MAX_EDITED_KEYS)) {
     const filePreview = value && (yield* maskedPreview(secrets, key, value));
-    items.push({ key, fileName: fileNameOf(key), state: held === null ? 'deleted' : 'edited', filePreview });
+    const state = held === null ? 'deleted' : 'edited';
+    const fileRevision = bases.known.get(key)?.revision ?? null;
+    const handEdit = handEditOf(reader, settingKey(namespace, key), fileRevision);
+    items.push({ key, fileName: fileNameOf(key), state, filePreview, fileRevision, handEdit });
     yield;
   }
   for (const key of synced.slice(0, MAX_SYNCED_KEYS)) {
-    items.push({ key, fileName: fileNameOf(key), state: 'synced', filePreview: null });
+    items.push({
+      key,
+      fileName: fileNameOf(key),
+      state: 'synced',
+      filePreview: null,
+      fileRevision: null,
+      handEdit: null,
+    });
     yield 1;
   }
   return { total: edited.length + synced.length, items };
+}
+
+function handEditOf(reader: StateReader, key: string, fileRevision: number | null): SyncedKey['handEdit'] {
+  const latest = reader.configHistory.versions(toKey(key)).at(-1);
+  if (latest === undefined || latest.modRevision === fileRevision) return null;
+  return { author: textOfBytes(latest.author), comment: textOfBytes(latest.comment), updatedAtMs: latest.updatedAtMs };
 }
 
 /** The file may have had, in plain text, what has since become a secret. */
