@@ -4,6 +4,7 @@ import { defineConfig, type TestUserConfig, type ViteUserConfig } from 'vitest/c
 import { plainExports } from './test/support/plain-exports.js';
 import { checkRequirements } from './test/support/requirements.js';
 import { SkipReporter } from './test/support/skip-reporter.js';
+import { SlowestFilesReporter } from './test/support/slowest-files-reporter.js';
 import { findTestFiles, type Suite } from './test/support/suites.js';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
 
@@ -71,7 +72,7 @@ export default defineConfig({
       isNamed('test/release/kubernetes') ? suite('kubernetes', { testTimeout: 900_000 }) : [],
     ].flat(),
     globalSetup: 'test/support/run-postgres.ts',
-    reporters: ['default', new SkipReporter()],
+    reporters: ['default', new SlowestFilesReporter(), new SkipReporter()],
     // For two cores. The third worker uses the time in which a cluster waits for an election or a lease. free-ports.ts allows no more.
     maxWorkers: 3,
     coverage: {
