@@ -1,0 +1,129 @@
+# Publishes a tagged version. docs/internals/releasing.md has the steps before and after, and the settings that this needs.
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]+.[0-9]+.[0-9]+']
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  tag:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: .ci/check-tag "$GITHUB_REF_NAME"
+      - name: Check that the commit is on main
+        run: |
+          if ! git merge-base --is-ancestor HEAD origin/main; then
+            echo "$GITHUB_REF_NAME is not on main." >&2
+            exit 1
+          fi
+
+  ci:
+    needs: tag
+    uses: ./.github/workflows/ci.yml
+
+  # Separate from publishing, so that no dependency runs in a job that has credentials for npm.
+  pack:
+    needs: tag
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      # `private` prevents a publication by accident. Provenance requires `repository` to name this repository.
+      - name: Make the manifests publishable
+        run: |
+          npm pkg delete private
+          for folder in . apps/sdk; do
+            npm pkg set --prefix "$folder" repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+          done
+      - run: npm run pack
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: dist/packages/*.tgz
+          if-no-files-found: error
+
+  image:
+    needs: [ci, pack]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # A registry accepts only lower-case names.
+      - run: echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" >> "$GITHUB_ENV"
+      - run: docker build --tag "$IMAGE" --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
+      - name: Check the version in the image
+        run: docker run --rm "$IMAGE" latchkey --version | grep -Fw "${GITHUB_REF_NAME#v}"
+      - name: Push the image
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          docker push "$IMAGE"
+        env:
+          TOKEN: ${{ github.token }}
+
+  chart:
+    needs: image
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: azure/setup-helm@v4
+      - name: Package the chart with the published image as its default
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}"
+          sed -i -e '/^  # Required: the image/d' -e "s|^  repository: ''$|  repository: $image|" deploy/helm/latchkey/values.yaml
+          helm package deploy/helm/latchkey --destination dist/chart
+          helm show values dist/chart/*.tgz | grep -Fx "  repository: $image"
+      - name: Push the chart
+        run: |
+          helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          helm push dist/chart/*.tgz "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
+        env:
+          TOKEN: ${{ github.token }}
+
+  # npm never accepts a version twice, so this comes late, and each package has a job that can be repeated alone.
+  npm:
+    needs: chart
+    strategy:
+      fail-fast: false
+      matrix:
+        tarball: [latchkey, latchkey-sdk]
+    runs-on: ubuntu-24.04
+    environment: npm
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          registry-url: https://registry.npmjs.org
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+      - run: npm publish "./$TARBALL-${GITHUB_REF_NAME#v}.tgz" --access public --provenance
+        env:
+          TARBALL: ${{ matrix.tarball }}
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}

@@ -1,0 +1,92 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { scratchDirectory } from '../../support/scratch.js';
+import { readSource, ROOT } from './source-files.js';
+
+type Check = { readonly script: string; readonly node: number; readonly shard?: string };
+type Job = {
+  readonly strategy?: { readonly matrix: { readonly include?: Check[] } };
+  readonly steps?: { readonly run?: string }[];
+};
+type Workflow = { readonly permissions: unknown; readonly jobs: Record<string, Job> };
+
+const workflow = (name: string): Workflow => parse(readSource(`.github/workflows/${name}.yml`)) as Workflow;
+
+describe('the CI workflow', () => {
+  const checks = workflow('ci').jobs['check']?.strategy?.matrix.include ?? [];
+
+  it('runs the scripts of .ci/run', () => {
+    const commands = readSource('.ci/run').match(/^npm (?!ci$).*/gm) ?? [];
+    const scripts = commands.map((command) => command.replace(/^npm (run )?/, ''));
+    expect(new Set(checks.map(({ script }) => script))).toEqual(new Set(scripts));
+  });
+
+  it('runs the quick tests on every supported line of Node', () => {
+    const { engines } = JSON.parse(readSource('package.json')) as { engines: { node: string } };
+    const tested = checks.filter(({ script }) => script === 'test').map(({ node }) => String(node));
+    expect(tested).toEqual(engines.node.match(/(?<=[\^=])\d+/g));
+  });
+
+  it('leaves out no shard', () => {
+    const sharded = new Set(checks.filter(({ shard }) => shard !== undefined).map(({ script }) => script));
+    expect(sharded).toContain('test:deep');
+    for (const name of sharded) {
+      const shards = checks.filter(({ script }) => script === name).map(({ shard }) => shard);
+      expect(shards).toEqual(shards.map((_, index) => `${index + 1}/${shards.length}`));
+    }
+  });
+});
+
+describe.each(['ci', 'release'])('%s.yml', (name) => {
+  it('can only read, unless a job asks for more', () => {
+    expect(workflow(name).permissions).toEqual({ contents: 'read' });
+  });
+
+  // GitHub pastes an expression's value into the script, where the shell would run it.
+  it('has no expression in a script', () => {
+    const steps = Object.values(workflow(name).jobs).flatMap((job) => job.steps ?? []);
+    expect(steps.filter(({ run }) => run?.includes('${{'))).toEqual([]);
+  });
+});
+
+describe('.ci/check-tag', { tags: ['bash'] }, () => {
+  const CHART = 'deploy/helm/latchkey/Chart.yaml';
+  const RELEASE = {
+    'package.json': '{ "version": "1.2.3" }',
+    'apps/sdk/package.json': '{ "version": "1.2.3" }',
+    [CHART]: 'version: 1.2.3\nappVersion: 1.2.3\n',
+    'CHANGELOG.md': '## 1.2.3 - 2027-01-31\n',
+  };
+
+  function checkTag(tag: string, changes: Record<string, string> = {}): { status: number | null; stderr: string } {
+    const cwd = scratchDirectory();
+    cpSync(join(ROOT, '.ci'), join(cwd, '.ci'), { recursive: true });
+    for (const [path, text] of Object.entries({ ...RELEASE, ...changes })) {
+      mkdirSync(dirname(join(cwd, path)), { recursive: true });
+      writeFileSync(join(cwd, path), text);
+    }
+    const { status, stderr } = spawnSync('bash', ['.ci/check-tag', tag], { cwd, encoding: 'utf8' });
+    return { status, stderr };
+  }
+
+  it('accepts the tag of the version', () => {
+    expect(checkTag('v1.2.3')).toEqual({ status: 0, stderr: '' });
+  });
+
+  it.each(['', '1.2.3', 'v1.2.3-rc.1'])('refuses the tag "%s"', (tag) => {
+    expect(checkTag(tag)).toEqual({ status: 1, stderr: `Expected a tag such as v0.4.0, but got '${tag}'.\n` });
+  });
+
+  it.each([
+    ['package.json', '{ "version": "1.2.4" }', "the version in package.json is '1.2.4'"],
+    ['apps/sdk/package.json', '{ "version": "1.2.4" }', "the version in apps/sdk/package.json is '1.2.4'"],
+    [CHART, 'version: 1.2.4\nappVersion: 1.2.3\n', "the chart's version is '1.2.4'"],
+    [CHART, 'version: 1.2.3\nappVersion: 1.2.4\n', "the chart's appVersion is '1.2.4'"],
+    ['CHANGELOG.md', '## 1.2.3\n', "needs the heading '## 1.2.3 - YYYY-MM-DD'"],
+  ])('refuses a release whose %s is %j', (path, text, message) => {
+    expect(checkTag('v1.2.3', { [path]: text })).toEqual({ status: 1, stderr: expect.stringContaining(message) });
+  });
+});
