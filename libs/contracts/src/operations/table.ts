@@ -7,7 +7,7 @@ import { LEASE_OPERATIONS } from './leases.js';
 import { LOCK_OPERATIONS } from './locks.js';
 import { ROLLOUT_OPERATIONS } from './rollouts.js';
 
-/** Every operation of the client wire. CONTRIBUTING.md has the steps for adding one. */
+/** Every operation of the client wire. docs/internals/adding-an-operation.md has the steps for adding one. */
 export const OPERATIONS: typeof KV_OPERATIONS &
   typeof INSTANCE_OPERATIONS &
   typeof LEASE_OPERATIONS &
