@@ -8,6 +8,9 @@ on:
 permissions:
   contents: read
 
+env:
+  REGISTRY: ${{ vars.CONTAINER_REGISTRY }}
+
 defaults:
   run:
     shell: bash
@@ -21,6 +24,8 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: .ci/check-tag "$GITHUB_REF_NAME"
+      - name: Check that the registry is set
+        run: ': "${REGISTRY:?Set the repository variable CONTAINER_REGISTRY.}"'
       - name: Check that the commit is on main
         run: |
           if ! git merge-base --is-ancestor HEAD origin/main; then
@@ -69,13 +74,13 @@ jobs:
         with:
           persist-credentials: false
       # A registry accepts only lower-case names.
-      - run: echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" >> "$GITHUB_ENV"
+      - run: echo "IMAGE=$REGISTRY/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" >> "$GITHUB_ENV"
       - run: docker build --tag "$IMAGE" --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
       - name: Check the version in the image
         run: docker run --rm "$IMAGE" latchkey --version | grep -Fw "${GITHUB_REF_NAME#v}"
       - name: Push the image
         run: |
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
           docker push "$IMAGE"
         env:
           TOKEN: ${{ github.token }}
@@ -93,14 +98,14 @@ jobs:
       - uses: azure/setup-helm@v4
       - name: Package the chart with the published image as its default
         run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}"
+          image="$REGISTRY/${GITHUB_REPOSITORY,,}"
           sed -i -e '/^  # Required: the image/d' -e "s|^  repository: ''$|  repository: $image|" deploy/helm/latchkey/values.yaml
           helm package deploy/helm/latchkey --destination dist/chart
           helm show values dist/chart/*.tgz | grep -Fx "  repository: $image"
       - name: Push the chart
         run: |
-          helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
-          helm push dist/chart/*.tgz "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
+          helm registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          helm push dist/chart/*.tgz "oci://$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/charts"
         env:
           TOKEN: ${{ github.token }}
 
@@ -119,11 +124,14 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-          registry-url: https://registry.npmjs.org
       - uses: actions/download-artifact@v4
         with:
           name: packages
-      - run: npm publish "./$TARBALL-${GITHUB_REF_NAME#v}.tgz" --access public --provenance
+      - name: Publish the package
+        run: |
+          registry="$(npm config get registry)"
+          npm config set "${registry#https:}:_authToken" "$TOKEN"
+          npm publish "./$TARBALL-${GITHUB_REF_NAME#v}.tgz" --access public --provenance
         env:
           TARBALL: ${{ matrix.tarball }}
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+          TOKEN: ${{ secrets.NPM_TOKEN }}
