@@ -51,7 +51,7 @@ export type ClientPlatform = {
   readonly clock: Clock;
   readonly connector: Connector;
   readonly heartbeat: Heartbeat;
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
   readonly newLeaseId: () => string;
 };
@@ -191,7 +191,10 @@ export class ClientCore {
     }
   }
 
-  /** Without a connection or a session there is nothing to check the new credentials against, and they are taken as they are. */
+  /**
+   * Switches to new credentials after checking them with a node. Without a connection or a session there is nothing to
+   * check them against, so they are accepted unchecked.
+   */
   async changeCredentials(change: Credentials): Promise<void> {
     if (this.#closed !== null) throw new ClientClosedError();
     const { endpoint, session } = this;
@@ -312,7 +315,10 @@ export class ClientCore {
     this.#connection.preferLeader();
   }
 
-  /** The heartbeat has its own connection, and may not notice for a third of the TTL. */
+  /**
+   * Reconfirms the leases at once: the heartbeat has its own connection, and may not notice the change for a third of
+   * the TTL.
+   */
   #historyChanged(reason: string): void {
     this.granter.reconfirm();
     this.config.readers.historyChanged();

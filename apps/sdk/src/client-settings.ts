@@ -4,7 +4,7 @@ import type { Credentials } from './credentials/credentials.js';
 /** The options of `connect`, checked and with their defaults. */
 export type ClientSettings = {
   readonly endpoints: readonly string[];
-  /** A function, so that logging a client does not print them. */
+  /** Returns the credentials. It is a function so that logging a client does not print them. */
   readonly credentials?: () => Credentials;
   readonly sessionTtlMs: number;
   readonly maxStallMs?: number | undefined;

@@ -10,13 +10,13 @@ import { optionCheck } from './option-warnings.js';
 
 export const DEFAULT_SESSION_TTL_MS = 10_000;
 export const DEFAULT_REQUEST_TIMEOUT_MS = 10_000;
-/** Catches a number of seconds. */
+/** The lowest `maxStallMs`. It catches a value that was given in seconds. */
 const MIN_MAX_STALL_MS = 100;
 
 export type ConnectOptions = {
   /** One or more nodes: `http://host:7301`, `host:7301`, `https://proxy/path`. Any of them will do. */
   readonly endpoints: readonly string[];
-  /** From `latchkey token create`. A cluster without authentication ignores it. */
+  /** A token from `latchkey token create`. A cluster without authentication ignores it. */
   readonly token?: string | undefined;
   /** Certificates for https endpoints. With this option, an endpoint without a scheme uses https. */
   readonly tls?: TlsOptions | undefined;
@@ -89,7 +89,10 @@ export function readSettings(options: ConnectOptions): ClientSettings {
   };
 }
 
-/** A node refuses a longer one each time, which looks from here as if it could not be reached. */
+/**
+ * Checks the length here: a node would refuse a longer name on every attempt, which would look like an unreachable
+ * node.
+ */
 function readClientName(clientName: unknown): string | null {
   if (clientName === undefined || clientName === null) return null;
   if (typeof clientName === 'string' && clientName.length <= MAX_CLIENT_NAME_CHARACTERS) return clientName;

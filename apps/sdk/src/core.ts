@@ -1,5 +1,6 @@
 /**
- * The client without Node: everything but sockets, worker threads and the real clock. For who brings a platform of his own, as the simulator does.
+ * The parts of the client that do not need Node: everything except sockets, worker threads and the real clock. For code
+ * that brings its own platform, as the simulator does.
  */
 export type { ClientPlatform } from './client-core.js';
 export { ClientCore } from './client-core.js';

@@ -87,7 +87,7 @@ export class Latchkey implements AsyncDisposable {
     return locks;
   }
 
-  /** As `locks`, with `more` set if the list was cut at 10,000 locks or 3 MiB. */
+  /** Like `locks`, with `more` set if the list was cut at 10,000 locks or 3 MiB. */
   listLocks(
     prefix: string = '',
     options: ConsistencyOptions = {},
@@ -182,7 +182,7 @@ export class Latchkey implements AsyncDisposable {
     await this.core.changeCredentials({ token: readToken(token) });
   }
 
-  /** As `setToken`, for renewed certificates. Replaces the whole `tls` option. */
+  /** Like `setToken`, for renewed certificates. Replaces the whole `tls` option. */
   async setTls(tls: TlsOptions): Promise<void> {
     await this.core.changeCredentials({ tls: readTls(tls) });
   }

@@ -1,2 +1,2 @@
-/** That of package.json, which a bundled application may not have at hand. */
+/** The version in package.json, which a bundled application may not include. */
 export const VERSION = '0.5.0';

@@ -17,7 +17,7 @@ import type { Revealable } from './secrets/reveal.js';
 import { secretField } from './secrets/secret-value.js';
 
 export type ConfigChangeOptions = {
-  /** Kept in the history. */
+  /** The author of the change. It is kept in the history, as is `comment`. */
   readonly author?: string;
   readonly comment?: string;
   /** A lock of the caller. The change fails with LockNotHeldError unless it is still held when the change is applied. */
@@ -37,14 +37,17 @@ export type ConfigDifference = {
   /** Undefined where the setting does not exist. */
   readonly before: unknown;
   readonly after: unknown;
-  /** One side is a secret, or both. */
+  /** Set if the value is a secret before or after the change. */
   readonly secret?: true;
 };
 
 /** `changes` are in key order. */
 export type ConfigDiff = { readonly revision: number; readonly changes: readonly ConfigDifference[] };
 
-/** `instances` and `accepted` are those of a plan, and need the options `dryRun` and `check`. `warnings` is absent if there are none. */
+/**
+ * A diff with the results of its review. `instances` and `accepted` are those of a plan, and need the options `dryRun`
+ * and `check`. `warnings` is absent if there are none.
+ */
 export type ReviewedDiff = ConfigDiff & Partial<ConfigPlan>;
 
 /** What a change would do. */
@@ -61,9 +64,9 @@ export type ConfigPlan = ConfigDiff & {
 export type ConfigRollbackOptions = ConfigChangeOptions &
   ReviewOptions & {
     readonly toRevision: number;
-    /** Only this key. */
+    /** Restores only this key. */
     readonly key?: string;
-    /** Only the keys that start with this. */
+    /** Restores only the keys that start with this prefix. */
     readonly prefix?: string;
     /** Starts a roll-out of the changes instead of writing them. */
     readonly rollout?: RolloutPlan;
@@ -71,9 +74,9 @@ export type ConfigRollbackOptions = ConfigChangeOptions &
 
 export type ConfigUndoOptions = ConfigChangeOptions &
   ReviewOptions & {
-    /** Only this key. */
+    /** Undoes the change only for this key. */
     readonly key?: string;
-    /** Of the change to undo. Default: the last one that changed a value. */
+    /** The revision of the change to undo. Default: the last one that changed a value. */
     readonly revision?: number;
     /** Starts a roll-out of the changes instead of storing them. */
     readonly rollout?: RolloutPlan;
@@ -83,9 +86,9 @@ export type ConfigImportOptions = ConfigChangeOptions &
   ReviewOptions & {
     /** Reads and prunes only the settings under it. Every key of the file must start with it. */
     readonly prefix?: string;
-    /** Default: the one that `fileName` suggests. */
+    /** The file's format. Default: the one that `fileName` suggests. */
     readonly format?: ConfigFileFormat;
-    /** Shown in errors and warnings. */
+    /** The file's name, which errors and warnings show. */
     readonly fileName?: string;
     /** The YAML documents to merge, counted from 1. Required if the file has several. */
     readonly documents?: readonly number[];
@@ -99,7 +102,10 @@ export type ConfigImportOptions = ConfigChangeOptions &
     readonly rollout?: RolloutPlan;
   };
 
-/** Without these, a write is a plain put or delete, which a cluster of any version takes. */
+/**
+ * Whether any change option is set. If none is, a write is a plain put or delete, which a cluster of any version
+ * accepts.
+ */
 export const hasChangeOptions = (options: ConfigChangeOptions): boolean =>
   Boolean(options.strict) || Object.keys(options).some((name) => ['author', 'comment', 'ifLockHeld'].includes(name));
 

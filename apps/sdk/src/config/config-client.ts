@@ -65,7 +65,7 @@ export type ConfigSetOptions = ConfigWriteOptions & {
   readonly replace?: boolean;
 };
 
-/** What is left of the options when `hasChangeOptions` is false. */
+/** The options that remain when `hasChangeOptions` is false. */
 const plain = (options: ConfigWriteOptions): Omit<ConfigWriteOptions, keyof ConfigChangeOptions> =>
   wireOptions(options);
 
@@ -179,7 +179,7 @@ export class ConfigClient {
 
   /**
    * Asks the running instances what the writes would do, and stores nothing. A rejection is part of the result. With
-   * `check: false` it asks nobody, and is a dry run.
+   * `check: false` it asks no instance, and is a dry run.
    * @throws the errors of `apply`
    */
   async plan(
@@ -387,7 +387,9 @@ export class ConfigClient {
     return this.apply([ifRevision === undefined ? write : { ...write, ifRevision }], options);
   }
 
-  /** Concatenation alone would turn a missing key into one named "undefined". */
+  /**
+   * Adds the namespace's prefix. It checks the type, because concatenation would turn a missing key into "undefined".
+   */
   #fullKey(key: string): string {
     if (typeof key === 'string' || Number.isFinite(key)) return this.#keyPrefix + key;
     throw new InvalidArgumentError(`key must be a string, not ${typeof key}`, { details: { field: 'key' } });

@@ -5,15 +5,15 @@ import { isSecretValue, secretField } from './secrets/secret-value.js';
 
 /** One setting. `revision` is the value to pass as `ifRevision`, or to `rollback`. */
 export type ConfigEntry<Value = unknown> = {
-  /** Without the namespace. */
+  /** The key, without the namespace. */
   readonly key: string;
   readonly value: Value;
   /** `value` is `SECRET_MASK` unless the call had `reveal`. */
   readonly secret?: true;
   readonly revision: number;
-  /** 1 when created, one more with every change since. */
+  /** The setting's version: 1 when created, and one more with every change since. */
   readonly version: number;
-  /** By the leader's wall clock; for display. */
+  /** The time of the last write, by the leader's wall clock. For display only. */
   readonly updatedAt: Date;
 };
 

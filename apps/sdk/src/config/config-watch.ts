@@ -17,7 +17,7 @@ export type ConfigChange<Value = unknown> =
       readonly key: string;
       readonly value: Value;
       readonly secret?: true;
-      /** null when there was none. */
+      /** The previous value, or null if there was none. */
       readonly previous: Value | null;
       readonly revision: number;
     }
@@ -63,7 +63,7 @@ export type ConfigWatchParts = {
   readonly watches: WatchHub;
   /** `config/<namespace>/`. */
   readonly keyPrefix: string;
-  /** Of the keys inside the namespace. */
+  /** The prefix to watch, relative to the namespace. */
   readonly prefix: string;
   /** The keys to watch, if not all that begin with `prefix`. */
   readonly range?: WireRange;
@@ -74,11 +74,14 @@ export type ConfigWatchParts = {
 
 type ConfigPart<Value> = WireEvent | ConfigReset<Value>;
 
-/** A watch that heals itself: it never has a gap, and never ends because history was compacted (FAILURE-MODES 47) or no node can be asked. */
+/**
+ * A watch that recovers by itself: it never has a gap, and never ends because history was compacted (FAILURE-MODES 47)
+ * or no node is reachable.
+ */
 export const watchConfig = <Value>(parts: ConfigWatchParts): WatchStream<ConfigChange<Value>> =>
   streamFrom(configSource<Value>(parts));
 
-/** The same, for who takes all that comes at once. */
+/** The source behind `watchConfig`, for a caller that handles each batch of changes as a whole. */
 export const configSource = <Value>(
   parts: ConfigWatchParts,
 ): WatchSource<ConfigPart<Value>, ConfigChange<Value>> & { readonly historyEpoch: number } =>
@@ -96,7 +99,7 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
     this.#subscription = this.#subscribe(parts.options.fromRevision);
   }
 
-  /** The history of what was pulled last. */
+  /** The history epoch of the batch that was pulled last. */
   get historyEpoch(): number {
     return this.#historyEpoch;
   }
@@ -158,7 +161,8 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
     if (snapshot === null) {
       // A watch of an old history fails without a round trip, which must not become a busy loop.
       if (this.#historyEpoch !== watches.history.epoch) await watches.pause();
-      // Opened where it was, it leads back to here as soon as a node can say again that this is gone.
+      // Reopen the watch at its old position. It leads back here as soon as a node again reports that revision as
+      // compacted.
       if (!this.#isStopped) this.#subscription = this.#subscribe((receivedThrough ?? 0) + 1);
       return [];
     }
@@ -185,7 +189,10 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
   }
 }
 
-/** An outage between an event and its decryption must not end the watch. Null once the watch or the client is closed. */
+/**
+ * Retries `call` through an outage, which must not end the watch between an event and its decryption. Returns null once
+ * the watch or the client is closed.
+ */
 async function untilAvailable<Result>(
   { watches, options }: ConfigWatchParts,
   isStopped: () => boolean,

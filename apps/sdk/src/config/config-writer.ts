@@ -23,7 +23,7 @@ export type ConfigWritten = Warned & { readonly revision: number };
 
 type Target = ConfigParts & { readonly namespace: string };
 
-/** A plan's request stays open while the instances answer. */
+/** Extends the deadline of a plan's request, which stays open while the instances respond. */
 export function callOptions({ requests, watches }: ConfigParts, { check, timeoutMs }: ReviewOptions): CallOptions {
   if (check !== true) return {};
   return { deadlineMs: watches.clock.nowMs() + requests.requestTimeoutMs + (timeoutMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS) };

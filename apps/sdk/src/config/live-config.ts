@@ -16,9 +16,9 @@ import { REGISTRATION_WAIT_MS, type Registration } from './readers/reader-regist
 import type { ReaderReport } from './readers/reader.js';
 
 export type LiveStart<Value extends object> = {
-  /** Validated and applied. */
+  /** The first value, which has been validated and applied. */
   readonly first: FeedState & { readonly value: Value };
-  /** Of a value from the file; null for one from the cluster. */
+  /** The age of a value from the last-known-good file; null for a value from the cluster. */
   readonly ageMs: number | null;
   readonly isClusterUp: boolean;
   readonly source: LiveSource;
@@ -171,7 +171,9 @@ export class LiveConfig<Value extends object> implements Disposable {
     );
   }
 
-  /** Follows only once the caller has the object, so that it can listen to the first errors. */
+  /**
+   * Starts following the settings, but only once the caller has the object, so that it can listen for the first errors.
+   */
   async #start(isClusterUp: boolean, opened: () => void): Promise<void> {
     const attempted = isClusterUp ? this.#registration?.attempted : undefined;
     await (attempted && this.parts.sleeps.outlasts(attempted, REGISTRATION_WAIT_MS));
@@ -205,7 +207,10 @@ export class LiveConfig<Value extends object> implements Disposable {
     if (this.#standing.isCurrent && !this.#closed) this.#staleSinceMs = null;
   }
 
-  /** The report follows even a write that changes nothing, or that a read has overtaken: the cluster compares revisions. */
+  /**
+   * Takes a new state and updates the report. The cluster compares revisions, so the report follows even a write that
+   * changes nothing, or that a read has overtaken.
+   */
   async #take(state: FeedState, isWrite: boolean): Promise<void> {
     this.#views.stored(state, isWrite);
     await this.#value.idle;

@@ -5,7 +5,7 @@ import { isSecretValue } from './secrets/secret-value.js';
 
 type Written = { readonly revision: number };
 
-/** The first at which a 0.2 node rolls back a key. */
+/** The first cluster version at which a 0.2 node can roll back a key. */
 const ROLLBACK_CLUSTER_VERSION = 5;
 
 /**

@@ -32,7 +32,7 @@ export async function readHistory<Value>(
   });
 }
 
-/** Page by page: an answer holds as many versions as fit. */
+/** Reads the versions page by page, because a response holds only as many as fit. */
 async function readVersions(requests: RequestPort, key: string): Promise<HistoryResult['versions']> {
   let page = await requests.call({ op: 'history', key });
   const pages = [page.versions];

@@ -12,7 +12,7 @@ export interface EndpointFilter {
 
 /** Keeps a client with one cluster: a new history is followed only from an endpoint that served the old one. */
 export class ClusterIdentity implements EndpointFilter {
-  /** Null until a node has announced one. */
+  /** The id of the history that the client follows. Null until a node has announced one. */
   #historyId: string | null = null;
   /** An endpoint that served the history now announces none. Its cluster may have been recreated, and may never get an id. */
   #isUnnamed = false;
@@ -44,12 +44,14 @@ export class ClusterIdentity implements EndpointFilter {
   }
 }
 
-/** For the heartbeat, which never chooses a history: it uses the one of its client's main connection. */
+/**
+ * The endpoint filter of the heartbeat, which never chooses a history: it uses that of its client's main connection.
+ */
 export class PinnedIdentity implements EndpointFilter {
   #historyId: string | null = null;
   #isUnnamed = true;
 
-  /** Null also admits nodes that announce no history, until the next id. */
+  /** Sets the history to accept. Null also admits nodes that announce no history, until the next id is pinned. */
   pin(historyId: string | null): void {
     this.#isUnnamed = historyId === null;
     this.#historyId = historyId ?? this.#historyId;

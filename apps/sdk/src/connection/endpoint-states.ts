@@ -14,7 +14,10 @@ export class EndpointStates {
     return this.#failures.size >= this.endpoints.length;
   }
 
-  /** One refusal is not enough: while nodes are upgraded one by one, another one may take this client. */
+  /**
+   * Whether every endpoint has given a final refusal. One is not enough: during a rolling upgrade, another node may
+   * accept this client.
+   */
   get isHopeless(): boolean {
     return this.endpoints.every((each) => isFinal(this.#failures.get(each)?.error ?? null));
   }
@@ -47,7 +50,7 @@ export class EndpointStates {
   }
 }
 
-/** A refusal that would come again, or a limit that the caller should hear of at once. */
+/** Whether the error is a refusal that would recur, or a limit that the caller should be told of at once. */
 function isFinal(error: ErrorBody | null): boolean {
   return error?.code === 'OVERLOADED' || error?.retry === 'never';
 }

@@ -8,10 +8,13 @@ import { NodeConnection } from './node-connection.js';
 import { setPatientTimer } from './patient-timer.js';
 import type { Credentials } from '../credentials/credentials.js';
 
-/** Between rounds in which no endpoint could be reached. */
+/** The backoff between rounds in which no endpoint could be reached. */
 export const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 1_000 };
 
-/** After a disconnect, how long an endpoint may be silent before the next is tried as well. The old address of a node that has moved refuses nothing. */
+/**
+ * After a disconnect, how long an endpoint may be silent before the next is tried as well. The old address of a node
+ * that has moved stays silent instead of refusing the connection.
+ */
 const HEAD_START_MS = 250;
 
 /** How long to stay with a node that has no leader; longer than an election. Jitter adds up to as much again. */
@@ -39,7 +42,7 @@ export type FailoverParts = {
   readonly credentials?: Credentials | undefined;
   readonly clock: Clock;
   readonly identity?: EndpointFilter;
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
   readonly listener: FailoverListener;
   /** While it is true, a move to the leader is put off for a moment. */
@@ -96,12 +99,12 @@ export class FailoverConnection {
     return this.#isLeaderless;
   }
 
-  /** As announced by the current node. */
+  /** The id of the history that the current node has announced. */
   get historyId(): string | null {
     return this.#current?.historyId ?? null;
   }
 
-  /** From the current node. */
+  /** The number of bytes received from the current node. */
   get receivedBytes(): number {
     return this.#current?.receivedBytes ?? 0;
   }
@@ -137,7 +140,7 @@ export class FailoverConnection {
     if (this.#current?.isOpen === true) this.#current.end({ message: reason, error: null });
   }
 
-  /** As `failOver`, but the connection stays open and goes to `listener`. The caller must close it. */
+  /** Like `failOver`, but the connection stays open and goes to `listener`. The caller must close it. */
   detach(reason: string, listener: ConnectionListener): NodeConnection | null {
     const left = this.#current;
     if (left?.isOpen !== true) return null;

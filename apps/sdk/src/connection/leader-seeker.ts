@@ -7,7 +7,7 @@ import { setPatientTimer } from './patient-timer.js';
 
 /** A node that does not announce its id within this time is skipped. */
 export const ANNOUNCEMENT_TIMEOUT_MS = 2_000;
-/** When the leader changes, the clients of the other nodes go to the new one within this time, not all at once. */
+/** When the leader changes, the clients of the other nodes spread their moves over this time. */
 export const LEADER_CHANGE_SPREAD_MS = 500;
 /** How long a move to the leader waits for pending responses from the connected node. */
 export const MAX_MOVE_DELAY_MS = 250;
@@ -17,7 +17,7 @@ export type LeaderSeekerParts = {
   readonly connector: Connector;
   readonly clock: Clock;
   readonly identity?: EndpointFilter | undefined;
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
   readonly awaitsAnswers?: (() => boolean) | undefined;
   /**
@@ -39,7 +39,9 @@ export class LeaderSeeker {
   /** Endpoints that were not this leader's, or could not be reached. */
   readonly #skippedEndpoints = new Set<string>();
   #leaderId: string | null = null;
-  /** Where the client is connected; null while it is not, or its node has said nothing yet. */
+  /**
+   * The endpoint that the client is connected to. Null while there is none, or its node has not announced itself yet.
+   */
   #connected: string | null = null;
   #prefersLeader = false;
   #isSuspected = false;

@@ -1,10 +1,12 @@
 import type { Clock, Timer } from '../ports/clock.js';
 
-/** The resolution of the timeouts below. */
+/** How often the connection is checked, which is the resolution of the timeouts below. */
 export const CHECK_INTERVAL_MS = 250;
 /** A node with pending requests is probed after this much silence. */
 export const PROBE_AFTER_SILENCE_MS = 500;
-/** The same while only watches are open: quiet is normal there. */
+/**
+ * A node is probed after this much silence while only watches are open. It is longer, because silence is normal then.
+ */
 export const PROBE_IDLE_WATCH_MS = 5_000;
 /** The connection counts as dead if it stays silent for this long after a probe. */
 export const PROBE_TIMEOUT_MS = 1_000;
@@ -33,7 +35,10 @@ export class LivenessProbe {
   /** Time since the last data or probe. Counted in checks, not by the clock, so that a blocked event loop is not taken for silence. */
   #silentMs = 0;
   #isAsked = false;
-  /** Stays set when the request times out, or a client with a short time-out would never leave a dead connection. */
+  /**
+   * Whether the node owes a response. It stays set when the request times out, or a client with a short time-out would
+   * never leave a dead connection.
+   */
   #isResponseOwed = false;
   #receivedBytes = 0;
 

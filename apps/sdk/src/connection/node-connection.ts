@@ -19,7 +19,7 @@ export class NodeConnection {
   readonly endpoint: string;
   isOpen = false;
   hasOpened = false;
-  /** As last announced by the node. */
+  /** The id of the history that the node announced last. */
   historyId: string | null = null;
   #connection: Connection | null = null;
   #timer: Timer | null = null;

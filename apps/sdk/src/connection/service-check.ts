@@ -10,7 +10,10 @@ const PATIENCES_PER_TIMEOUT = 5;
 const MAX_DOUBLINGS = 3;
 const STALLED_TICKS = 3;
 const INTERVAL_MS = 2_000;
-/** Any client may ask for a lease that does not exist, and the node must catch up with the leader to respond. */
+/**
+ * The lease that the check asks for. Any client may ask for one that does not exist, and the node must catch up with
+ * the leader to respond.
+ */
 const UNUSED_LEASE_ID = '7fffffffffffffff';
 
 type ServiceCheckParts = {

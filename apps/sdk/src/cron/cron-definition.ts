@@ -13,7 +13,7 @@ export type CronContext = LockContext & {
 export type CronDefinition = {
   readonly name: string;
   readonly schedule: Schedule;
-  /** All that this process has under the name. */
+  /** All schedules that this process has under the job's name. */
   readonly schedules: readonly CronSchedule[];
   readonly catchUp: boolean;
   readonly call: (context: CronContext) => Promise<unknown>;

@@ -33,7 +33,10 @@ const checkOptions = optionCheck<CronOptions>('cron', { timeZone: true, catchUp:
 /** The jobs of `latchkey.cron`. */
 export class CronJobs {
   readonly #names = new Set<string>();
-  /** Not enumerable: the cycle would make `JSON.stringify` throw for any object that holds the client. */
+  /**
+   * The client. The field is not enumerable, because the cycle would make `JSON.stringify` throw for any object that
+   * holds the client.
+   */
   readonly #client: CronHost['client'];
 
   constructor(
@@ -91,7 +94,7 @@ export class CronJobs {
   #check(name: string, work: unknown): void {
     const details = { field: 'name' };
     if (typeof name !== 'string' || name === '') throw new InvalidArgumentError('cron() needs a name', { details });
-    // The two would take each other's fire times.
+    // Two jobs with one name would take each other's fire times.
     if (this.#names.has(name))
       throw new InvalidArgumentError(`this client has a job named ${name} already; await its stop() first`, {
         details,

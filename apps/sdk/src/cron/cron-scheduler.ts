@@ -10,13 +10,13 @@ import { latestOrNext, wasDue } from './schedule.js';
 
 /** How long a fire time waits for the cluster or for the previous run. With `catchUp`, it waits until the next one. */
 const MAX_DELAY_MS = 60_000;
-/** Timers do not follow a step of the wall clock, so long sleeps are split. */
+/** The longest single sleep. Timers do not follow a step of the wall clock, so long sleeps are split. */
 const MAX_SLEEP_MS = 10_000;
 const SKEW_WARNING_MS = 60_000;
 const RETRY_DELAY_MS = 1_000;
 /** How long a run without its lock waits for its outcome to be stored, so that `close()` does not come first. */
 const OUTCOME_WAIT_MS = 2_000;
-/** A run that kills its process must not go on to kill every replica for ever. */
+/** How often a fire time is tried. A run that kills its process must not go on to kill every replica for ever. */
 const MAX_ATTEMPTS = 3;
 
 /** `pending`: the fire time may still need a run, which matters only with `catchUp`. */
@@ -68,7 +68,10 @@ export class CronScheduler {
     log.warn(`${name} has no further fire time`);
   }
 
-  /** The latest fire time counts as missed only if the job had it then, under this schedule or a former one. */
+  /**
+   * The fire time to start with. The latest past one counts as missed only if the job had it then, under this schedule
+   * or a former one.
+   */
   async #latestFireMs(): Promise<number> {
     const { schedule } = this.job;
     const startMs = Date.now();
@@ -79,7 +82,10 @@ export class CronScheduler {
     return fireMs > startMs || known.some((each) => wasDue(each, fireMs)) ? fireMs : schedule(fireMs);
   }
 
-  /** A replica that has fallen behind goes on with the latest fire time, unless it was running the job then. */
+  /**
+   * The next fire time to run. A replica that has fallen behind goes on with the latest one, unless it was running the
+   * job then.
+   */
   #nextFireMs(previousMs: number): number {
     const { name, schedule, catchUp } = this.job;
     const nowMs = Date.now();
@@ -95,7 +101,7 @@ export class CronScheduler {
     return nextMs;
   }
 
-  /** In the background, so that each fire time that is missed meanwhile is logged. */
+  /** Runs a recovery in the background, so that each fire time that is missed meanwhile is logged. */
   #recover(recovery: () => Promise<void>): void {
     if (this.#isRecovering) return;
     this.#isRecovering = true;
@@ -155,7 +161,10 @@ export class CronScheduler {
     return this.#claimAndCall(context, claim, attempt);
   }
 
-  /** Null if the fire time needs no run. The caller holds the lock, so a run that has not ended has lost or released it. */
+  /**
+   * The number of the next attempt, or null if the fire time needs no run. The caller holds the lock, so a run that has
+   * not ended has lost or released it.
+   */
   async #nextAttempt(claim: Claim, dueMs: number): Promise<number | null> {
     const run = this.job.catchUp && claim.fireMs <= dueMs ? await this.store.lastRun() : null;
     if (run?.fireTimeMs !== dueMs) return claim.fireMs < dueMs ? 1 : null;

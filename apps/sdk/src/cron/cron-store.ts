@@ -22,7 +22,10 @@ const RETRY_DELAY_MS = 1_000;
 /** How often a replica tries again to write records that it has no grant for. */
 const GRANT_CHECK_MS = 60_000;
 const MAX_FORMER_SCHEDULES = 8;
-/** Room for the end of a run, because a cluster at its quota accepts only a value that does not grow. */
+/**
+ * Padding that reserves room for a run's outcome, because a cluster at its quota accepts only a value that does not
+ * grow.
+ */
 const OUTCOME_PADDING = ' '.repeat(16);
 
 export type Claim = { readonly fireMs: number; readonly revision: number };
@@ -33,7 +36,7 @@ type RecordOutcome = (outcome: CronRunRecord['outcome'], error?: unknown) => Pro
 /** The keys of one job. Only the claim decides whether a fire time has started; the others serve `catchUp` and operators. */
 export class CronStore {
   readonly keys: CronKeys;
-  /** Undefined if a test has replaced the client, which then sees only the claim. */
+  /** The client's core. Undefined if a test has replaced the client, whose double then sees only the claim. */
   readonly #core: ClientCore | undefined;
   #lease: KeptLease | null = null;
   #mayRecord = true;
@@ -63,7 +66,10 @@ export class CronStore {
     });
   }
 
-  /** A role from before 0.5 has only the claim and the lock, which are enough to run the job. */
+  /**
+   * Stops writing run records after a refusal. A role from before 0.5 has only the claim and the lock, which are enough
+   * to run the job.
+   */
   #stopRecording(refusal: LatchkeyError): void {
     this.#mayRecord = false;
     if (this.#hasWarned) return;
@@ -146,7 +152,7 @@ export class CronStore {
     };
   }
 
-  /** Outlasts an outage, because a run without an outcome counts as crashed. */
+  /** Stores the run's outcome. It retries through an outage, because a run without an outcome counts as crashed. */
   async #finish(core: ClientCore, ifRevision: number, record: CronRunRecord): Promise<void> {
     do {
       try {

@@ -47,7 +47,7 @@ export function wasDue({ expression, timeZone, sinceMs, untilMs }: KnownSchedule
     const latestMs = latestOrNext(parseSchedule(expression, timeZone), { afterMs: sinceMs, nowMs: fireMs });
     return latestMs === fireMs && fireMs <= (untilMs ?? Infinity);
   } catch {
-    // Another replica has stored it, and may know more time zones.
+    // Another replica stored this schedule, and may know time zones that this one does not.
     return false;
   }
 }

@@ -23,7 +23,10 @@ export class ChannelPair<Name extends keyof DiagnosticEvents> {
     this.#end.publish(event);
   }
 
-  /** `started` returns what to do at the end of that event. Events that are open when this is undone still get their end. */
+  /**
+   * Subscribes to both channels, and returns a function that unsubscribes. `started` returns what to do at the end of
+   * that event. Events that are still open on unsubscribing get their end too.
+   */
   follow(started: (event: DiagnosticEvents[Name]) => () => void): () => void {
     const open = new WeakMap<object, () => void>();
     let openCount = 0;

@@ -5,30 +5,36 @@ export type Around = <Result>(work: () => Result) => Result;
 
 /** A call that acquires a lock. Re-entering a lock is not one. */
 export type LockWaitEvent = {
-  /** Several for `lockAll`. */
+  /** The name of the lock, or several names for `lockAll`. */
   readonly names: readonly string[];
   readonly mode: LockMode;
   /** A subscriber may set this W3C trace context at the start. It is stored with the queue entry, and given to those that wait for it. */
   traceparent?: string;
-  /** At the end: the last 16 holders that it waited for, in the order in which they released. Those of other clients need a `traceparent`. */
+  /**
+   * Set at the end: the last 16 holders that the call waited for, in the order in which they released. Holders in other
+   * clients are listed only if the call has a `traceparent`.
+   */
   waitedFor: readonly Blocker[];
-  /** At the end, if the lock was granted. */
+  /** The fencing token. Set at the end, if the lock was granted. */
   fencingToken?: number;
-  /** At the end, if it was not. */
+  /** The error. Set at the end, if the lock was not granted. */
   error?: unknown;
-  /** With `error`: whether it is the reason of the call's signal. */
+  /** Whether `error` is the abort reason of the call's signal. Set together with `error`. */
   isAborted?: boolean;
-  /** With `error`: `performance.now()` when the call failed. The end is published up to 1 s later, when a node has named the holders. */
+  /**
+   * The value of `performance.now()` when the call failed. Set together with `error`. The end is published up to 1 s
+   * later, when a node has named the holders.
+   */
   failedAtMs?: number;
 };
 
-/** From the grant of a lock until its release begins or it is lost. */
+/** The hold of a lock, from its grant until its release begins or it is lost. */
 export type LockHoldEvent = {
   readonly wait: LockWaitEvent;
   readonly fencingToken: number;
   /** A subscriber may set this at the start. It encloses the function of `run`. */
   around?: Around;
-  /** At the end, if the lock was lost or the client was closed. */
+  /** The error. Set at the end, if the lock was lost or the client was closed. */
   error?: unknown;
 };
 
@@ -38,9 +44,9 @@ export type CronRunEvent = {
   readonly fireTime: Date;
   /** A subscriber may set this at the start. It encloses the method. */
   around?: Around;
-  /** At the end, if the method failed. */
+  /** The error. Set at the end, if the method failed. */
   error?: unknown;
-  /** At the end, if the job's lock was lost during the run. */
+  /** Whether the job's lock was lost during the run. Set at the end. */
   isInterrupted?: boolean;
 };
 
@@ -50,28 +56,30 @@ export type CronRunEvent = {
  */
 export type PartitionState = 'waiting' | 'delayed' | 'running' | 'failing' | 'stopping' | 'stuck';
 
-/** From joining a partition group until leaving it. */
+/** A membership of a partition group, from joining until leaving. */
 export type PartitionMemberEvent = { readonly group: string; readonly countOf: (state: PartitionState) => number };
 
-/** From a call of a partition's handler until it has thrown, or has returned and its signal has aborted. */
+/**
+ * One call of a partition's handler. It ends when the handler has thrown, or has returned and its signal has aborted.
+ */
 export type PartitionRunEvent = {
   readonly group: string;
   readonly name: string;
   readonly fencingToken: number;
-  /** At the end, if the handler failed. */
+  /** The error. Set at the end, if the handler failed. */
   error?: unknown;
 };
 
-/** A write to a namespace. It never has a value. */
+/** A write to a namespace. The event never includes the value. */
 export type ConfigWriteEvent = {
   readonly namespace: string;
-  /** Such as `set`, `delete`, `import` or `rolloutStart`. */
+  /** The kind of write, such as `set`, `delete`, `import` or `rolloutStart`. */
   readonly operation: string;
-  /** If the write names one setting. */
+  /** The key, if the write names one setting. */
   readonly key: string | undefined;
-  /** At the end, if it succeeded. */
+  /** The revision of the write. Set at the end, if it succeeded. */
   revision?: number;
-  /** At the end, if it failed. */
+  /** The error. Set at the end, if the write failed. */
   error?: unknown;
 };
 
@@ -82,7 +90,10 @@ export type ConfigLiveEvent = {
   readonly staleMs: () => number;
 };
 
-/** The same object is published on the channels `latchkey:<name>:start` and `latchkey:<name>:end` of `node:diagnostics_channel`. */
+/**
+ * The events by name. Each is published as the same object on the channels `latchkey:<name>:start` and
+ * `latchkey:<name>:end` of `node:diagnostics_channel`.
+ */
 export type DiagnosticEvents = {
   'lock.wait': LockWaitEvent;
   'lock.hold': LockHoldEvent;

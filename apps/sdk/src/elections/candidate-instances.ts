@@ -1,7 +1,7 @@
 import type { InstanceInfo } from '@latchkey/contracts';
 import type { RequestPort } from '../requests/request-port.js';
 
-/** The news of a leader is not held back for longer than this to name its instance. */
+/** How long the report of a new leader may wait for the lookup of its instance. */
 const LOOKUP_TIMEOUT_MS = 1_000;
 
 /** Finds the instances of an election's candidates, which its keys do not tell. */
@@ -14,7 +14,7 @@ export class CandidateInstances {
     private readonly nowMs: () => number,
   ) {}
 
-  /** Asks the node at most once, and only if a lease is new. Never rejects. */
+  /** Adds the instance to each entry. Sends at most one request, and only if a lease is new. Never rejects. */
   async named<Entry extends { readonly lease: string }>(
     entries: readonly Entry[],
   ): Promise<(Entry & { readonly instance: InstanceInfo | null })[]> {
@@ -39,5 +39,5 @@ export class CandidateInstances {
   }
 }
 
-/** A key may leave out the leading zeros. */
+/** Pads a lease id to 16 digits, because a key may leave out the leading zeros. */
 const leaseId = (named: string): string => named.padStart(16, '0');

@@ -12,20 +12,20 @@ import { streamFrom } from '../watch/watch-stream.js';
 import type { CandidateInstances } from './candidate-instances.js';
 
 export type Leader<Value = unknown> = {
-  /** What the leader proclaimed last; null when it is not JSON. */
+  /** The value that the leader proclaimed last, or null if it is not JSON. */
   readonly value: Value | null;
   readonly fencingToken: number;
   /** The leader's lease. */
   readonly lease: string;
   /** The leader's process. Null if it has not registered one, or led too briefly to be looked up. The SDK always sets it. */
   readonly instance?: InstanceInfo | null;
-  /** Of the last proclamation. */
+  /** The revision of the last proclamation. */
   readonly revision: number;
 };
 
 type Unnamed<Value> = Omit<Leader<Value>, 'instance'>;
 
-/** Who leads follows from the keys alone: the oldest one below `elections/<name>/`. */
+/** Tracks an election's leader from the keys alone: the oldest key below `elections/<name>/` leads. */
 export class ElectionView<Value> {
   readonly #records = new Map<string, WireRecord>();
   #seen = '';
@@ -37,7 +37,7 @@ export class ElectionView<Value> {
     for (const record of records) this.#put(record);
   }
 
-  /** @param events all of one revision: between two of them nobody led */
+  /** @param events all events of one revision, because the states between them never existed */
   apply(events: readonly WireEvent[]): void {
     for (const event of events) {
       if (event.type === 'delete') this.#records.delete(event.key);
@@ -56,7 +56,7 @@ export class ElectionView<Value> {
     return { value: jsonOrNull<Value>(oldest.value), fencingToken, lease, revision };
   }
 
-  /** The leader if it, or what it proclaims, is another than at the last call. */
+  /** Returns the leader if it or its proclamation has changed since the last call, and otherwise null. */
   takeChange(): Unnamed<Value> | null {
     const { leader } = this;
     const state = leader === null ? '' : `${leader.lease}/${leader.fencingToken}/${leader.revision}`;
@@ -94,7 +94,7 @@ export function observeElection<Value>(parts: {
     const options = { range, fromRevision: revision + 1, ...(signal === undefined ? {} : { signal }) };
     if (!stopped) subscription = watches.subscribe(options);
   };
-  /** By revision; none in the first one, when the view was read anew. */
+  /** Returns the next events, grouped by revision. After the view has been read again, there is one empty group. */
   const nextEvents = async (): Promise<readonly (readonly WireEvent[])[] | null> => {
     if (stopped || signal?.aborted === true) return null;
     try {
@@ -112,14 +112,14 @@ export function observeElection<Value>(parts: {
     } catch (error) {
       if (error instanceof ClientClosedError) return null;
       if (!(error instanceof UnavailableError)) throw error;
-      // Nobody can be asked at the moment; the next pull begins here again.
+      // No node is reachable at the moment. The next pull starts here again.
       subscription = null;
       await watches.pause();
       return [];
     }
   };
   const pull = async (): Promise<readonly Leader<Value>[] | null> => {
-    // One by one: a reader who is slow sees every leader, too.
+    // Applied one revision at a time, so that a slow reader still sees every leader.
     const leaders = (await nextEvents())?.flatMap((events) => {
       view.apply(events);
       return view.takeChange() ?? [];

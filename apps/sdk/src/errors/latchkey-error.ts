@@ -126,7 +126,7 @@ brandError(CompactedError, 'CompactedError');
 /** A value breaks a schema, or a new schema is broken by present values. Nothing was written. */
 export class SchemaViolationError extends LatchkeyError {
   override readonly name = 'SchemaViolationError';
-  /** The first 100. */
+  /** The first 100 violations. */
   readonly violations: readonly SchemaViolation[];
 
   constructor(message: string, info: ErrorInfo = {}) {
@@ -180,7 +180,7 @@ export class ClientClosedError extends LatchkeyError {
 }
 brandError(ClientClosedError, 'ClientClosedError');
 
-/** The error class of a node's answer. */
+/** Turns a node's error response into an error of the matching class. */
 export function errorFromBody(body: ErrorBody): LatchkeyError {
   const { code, message, retry, details } = body;
   switch (code) {

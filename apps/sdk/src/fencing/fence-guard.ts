@@ -62,11 +62,14 @@ export async function fencedWrite<Result>(sql: SqlRunner, fence: Fence, write: (
   }
 }
 
-/** Postgres answers COMMIT with ROLLBACK, and no error, after a statement of the transaction has failed. `pg` tells. */
+/**
+ * Whether COMMIT rolled back. After a failed statement, Postgres responds to COMMIT with ROLLBACK and no error, which
+ * `pg` reports as `command`.
+ */
 const wasRolledBack = (answer: unknown): boolean =>
   typeof answer === 'object' && answer !== null && 'command' in answer && answer.command === 'ROLLBACK';
 
-/** `pg` answers `{rows}`; TypeORM answers the rows. */
+/** Counts the rows of a result. `pg` returns `{ rows }`, and TypeORM returns the rows themselves. */
 function returnedRows(answer: unknown): number {
   if (Array.isArray(answer)) return answer.length;
   if (typeof answer === 'object' && answer !== null && 'rows' in answer && Array.isArray(answer.rows)) {

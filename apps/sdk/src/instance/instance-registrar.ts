@@ -14,7 +14,7 @@ const NO_DEADLINE = { deadlineMs: Number.POSITIVE_INFINITY };
  */
 export class InstanceRegistrar {
   #session: string | null = null;
-  /** The lease of the last attempt, until a retry is due. */
+  /** The lease of the last attempt. It is cleared when a retry is due. */
   #attempted: string | null = null;
   #refusal: 'tooOld' | 'other' | null = null;
   #retry: Timer | null = null;
@@ -27,7 +27,10 @@ export class InstanceRegistrar {
     private readonly instance: InstanceInfo,
   ) {}
 
-  /** A session's grant has just been requested. Sent in the same frame, the registration shares its log entry and round trip. */
+  /**
+   * Call when a session's grant has just been requested. The registration goes in the same frame, and so shares its log
+   * entry and round trip.
+   */
   granting(lease: string): void {
     if (this.#refusal === null) void this.#register(lease);
   }
@@ -37,7 +40,7 @@ export class InstanceRegistrar {
     if (lease !== null && lease !== this.#attempted) void this.#register(lease);
   }
 
-  /** An upgrade restarts the node, so a new connection is a reason to ask again. */
+  /** Retries at once on a new connection, because an upgrade restarts the node. */
   connected(): void {
     if (this.#retry === null) return;
     this.#retryMs = MIN_RETRY_MS;
@@ -53,7 +56,7 @@ export class InstanceRegistrar {
   async #register(lease: string): Promise<void> {
     this.#attempted = lease;
     try {
-      // The node answers `status` by itself, but asks the leader before it refuses a registration.
+      // The node handles `status` by itself, but asks the leader before it refuses a registration.
       if (this.#refusal === 'tooOld' && !(await this.#isUpgraded())) return this.#retryLater();
       await this.requests.call({ op: 'instanceRegister', lease, instance: this.instance }, NO_DEADLINE);
       this.#refusal = null;

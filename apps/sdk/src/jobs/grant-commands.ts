@@ -1,14 +1,17 @@
 import { shellWord, type JobKind } from '@latchkey/contracts';
 import type { LatchkeyError } from '../errors/latchkey-error.js';
 
-/** In the words of `latchkey role grant <role> <kind> <name>`. */
+/** A grant, in the terms of `latchkey role grant <role> <kind> <name>`. */
 export type NeededGrant = {
   readonly kind: JobKind | 'lock election' | 'lock lock' | 'read config' | 'reveal config';
   readonly name: string;
 };
 
 const ADVICE = '.\nAsk an administrator to run this:';
-/** Node and loggers append text to a message, which must not end up on the line of a command. */
+/**
+ * The last line of the advice. Node and loggers append text to a message, which must not end up on the line of a
+ * command.
+ */
 const CLOSING = 'Change the name of the role if another one should get the grant.';
 
 export const withoutGrantCommands = (message: string): string => message.split(ADVICE)[0] ?? message;
@@ -33,7 +36,10 @@ function grantCommand(role: string, { kind, name }: NeededGrant): string {
   return `latchkey role grant ${endOfOptions}${shellWord(role)} ${kind} ${shellWord(pattern)}`;
 }
 
-/** The next release has another name, so this gives `migrate` for `migrate/v42/users`, and `seed-*` for `seed-v3`. */
+/**
+ * Removes the version from a name, because the next release will use another: `migrate/v42/users` gives `migrate`, and
+ * `seed-v3` gives `seed-*`.
+ */
 function withoutVersion(name: string): string {
   if (!name.includes('/')) return name.replace(/(?<=.[-_:.@ ])v?\d.*/s, '*');
   return name.replace(/(?<=.)\/(?:[^/]*\d.*|[^/]*)$/s, '');

@@ -3,7 +3,10 @@ import type { JobLog } from './job-logger.js';
 import { sleep, untilAborted } from './waiting.js';
 
 const RETRY_DELAY_MS = 1_000;
-/** A check can pass although the task fails again, as over the quota. Long enough for its next attempt. */
+/**
+ * How long a problem stays listed after its check has passed. The task can still fail again, as over the quota, so this
+ * covers its next attempt.
+ */
 const STABLE_MS = 3_000;
 
 /** The tasks that do not work at the moment, and why. Each cause is logged once and makes the health check fail. */
@@ -40,7 +43,10 @@ export class Problems {
     await this.untilPassing(task, check);
   }
 
-  /** Repeats `check` until it passes or shutdown begins. An outage is no problem of the task: the connection reports it. */
+  /**
+   * Repeats `check` until it passes or shutdown begins. An outage is not reported as the task's problem, because the
+   * connection reports it.
+   */
   async untilPassing(task: { readonly label: string }, check: () => Promise<unknown>): Promise<void> {
     const { stopping } = this;
     while (!stopping.aborted) {

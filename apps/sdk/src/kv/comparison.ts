@@ -13,7 +13,7 @@ export type Comparable<Operand> = {
 };
 
 export type KeyComparisons = {
-  /** 0 = the key does not exist. */
+  /** The key's version, which is 0 if the key does not exist. */
   readonly version: Comparable<number>;
   readonly createRevision: Comparable<number>;
   readonly modRevision: Comparable<number>;

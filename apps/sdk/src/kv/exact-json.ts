@@ -1,7 +1,10 @@
 import { MAX_JSON_DEPTH } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 
-/** Some languages print every double with 17 digits (0.10000000000000001); a fraction with more was never a double. */
+/**
+ * The most digits that a double is printed with. Some languages always print 17 (0.10000000000000001), so a fraction
+ * with more was never a double.
+ */
 const DOUBLE_DIGITS = 17;
 const MAY_BE_INEXACT = /[\d.]{16}|\d[eE]/;
 

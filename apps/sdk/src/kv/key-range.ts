@@ -1,6 +1,6 @@
 import type { WireRange } from '@latchkey/contracts';
 
-/** Upper end of everything: no key is longer than 512 bytes. */
+/** A key that sorts after all others, because no key is longer than 512 bytes. */
 const AFTER_ALL_KEYS = '\u{10FFFF}'.repeat(128);
 
 /** The first text after every text that begins with `prefix`, in the order of UTF-8 bytes. */
@@ -16,7 +16,7 @@ export function prefixEnd(prefix: string): string {
   return AFTER_ALL_KEYS;
 }
 
-/** What of `range` lies after `key`; null when a single key was asked. */
+/** The part of `range` after `key`, or null if the range is a single key. */
 export function rangeAfter(range: WireRange, key: string): WireRange | null {
   if ('key' in range) return null;
   const to = 'prefix' in range ? prefixEnd(range.prefix) : range.to;

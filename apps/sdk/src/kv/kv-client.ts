@@ -33,9 +33,9 @@ export type KvEvent = {
   readonly type: 'put' | 'delete';
   readonly key: string;
   readonly revision: number;
-  /** null for a delete. */
+  /** The new entry, or null for a delete. */
   readonly entry: KvEntry | null;
-  /** null when there was none, or it was not asked for. */
+  /** The previous entry. Null if there was none, or the option `previous` was not set. */
   readonly previous: KvEntry | null;
 };
 
@@ -63,7 +63,7 @@ export class KvClient {
         .call(request)
         .then(({ revision, previous }) => ({ revision, previous: entryOrNull(previous ?? null) }));
     }
-    // The hot path: the answer is handed on as it came.
+    // This is the hot path, so the response is returned unchanged.
     const result: Promise<{ readonly revision: number }> = this.requests.call(request);
     return result;
   }

@@ -4,15 +4,15 @@ import { fromJsonBytes, toText } from './text-codec.js';
 /** One key with its value, as of some revision. */
 export class KvEntry {
   readonly key: string;
-  /** As written. A view into a received frame: copy it to keep it for long. */
+  /** The value's bytes. They are a view into a received frame, so copy them to keep them for long. */
   readonly value: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** 1 when created, one more with every change since. */
+  /** The key's version: 1 when created, and one more with every change since. */
   readonly version: number;
   /** Id of the lease with which the key will vanish, or null. */
   readonly lease: string | null;
-  /** By the leader's wall clock; for display only. */
+  /** The time of the last write, by the leader's wall clock. For display only. */
   readonly updatedAt: Date;
 
   constructor(record: WireRecord) {

@@ -1,7 +1,10 @@
 import type { RangeResult, TxnResult, WireOperationResult } from '@latchkey/contracts';
 import { KvEntry, entryOrNull } from './kv-entry.js';
 
-/** `revision`: the store's, after the write. `previous` only when it was asked for. */
+/**
+ * The result of a put. `revision` is the store's revision after the write. `previous` is present only if it was
+ * requested.
+ */
 export type KvPutResult = { readonly revision: number; readonly previous?: KvEntry | null };
 export type KvDeleteResult = {
   readonly revision: number;
@@ -11,7 +14,7 @@ export type KvDeleteResult = {
 export type KvRangeResult = {
   readonly revision: number;
   readonly entries: readonly KvEntry[];
-  /** All keys in the range, whatever the limit. */
+  /** The number of keys in the range, regardless of the limit. */
   readonly count: number;
   readonly more: boolean;
 };
@@ -24,7 +27,7 @@ export type KvTxnResult = {
   readonly revision: number;
   /** Whether the conditions held: which of the two lists ran. */
   readonly succeeded: boolean;
-  /** One per operation, in order. */
+  /** One result per operation, in order. */
   readonly responses: readonly KvOperationResult[];
 };
 

@@ -21,8 +21,8 @@ export type TransactionParts = {
 };
 
 /**
- * A condition that is undefined would be left out, and the write would always happen: `ifRevision: entry?.revision` of an entry that is
- * not there means 0.
+ * Refuses an `ifRevision` that is undefined, because it would be left out and the write would be unconditional. A
+ * caller that passes `entry?.revision` for a missing entry means 0.
  * @throws InvalidArgumentError
  */
 export function checkConditions(options: { readonly ifRevision?: number }): void {

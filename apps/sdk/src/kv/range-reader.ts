@@ -3,9 +3,12 @@ import { CompactedError } from '../errors/latchkey-error.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { rangeAfter } from './key-range.js';
 
-/** Records asked for at once; a node answers with fewer when they are large. Each page costs it a look at all that is left of the range. */
+/**
+ * How many records one page requests. A node returns fewer when they are large. Each page makes it scan the rest of the
+ * range.
+ */
 export const RANGE_PAGE_SIZE = 2_500;
-/** History may be compacted faster than pages are read. */
+/** How often a snapshot is tried, because history may be compacted faster than its pages are read. */
 const MAX_SNAPSHOT_TRIES = 5;
 
 export type Snapshot = { readonly revision: number; readonly records: readonly WireRecord[] };

@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { kindOf, parseExactly, stringifyExactly } from './exact-json.js';
 
-/** As written, also where the text begins with a byte order mark. */
+/** Decodes text exactly as written, including a leading byte order mark. */
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
-/** Without that mark, which `JSON.parse` does not know. */
+/** Drops a leading byte order mark, which `JSON.parse` does not accept. */
 const jsonDecoder = new TextDecoder('utf-8', { fatal: true });
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -11,8 +11,9 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 export type ValueInput = string | Uint8Array;
 
 /**
- * A copy: a request is sent a moment later, or again after an outage, and the caller may have filled its buffer anew by then. As a Buffer,
- * whose memory comes from Node's pool: a new Uint8Array of 256 B costs more than ten times as much.
+ * Copies a value into bytes. A request is sent a moment later, or again after an outage, and the caller may have reused
+ * its buffer by then. The copy is a Buffer, whose memory comes from Node's pool: a new Uint8Array of 256 B costs more
+ * than ten times as much.
  * @throws InvalidArgumentError for a value that the conversion would change
  */
 export function toBytes(value: ValueInput): Uint8Array {
@@ -23,7 +24,10 @@ export function toBytes(value: ValueInput): Uint8Array {
   return value instanceof Uint8Array ? Buffer.from(value) : untypedBytes(value);
 }
 
-/** What callers without types pass. `Buffer.from` would cut each element of any array down to a byte. */
+/**
+ * Converts the other values that untyped callers pass. `Buffer.from` would truncate each element of any array to a
+ * byte.
+ */
 function untypedBytes(value: ArrayLike<number>): Uint8Array {
   const kind = kindOf(value);
   const isBytes = Array.isArray(value)

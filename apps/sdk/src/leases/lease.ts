@@ -6,7 +6,7 @@ import type { LeaseGranter } from '../session/lease-granter.js';
 /** A lease besides the session, renewed in the background until `revoke()`. Keys written with its `id` are deleted when it ends. */
 export class Lease implements AsyncDisposable {
   readonly id: string;
-  /** As granted by the cluster. */
+  /** The TTL that the cluster granted. */
   readonly ttlMs: number;
   readonly #controller = new AbortController();
 

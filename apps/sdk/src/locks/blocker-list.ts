@@ -3,11 +3,11 @@ import { MAX_BLOCKERS, type Blocker } from '@latchkey/contracts';
 /** A holder, and the last time at which it is known to have held the lock. */
 export type SeenBlocker = {
   readonly blocker: Blocker;
-  /** On the client's clock. */
+  /** The last time at which it held the lock, on the client's clock. */
   readonly heldUntilMs: number;
-  /** Counts what the client has seen, which orders what it saw within one millisecond. */
+  /** A sequence number, which orders the holders that the client saw within one millisecond. */
   readonly serial: number;
-  /** Whether it took its turn in this client. */
+  /** Whether the holder was a caller of this client. */
   readonly isLocal: boolean;
 };
 

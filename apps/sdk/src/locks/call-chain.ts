@@ -4,7 +4,7 @@ import type { HeldEntry } from './held-entry.js';
 /** One `run` call. Its entry is null once the function has ended. */
 export type Frame = { readonly client: object; entry: HeldEntry | null };
 
-/** One for the process: each instance adds to the cost of every promise. */
+/** The process has a single store, because each `AsyncLocalStorage` adds to the cost of every promise. */
 const frames = new AsyncLocalStorage<readonly Frame[]>();
 
 /** The `run` calls whose async context the caller has, outermost first. */

@@ -20,7 +20,9 @@ export type EntryTrace = {
 export type EntryRequest = {
   readonly space: WireQueueSpace;
   readonly name: string;
-  /** 0 = only if it is free; absent = as long as it takes. Counts the wait inside this client too. */
+  /**
+   * How long to wait, including the wait inside this client. 0 acquires only a free lock, and undefined has no limit.
+   */
   readonly waitMs?: number | undefined;
   /** When to give up on a cluster that does not respond, for one of several requests of a call. Default: from `waitMs`. */
   readonly deadlineMs?: number | undefined;
@@ -45,7 +47,7 @@ export function acquireRequest(
 ): ClientRequest & { readonly op: 'acquire' } {
   const { space, name, owner, value, kind } = request;
   const waitMs = request.waitMs === Number.POSITIVE_INFINITY ? undefined : request.waitMs;
-  // A repeat of a waiting request never says 0: that would ask another question than the one that may have been queued already.
+  // A repeat of a waiting request never sends 0, which would differ from the request that may already be queued.
   const wait =
     waitMs === undefined ? {} : { waitMs: waitMs === 0 ? 0 : Math.min(MAX_WAIT_MS, Math.max(1, Math.ceil(leftMs))) };
   const wire = {

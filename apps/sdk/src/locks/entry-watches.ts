@@ -5,7 +5,7 @@ import type { RequestPort } from '../requests/request-port.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { HeldEntry } from './held-entry.js';
 
-/** An entry is watched from its second round on, so after one to two of these intervals. */
+/** The interval between rounds. An entry is watched from its second round on, so after one to two intervals. */
 export const WATCH_ROUND_MS = 1_000;
 /**
  * A node serves 1,000 watches per connection, and the application's own watches take precedence over these. An entry
@@ -27,13 +27,13 @@ export type EntryWatchesParts = {
  */
 export class EntryWatches {
   readonly #watched = new Set<HeldEntry>();
-  /** Held and not watched in the last round. */
+  /** The entries that were held but not watched in the last round. */
   #waiting: ReadonlySet<HeldEntry> = new Set();
   #timer: Timer | null = null;
 
   constructor(private readonly parts: EntryWatchesParts) {}
 
-  /** There is something to look after. */
+  /** Schedules the next round. Call it when an entry may need a watch. */
   start(): void {
     this.#timer ??= this.parts.clock.setTimer(WATCH_ROUND_MS, () => this.#round());
   }
@@ -77,7 +77,7 @@ export class EntryWatches {
     const key = `${parts.space}/${parts.name}/${parts.lease.id}${suffix}`;
     const isSameEntry = (record: WireRecord): boolean =>
       record.createRevision === fencingToken && record.lease === parts.lease.id;
-    // Read first: a watch from the grant on would have the node search all that was written since.
+    // Read first: a watch that started at the grant would make the node search everything written since.
     const { revision, record } = await requests.call({ op: 'get', key });
     if (record === null || !isSameEntry(record)) return true;
     const subscription = watches.subscribe({ range: { key }, fromRevision: revision + 1, signal, givesWay: true });

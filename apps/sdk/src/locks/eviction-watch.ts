@@ -4,7 +4,7 @@ import type { RequestPort } from '../requests/request-port.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { HeldEntry } from './held-entry.js';
 
-/** With more, the watch is reopened: its first response covers them all. */
+/** How many evictions are remembered. Beyond this the watch is reopened, and its first response covers them all. */
 const MAX_REMEMBERED_EVICTIONS = 10_000;
 
 type EvictionWatchParts = {
@@ -22,7 +22,9 @@ export class EvictionWatch {
   #isConnected = false;
   /** The session's queue entries when the watch was opened. */
   #snapshot = { revision: 0, tokens: new Set<number>() };
-  /** Remembered because an eviction can arrive before the grant that it ends. */
+  /**
+   * The tokens of evicted entries. They are remembered because an eviction can arrive before the grant that it ends.
+   */
   readonly #evicted = new Set<number>();
 
   constructor(private readonly parts: EvictionWatchParts) {}

@@ -25,7 +25,7 @@ export class HeldEntries implements Iterable<HeldEntry> {
     this.#entries[last.index] = last;
   }
 
-  /** As they are now. */
+  /** Iterates over a copy, so entries may be added or deleted meanwhile. */
   [Symbol.iterator](): Iterator<HeldEntry> {
     return [...this.#entries][Symbol.iterator]();
   }

@@ -13,7 +13,7 @@ export type HeldEntryParts = {
   readonly owner?: unknown;
   /** Removes the queue entry on the cluster. */
   readonly giveBack: (entry: HeldEntry) => Promise<void>;
-  /** Lost, for whatever reason. */
+  /** Called when the entry is lost, for any reason. */
   readonly lost: (entry: HeldEntry) => void;
   readonly releasedAfterLoss: (entry: HeldEntry) => void;
 };
@@ -32,7 +32,10 @@ export class HeldEntry {
   around: Around | undefined = undefined;
   #onEnded: ((loss: Error | null) => void) | null = null;
   #state: 'held' | 'released' | 'lost' = 'held';
-  /** Null after a release: an error is made for who asks, because its stack costs more than the rest of a release. */
+  /**
+   * Why the entry was lost. Null after a release: that error is created on demand, because its stack trace costs more
+   * than the rest of a release.
+   */
   #loss: Error | null = null;
   #controller: AbortController | null = null;
   #released: Promise<void> | null = null;
@@ -69,13 +72,16 @@ export class HeldEntry {
     throw this.#whyEnded();
   }
 
-  /** For one listener, which is told at once if it has ended. Cheaper than `signal`, which makes an error for each release. */
+  /**
+   * Sets the single listener for the entry's end, and calls it at once if the entry has ended. Cheaper than `signal`,
+   * which creates an error for each release.
+   */
   whenEnded(listener: (loss: Error | null) => void): void {
     if (this.#state === 'held') this.#onEnded = listener;
     else listener(this.#loss);
   }
 
-  /** Gives it back; the second call answers like the first. That it is lost already is not an error. */
+  /** Releases the entry. A second call has the same result as the first. Releasing a lost entry is not an error. */
   release(): Promise<void> {
     if (this.#released !== null) return this.#released;
     this.#hearOfLoss();
@@ -100,7 +106,10 @@ export class HeldEntry {
     this.parts.lost(this);
   }
 
-  /** A lost lease ends its entries one by one, and a listener of the first may already query the next. */
+  /**
+   * Ends the entry now if its lease is lost. A lost lease ends its entries one by one, and a listener of the first may
+   * already query the next.
+   */
   #hearOfLoss(): void {
     const { lease } = this.parts;
     if (!lease.isLive && lease.loss !== null) this.lose(lease.loss);

@@ -56,7 +56,7 @@ export class LocalMutexes {
     return this.#wait({ queue: waiting, enter: () => new LocalGuard(this.#mutexes, key, waiting), deadlineMs, signal });
   }
 
-  /** As `enter`, but waits only for the current owner: resolves with null if another caller gets the mutex next. */
+  /** Like `enter`, but waits only for the current owner: resolves with null if another caller gets the mutex next. */
   enterNext(key: string, deadlineMs: number, signal?: AbortSignal): Promise<MutexGuard | null> {
     const current = this.#mutexes.get(key);
     if (current === undefined) return Promise.resolve(new LocalGuard(this.#mutexes, key, []));
@@ -103,7 +103,7 @@ class LocalGuard implements MutexGuard {
   constructor(
     private readonly mutexes: Map<string, LocalGuard>,
     private readonly key: string,
-    /** Passed from each owner to the next. */
+    /** The queue of waiters, which each owner passes on to the next. */
     readonly waiting: Waiting[],
   ) {
     mutexes.set(key, this);

@@ -24,15 +24,15 @@ type Parts = {
 };
 
 /**
- * A plain lock that callers of this client wait for or hold. They take turns in the client, and a node sees only the first of them,
- * so what it tells that one is kept for the others.
+ * A plain lock that callers of this client wait for or hold. They queue inside the client, and a node sees only the
+ * first of them, so the holders that it reports to that caller are kept for the others.
  */
 type LocalLock = {
   userCount: number;
   holder: Blocker | null;
   readonly released: SeenBlocker[];
   readonly reported: SeenBlocker[];
-  /** In flight, and shared by the callers that give up meanwhile. */
+  /** The lookup of holders that is in flight. The callers that give up meanwhile share it. */
   lookUp: Promise<readonly SeenBlocker[]> | null;
 };
 
@@ -42,7 +42,7 @@ type Call = {
   readonly startMs: number;
   readonly startSerial: number;
   readonly seen: SeenBlocker[];
-  /** Of its last request to a node. */
+  /** The phase of the call's last request to a node. */
   phase: 'unsent' | 'sent' | 'responded';
   onResponse: (() => void) | null;
 };
@@ -134,7 +134,7 @@ export class LockDiagnostics {
   }
 
   #reported(waitedFor: readonly WireBlocker[], local: LocalLock | null): readonly SeenBlocker[] {
-    // The last one was in the way until now. Counting from it cancels any difference between the clocks of the nodes.
+    // The last holder blocked the call until now. Counting from it cancels any difference between the nodes' clocks.
     const zeroMs = this.parts.clock.nowMs() + (waitedFor.at(-1)?.endedAgoMs ?? 0);
     const seen = waitedFor.map(({ endedAgoMs, ...blocker }) => this.#see(blocker, zeroMs - endedAgoMs, false));
     if (local !== null) appendBlockers(local.reported, seen);
@@ -223,7 +223,10 @@ function addConcurrent({ seen, startMs, startSerial }: Call, blockers: readonly 
   for (const each of blockers) if (each.serial > startSerial && each.heldUntilMs >= startMs) seen.push(each);
 }
 
-/** A subscriber's mistake must not fail the lock. */
+/**
+ * Returns the wait's `traceparent` if it is valid. Otherwise it only warns, because a subscriber's mistake must not
+ * fail the lock.
+ */
 function checkedTraceparent({ traceparent }: LockWaitEvent): string | null {
   if (isTraceparent(traceparent)) return traceparent;
   if (traceparent !== undefined)

@@ -54,7 +54,8 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
 
   /**
    * Acquires the lock, in order of arrival. The wait continues through node failures and a lost session.
-   * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node answers; the signal's reason when it aborts
+   * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node responds; the signal's
+   * reason when it aborts
    */
   async acquire(options?: Options): Promise<Lock> {
     const entry = this.#obtain(options);
@@ -103,7 +104,10 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
     return (await this.requests.call({ op: 'lockHistory', name: this.name })).holds;
   }
 
-  /** A re-entered hold is returned synchronously: the outer call could release it during an `await`. */
+  /**
+   * Obtains the lock's entry. A re-entered hold is returned synchronously, because the outer call could release it
+   * during an `await`.
+   */
   #obtain(options: SemaphoreAcquireOptions = {}): HeldEntry | Promise<HeldEntry> {
     const { defaults } = this.spec;
     const request = this.#request(defaults === undefined ? options : { ...defaults, ...options });
@@ -137,7 +141,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
   }
 }
 
-/** As JSON says it: dates become text, and so on. */
+/** Converts an owner to plain JSON data, so that a Date becomes text, for example. */
 function plainJson(owner: unknown): unknown {
   return fromJsonBytes(toJsonBytes(owner, 'owner'));
 }

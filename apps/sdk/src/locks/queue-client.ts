@@ -17,12 +17,12 @@ import { lockHeldError } from './lock-held.js';
 import { CLEAN_REFUSALS, isFromOldNode, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
 import { warnOfSelfWait } from './self-wait-warning.js';
 
-/** After `waitMs` the node's answer is waited for so long. */
+/** How long after `waitMs` the client still waits for the node's response. */
 export const WAIT_ANSWER_GRACE_MS = 1_000;
-/** A short wait still outlasts a leader election. */
+/** The least time to wait for a response, so that a short wait still outlasts a leader election. */
 const MIN_ANSWER_TIME_MS = 2_000;
 
-/** For a caller with a queue entry of its own, which need not wait for the client's other callers. */
+/** The guard of a caller that has its own queue entry, and so need not wait for the client's other callers. */
 const NO_GUARD: MutexGuard = { state: 'asking', leave: () => undefined };
 
 export type QueueClientParts = {
@@ -110,7 +110,7 @@ export class QueueClient {
       this.#acquire(request)
         .finally(() => signal.removeEventListener('abort', onAbort))
         .then((entry) => {
-          // The abort came between the grant and here: nobody will ever release it.
+          // The abort came after the grant, so the caller will never release this entry.
           if (aborted) entry.release().catch(() => undefined);
           else resolve(entry);
         }, reject);
@@ -210,7 +210,7 @@ export class QueueClient {
         new UnavailableError(`${request.name}: timed out waiting for a session (${this.parts.whyUnanswered()})`),
       ),
     );
-    // Not `AbortSignal.any`: with Node 20 a signal that lives long keeps something of each one that was made of it.
+    // Not `AbortSignal.any`: in Node 20, a long-lived signal leaks memory for each signal derived from it.
     const onAbort = (): void => gaveUp.abort(signal?.reason);
     signal?.addEventListener('abort', onAbort, { once: true });
     try {
@@ -240,12 +240,12 @@ export class QueueClient {
       if (signal?.aborted === true) call.cancel();
       const { fencingToken, waitedFor } = await call.result;
       request.trace?.granted(waitedFor);
-      // Answered, but too late to be relied on.
+      // The grant arrived too late to be relied on.
       if (!lease.isLive || this.evictions.isEvicted(lease, fencingToken)) return 'askAgain';
       return this.#hold(request, lease, { fencingToken, guard });
     } catch (error) {
       if (request.trace?.failed(error) === true) {
-        // An earlier sending may have reached a newer node.
+        // An earlier attempt may have reached a newer node.
         if (signal?.aborted === true) throw new UnsettledEntry(lease, signal.reason);
         return 'askAgain';
       }
@@ -255,7 +255,7 @@ export class QueueClient {
         signal?.throwIfAborted();
         return 'askAgain';
       }
-      // Somebody may wait for longer than a node accepts.
+      // The caller may want to wait for longer than a node accepts.
       if (hasCode(error, 'LOCK_WAIT_TIMEOUT') && (request.waitMs ?? 0) > MAX_WAIT_MS) {
         if (this.parts.clock.nowMs() < waitUntilMs) return 'askAgain';
       }
@@ -269,9 +269,9 @@ export class QueueClient {
         throw lockHeldError(request, error, { ...this.parts, ownLease: lease.id });
       if (hasCode(error, ...CLEAN_REFUSALS)) throw error;
       if (signal?.aborted === true) throw new UnsettledEntry(lease, signal.reason);
-      // Taken away while it waited; or the answer to an earlier sending was lost, and said that the wait was over.
+      // The entry was removed while it waited, or an earlier attempt timed out and its response was lost.
       if (hasCode(error, 'LOCK_NOT_HELD') && error.retry === 'safe') return 'askAgain';
-      // Whatever was granted behind our back is given back, so that for the caller nothing has happened.
+      // A grant that the client has not heard of is released, so that the call has no effect for the caller.
       const reason = hasCode(error, 'OUTCOME_UNKNOWN')
         ? new UnavailableError(
             `${request.name}: timed out waiting for a response (${this.parts.whyUnanswered()}); a late grant will be released`,
@@ -311,7 +311,7 @@ export class QueueClient {
     return entry;
   }
 
-  /** A release would skip a lock delay. */
+  /** Removes a lost entry from its queue, unless it has a lock delay, which a release would skip. */
   readonly #releaseLost = ({ parts }: HeldEntry): void => {
     if (parts.kind?.lockDelayMs === undefined) this.#leaveLostSession(parts, parts.lease);
   };
@@ -320,7 +320,7 @@ export class QueueClient {
     this.parts.abandoned.release(lease, releaseRequest(target, lease));
   }
 
-  /** One callback for all entries of a lease. */
+  /** Ends all entries of the lease when it is lost, with one callback for all of them. */
   #endWithLease(lease: KeptLease): void {
     if (this.#lease === lease) return;
     this.#lease = lease;
@@ -334,7 +334,7 @@ export class QueueClient {
     this.#held.delete(entry);
     guard.state = 'asking';
     const { lease } = entry.parts;
-    // Lost while the signal was heard. All requests under it are settled, and nobody would settle one more.
+    // The lease was lost while the signal's listeners ran. Its requests are all settled, and a new one never would be.
     if (!lease.isLive) return guard.leave();
     try {
       await this.parts.requests.call(releaseRequest(entry.parts, lease), { session: lease.id });
@@ -348,7 +348,7 @@ export class QueueClient {
   }
 
   /**
-   * Repeats the release until it is answered or the session ends. It is ordered after the acquire that it undoes, even
+   * Repeats the release until a node responds or the session ends. It is ordered after the acquire that it undoes, even
    * if that is still in flight via a leader that hung. Otherwise "not held" would be true only until the acquire
    * arrives.
    */
@@ -364,7 +364,7 @@ export class QueueClient {
       });
     } catch (error) {
       if (isGoneAnyway(error) || !lease.isLive) return;
-      // Where the release is not understood, the acquire was not either.
+      // A node that does not understand the release did not understand the acquire either.
       if (hasCode(error, 'UPGRADE_REQUIRED', 'INVALID_ARGUMENT') && target.kind !== undefined) return;
       // A refusal of this kind would come again. Only the end of the session is sure to remove the entry.
       lease.lose(`${name} could not be released: ${String(error)}`);

@@ -30,7 +30,7 @@ export function isGoneAnyway(error: unknown): boolean {
   return hasCode(error, 'LOCK_NOT_HELD', 'SESSION_LOST', 'LEASE_NOT_FOUND', 'CLIENT_CLOSED');
 }
 
-/** Latchkey 0.1 refuses the fields of a lock kind as invalid. */
+/** Whether the error came from Latchkey 0.1, which refuses the fields of a lock kind as invalid. */
 export async function isFromOldNode(requests: RequestPort, error: unknown): Promise<boolean> {
   if (!hasCode(error, 'INVALID_ARGUMENT')) return false;
   return requests.call({ op: 'status' }).then(

@@ -3,7 +3,10 @@ import type { Clock, Timer } from '../ports/clock.js';
 import { namesOf, type EntryTarget } from './entry-request.js';
 import type { HeldEntry } from './held-entry.js';
 
-/** Callers of `runOnce` are meant to wait for each other, and it refuses a nested call itself. */
+/**
+ * The entries that are exempt from the warning. Callers of `runOnce` are meant to wait for each other, and it refuses a
+ * nested call itself.
+ */
 export const HELD_BY_RUN_ONCE: WeakSet<HeldEntry> = new WeakSet();
 
 /** Until it is cancelled, checks once per session TTL whether the request waits for a lock that its own client holds. */

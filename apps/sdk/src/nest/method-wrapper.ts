@@ -3,7 +3,7 @@ import { ClientFactory } from './application/client-factory.js';
 import { LatchkeyRuntime } from './application/latchkey.runtime.js';
 import { callHolding, lockParameters, type HeldLock } from './locks/current-lock.js';
 
-/** Nest quotes the description when the module is missing. */
+/** The property that holds the runtime. Nest quotes the symbol's description when the module is missing. */
 const RUNTIME = Symbol('LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test');
 export const NEEDS_MODULE =
   'needs an application that imports LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test';
@@ -84,7 +84,7 @@ export function isReplaced(instance: object, target: object, key: string | symbo
   return method !== Reflect.get(target, key) && !originals.has(method) && !/super/i.test(String(method));
 }
 
-/** Nest injects no properties into the result of `useFactory` or `useValue`. */
+/** Gives an instance its runtime, because Nest injects no properties into the result of `useFactory` or `useValue`. */
 export function bindRuntime(instance: object, runtime: LatchkeyRuntime): void {
   const checks = checksOf(instance);
   if (checks.length > 0)
@@ -94,7 +94,10 @@ export function bindRuntime(instance: object, runtime: LatchkeyRuntime): void {
 
 const checksOf = (target: object): readonly Check[] => Reflect.getMetadata(RUNTIME, target) ?? [];
 
-/** For such a result that is called before the start, as by the microservices of a hybrid application, or is loaded lazily. */
+/**
+ * Finds the runtime for a result of `useFactory` or `useValue` that is loaded lazily, or is called before the start, as
+ * by the microservices of a hybrid application.
+ */
 function findRuntime(instance: object | undefined): unknown {
   if (instance === undefined) return undefined;
   const runtime = ClientFactory.providerBeside(instance, LatchkeyRuntime);

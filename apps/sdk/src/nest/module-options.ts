@@ -33,7 +33,10 @@ export const ConfigurableModule: ConfigurableModuleCls<LatchkeyModuleOptions, 'r
 /** The factories that `forRoot` has registered for `LATCHKEY_OPTIONS`. Any other provider of that token is a test's override. */
 export const DECLARED_OPTIONS: WeakSet<object> = new WeakSet();
 
-/** Nest 10 merges dynamic modules that serialize alike, even if their factories return different values. */
+/**
+ * Makes a dynamic module unique. Nest 10 merges those that serialize alike, even if their factories return different
+ * values.
+ */
 export const uniqueModuleProvider = (): Provider => ({ provide: 'LATCHKEY_MODULE_ID', useValue: crypto.randomUUID() });
 
 /** @throws InvalidArgumentError for one of the module's own options */

@@ -65,7 +65,7 @@ export function reportUnused(trigger: Trigger, message: string): void {
 }
 
 type BuiltListener = (instance: object) => void;
-/** By application: the instances built so far, until the explorer listens. */
+/** For each application, the instances built so far, or the explorer's listener once it has one. */
 const built = new WeakMap<ModulesContainer, object[] | BuiltListener>();
 
 /** Stores the trigger on the prototype, where it survives decorators that replace the method. */

@@ -19,7 +19,9 @@ export type HeartbeatTarget = {
 
 export type HeartbeatCommand =
   | { readonly type: 'open'; readonly target: HeartbeatTarget }
-  /** `sentAt`: one BigInt64, nanoseconds of the last acknowledged renewal's sending; 0 = none yet. */
+  /**
+   * `sentAt` holds one BigInt64: when the last acknowledged renewal was sent, in nanoseconds, or 0 if there is none.
+   */
   | { readonly type: 'keep'; readonly leaseId: string; readonly ttlMs: number; readonly sentAt: SharedArrayBuffer }
   | { readonly type: 'credentials'; readonly credentials: Credentials }
   | { readonly type: 'history'; readonly historyId: string | null }
@@ -42,7 +44,9 @@ type Client = {
 const clients = new Map<number, Client>();
 /** How long the last ping has been waiting for the main thread. Null if it has responded. */
 let stalledMs: number | null = null;
-/** The warnings about the current stall. Clients with the same options word theirs alike, and one line is enough. */
+/**
+ * The warnings about the current stall. Clients with the same options produce the same text, and one line is enough.
+ */
 const printed = new Set<string>();
 
 function open(clientId: number, { endpoints, clientName, credentials }: HeartbeatTarget): void {

@@ -8,7 +8,7 @@ const { setTimeout, clearTimeout, setImmediate } = timers;
 const { hrtime } = process;
 const SystemDate = Date;
 
-/** Monotonic time with the same zero in every thread of the process, which `performance.now()` has not. */
+/** A monotonic clock with the same zero in every thread of the process, unlike `performance.now()`. */
 export const nodeClock: Clock = {
   nowMs: () => Number(hrtime.bigint()) / 1e6,
   wallMs: () => SystemDate.now(),

@@ -1,22 +1,22 @@
 /**
- * Socket.IO's `parser` option of the client wire: Socket.IO opens a connection and ends it. What is said in between is binary, and is read and
- * written at engine.io (`socket-connector.ts`).
+ * The parser for Socket.IO's `parser` option. Socket.IO only opens and closes a connection. The messages in between are
+ * binary, and are read and written at the engine.io level (`socket-connector.ts`).
  */
 import { EventEmitter } from 'node:events';
 
-/** As Socket.IO hands it to a parser and takes it from one. */
+/** A packet as Socket.IO passes it to a parser and receives it from one. */
 type SocketIoPacket = { readonly type: number; readonly nsp: string; readonly data?: unknown };
 
-/** @public Socket.IO takes it by this name. */
+/** @public Socket.IO looks this class up by its name. */
 export class Encoder {
   encode({ type, data }: SocketIoPacket): string[] {
     return [`${type}${data === undefined ? '' : JSON.stringify(data)}`];
   }
 }
 
-/** @public Socket.IO takes it by this name. */
+/** @public Socket.IO looks this class up by its name. */
 export class Decoder extends EventEmitter {
-  /** Text that is none of Socket.IO's throws, upon which the connection is closed. */
+  /** Decodes a packet. Text that is not a Socket.IO packet throws, which closes the connection. */
   add(message: string | Buffer): void {
     if (typeof message !== 'string') return;
     const json = message.slice(1);

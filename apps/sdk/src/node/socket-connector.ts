@@ -22,15 +22,19 @@ import type { Connection, ConnectionEnd, ConnectionListener, Connector } from '.
 import { nodeClock } from './node-clock.js';
 import * as parser from './packet-parser.js';
 
-/** A message begins with the place of its event in `CLIENT_EVENTS`. */
+/** A message begins with one byte: the index of its event in `CLIENT_EVENTS`. */
 const TAG_BYTES = 1;
-/** For a node's farewell. One that hangs says none, and the connection to it would keep this process alive for 30 s. */
+/**
+ * How long to wait for the node to close the connection. A hung node never does, and the connection would keep this
+ * process alive for 30 s.
+ */
 const CLOSE_TIMEOUT_MS = 1_000;
 const MAX_REFUSAL_CHARACTERS = 4_096;
 
 /**
- * Connections over Socket.IO, websocket only. Its own reconnection and offline buffer are off: both belong to the client's logic. Messages are read and written
- * below it, at engine.io, which spares each of them its packets, emitters and a turn through the queue of promises.
+ * Opens connections over Socket.IO, with websockets only. Socket.IO's reconnection and offline buffer are off, because
+ * the client handles both. Messages are read and written one level below, in engine.io, which saves each of them
+ * Socket.IO's packets, emitters and a trip through the microtask queue.
  */
 export function createSocketConnector(clientName?: string): Connector {
   // Requests are plain data (`requestSize`), in which `toJSON` is a field like any other.
@@ -81,7 +85,10 @@ class ClientWebSocket extends NodeWebSocket {
     return webSocket;
   }
 
-  /** Not left to the `closeTimeout` option of `ws`, which older versions lack and fake timers stop. */
+  /**
+   * Destroys the socket if the node does not close it in time. The `closeTimeout` option of `ws` would do this, but
+   * older versions lack it and fake timers stop it.
+   */
   override doClose(): void {
     super.doClose();
     const wire = this.#wire;
@@ -92,7 +99,10 @@ class ClientWebSocket extends NodeWebSocket {
 }
 
 class SocketConnection implements Connection {
-  /** What came before Socket.IO said that the connection is open, which it does a moment late; null since then. */
+  /**
+   * The messages that arrived before Socket.IO reported the connection as open, which it does a moment late. Null
+   * afterwards.
+   */
   #early: Buffer[] | null = [];
   #isOver = false;
 
@@ -110,7 +120,7 @@ class SocketConnection implements Connection {
     socket.on('disconnect', (reason) => this.#end(reason, null));
     socket.connect();
     socket.io.engine.on('message', (message: string | Buffer) => {
-      // Text is Socket.IO's own.
+      // Text messages belong to Socket.IO itself.
       if (typeof message === 'string') return;
       if (this.#early === null) this.#hear(message);
       else this.#early.push(message);
@@ -168,14 +178,14 @@ function messageOf(event: ClientEvent, document: Uint8Array): Buffer {
   return message;
 }
 
-/** Only a Latchkey node speaks this protocol version; what it sends has these types. */
+/** Passes a message to the listener. The casts are safe, because only a Latchkey node speaks this protocol version. */
 function tell(listener: ConnectionListener, event: ClientEvent | undefined, document: unknown): void {
   if (event === RESPONSES_EVENT) listener.responses(document as ResponseFrame);
   else if (event === WATCH_EVENT) listener.watch(document as WatchFrame);
   else if (event === NODE_EVENT) listener.announced(document as NodeAnnouncement);
 }
 
-/** Socket.IO says only "websocket error"; what the system said is further down. */
+/** Describes a failed connection. Socket.IO says only "websocket error", and the system's error is nested inside it. */
 function describe(endpoint: string, error: Error & { description?: unknown; data?: unknown }): ConnectionEnd {
   const { message: detail, error: cause, refusal } = Object(error.description);
   const body = errorBodyOrNull(refusal);

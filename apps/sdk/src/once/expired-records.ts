@@ -3,7 +3,7 @@ import type { KvClient } from '../kv/kv-client.js';
 import type { OnceRecord } from './once-record.js';
 
 const RECORDS_PER_SWEEP = 8;
-/** Callers that waited for a run still get its result. */
+/** How long an expired record is kept, so that callers that waited for a run still get its result. */
 const GRACE_MS = 60_000;
 const MAX_CURSORS = 100;
 

@@ -16,7 +16,10 @@ export type OnceRecord = {
   readonly resultError?: string;
 };
 
-/** The work is done whatever it has returned, so a result that cannot be stored must not make it run again. */
+/**
+ * Converts a result for storage, or says why that failed. The work is done either way, so a result that cannot be
+ * stored must not make it run again.
+ */
 export function storableResult(result: unknown): Pick<OnceRecord, 'result' | 'resultError'> {
   if (result === undefined) return {};
   try {

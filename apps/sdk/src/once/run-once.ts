@@ -42,7 +42,7 @@ export type RunOnceOptions = {
   readonly waitMs?: number | undefined;
   /** Cancels that wait, and the wait for room if the cluster is at its quota after the run. It does not stop a function that has begun. */
   readonly signal?: AbortSignal | undefined;
-  /** Is called in place of the function. */
+  /** Called in place of the function when a success is already recorded. */
   readonly onSkip?: ((run: RecordedRun) => void) | undefined;
 };
 
@@ -76,7 +76,7 @@ export class OnceRunner {
     const ownEntry = (): HeldEntry | undefined => enclosingEntries(core.queues).find(({ parts }) => parts.name === key);
     signal?.throwIfAborted();
     if (ownEntry() !== undefined) throw new DeadlockError(`${key} would wait for the call that encloses it`);
-    // Before the work, which would otherwise run without being able to record that.
+    // Checked first, because the work would otherwise run without being able to record its success.
     await checkJobAccess(core, 'once', name);
     const stored = await kv.get(key);
     if (stored !== null && expiryMs(stored, forMs) === Infinity) return skip(stored, options);
@@ -114,8 +114,8 @@ export class OnceRunner {
   }
 
   /**
-   * A function that has lost its lock may have returned only because its signal aborted, which is no success. While the record
-   * has to wait, the lock keeps other callers from repeating the work.
+   * Records the success. A function that has lost its lock may have returned only because its signal aborted, so that
+   * is not recorded. While the record has to wait, the lock keeps other callers from repeating the work.
    */
   async #store(entry: HeldEntry, record: OnceRecord, cancel: AbortSignal | undefined): Promise<void> {
     const { name: key, lease } = entry.parts;
@@ -149,14 +149,19 @@ export class OnceRunner {
   }
 }
 
-/** Keeps the error's class and code. It is a copy, because several requests can share one error. */
+/**
+ * Adds a preface to an error's message, and keeps its class and code. It returns a copy, because several requests can
+ * share one error.
+ */
 function withPreface(error: LatchkeyError, preface: string, details: object): LatchkeyError {
   const info = { details: { ...error.details, ...details }, cause: error };
   const copy = new LatchkeyError(error.code, `${preface}: ${error.message}`, info);
   return Object.assign(Object.setPrototypeOf(copy, Object.getPrototypeOf(error)), { name: error.name });
 }
 
-/** The shorter period counts, so that adding `forMs` to a call also limits the record that exists. */
+/**
+ * When a record expires. The shorter period counts, so that adding `forMs` to a call also limits an existing record.
+ */
 const expiryMs = (stored: KvEntry, forMs: number | null): number =>
   stored.updatedAt.getTime() + Math.min(forMs ?? Infinity, readOnceRecord(stored).forMs ?? Infinity);
 

@@ -18,7 +18,7 @@ import { namespaceValidator, type Flags } from './namespace-validator.js';
 import { ErrorCode, FlagdCore, OpenFeatureEventEmitter, ProviderEvents, ProviderFatalError } from './peers.js';
 
 export type LatchkeyProviderOptions = {
-  /** Every setting in it must be a flag. */
+  /** The namespace of the flags. Every setting in it must be a flag. */
   readonly namespace: string;
   /** Keeps the flags in this file, and starts from it if the cluster gives no valid ones within a second. */
   readonly lastKnownGoodFile?: string;
@@ -26,7 +26,7 @@ export type LatchkeyProviderOptions = {
   health?(this: void): boolean | void | Promise<boolean | void>;
 };
 
-/** `live` has no event for losing and regaining the cluster. */
+/** How often staleness is polled, because `live` has no event for losing and regaining the cluster. */
 const STALENESS_CHECK_MS = 250;
 const START_RETRY_MS = 2_000;
 
@@ -133,7 +133,10 @@ export class LatchkeyProvider implements Provider {
     }
   }
 
-  /** OpenFeature has reported the first failure, and does not call `initialize` again. */
+  /**
+   * Retries the start and emits its outcome. OpenFeature has reported the first failure, and does not call `initialize`
+   * again.
+   */
   async #retry(signal: AbortSignal): Promise<void> {
     try {
       await this.#start(signal);

@@ -3,7 +3,7 @@ import type { ConfigValidator } from '../config/live/validation.js';
 import { isRecord } from './rule-problems.js';
 import { validateFlag, type FlagDefinition } from './validate-flag.js';
 
-/** By the key of their setting. */
+/** Flags, by the key of their setting. */
 export type Flags = Readonly<Record<string, FlagDefinition>>;
 
 /** Turns the object that `live` makes of a namespace into flags. It has no side effects, because it also checks candidates. */
@@ -35,7 +35,7 @@ function* settingsIn(folder: Readonly<Record<string, unknown>>, prefix: string):
   }
 }
 
-/** The members of a folder are all objects. */
+/** Tells a flag from a folder, whose members are all objects. */
 const isFlag = (value: Readonly<Record<string, unknown>>): boolean => typeof value['state'] === 'string';
 
 function holdsFlag(value: unknown): boolean {

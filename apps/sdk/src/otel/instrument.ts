@@ -9,7 +9,10 @@ import { Meters } from './meters.js';
 import { checkApiVersion, context, trace } from './peer.js';
 import { endSpan, SCOPE } from './spans.js';
 
-/** On `globalThis`, because all copies of the SDK (ESM and CommonJS, under either package name) publish on the same channels. */
+/**
+ * The key of the shared state on `globalThis`. It is shared because all copies of the SDK (ESM and CommonJS, under
+ * either package name) publish on the same channels.
+ */
 const SHARED = Symbol.for('latchkey.otel.instrumentation');
 /** Other releases of the SDK read this too, so its fields must stay. */
 type Instrumentation = { readonly users: Set<object>; stop: (() => void) | null };

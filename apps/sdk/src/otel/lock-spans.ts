@@ -12,7 +12,7 @@ const WAIT_OUTCOMES: Readonly<Record<string, string>> = {
   DEADLOCK: 'deadlock',
   CLIENT_CLOSED: 'cancelled',
 };
-/** What the caller asked for, as with `tryAcquire` on a busy lock. */
+/** The outcomes that are not errors, because the caller asked for them, as with `tryAcquire` on a busy lock. */
 const EXPECTED_OUTCOMES = new Set(['acquired', 'held', 'cancelled']);
 const NO_ERROR = {};
 

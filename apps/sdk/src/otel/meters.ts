@@ -13,7 +13,7 @@ import { metrics } from './peer.js';
 import { SCOPE } from './spans.js';
 
 export const SECOND_MS = 1_000;
-/** From an uncontended lock on one network to a long job. */
+/** Histogram buckets in seconds, from an uncontended lock on one network to a long job. */
 const BOUNDARIES = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1_800];
 export const DURATION: MetricOptions = { unit: 's', advice: { explicitBucketBoundaries: BOUNDARIES } };
 
@@ -28,7 +28,7 @@ type Instruments = {
 /** The metrics have no lock name, because names such as `orders/42` are unbounded. */
 export class Meters {
   readonly #lives = new Set<ConfigLiveEvent>();
-  /** Those that were stale in the last report. */
+  /** The attributes of the live objects that were stale in the last report. */
   readonly #stale: Attributes[] = [];
   #instruments: Instruments | null = null;
   #isClosed = false;
@@ -59,7 +59,10 @@ export class Meters {
     this.#instruments?.staleness.removeCallback(this.#report);
   }
 
-  /** Unlike a tracer, a meter that was taken before the application registered its provider would record nothing for ever. */
+  /**
+   * The instruments of the current meter provider. Unlike a tracer, a meter that was obtained before the application
+   * registered its provider would never record anything.
+   */
   #current(): Instruments {
     const provider = metrics.getMeterProvider();
     if (this.#instruments?.provider === provider) return this.#instruments;

@@ -3,7 +3,10 @@ import { SpanStatusCode } from './peer.js';
 
 export const SCOPE = '@latchkey/sdk';
 
-/** By its code, not its class: `latchkey/sdk` and `@latchkey/sdk` publish on the same channels, each with classes of its own. */
+/**
+ * Names an error by its code, not its class: `latchkey/sdk` and `@latchkey/sdk` publish on the same channels, each with
+ * its own classes.
+ */
 export function errorType(error: unknown): string {
   const { code, name }: { readonly code?: unknown; readonly name?: unknown } = Object(error);
   return typeof code === 'string' ? code : typeof name === 'string' ? name : '_OTHER';

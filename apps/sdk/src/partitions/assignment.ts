@@ -2,7 +2,7 @@ export type Assignee = {
   readonly id: string;
   /** Only a settled member takes partitions from living members. */
   readonly settled: boolean;
-  /** 0 for a member that is leaving. */
+  /** The most names that the member takes. It is 0 for a member that is leaving. */
   readonly max: number;
   /** Names that it cannot start, because an earlier handler has not returned. */
   readonly stuck: readonly string[];
@@ -35,7 +35,10 @@ export function assign(
   return new Map(shares.map((share) => [share.id, share.names]));
 }
 
-/** The youngest wins a tie, because a deploy will replace the older ones. */
+/**
+ * The member with the fewest names that can take another. The youngest wins a tie, because a deploy will replace the
+ * older ones.
+ */
 function leastLoaded(shares: readonly Share[]): Share | undefined {
   let least: Share | undefined;
   for (const share of shares)
@@ -43,7 +46,10 @@ function leastLoaded(shares: readonly Share[]): Share | undefined {
   return least;
 }
 
-/** A member cannot start a name on which it is stuck, even after the lock has been taken from it. */
+/**
+ * Moves one name away from a member that is stuck on it. That member cannot start it, even after the lock has been
+ * taken from it.
+ */
 function moveStuck(shares: readonly Share[]): boolean {
   for (const giver of shares)
     for (const name of giver.stuck) {

@@ -42,7 +42,10 @@ export function blame(
   return changes;
 }
 
-/** Moving a suspect away from a member that may already hang would hide it from `blame`. */
+/**
+ * Whether a suspect must stay with its member. Moving it away from one that may already hang would hide it from
+ * `blame`.
+ */
 export const isPinned = (record: CrashRecord | null): boolean =>
   record !== null && record.deaths > 1 && record.delayMs === 0;
 

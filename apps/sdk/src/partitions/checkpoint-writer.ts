@@ -7,7 +7,10 @@ import type { HeldEntry } from '../locks/held-entry.js';
 import type { RequestPort } from '../requests/request-port.js';
 
 export const MAX_CHECKPOINT_BYTES = 64 * 1024;
-/** The two comparisons of a nested transaction count against the limit of the one that encloses it. */
+/**
+ * The most saves in one transaction. The two comparisons of a nested transaction count against the limit of the
+ * enclosing one.
+ */
 const MAX_BATCH_SAVES = MAX_TXN_OPERATIONS - 2;
 
 type Save = {
@@ -21,7 +24,10 @@ type Save = {
 export class CheckpointWriter {
   readonly #waiting = new Map<HeldEntry, Save>();
   #isWriting = false;
-  /** A transaction that timed out may still be in flight, and must not overwrite a later one. */
+  /**
+   * Whether the last write failed. A transaction that timed out may still be in flight, and must not overwrite a later
+   * one.
+   */
   #hasFailed = false;
 
   constructor(private readonly requests: RequestPort) {}

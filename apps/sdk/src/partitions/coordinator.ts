@@ -22,7 +22,10 @@ import { NameSource, type NamesHealth } from './name-source.js';
 
 /** How long a group without owners waits for the replicas that start together. */
 const GATHER_MS = 3_000;
-/** After this, a new coordinator goes on with the stored names, because orphans may be waiting. */
+/**
+ * How long a new coordinator waits for `names`. It then uses the stored names, because partitions without an owner may
+ * be waiting.
+ */
 const FIRST_NAMES_MS = 200;
 
 type Step = {
@@ -119,7 +122,10 @@ class Coordinator {
     return changes;
   }
 
-  /** A member that leaves deletes its assignment. One that has left it behind has died, in whatever way. */
+  /**
+   * Updates the crash records for members that have died. A member that leaves deletes its assignment, so one that left
+   * it behind has died, in whatever way.
+   */
   #crashes(
     names: readonly string[],
     stored: ReadonlyMap<string, WireRecord>,
@@ -156,7 +162,7 @@ class Coordinator {
     this.#hasUnassigned = hasUnassigned;
   }
 
-  /** A change that is only partly written does no harm: the locks decide, and the next step completes it. */
+  /** Writes the changes. A partial write does no harm: the locks decide, and the next step completes it. */
   async #write(changes: readonly WireOperation[]): Promise<void> {
     const compare = whileHeld(this.entry);
     for (let start = 0; start < changes.length; start += MAX_TXN_OPERATIONS) {

@@ -26,7 +26,9 @@ import { watchUncaughtErrors } from './uncaught-errors.js';
 const DEFAULT_MAX_STALL_MS = 60_000;
 /** How long the handlers of a leaving member go on while the coordinator chooses their successors. */
 const SUCCESSOR_WAIT_MS = 500;
-/** Failures often come for many partitions at once, and share one write. */
+/**
+ * The delay before a member reports trouble. Failures often come for many partitions at once, and then share one write.
+ */
 const REPORT_DELAY_MS = 250;
 const MAX_REPORTED_ERRORS = 20;
 /** A member that leaves this soon after an uncaught error has crashed, although it shuts down in good order. */
@@ -91,7 +93,10 @@ export class Member {
     await admit(core.requests, keys, settings.count);
   }
 
-  /** Joins, and stays a member through any failure until `leave`. The promise tells how the first attempt went. */
+  /**
+   * Joins, and stays a member through any failure until `leave`. The promise settles with the outcome of the first
+   * attempt.
+   */
   start(): Promise<void> {
     const { core, keys, retrier } = this.#scope;
     core.closing.throwIfAborted();
@@ -145,7 +150,7 @@ export class Member {
     MEMBERS.get(core)?.delete(keys.group);
   }
 
-  /** With each new session, it is a new member that has nothing. */
+  /** Takes part in the group under one session. With each new session it is a new member, without partitions. */
   async #serve(lease: KeptLease, signal: AbortSignal): Promise<void> {
     const { core, keys, settings, retrier } = this.#scope;
     this.#lease = lease;

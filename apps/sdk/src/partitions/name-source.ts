@@ -34,7 +34,7 @@ export class NameSource {
     void this.#repeat();
   }
 
-  /** @param revision of the key `refresh` */
+  /** Requests an evaluation. `revision` is that of the key `refresh`. */
   request(revision: number): void {
     if (revision === this.#requestedRevision) return;
     this.#requestedRevision = revision;

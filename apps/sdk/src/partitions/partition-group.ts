@@ -107,7 +107,7 @@ export class PartitionGroup implements AsyncDisposable {
     return this.leave();
   }
 
-  /** With another count, the caller would route keys to the wrong members. */
+  /** Checks that the group has this `count`. With another one, the caller would route keys to the wrong members. */
   private async checkCount(): Promise<void> {
     const { count } = this.settings;
     if (count === null) return;

@@ -7,7 +7,7 @@ import { optionCheck } from '../option-warnings.js';
 export const MAX_PARTITIONS = 10_000;
 export const MAX_GROUP_BYTES = 128;
 export const MAX_PARTITION_NAME_BYTES = 320;
-/** All names as a JSON list. It leaves room in a value for the rest of a member's record. */
+/** The size limit of all names as a JSON list. It leaves room in a value for the rest of a member's record. */
 export const MAX_NAMES_BYTES = 448 * 1024;
 const DEFAULT_SETTLE_MS = 30_000;
 const DEFAULT_REFRESH_MS = 10_000;
@@ -76,7 +76,9 @@ export function readPartitionOptions(options: PartitionOptions): PartitionSettin
   };
 }
 
-/** Sorted and without repeats, so that a query without ORDER BY causes no write. */
+/**
+ * Checks the names, and returns them sorted and without duplicates, so that a query without ORDER BY causes no write.
+ */
 export function readNames(given: unknown): readonly string[] {
   if (typeof given !== 'object' || given === null || !(Symbol.iterator in given))
     throw invalid('names', `must be a list of strings, not of type ${kindOf(given)}`);

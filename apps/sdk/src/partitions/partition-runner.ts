@@ -22,7 +22,9 @@ const STUCK_AFTER_MS = 10_000;
 export type RunnerScope = GroupScope & {
   readonly handler: PartitionHandler;
   readonly checkpoints: CheckpointWriter;
-  /** A writer takes one key for each lock, so crash records have their own. */
+  /**
+   * The writer of crash records. A writer handles one key for each lock, so they cannot share that of the checkpoints.
+   */
   readonly crashRecords: CheckpointWriter;
   /** A partition has become failing, stuck or delayed, or has ceased to be. */
   readonly troubleChanged: () => void;
@@ -131,7 +133,10 @@ export class PartitionRunner {
     void this.#clearIfSurviving(hold, key);
   }
 
-  /** The owner keeps this time, because the cluster cannot tell a process that hangs from one that works. */
+  /**
+   * Clears the partition's crash record once it has run long enough. The owner measures this time, because the cluster
+   * cannot tell a process that hangs from one that works.
+   */
   async #clearIfSurviving({ entry, signal }: Hold, key: string): Promise<void> {
     const { core, crashRecords } = this.scope;
     while (await core.config.sleeps.sleep(CLEARED_AFTER_MS, signal)) {

@@ -3,7 +3,10 @@ import { hasCode } from '../errors/latchkey-error.js';
 import { isOutage } from '../jobs/problems.js';
 
 const RETRY_DELAY_MS = 1_000;
-/** Longer than the retry delay. A wait for a lock has no response that would show that it was accepted. */
+/**
+ * How long without a refusal counts as recovered. It is longer than the retry delay. A timer is needed because a wait
+ * for a lock gets no response to show that it was accepted.
+ */
 const RECOVERED_AFTER_MS = 3_000;
 
 /** Keeps the loops of a member going through errors, and reports the cluster's refusals as one problem. */

@@ -1,25 +1,31 @@
 import type { ErrorBody, NodeAnnouncement, RequestFrame, ResponseFrame, WatchFrame } from '@latchkey/contracts';
 import type { Credentials } from '../credentials/credentials.js';
 
-/** Why a connection ended or never came to be. `error` when the node itself said why. */
+/** Why a connection ended or could not be opened. `error` is set if the node itself gave the reason. */
 export type ConnectionEnd = { readonly message: string; readonly error: ErrorBody | null };
 
 export interface ConnectionListener {
   opened(): void;
-  /** Who the node is and whom it follows: after `opened`, and whenever that changes. */
+  /** Reports the node's id and its leader: after `opened`, and whenever they change. */
   announced(announcement: NodeAnnouncement): void;
   responses(frame: ResponseFrame): void;
   watch(frame: WatchFrame): void;
-  /** Once, also when the connection could not be opened. Not called after `Connection.close()`. */
+  /** Called once, even if the connection could not be opened. Not called after `Connection.close()`. */
   closed(end: ConnectionEnd): void;
 }
 
 export interface Connection {
-  /** So far, with those of a message that is still on its way, which may take long. Absent: messages come whole. */
+  /**
+   * The bytes received so far, including those of an incomplete message, which may take long to arrive. Absent if
+   * messages arrive whole.
+   */
   readonly receivedBytes?: number;
-  /** Only after `opened`. What is sent on a connection that has just died is lost, never kept for later (FAILURE-MODES 49). */
+  /**
+   * Sends a frame. Call it only after `opened`. A frame sent on a connection that has just died is lost, never buffered
+   * (FAILURE-MODES 49).
+   */
   send(frame: RequestFrame): void;
-  /** At once; the listener hears nothing more. */
+  /** Closes at once. The listener gets no more calls. */
   close(): void;
 }
 

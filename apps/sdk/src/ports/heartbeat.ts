@@ -18,17 +18,17 @@ export type StallPolicy = {
 
 /** Renews leases, from wherever it runs, until told to stop. */
 export interface Heartbeat {
-  /** A node answered that the lease does not exist, or the heartbeat has given it up for `reason`. */
+  /** Called when a node responds that the lease does not exist, or the heartbeat has given it up for `reason`. */
   onGone: ((leaseId: string, reason?: string) => void) | null;
   keep(leaseId: string, ttlMs: number): RenewalClock;
   drop(leaseId: string): void;
-  /** Reconnects with these. */
+  /** Reconnects with new credentials. */
   setCredentials(credentials: Credentials): void;
   /** Renews only at nodes that serve this history. Null also allows nodes that announce none. */
   setHistory?(historyId: string | null): void;
-  /** Absent where renewals stop with the main thread anyway. */
+  /** Sets what to do when the main thread stalls. Absent where renewals stop with the main thread anyway. */
   setStallPolicy?(policy: StallPolicy): void;
   close(): void;
-  /** Where it runs now. */
+  /** The thread that renews the leases now. */
   readonly thread: 'worker' | 'main';
 }

@@ -3,17 +3,17 @@ import type { PendingRequest } from './pending-request.js';
 import { isWrite } from './pending-request.js';
 import { OutcomeUnknownError, throttleDelayMs } from '../errors/latchkey-error.js';
 
-/** INTERNAL is a fault of the node that a repeat may pass by, or a bug that every repeat meets. */
+/** How often INTERNAL is retried. It is either a passing fault of the node, or a bug that every retry hits. */
 export const MAX_INTERNAL_ERROR_RETRIES = 3;
 
 export type AnswerDecision =
   /** Nothing was done, or repeating under the same identity cannot do it twice. */
   | 'retry'
-  /** The session was gone and nothing was done: once more under the next session. */
+  /** The session was gone and nothing was done. Retry under the next session. */
   | 'retryUnderNewSession'
-  /** The node forgot this id because we acknowledged it while waiting: a new id finds the same queue entry. */
+  /** The node forgot this id, because the client acknowledged it while waiting. A new id finds the same queue entry. */
   | 'retryUnderNewId'
-  /** The session that remembered the first sending is gone, so nobody knows. */
+  /** The session that remembered the first attempt is gone, so its outcome cannot be known. */
   | 'outcomeUnknown'
   | 'sessionLost'
   | 'fail';
@@ -21,7 +21,7 @@ export type AnswerDecision =
 export const unknownAfterRefusal = ({ request }: PendingRequest, { message, details }: ErrorBody): Error =>
   new OutcomeUnknownError(`${request.op}: ${message}; an earlier attempt may have taken effect`, { details });
 
-/** What follows from a node's refusal: the whole retry policy by class (FAILURE-MODES 38). */
+/** Decides what to do after a node's refusal. This is the whole retry policy, by error class (FAILURE-MODES 38). */
 export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): AnswerDecision {
   if (pending.cancelled) return 'fail';
   switch (body.code) {
@@ -34,8 +34,8 @@ export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): Answe
     case 'TOO_MANY':
       // A watch is reopened by its subscription, which may have ended by then.
       if (throttleDelayMs(body) !== null) return pending.request.op === 'watch' ? 'fail' : 'retry';
-      // Of watches: one of them has to end first, and whoever waits for that holds up the window for all others.
-      // Of leases: the same. Only a session's full window of writes clears by itself.
+      // Too many watches or leases: one has to end first, and a request that waited for that would hold up the window
+      // for all others. Only a session's full window of writes clears by itself.
       return isWrite(pending) ? 'retry' : 'fail';
     case 'OUTCOME_UNKNOWN':
       return pending.kind === 'connection' || body.retry === 'never' ? 'fail' : 'retry';

@@ -1,13 +1,16 @@
 import type { Clock, Timer } from '../ports/clock.js';
 
-/** One timer for many deadlines: it is set for the earliest one ever added since the last sweep, whether or not that one still waits. */
+/**
+ * One timer for many deadlines. It is set for the earliest one added since the last sweep, even if that request has
+ * settled.
+ */
 export class DeadlineSweep {
   #timer: Timer | null = null;
   #dueMs = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly clock: Clock,
-    /** Ends what is overdue and answers the earliest deadline that is left. */
+    /** Ends what is overdue, and returns the earliest remaining deadline. */
     private readonly sweep: (nowMs: number) => number,
   ) {}
 
@@ -17,7 +20,7 @@ export class DeadlineSweep {
     this.#timer?.cancel();
     this.#timer = this.clock.setTimer(Math.max(0, deadlineMs - this.clock.nowMs()), () => {
       this.#timer = null;
-      // When the event loop was held up, answers that came in time lie unread: they are heard first.
+      // If the event loop was blocked, responses that arrived in time are still unread. Read them first.
       this.clock.defer(() => {
         this.#dueMs = Number.POSITIVE_INFINITY;
         this.add(this.sweep(this.clock.nowMs()));

@@ -5,7 +5,10 @@ import { throttleDelayMs } from '../errors/latchkey-error.js';
 
 export const RETRY_BACKOFF = { baseMs: 10, maxMs: 250 };
 
-/** Requests that were answered "nothing was done", waiting together for the next try: one timer for all, later with each round that fails. */
+/**
+ * Requests that are waiting to be retried after a refusal. They share one timer, whose delay grows with each round that
+ * fails.
+ */
 export class DelayedRetries {
   #requests: PendingRequest[] = [];
   #timer: Timer | null = null;
@@ -40,7 +43,7 @@ export class DelayedRetries {
     return due;
   }
 
-  /** All of them, whether or not it is time. */
+  /** Removes and returns all requests, whether or not they are due. */
   take(): readonly PendingRequest[] {
     this.#timer?.cancel();
     this.#timer = null;
@@ -49,7 +52,7 @@ export class DelayedRetries {
     return requests;
   }
 
-  /** Something worked: the next failure is the first of a row. */
+  /** Resets the backoff after a success. */
   succeeded(): void {
     this.#round = 0;
   }

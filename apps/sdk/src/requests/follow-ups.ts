@@ -3,11 +3,11 @@ import type { PendingRequest } from './pending-request.js';
 type FollowUp = { readonly pending: PendingRequest; readonly after: number };
 
 /**
- * Requests that are sent when all before them is settled. They get their ids only then: with ids they would wait for each other, one commit after the
- * other, and keep the window from everybody else.
+ * Requests that are sent once all earlier ones have settled. They get their ids only then. With ids they would wait for
+ * each other, one commit at a time, and keep other requests out of the window.
  */
 export class FollowUps {
-  /** In order of `after`. */
+  /** The waiting requests, in order of `after`. */
   #waiting: FollowUp[] = [];
 
   get size(): number {

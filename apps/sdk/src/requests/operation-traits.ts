@@ -1,22 +1,23 @@
 import { OPERATIONS, type ClientRequest, type OperationKind } from '@latchkey/contracts';
 
 /**
- * What all other requests may be waiting for: a session, or the proof that the node lives. No session remembers its outcome, so it is sent however many
- * requests are unanswered.
+ * Whether the request is sent no matter how many are pending. Others may be waiting for it: for a session, or for proof
+ * that the node is alive. No session remembers its outcome.
  */
 export function isOutsideWindow({ op }: ClientRequest): boolean {
   return op === 'status' || OPERATIONS[op].kind === 'idempotentWrite';
 }
 
-/** What is needed to get out of an overload, or frees something on a node. */
+/** Whether the request may use the reserve, because it is needed to end an overload, or frees something on a node. */
 export function mayUseReserve(request: ClientRequest): boolean {
   const { op } = request;
   return op === 'release' || op === 'cancel' || op === 'unwatch' || isOutsideWindow(request);
 }
 
 /**
- * Whether a follower would have to ask the leader for it, so that a client is better connected with the leader itself. Not the
- * session's own, which every client has: who only watches stays where it is, and the watchers of a cluster stay spread over its nodes.
+ * Whether a follower would have to ask the leader for this request, so that the client is better off connected to the
+ * leader. The session's own requests do not count, because every client sends them. So a client that only watches stays
+ * where it is, and watchers stay spread over the nodes.
  */
 export function isForLeader(request: ClientRequest): boolean {
   const { kind } = OPERATIONS[request.op];
@@ -24,7 +25,9 @@ export function isForLeader(request: ClientRequest): boolean {
   return (request.op === 'get' || request.op === 'range') && request.consistency !== 'serializable';
 }
 
-/** False for what a node responds to by itself, which proves nothing about its ability to serve. */
+/**
+ * Whether the request needs a leader. A response that a node gives by itself proves nothing about its ability to serve.
+ */
 export function needsLeader({
   kind,
   request,

@@ -9,24 +9,27 @@ import {
 
 /** A request that its caller still waits for. */
 export type PendingRequest = {
-  /** Grows by one over the client's life; with the session it is the exactly-once identity. 0 = a follow-up that waits for its turn. */
+  /**
+   * The request's sequence number in this client. With the session, it is the exactly-once identity. It is 0 for a
+   * follow-up that is still waiting.
+   */
   id: number;
   readonly kind: OperationKind;
   request: ClientRequest;
-  /** About how much of a frame it takes. */
+  /** The request's estimated size in a frame. */
   readonly bytes: number;
-  /** Makes the request anew before it is sent again, e.g. with what is left of its waiting time. */
+  /** Rebuilds the request before it is sent again, for example with its remaining wait time. */
   readonly refresh: ((nowMs: number) => ClientRequest) | null;
-  /** Under which it was first sent; null before, and for requests without one. */
+  /** The session under which it was first sent. Null until then, and for requests without one. */
   session: string | null;
   readonly deadlineMs: number;
-  /** Sent on the current connection and not answered. */
+  /** Whether it was sent on the current connection and has no response yet. */
   sent: boolean;
-  /** An earlier sending was never answered, or was answered with "unknown": it may have taken effect. */
+  /** Whether an earlier attempt may have taken effect, because it got no response, or the outcome was unknown. */
   maybeDone: boolean;
   /** The caller no longer wants it: it is not sent again. */
   cancelled: boolean;
-  /** Why the last sending did not work although nothing was done. */
+  /** The error with which a node refused the last attempt. */
   lastError: ErrorBody | null;
   internalErrors: number;
   readonly resolve: (result: ClientResult) => void;
@@ -37,7 +40,7 @@ export function isWrite(pending: PendingRequest): boolean {
   return pending.kind === 'sessionWrite' || pending.kind === 'leaseWrite';
 }
 
-/** What the caller is told when nobody waits any longer for an answer. */
+/** The error for the caller when the client stops waiting for a response. */
 export function abandonmentError(pending: PendingRequest, why: string, state?: string): Error {
   const { op } = pending.request;
   const cause = pending.lastError === null ? undefined : errorFromBody(pending.lastError);
@@ -47,19 +50,21 @@ export function abandonmentError(pending: PendingRequest, why: string, state?: s
       { cause },
     );
   }
-  // Full or over a limit is a better answer than "unavailable": the node did answer.
+  // TOO_MANY tells the caller more than "unavailable" would, and the node did respond.
   if (cause !== undefined && cause.code === 'TOO_MANY') return cause;
   const lastAnswer =
     pending.lastError === null ? (state ?? 'no node answered') : `last answer: ${pending.lastError.message}`;
   return new UnavailableError(`${op}: ${why} (${lastAnswer}); request not executed`, { cause });
 }
 
-/** Refused for its rate and certainly not executed, so it may be sent again under a new id. */
+/**
+ * Whether the request was refused for its rate and certainly not executed, so that it may be sent again under a new id.
+ */
 export function isThrottled(pending: PendingRequest): boolean {
   return !pending.sent && !pending.maybeDone && throttleDelayMs(pending.lastError) !== null;
 }
 
-/** A refusal says nothing about an earlier attempt whose response was lost. */
+/** The error for a refused request. A refusal says nothing about an earlier attempt whose response was lost. */
 export function refusalError(pending: PendingRequest, error: LatchkeyError): Error {
   return isWrite(pending) && pending.maybeDone ? abandonmentError(pending, `it was refused (${error.message})`) : error;
 }

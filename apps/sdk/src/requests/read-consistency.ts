@@ -6,7 +6,10 @@ export type ConsistencyOptions = {
   readonly consistency?: Consistency | undefined;
 };
 
-/** Empty for the default, because older nodes refuse the field on some operations. */
+/**
+ * The `consistency` field of a request. It is left out for the default, because older nodes refuse it on some
+ * operations.
+ */
 export const consistencyField = ({ consistency }: ConsistencyOptions): { readonly consistency?: Consistency } =>
   consistency === undefined || consistency === 'linearizable' ? {} : { consistency };
 

@@ -21,32 +21,36 @@ import { UnansweredRequests } from './unanswered-requests.js';
 
 /** How far the newest request sent may be ahead of the oldest unanswered one; the node keeps 4,096 outcomes of a session. */
 export const MAX_ID_WINDOW = 2_048;
-/** Requests unanswered or waiting to be sent. One more is refused at once (OVERLOADED). */
+/** How many requests may be in flight or waiting to be sent. One more is refused at once (OVERLOADED). */
 export const MAX_PENDING_REQUESTS = 65_536;
-/** So many more, of those that everything else depends on. */
+/** Extra room above that limit for the requests that everything else depends on. */
 const RESERVED_REQUESTS = 4_096;
 const NO_OPTIONS: CallOptions = {};
-/** A node that answers nothing but UNAVAILABLE for so long is left for another one. */
+/** The client moves to another node if this one responds only with UNAVAILABLE for this long. */
 export const UNAVAILABLE_FAILOVER_MS = 300;
 
 /**
- * All requests of one client: ids, coalescing into frames, matching of answers, repeats after a lost connection, deadlines. A request keeps its
- * id for life, so a repeat on any node takes effect once (FAILURE-MODES 38).
+ * Handles all requests of one client: it assigns ids, groups requests into frames, matches responses, resends after a
+ * lost connection and enforces deadlines. A request keeps its id for life, so a repeat on any node takes effect once
+ * (FAILURE-MODES 38).
  */
 export class RequestPipeline implements RequestPort {
   readonly requestTimeoutMs: number;
   /** Successful responses that needed a leader. */
   servedCount = 0;
   readonly #pending = new UnansweredRequests();
-  /** To be sent, in order of ids. */
+  /** The requests to send, in order of ids. */
   #outbox: PendingRequest[] = [];
-  /** Something in the outbox may go though the window is full: else its long rest is not looked at. */
+  /** Whether a request in the outbox may be sent despite a full window. If not, the long remainder is not scanned. */
   #looksBeyondWindow = false;
   readonly #delayed: DelayedRetries;
   readonly #followUps = new FollowUps();
   #lastId = 0;
   #acknowledgedThrough = 0;
-  /** Up to here only writes are waited for: a follow-up must be the last word on all before it, and a session full of outcomes must forget some. */
+  /**
+   * Up to this id, only writes hold back the acknowledgement. A follow-up must supersede everything before it, and a
+   * session that is full of outcomes must forget some.
+   */
   #settledThrough = 0;
   #session: string | null = null;
   #connected = false;
@@ -63,7 +67,7 @@ export class RequestPipeline implements RequestPort {
     this.#deadlines = new DeadlineSweep(parts.clock, (nowMs) => this.#expire(nowMs));
   }
 
-  /** Requests that a node owes an answer for. */
+  /** Whether any request is waiting for a response. */
   get awaitsAnswers(): boolean {
     return this.#pending.size > 0;
   }
@@ -118,7 +122,7 @@ export class RequestPipeline implements RequestPort {
     this.#scheduleFlush();
   }
 
-  /** A session is over for this client: what only makes sense under it is answered now. */
+  /** Ends a session for this client, and fails the requests that only make sense under it. */
   endSession(session: string, error: SessionLostError): void {
     if (this.#session === session) this.#session = null;
     for (const pending of this.#pending.all()) {
@@ -127,7 +131,7 @@ export class RequestPipeline implements RequestPort {
     for (const pending of this.#followUps.takeOfSession(session)) pending.reject(error);
   }
 
-  /** No session can be had for now: fails the writes that wait for one. */
+  /** Fails the writes that wait for a session, when none can be granted for now. */
   refuseWaitingWrites(error: LatchkeyError): void {
     for (const pending of this.#pending.all())
       if (isWrite(pending) && pending.session === null) this.#fail(pending, error);
@@ -251,8 +255,9 @@ export class RequestPipeline implements RequestPort {
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
         if (body.code === 'UNAVAILABLE') this.#noteUnavailable(body);
         if (body.code === 'TOO_MANY') this.#settledThrough = Math.max(this.#settledThrough, pending.id - 1);
-        // As many wait for locks as the node allows, maybe for hours, and it would keep the window from everybody else. It gets another id only
-        // when this one is acknowledged: a copy that is still on its way would take the lock once more, and nobody would know.
+        // The node has as many lock waiters as it allows, maybe for hours, and this request would keep all others out
+        // of the window. It gets a new id only once this one is acknowledged. Otherwise a copy that is still in flight
+        // could take the lock a second time, unnoticed.
         if (body.code === 'OVERLOADED' && pending.request.op === 'acquire')
           this.#settledThrough = Math.max(this.#settledThrough, pending.id);
         this.#delayed.add(pending);
@@ -292,7 +297,7 @@ export class RequestPipeline implements RequestPort {
     this.#unavailableSinceMs ??= nowMs;
     if (nowMs - this.#unavailableSinceMs < UNAVAILABLE_FAILOVER_MS) return;
     this.#unavailableSinceMs = null;
-    // After this frame has been read to its end: leaving the node sends everything unanswered again.
+    // Deferred until this frame has been read to its end, because leaving the node resends every pending request.
     this.parts.clock.defer(() => this.parts.nodeUseless(body.message));
   }
 
@@ -354,8 +359,9 @@ export class RequestPipeline implements RequestPort {
   }
 
   /**
-   * Every id up to it is answered, except acquires that wait on a node: they may wait for hours, and would keep the node from
-   * forgetting the outcomes of everything since. When one of them must be sent again it gets a new id and finds its queue entry by its lease.
+   * Returns the id up to which every request has its response, except acquires that wait on a node. They may wait for
+   * hours, and would keep the node from forgetting all later outcomes. If one of them must be sent again, it gets a new
+   * id and finds its queue entry by its lease.
    */
   #advanceAcknowledged(): number {
     let through = this.#acknowledgedThrough;
@@ -373,7 +379,7 @@ export class RequestPipeline implements RequestPort {
     if (isThrottled(pending)) return true;
     const isAcquire = pending.request.op === 'acquire';
     if (pending.id <= this.#settledThrough) return isAcquire || !isWrite(pending);
-    // A single waiting acquire at the end of the line holds nobody up, and is better sent again under its own id.
+    // A recent waiting acquire blocks no other request, and is better sent again under its own id.
     return isAcquire && pending.sent && this.#lastId - pending.id >= MAX_ID_WINDOW / 2;
   }
 
@@ -384,7 +390,7 @@ export class RequestPipeline implements RequestPort {
         this.#fail(pending, abandonmentError(pending, 'its deadline passed', this.parts.whyUnanswered?.()));
       else if (pending.deadlineMs < earliestMs) earliestMs = pending.deadlineMs;
     }
-    // What was given up no longer holds the window.
+    // The expired requests no longer occupy the window.
     this.#scheduleFlush();
     return earliestMs;
   }

@@ -7,16 +7,17 @@ export type ExactRequest<Request extends ClientRequest> = Request &
   NoUnknown<Exclude<keyof Request, keyof ClientRequest<Request['op']>>>;
 
 export type CallOptions = {
-  /** On the client's clock; default: now + the client's request timeout. `Infinity` = as long as the client lives. */
+  /** The deadline, on the client's clock. Default: now plus the client's request timeout. `Infinity` means none. */
   readonly deadlineMs?: number;
-  /** For `leaseWrite` operations: the session whose lease they name. */
+  /** The session whose lease a `leaseWrite` operation names. */
   readonly session?: string;
   /**
-   * Sent when every earlier write of this client is settled, and says so: none that was given up can take effect after it, however long it was on its
-   * way. Acquires that still wait are no hindrance, and keep their queue entries. It has no id until then, so `submit` is not for it.
+   * Sends the request only once every earlier write of this client has settled, and tells the node so. A write that was
+   * given up then cannot take effect after it, however long it was in flight. Acquires that still wait do not delay it,
+   * and keep their queue entries. The request has no id until it is sent, so do not use this with `submit`.
    */
   readonly afterAllEarlier?: boolean;
-  /** Makes the request anew before each repeat. */
+  /** Rebuilds the request before each retry. */
   readonly refresh?: (nowMs: number) => ClientRequest;
 };
 
@@ -24,8 +25,8 @@ export type Call<Result> = {
   readonly id: number;
   readonly result: Promise<Result>;
   /**
-   * The caller wants this request no longer. Not sent yet: it fails with CANCELLED at once. A waiting acquire on a node: the node is asked to
-   * end it, and it settles with CANCELLED, or with the grant that came first.
+   * Cancels the request. One that has not been sent fails with CANCELLED at once. For an acquire that waits on a node,
+   * the node is asked to end it, and it settles with CANCELLED, or with the grant if that came first.
    */
   readonly cancel: () => void;
 };
@@ -37,7 +38,7 @@ export interface RequestPort {
     request: ExactRequest<Request>,
     options?: CallOptions,
   ): Promise<ResultOf<Request['op']>>;
-  /** The same for a caller that must know the id or may cancel. */
+  /** Like `call`, for a caller that needs the id or may cancel. */
   submit<Request extends ClientRequest>(
     request: ExactRequest<Request>,
     options?: CallOptions,

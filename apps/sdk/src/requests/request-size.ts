@@ -1,19 +1,25 @@
 import { MAX_JSON_DEPTH } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 
-/** No single request may be larger: a node closes a connection whose frame is beyond its limit, and a repeat would meet the same end. */
+/**
+ * The size limit of one request. A node closes a connection whose frame exceeds its limit, and a retry would fail the
+ * same way.
+ */
 export const MAX_REQUEST_ESTIMATED_BYTES = 2 * 1024 * 1024;
-/** The request, and the deepest owner in it. Much deeper data is refused by the nodes as a malformed frame. */
+/**
+ * The nesting limit: one level for the request, plus the deepest owner in it. Nodes refuse much deeper data as a
+ * malformed frame.
+ */
 const MAX_DEPTH = 1 + MAX_JSON_DEPTH;
-/** More have no form on the wire. */
+/** The most fields that the wire format can encode in one object. */
 const MAX_FIELDS = 65_535;
 
 const SCALAR_BYTES = 8;
 const UTF8_BYTES_PER_UNIT = 3;
-/** Half of a pair: text that has no UTF-8. */
+/** Matches half of a surrogate pair, which UTF-8 cannot encode. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** `headBytes`: of a text, a byte string, a list or a map. */
+/** How sizes are estimated. `headBytes` is the size of the header of a string, byte string, list or map. */
 type Measure = { readonly headBytes: number; readonly textBytes: (text: string) => number };
 
 const encoder = new TextEncoder();
@@ -65,7 +71,7 @@ function sizeOfObject(value: object | null, field: string, depth: number, measur
   if (names.length > MAX_FIELDS) throw unsendable(field, `must not have more than ${MAX_FIELDS} fields`);
   for (const name of names) {
     const member = (value as Readonly<Record<string, unknown>>)[name];
-    // The names of the request itself are ours.
+    // The request's own field names come from the SDK, and need no check.
     bytes += depth === 0 ? measure.headBytes + name.length : sizeOfText(name, field, measure);
     bytes += sizeOf(member, depth === 0 ? name : field, depth + 1, measure);
   }

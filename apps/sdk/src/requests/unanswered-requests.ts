@@ -1,18 +1,20 @@
 import type { PendingRequest } from './pending-request.js';
 
-/** A power of two, as all sizes of the ring. */
+/** The ring's initial length. Every length of the ring is a power of two. */
 const FIRST_RING_LENGTH = 64;
 
 /**
- * Requests by their ids, which grow by one. Each has its slot in a ring; one that is still unanswered when its slot is needed again is put aside.
+ * Requests by their ids, which grow by one. Each has its slot in a ring; one that is still unanswered when its slot is
+ * needed again is put aside.
  *
- * No `Map` for all of them: V8 gives a `Map` that fills up a new table, to which the old one keeps pointing. Once one table has become old, everything that
- * passes through the next ones stays until the whole heap is collected. With 512 requests in flight that took half of a client's CPU.
+ * A single `Map` would be slow: V8 gives a `Map` that fills up a new table, to which the old one keeps pointing. Once
+ * one table is in the old generation, everything that passes through the next ones stays until the whole heap is
+ * collected. With 512 requests in flight that took half of a client's CPU.
  */
 export class UnansweredRequests {
   #ring: (PendingRequest | undefined)[] = emptyRing(FIRST_RING_LENGTH);
   #ringSize = 0;
-  /** Few: answered much later than others, such as requests for locks that somebody holds. */
+  /** The few requests that wait much longer than others, such as those for locks that are held. */
   readonly #stragglers = new Map<number, PendingRequest>();
 
   get size(): number {
@@ -29,7 +31,7 @@ export class UnansweredRequests {
     return this.get(id) !== undefined;
   }
 
-  /** Its id is higher than that of any request before. */
+  /** Adds a request, whose id must be higher than any before. */
   add(request: PendingRequest): void {
     if (this.#ringSize * 2 >= this.#ring.length) this.#grow();
     const slot = this.#slotOf(request.id);
@@ -39,7 +41,7 @@ export class UnansweredRequests {
     this.#ring[slot] = request;
   }
 
-  /** By the id that it was added with. */
+  /** Removes a request, which must still have the id that it was added with. */
   delete(request: PendingRequest): void {
     const slot = this.#slotOf(request.id);
     if (this.#ring[slot] === request) {
@@ -54,7 +56,7 @@ export class UnansweredRequests {
     this.#stragglers.clear();
   }
 
-  /** As they are now, in order of ids. */
+  /** Returns a copy of the requests, in order of ids. */
   all(): PendingRequest[] {
     const all = [...this.#stragglers.values()];
     for (const request of this.#ring) if (request !== undefined) all.push(request);
@@ -65,7 +67,7 @@ export class UnansweredRequests {
     return id & (this.#ring.length - 1);
   }
 
-  /** Those that had a slot each have one each in a ring that is twice as long. */
+  /** Doubles the ring. Requests that had separate slots still have separate slots afterwards. */
   #grow(): void {
     const requests = this.#ring;
     this.#ring = emptyRing(requests.length * 2);

@@ -8,7 +8,10 @@ import type { KeptLease } from './kept-lease.js';
 
 const NO_DEADLINE = { deadlineMs: Number.POSITIVE_INFINITY };
 const QUEUE_KEY = /^(locks|elections)\/(.+)\/[\da-f]{16}(?:\.([^/]+))?$/s;
-/** Lets a cluster that is running expire the lease first, so that its history and roll-outs see a crash as one. */
+/**
+ * Extra time before a lost lease is revoked. It lets a running cluster expire the lease first, so that its history and
+ * roll-outs record a crash as a crash.
+ */
 const EXPIRY_ALLOWANCE_MS = 250;
 const MAX_REMEMBERED_IDS = 16;
 
@@ -47,7 +50,7 @@ export class AbandonedLeases {
   }
 
   async #end(lease: KeptLease): Promise<void> {
-    // Its holders were promised this much time to stop.
+    // The lease's holders were guaranteed this much time to stop.
     const remainingMs = lease.earliestExpiryMs + EXPIRY_ALLOWANCE_MS - this.clock.nowMs();
     if (remainingMs > 0 && !(await this.#sleeps.sleep(remainingMs))) return;
     // A revocation skips lock delays, so the client waits for them itself.
@@ -55,7 +58,10 @@ export class AbandonedLeases {
     await this.requests.call({ op: 'leaseRevoke', id: lease.id }, NO_DEADLINE);
   }
 
-  /** Returns the longest delay of the locks that the lease holds. */
+  /**
+   * Removes the lease's keys, except for locks that have a delay, and returns the longest delay. Removes nothing if
+   * there is none.
+   */
   async #freeAllButDelayed(id: string): Promise<number> {
     const { keys } = await this.requests.call({ op: 'leaseInfo', id }, NO_DEADLINE);
     const delays = await Promise.all(keys.map((key) => this.#delayOf(id, key)));

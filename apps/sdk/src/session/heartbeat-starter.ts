@@ -5,7 +5,7 @@ import { RENEWALS_PER_TTL } from './lease-deadline.js';
 import type { LeaseGranter } from './lease-granter.js';
 import type { SessionKeeper } from './session-keeper.js';
 
-/** A thread that starts late has at least this long to connect and renew, without help from the event loop. */
+/** The least time that a late-starting thread gets to connect and renew, without help from the event loop. */
 const START_ALLOWANCE_MS = 5_000;
 const POLL_MS = 10;
 

@@ -16,8 +16,8 @@ export type KeptLeaseParts = {
 };
 
 /**
- * A lease as its owner may believe in it. `lost` is final: a renewal that is acknowledged afterwards changes nothing, because whoever
- * relied on the lease has been told by then.
+ * A lease as the client sees it. `lost` is final: a renewal that is acknowledged afterwards changes nothing, because
+ * the callers that relied on the lease have been told by then.
  */
 export class KeptLease {
   readonly id: string;
@@ -41,7 +41,10 @@ export class KeptLease {
     this.#arm();
   }
 
-  /** Evaluated now, by the clock: not lost or ended. While it is re-confirmed after a suspend, it is live but `remainingMs` may be 0. */
+  /**
+   * Whether the lease is neither lost nor ended, checked against the clock now. While it is reconfirmed after a
+   * suspend, it is live but `remainingMs` may be 0.
+   */
   get isLive(): boolean {
     if (this.#state === 'live' && this.#lossMs() <= this.parts.clock.nowMs()) this.lose('it was not renewed in time');
     return this.#state === 'live';
@@ -70,7 +73,7 @@ export class KeptLease {
     this.#confirmedAtMs = Math.max(this.#confirmedAtMs, sentAtMs);
   }
 
-  /** What everybody is told who relied on it; null unless it is lost. */
+  /** The error for the callers that relied on the lease. Null unless it is lost. */
   get loss(): SessionLostError | null {
     return this.#loss;
   }
@@ -98,7 +101,7 @@ export class KeptLease {
     for (const callback of callbacks) callback(error);
   }
 
-  /** Given up by its owner. */
+  /** Marks the lease as ended by its owner. */
   end(): void {
     this.#timer?.cancel();
     this.#whenLost = [];

@@ -10,7 +10,7 @@ export type LeaseGranterParts = {
   readonly requests: RequestPort;
   readonly heartbeat: Heartbeat;
   readonly clock: Clock;
-  /** 16 hex digits, the first 0–7, chosen at random. */
+  /** Returns a random id of 16 hex digits, of which the first is 0–7. */
   readonly newLeaseId: () => string;
 };
 
@@ -45,7 +45,7 @@ export class LeaseGranter {
       const answer = this.#ask(id, ttlMs, deadlineMs);
       requested?.(id);
       const grantedTtlMs = await answer;
-      // Nobody would end it, and its timers would keep the process alive.
+      // After `close`, nothing would end this lease, and its timers would keep the process alive.
       if (this.#closed) throw new ClientClosedError();
       const renewals = this.parts.heartbeat.keep(id, grantedTtlMs);
       const { clock } = this.parts;
@@ -58,7 +58,7 @@ export class LeaseGranter {
         suspends: this.#suspends,
         inJeopardy,
       });
-      // The answer took longer than the lease can be trusted, e.g. because no node was there to ask.
+      // The response took longer than the lease can be trusted, for example because no node was reachable.
       if (!lease.isLive) {
         this.parts.heartbeat.drop(id);
         this.parts.requests.call({ op: 'leaseRevoke', id }).catch(() => undefined);
@@ -73,7 +73,7 @@ export class LeaseGranter {
     }
   }
 
-  /** Ends a lease on the cluster, and everything bound to it. That it is gone already is success. */
+  /** Ends a lease on the cluster, and everything bound to it. It succeeds if the lease is already gone. */
   async revoke(lease: KeptLease, deadlineMs?: number): Promise<void> {
     lease.end();
     this.#forget(lease.id);
@@ -87,7 +87,7 @@ export class LeaseGranter {
     }
   }
 
-  /** Keeps nothing alive any longer. */
+  /** Stops keeping any lease alive. */
   close(): void {
     this.#closed = true;
     this.#suspends.stop();
@@ -119,7 +119,7 @@ export class LeaseGranter {
 
   #forget(id: string): void {
     this.#leases.delete(id);
-    // A lost lease must not be renewed any longer: nobody would ever end it (FAILURE-MODES 43).
+    // A lost lease must not be renewed any longer, or it would never end (FAILURE-MODES 43).
     this.parts.heartbeat.drop(id);
   }
 
@@ -127,7 +127,7 @@ export class LeaseGranter {
     try {
       return (await this.parts.requests.call({ op: 'leaseGrant', id, ttlMs }, { deadlineMs })).ttlMs;
     } catch (error) {
-      // Our own earlier sending took effect: nobody else chooses this id.
+      // An earlier attempt of this request took effect: no other client chooses this id.
       if (hasCode(error, 'LEASE_EXISTS')) return ttlMs;
       throw error;
     }

@@ -13,13 +13,16 @@ const ANSWER_TIMEOUT_MIN_MS = 50;
 const ANSWER_TIMEOUT_MAX_MS = 1_500;
 /** The node that was left may still respond for this part of the TTL. */
 const LATE_RESPONSE_FRACTION = 1 / 2;
-/** After an answer like UNAVAILABLE. */
+/** The part of the TTL to wait before a retry, after a response such as UNAVAILABLE. */
 const RETRY_FRACTION = 1 / 50;
 const RETRY_MIN_MS = 10;
 const RETRY_MAX_MS = 250;
-/** So many refusals in a row (no leader known there) and another node is tried. */
+/** Another node is tried after this many refusals in a row, as from a node that knows no leader. */
 const REFUSALS_BEFORE_FAILOVER = 5;
-/** Half of what a node allows on one connection: it may still be busy with renewals of leases that were dropped since. */
+/**
+ * The most renewals in flight. It is half of what a node allows on one connection, because the node may still be busy
+ * with renewals of leases that were dropped since.
+ */
 const MAX_UNANSWERED_RENEWALS = 4_096;
 
 type RenewedLease = {
@@ -41,8 +44,9 @@ export type LeaseRenewerParts = {
 };
 
 /**
- * Keeps leases alive over a connection of its own: each is renewed every TTL/3, all that are due together. What is unanswered when a connection ends
- * is asked again on the next one, under a new id, so that an acknowledgement always belongs to the send time noted for it.
+ * Keeps leases alive over a connection of its own: each is renewed every TTL/3, all that are due together. A renewal
+ * that is pending when a connection ends is sent again on the next one, under a new id, so that an acknowledgement
+ * always belongs to the send time noted for it.
  */
 export class LeaseRenewer {
   readonly #leases = new Map<string, RenewedLease>();
@@ -136,7 +140,7 @@ export class LeaseRenewer {
       lease.requestId = null;
       if (ok === 1) {
         this.#refusals = 0;
-        // What it still owes was sent earlier, and would move the deadline back.
+        // The previous node's late responses are for earlier renewals, and would move the deadline back.
         this.#late.stop();
         lease.dueMs = lease.sentAtMs + lease.ttlMs / RENEWALS_PER_TTL;
         this.parts.renewed(lease.id, lease.sentAtMs);
@@ -154,7 +158,7 @@ export class LeaseRenewer {
     this.#run();
   }
 
-  /** Sends what is due, leaves a node that does not answer, and sets the timer for what comes next. */
+  /** Sends what is due, leaves a node that does not respond, and sets the timer for what comes next. */
   #run(): void {
     if (this.#closed) return;
     const nowMs = this.parts.clock.nowMs();
@@ -165,7 +169,7 @@ export class LeaseRenewer {
       else if (lease.requestId === null) wakeMs = Math.min(wakeMs, lease.dueMs);
       else wakeMs = Math.min(wakeMs, lease.sentAtMs + answerTimeoutMs(lease.ttlMs));
     }
-    // The others follow when answers have come.
+    // The others follow when responses have arrived.
     const allowed = due.slice(0, Math.max(0, MAX_UNANSWERED_RENEWALS - this.#byRequest.size));
     if (allowed.length > 0) wakeMs = Math.min(wakeMs, this.#send(allowed, nowMs));
     this.#timer?.cancel();

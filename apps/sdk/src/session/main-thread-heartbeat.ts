@@ -12,7 +12,9 @@ export type MainThreadHeartbeatParts = {
   readonly random: () => number;
 };
 
-/** The same renewals without a thread of their own: for the simulator, for tests from sources, and when no worker can be started. */
+/**
+ * Renews leases on the main thread: in the simulator, in tests that run from source, and when no worker can be started.
+ */
 export class MainThreadHeartbeat implements Heartbeat {
   readonly thread = 'main';
   onGone: ((leaseId: string) => void) | null = null;

@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../ports/clock.js';
 import type { KeptLease } from './kept-lease.js';
 import type { LeaseGranter } from './lease-granter.js';
 
-/** Before a session is asked for again after an error that may pass. */
+/** The delay before a session is requested again after an error that may be temporary. */
 export const REOPEN_SESSION_MS = 250;
 
 export type SessionKeeperParts = {
@@ -19,13 +19,13 @@ export type SessionKeeperParts = {
   readonly lost: (lease: KeptLease, error: SessionLostError) => void;
   /** The cluster is at its lease limit, or refuses the credentials. The keeper goes on trying. */
   readonly limitReached: (error: LatchkeyError) => void;
-  /** No session can ever be had, e.g. its TTL is refused. */
+  /** Called if no session can ever be granted, for example because its TTL is refused. */
   readonly failed: (error: unknown) => void;
 };
 
 type Waiter = { readonly resolve: (lease: KeptLease) => void; readonly reject: (error: unknown) => void };
 
-/** The client's one session: made at the start, and made anew in the background when it is lost. */
+/** Keeps the client's one session: creates it at the start, and replaces it in the background when it is lost. */
 export class SessionKeeper {
   #current: KeptLease | null = null;
   readonly #waiters = new Set<Waiter>();
@@ -72,7 +72,7 @@ export class SessionKeeper {
     });
   }
 
-  /** A node said that it does not know this session. */
+  /** Call when a node has said that it does not know this session. */
   refused(leaseId: string): void {
     if (this.#current?.id === leaseId) this.#current.lose('lease not found or expired');
   }

@@ -48,7 +48,7 @@ export class ClientWorld {
     return { core, client: new Latchkey(core) };
   }
 
-  /** Lets a moment pass and answers what the promise came to; for what must not need longer. */
+  /** Advances virtual time by a moment, and returns the promise's result. Throws if it is still pending. */
   async finish<Result>(promise: Promise<Result>, withinMs = A_MOMENT_MS): Promise<Result> {
     const outcome = promise.then(
       (value) => ({ value }),
@@ -61,7 +61,7 @@ export class ClientWorld {
     return settled.value;
   }
 
-  /** Nothing of these clients gets through in either direction. */
+  /** Drops all traffic of these clients, in both directions. */
   blackhole(): void {
     for (const endpoint of this.endpoints) this.cluster.node(endpoint).state = 'silent';
   }

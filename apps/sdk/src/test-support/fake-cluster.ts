@@ -6,18 +6,18 @@ import { FakeStore, refusal } from './fake-store.js';
 
 export type FakeNode = {
   /**
-   * `down` refuses connections; `silent` accepts nothing and answers nothing: a black hole or a stopped process;
-   * `incompatible` speaks another version.
+   * `down` refuses connections. `silent` neither accepts nor responds, like a black hole or a stopped process.
+   * `incompatible` speaks another protocol version.
    */
   state: 'up' | 'down' | 'silent' | 'incompatible';
-  /** It can be reached, and reaches no other node: it knows no leader and hears of no change. */
+  /** The node is reachable but reaches no other node, so it knows no leader and sees no change. */
   isCutOff: boolean;
   historyId?: string;
   /** Responds only to what needs no leader, as a follower that cannot catch up does. */
   isBehind?: boolean;
-  /** Does what it is asked, and its answers never arrive. */
+  /** The node executes requests, but its responses never arrive. */
   losesAnswers: boolean;
-  /** Answers some requests with an error instead of carrying them out. */
+  /** Returns the error with which to refuse a request, or null to execute it. */
   refuse: ((request: ClientRequest, id: number) => ErrorBody | null) | null;
   /** Everything that arrived. */
   readonly frames: RequestFrame[];
@@ -34,9 +34,9 @@ export class FakeCluster implements Connector {
   readonly store: FakeStore;
   /** Session writes that took effect, repeats not counted. */
   readonly executed: ClientRequest[] = [];
-  /** Of a session, until they are acknowledged; beyond them it is refused every write. */
+  /** How many unacknowledged responses a session may have. Beyond that, its writes are refused. */
   maxRememberedAnswers = Number.POSITIVE_INFINITY;
-  /** Its endpoint; null: the nodes say nothing of a leader. */
+  /** The leader's endpoint. With null, the nodes announce no leader. */
   #leader: string | null = null;
   readonly #nodes = new Map<string, FakeNode>();
   readonly #sessions = new Map<string, SessionMemory>();
@@ -58,7 +58,7 @@ export class FakeCluster implements Connector {
     return node;
   }
 
-  /** The endpoint of the leader, which all nodes say at once. */
+  /** The leader's endpoint. Setting it makes all nodes announce it at once. */
   get leader(): string | null {
     return this.#leader;
   }
@@ -68,14 +68,14 @@ export class FakeCluster implements Connector {
     for (const { connections } of this.#nodes.values()) for (const connection of connections) connection.announce();
   }
 
-  /** SIGKILL. */
+  /** Stops a node as SIGKILL would. */
   kill(endpoint: string): void {
     const node = this.node(endpoint);
     node.state = 'down';
     for (const connection of node.connections) connection.cut('transport close');
   }
 
-  /** All requests that reached any node, as [id, operation]. */
+  /** The ids of all requests with this operation that reached any node. */
   arrivals(op: ClientRequest['op']): number[] {
     const frames = [...this.#nodes.values()].flatMap(({ frames }) => frames);
     return frames.flatMap(([, , requests]) => requests.filter(([, request]) => request.op === op).map(([id]) => id));
@@ -186,7 +186,7 @@ export class FakeCluster implements Connector {
         // Asked only for a sign of life.
         return { result: {} };
       case 'configReport':
-        // As a node of release 0.2.
+        // Respond as a node of release 0.2 does.
         return { error: refusal('INVALID_ARGUMENT', { field: 'op' }) };
       default:
         return { error: refusal('INTERNAL') };

@@ -14,7 +14,7 @@ import type { FakeCluster, FakeNode } from './fake-cluster.js';
 import type { FakeStore, RevisionEvents } from './fake-store.js';
 import { contains, keyOfEvent, refusal } from './fake-store.js';
 
-/** One way, in virtual milliseconds. */
+/** The one-way latency, in virtual milliseconds. */
 export const LATENCY_MS = 1;
 
 type OpenWatch = { readonly id: number; readonly request: Extract<ClientRequest, { op: 'watch' }> };
@@ -59,7 +59,7 @@ export class FakeConnection implements Connection {
     this.announce();
   }
 
-  /** Says who it is, which is its endpoint, and who leads. */
+  /** Announces the node's id, which is its endpoint, and the leader. */
   announce(): void {
     if (!this.#isAccepted || this.cluster.leader === null) return;
     const { leader } = this.cluster;
@@ -129,7 +129,7 @@ export class FakeConnection implements Connection {
     this.#succeed(watch.id, { watchId: watch.id, revision: this.#store.revision });
     this.#tell(watch.id, { type: 'created', revision: this.#store.revision });
     if (fromRevision === undefined) return;
-    // What lies behind comes together, as from a node.
+    // Past events arrive in one message, as from a real node.
     const past = this.#store.log.filter(({ revision }) => revision >= fromRevision);
     const revision = past.at(-1)?.revision ?? fromRevision;
     this.#feed(watch, { revision, events: past.flatMap(({ events }) => events) });

@@ -4,7 +4,10 @@ import type { Clock } from '../ports/clock.js';
 export type RevisionEvents = { readonly revision: number; readonly events: readonly WireEvent[] };
 type FakeLease = { readonly ttlMs: number; expiresAtMs: number };
 
-/** The replicated state of the fake cluster: keys with revisions, leases that run out, events. As much of it as the stories need. */
+/**
+ * The replicated state of the fake cluster: keys with revisions, leases that run out, events. It has only what the
+ * tests need.
+ */
 export class FakeStore {
   revision = 1;
   compactRevision = 0;
@@ -70,7 +73,7 @@ export class FakeStore {
     return true;
   }
 
-  /** In the order of the queue. */
+  /** The entries of a queue, in order. */
   queue(space: string, name: string): WireRecord[] {
     return this.range({ prefix: `${space}/${name}/` }).sort((a, b) => a.createRevision - b.createRevision);
   }

@@ -55,10 +55,10 @@ export class SocketGateway {
     await this.#io.close();
   }
 
-  /** Like a SIGSTOP: nothing is read any more on the connections that it answers. */
+  /** Like a SIGSTOP: stops reading from the open connections. */
   hang(): readonly { resume(): void }[] {
     return [...this.#io.sockets.sockets.values()].map(({ conn }) => {
-      // Of `ws`, which Socket.IO does not declare.
+      // This is the socket of `ws`, which Socket.IO does not declare.
       const { socket } = conn.transport as unknown as { socket: { pause(): void; resume(): void } };
       socket.pause();
       return socket;

@@ -1,6 +1,6 @@
 import { ClientWorld } from './client-world.js';
 
-/** That both want. */
+/** The lock that both clients want. */
 export const LOCK = 'orders/42';
 
 export async function twoClients() {

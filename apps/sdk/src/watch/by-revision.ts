@@ -1,5 +1,6 @@
 /**
- * What has one revision was changed at once: whoever shows a state takes all of it before anybody looks.
+ * Groups items by revision. The changes of one revision are atomic, so a caller must apply a whole group before it
+ * shows the state.
  * @param items in order, with all of each revision
  */
 export function byRevision<Item>(

@@ -22,7 +22,10 @@ export class HistoryGuard {
     private readonly changed: (reason: string) => void,
   ) {}
 
-  /** Null proves nothing: the node is catching up, or its cluster has not finished upgrading. */
+  /**
+   * Call when a node announces its history. Null proves nothing: the node is catching up, or its cluster has not
+   * finished upgrading.
+   */
   announced(historyId: string | null): void {
     this.#lastAnnounced = historyId;
     if (historyId === null) return;
@@ -70,7 +73,10 @@ export class HistoryGuard {
   }
 }
 
-/** COMPACTED, as after a restore: the revisions are gone, and callers recover in the same way. */
+/**
+ * The error for a changed history. Its code is COMPACTED, as after a restore: the revisions are gone, and callers
+ * recover in the same way.
+ */
 export function historyChangedError(): CompactedError {
   return new CompactedError(
     'the cluster was recreated or restored and has a different history; read the current state and watch from there',

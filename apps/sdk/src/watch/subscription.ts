@@ -5,23 +5,26 @@ import { WATCH_BUFFER_HIGH, WatchBuffer, eventRevision } from './watch-buffer.js
 
 export type SubscriptionOptions = {
   readonly range: WireRange;
-  /** Inclusive; absent = from now on. */
+  /** The first revision to deliver. Default: the next change. */
   readonly fromRevision?: number;
   /** The history that `fromRevision` belongs to (`HistoryGuard.epoch`); default: the current one. */
   readonly historyEpoch?: number;
   readonly previous?: boolean;
   readonly signal?: AbortSignal;
-  /** Ends with TOO_MANY when the client has all the watches that it may have, and wants another one that does not give way. */
+  /**
+   * Lets other watches displace this one: it ends with TOO_MANY when the client is at its limit and opens a watch
+   * without this option.
+   */
   readonly givesWay?: boolean;
 };
 
-/** What a subscription asks of whoever has the connection. */
+/** What a subscription needs from the owner of the connection. */
 export type SubscriptionHost = {
-  /** Open it (again) on the connection, when there is one. */
+  /** Opens or reopens the watch, if there is a connection. */
   readonly open: (subscription: Subscription) => void;
-  /** Same, but not before a short while. */
+  /** Like `open`, after a short delay. */
   readonly openLater: (subscription: Subscription, extraDelayMs?: number) => void;
-  /** No more messages, please. */
+  /** Closes the watch on the node, so that no more messages arrive. */
   readonly shut: (subscription: Subscription) => void;
   readonly ended: (subscription: Subscription) => void;
 };
@@ -32,12 +35,12 @@ type Reader = {
 };
 
 /**
- * One watch as its reader sees it: every event once, in order, whatever connections, nodes and pauses lie between (FAILURE-MODES 46–48). It knows the
- * next revision it wants, and takes nothing below it.
+ * One watch as its reader sees it: every event once, in order, across reconnects, failovers and pauses (FAILURE-MODES
+ * 46–48). It knows the next revision it wants, and drops earlier events.
  */
 export class Subscription {
   readonly #buffer = new WatchBuffer();
-  /** null = from now on, not yet told by a node when that is. */
+  /** The next revision to deliver. Null for a watch from "now", until a node has said which revision that is. */
   #nextRevision: number | null;
   #created = false;
   #resumed = false;
@@ -115,20 +118,21 @@ export class Subscription {
     }
   }
 
-  /** A node does not serve it, or not any longer. */
+  /** Call when a node refuses the watch, or stops serving it. */
   refused(error: LatchkeyError): void {
     if (this.#ended) return;
     const delayMs = throttleDelayMs(error);
     if (delayMs !== null) return this.host.openLater(this, delayMs);
     // A node that we have just moved to may be behind what we have seen already.
     const behind = error.code === 'FUTURE_REVISION' && this.#resumed;
-    // The connection has all the watches that it may have. One that ran already is one of them: the node has yet to hear of another's end.
+    // The connection is at its watch limit. A watch that has run before is within that limit, so it retries: the node
+    // has not yet heard of another's end.
     if (error.code === 'TOO_MANY' && !this.#resumed) this.end(error);
     else if (behind || error.retry === 'safe' || error.retry === 'onlyIfIdempotent') this.host.openLater(this);
     else this.end(error);
   }
 
-  /** @param error null = without one: whoever reads sees the end of the stream */
+  /** Ends the watch. With a null `error`, the reader sees a normal end of the stream. */
   end(error: unknown): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -152,7 +156,7 @@ export class Subscription {
 
   #take(events: readonly WireEvent[]): void {
     const from = this.#nextRevision;
-    // A repeat after changing nodes starts inside a message at most when the server cuts it so; never hand out anything twice.
+    // After a change of nodes, a message may begin with events that were delivered already. Never deliver one twice.
     const [first] = events;
     const isAllFresh = from === null || (first !== undefined && eventRevision(first) >= from);
     const fresh = isAllFresh ? events : events.filter((event) => eventRevision(event) >= from);

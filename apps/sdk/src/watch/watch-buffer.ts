@@ -1,13 +1,13 @@
 import type { WireEvent } from '@latchkey/contracts';
 
-/** A watch that holds so many events for a reader who is slow stops the flow, until the reader takes them. */
+/** A watch pauses once it has buffered this many events, until its reader takes them. */
 export const WATCH_BUFFER_HIGH = 1_024;
 
 export function eventRevision(event: WireEvent): number {
   return event.type === 'put' ? event.record.modRevision : event.revision;
 }
 
-/** The events a watch has and its reader has not. */
+/** The events that a watch has received and its reader has not taken yet. */
 export class WatchBuffer {
   #events: WireEvent[] = [];
 

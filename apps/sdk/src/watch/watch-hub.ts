@@ -6,19 +6,25 @@ import { HistoryGuard, historyChangedError } from './history-guard.js';
 import type { SubscriptionOptions } from './subscription.js';
 import { Subscription } from './subscription.js';
 
-/** Before a watch is opened again after a node refused or ended it. */
+/** The delay before a watch is reopened after a node refused or ended it. */
 export const WATCH_REOPEN_MS = 50;
-/** Before one more watch is tried than the node served last time. */
+/** How long `pause` waits, as before retrying a watch that was refused because there were too many. */
 export const TOO_MANY_WATCHES_PAUSE_MS = 1_000;
 
-/** All watches of a client over its one connection: opens them on every new connection where they were, and sorts what arrives. */
+/**
+ * Manages all watches of a client over its one connection. It resumes them on every new connection, and routes each
+ * message to its watch.
+ */
 export class WatchHub {
   readonly history: HistoryGuard;
-  /** Those whose reader is slow are closed on the node, and keep their places here: it must be possible to open them again. */
+  /**
+   * All subscriptions. One with a slow reader is closed on the node, but still counts here, so that there is room to
+   * reopen it.
+   */
   readonly #subscriptions = new Set<Subscription>();
-  /** Those of them that end when somebody else needs a place. */
+  /** The subscriptions that end when another watch needs room. */
   readonly #givingWay = new Set<Subscription>();
-  /** By watch id: the id of the request that opened it. */
+  /** The open watches by watch id, which is the id of the request that opened each. */
   readonly #open = new Map<number, Subscription>();
   readonly #watchIds = new Map<Subscription, number>();
   #connected = false;
@@ -41,7 +47,7 @@ export class WatchHub {
     return this.#open.size;
   }
 
-  /** Since when no change can have arrived, for lack of a node that has a leader; null while changes arrive. */
+  /** Since when the client has had no node with a leader, so that no change can have arrived. Null while it has one. */
   get cutOffSinceMs(): number | null {
     return this.#cutOffSinceMs;
   }
@@ -50,7 +56,7 @@ export class WatchHub {
     this.#cutOffSinceMs = isKnown ? null : (this.#cutOffSinceMs ?? this.clock.nowMs());
   }
 
-  /** So many more can be had. */
+  /** How many more watches can be opened. */
   get room(): number {
     return Math.max(0, MAX_WATCHES_PER_CONNECTION - this.#subscriptions.size);
   }
@@ -89,7 +95,7 @@ export class WatchHub {
     return subscription;
   }
 
-  /** For who was refused a watch because there are too many, and would wait until others have ended. */
+  /** Waits a second before a retry, as for a caller whose watch was refused because there were too many. */
   pause(): Promise<void> {
     return new Promise((resolve) => this.clock.setTimer(TOO_MANY_WATCHES_PAUSE_MS, resolve));
   }
@@ -136,7 +142,8 @@ export class WatchHub {
     result.catch((error: unknown) => {
       // Lost with its connection: the next one opens it again. (One that was never sent has no id of its own in `#open`.)
       if (this.#watchIds.get(subscription) !== id) return;
-      // Given up here, the node may open it yet, and would serve it to nobody. (One for which there was no room has no id.)
+      // The request was given up here, but the node may still open the watch, so close it. (A request for which there
+      // was no room has no id.)
       if (id === 0) this.#forget(subscription);
       else this.#shut(subscription);
       if (error instanceof LatchkeyError) subscription.refused(error);
@@ -148,7 +155,7 @@ export class WatchHub {
     const watchId = this.#watchIds.get(subscription);
     if (watchId === undefined) return;
     this.#forget(subscription);
-    // Best effort: messages that still come for this id are not looked at.
+    // Best effort: messages that still arrive for this id are ignored.
     this.requests.call({ op: 'unwatch', watchId }).catch(() => undefined);
   }
 

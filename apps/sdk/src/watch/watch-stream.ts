@@ -9,11 +9,16 @@ export interface WatchStream<Item> extends AsyncIterableIterator<Item>, AsyncDis
   return(): Promise<IteratorResult<Item, undefined>>;
 }
 
-/** Where a stream has its items from: parts, which come several at a time, and of which each makes an item when that is wanted. */
+/**
+ * The source of a stream's items. It delivers parts in batches, and each part becomes an item when the reader asks for
+ * it.
+ */
 export type WatchSource<Part, Item> = {
-  /** The next parts, none of them yet given; null = over, or stopped. Not asked again before it has answered. */
+  /**
+   * Returns the next parts, or null once the source has ended or was stopped. Not called again before it has settled.
+   */
   readonly pull: () => Promise<readonly Part[] | null>;
-  /** Null: nothing for the reader. What it throws ends the stream, after the items before it. */
+  /** Turns a part into an item, or into null to skip it. An error ends the stream, after the items before it. */
   readonly itemOf: (part: Part) => Item | null;
   readonly stop: () => void;
   readonly opened: () => Promise<void>;
@@ -28,8 +33,9 @@ type Result<Item> = IteratorResult<Item, undefined>;
 const NO_PARTS: readonly never[] = [];
 
 /**
- * Calls of `next` are answered in order. What waits for an event lives long enough to be copied by V8, and there may be a thousand
- * watches: so a call that waits is the promise of its pull and little else, and parts are let go with the last item made of them.
+ * A stream whose calls of `next` settle in order. Objects that wait for an event live long enough for V8 to copy them,
+ * and there may be a thousand watches. So a waiting call holds little more than the promise of its pull, and parts are
+ * released with the last item made from them.
  */
 class PartStream<Part, Item> implements WatchStream<Item> {
   #parts: readonly Part[] = NO_PARTS;
@@ -68,7 +74,7 @@ class PartStream<Part, Item> implements WatchStream<Item> {
     await this.return();
   }
 
-  /** To the oldest call without an answer: what is at hand, or what the next pull brings. */
+  /** Serves the oldest pending call of `next`, from the parts in hand or from the next pull. */
   readonly #answer = (): Result<Item> | Promise<Result<Item>> =>
     this.#settle() ?? this.source.pull().then(this.#pulled, this.#failed);
 
@@ -77,7 +83,10 @@ class PartStream<Part, Item> implements WatchStream<Item> {
     return this.#settle() ?? this.#pullUntilSettled();
   };
 
-  /** A loop, and no promise that waits for the next one: there may be nothing for the reader for days. */
+  /**
+   * Pulls until there is a result. It loops instead of chaining promises, because there may be nothing for the reader
+   * for days.
+   */
   async #pullUntilSettled(): Promise<Result<Item>> {
     for (;;) {
       this.#take(await this.source.pull().catch(this.#failed));
@@ -91,7 +100,7 @@ class PartStream<Part, Item> implements WatchStream<Item> {
     else this.#parts = parts;
   }
 
-  /** Null: there is nothing at hand for the reader. */
+  /** The result for the oldest pending call, or null if there is none yet. */
   #settle(): Result<Item> | Promise<never> | null {
     try {
       const result = this.#resultAtHand();

@@ -54,7 +54,7 @@ export class LayeredConfig {
     return settings[0] ?? null;
   }
 
-  /** In key order, all as of one revision. */
+  /** Reads the merged settings under `prefix`, in key order and all as of one revision. */
   async getAll<Value = unknown>(
     prefix: string = '',
     options: RevealOptions & ConsistencyOptions = {},
@@ -108,7 +108,7 @@ export class LayeredConfig {
     });
   }
 
-  /** As `ConfigClient.live`. `sourceOf` tells which layer a setting came from. */
+  /** Like `ConfigClient.live`, for the merged view. `sourceOf` tells which layer a setting came from. */
   live<Value extends object>(path: string, options: LiveOptions<Value> = {}): Promise<LiveConfig<Value>> {
     return openLiveConfig({ ...this.client, namespaces: this.namespaces, isLayered: true, path, options });
   }

@@ -41,7 +41,7 @@ export async function readLayerRecords(
   return { revision: snapshots[0]?.revision ?? 0, records: snapshots.flatMap((snapshot) => snapshot.records) };
 }
 
-/** The merged view of such records, in key order. */
+/** Merges the records of all layers into one view, in key order. */
 export function layersOf<Value>(
   parts: FeedParts,
   records: readonly WireRecord[],
@@ -71,7 +71,10 @@ export async function readLayers<Value>(
   return { revision, settings: await layersOf<Value>(parts, records, { namespaces, kind }) };
 }
 
-/** One watch for each layer, so it spans the keys between the topmost setting above the range and the range. */
+/**
+ * The range to watch in one layer. Each layer has a single watch, so it spans from the topmost setting above the range
+ * to the end of the range.
+ */
 function watchedRange(keyPrefix: string, range: WireRange): WireRange {
   const [top] = keysAbove(startOf(range).slice(keyPrefix.length));
   if (top === undefined || 'key' in range) return range;
@@ -125,7 +128,7 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
     return { ...state, historyEpoch, isOverridden };
   }
 
-  /** False when the feed or the client was closed. */
+  /** Waits for a write to any layer. Returns false if the feed or the client was closed. */
   async #awaitEvent({
     revision,
     historyEpoch,
@@ -151,7 +154,7 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
     }
   }
 
-  /** Skips the siblings of the path, which the watch covers too. */
+  /** Waits for a write that affects the view. Skips the siblings of the path, which the watch covers too. */
   async #awaitWrite(subscription: Subscription): Promise<boolean> {
     const counts = keyFilter(this.parts);
     for (let events = await subscription.next(); events !== null; events = await subscription.next())

@@ -3,15 +3,15 @@ import type { Sleeps } from '../sleeps.js';
 import type { FeedState } from './config-feed.js';
 import type { Hooks } from './hooks.js';
 
-/** After the attempt that follows a failure at once. */
+/** The delays between retries of `apply`. They start after the immediate retry that follows a failure. */
 const REAPPLY_DELAYS_MS = [1_000, 5_000, 30_000];
 
 /** Settings that have passed the validator. */
 export type Valid<Value> = FeedState & {
   readonly value: Value;
-  /** Equal for equal settings. */
+  /** A fingerprint that is equal for equal settings. */
   readonly content: string;
-  /** Those laid over the stored settings. */
+  /** The candidates that are laid over the stored settings. */
   readonly candidates: readonly CanaryCandidate[];
 };
 

@@ -26,9 +26,12 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
   readonly #reading = new CoalescedTask(() => this.#readUntilConfirmed());
   /** The waiting callers of `adopt`. */
   readonly #adoptions = new Map<CanaryCandidate, () => void>();
-  /** Replaced on every change, so that a read can tell that it is out of date. */
+  /** The current candidates. The list is replaced on every change, so that a read can tell that it is out of date. */
   #candidates: readonly CanaryCandidate[] = [];
-  /** Stored settings are held back: from the first candidate until the reader has caught up after the last. */
+  /**
+   * Whether stored settings are held back, which lasts from the first candidate until the reader has caught up after
+   * the last.
+   */
   #isCanary = false;
   #isOpen = false;
   #lastRead: Promise<void> = Promise.resolve();
@@ -39,7 +42,10 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
     private latest: FeedState,
   ) {}
 
-  /** Candidates wait for this call. An assignment can overtake the response to the registration, and `live` must resolve with the stored settings. */
+  /**
+   * Lets candidates be used from now on. An assignment can overtake the response to the registration, and `live` must
+   * resolve with the stored settings.
+   */
   opened(): void {
     this.#isOpen = true;
     if (this.#isCanary) this.#readAgain();
@@ -159,7 +165,10 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
     }
   }
 
-  /** Offers nothing if the candidates change meanwhile, which requests another read. */
+  /**
+   * Reads the settings and offers them with these candidates. Offers nothing if the candidates change meanwhile, which
+   * requests another read.
+   */
   async #read(candidates: readonly CanaryCandidate[]): Promise<void> {
     const { source, value } = this.parts;
     const views = await source.read();
@@ -173,5 +182,8 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
   }
 }
 
-/** A node's message quotes no secret. */
+/**
+ * The reason to report when the settings cannot be read. It is safe to share, because a node's message quotes no
+ * secret.
+ */
 const unreadable = (error: unknown): string => asReason(`the settings cannot be read: ${String(error)}`);

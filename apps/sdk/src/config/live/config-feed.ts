@@ -24,7 +24,7 @@ export type Position = { readonly revision: number; readonly historyEpoch: numbe
 
 export type FeedState<Setting = SourcedSetting> = ConfigState<Setting> &
   Position & {
-    /** Since the previous state, only settings that a later layer overrides were written. */
+    /** Whether the only writes since the previous state were to settings that a later layer overrides. */
     readonly isOverridden?: boolean;
   };
 
@@ -51,7 +51,7 @@ export type FeedParts = RevealOptions & {
   readonly watches: WatchHub;
   /** The keys to read, given `config/<namespace>/`. */
   readonly rangeOf: (keyPrefix: string) => WireRange;
-  /** Which of those belong to the state. */
+  /** Whether a key in that range belongs to the state. */
   readonly includes: (key: string) => boolean;
 };
 
@@ -86,7 +86,7 @@ export class NamespaceFeed implements ConfigFeed {
   async next(): Promise<FeedState | null> {
     const source = this.#changes;
     if (source === null) return this.#open();
-    // What arrives together is whole revisions, and makes one state: one for each change would block the application.
+    // A batch holds whole revisions and makes one state. A state for each change would block the application.
     for (let parts = await source.pull(); parts !== null; parts = await source.pull()) {
       let revision: number | null = null;
       for (const change of parts.map(source.itemOf)) {

@@ -12,20 +12,20 @@ import { changedPaths, fieldAt, isContainer, startsWith, type Outcome, type Path
 const MAX_TRIALS = 48;
 const MAX_RENAMED_FIELDS = 16;
 const MAX_COMPARED_ITEMS = 100;
-/** Only a validator that has a fallback for invalid input takes this in place of a scalar. */
+/** A value that, in place of a scalar, only a validator with a fallback for invalid input accepts. */
 const INVALID = { invalid: [] };
 
 type Suspect = { readonly kind: 'dropped' | 'changed'; readonly path: Path };
 
 export type Trial = {
-  /** Of the live object. */
+  /** The path of the live object. */
   readonly path: string;
   readonly candidate: Candidate;
   readonly stored: ConfigState;
   /** The validator's input for the stored settings. */
   readonly before: unknown;
   readonly after: Outcome;
-  /** Null if the validator refuses the input. */
+  /** Runs the validator. Resolves to null if it refuses the input. */
   readonly run: (input: unknown) => Promise<Outcome | null>;
   /** Fields that a class has copied although it does not declare them. */
   readonly undeclared: readonly Path[];
@@ -75,7 +75,10 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
   };
 }
 
-/** Those of the removed fields, which the output has under another name, whose removal puts another value there. */
+/**
+ * Finds the removed fields that the validator fills in under another name: removing one puts another value in the
+ * output.
+ */
 async function filledIn(
   { run }: Trial,
   previous: Outcome,
@@ -122,7 +125,10 @@ function* removedFields(
     for (const [name, field] of fields) yield* removedFields(field, fieldAt(after, [name]), [...path, name], isSecret);
 }
 
-/** For each changed item of a list, its position and what it was. Items may have been added, removed or moved. */
+/**
+ * Yields the position and the previous value of each changed item of a list. Items may have been added, removed or
+ * moved.
+ */
 function* editedItems(before: readonly unknown[], after: readonly unknown[]): Generator<readonly [number, unknown]> {
   const [known, kept] = [before, after].map((list) => new Set(list.map((item) => JSON.stringify(item))));
   const gone = before.filter((item) => kept?.has(JSON.stringify(item)) === false).slice(0, MAX_COMPARED_ITEMS);
@@ -136,14 +142,17 @@ function* editedItems(before: readonly unknown[], after: readonly unknown[]): Ge
   }
 }
 
-/** Those of the fields for which the output stays the same if they get the value `other`. Undefined removes them. */
+/**
+ * Finds the suspect fields that the validator ignores: its output stays the same when they are set to `other`. An
+ * `other` of undefined removes them.
+ */
 function ignoredOf(
   { after, run }: Trial,
   suspects: readonly Path[],
   noise: readonly Path[],
   { other, isDropped }: { readonly other: unknown; readonly isDropped: boolean },
 ): Promise<readonly Path[]> {
-  // An output that has the input's own fields was hardly built from the missing ones.
+  // An output that has the input's own fields is unlikely to have been built from the missing ones.
   const hasFields = Object.keys(after.input ?? {}).some((name) => fieldAt(after.output, [name]) !== undefined);
   const comparison = { isCertain: hasFields && isDropped };
   let trials = 0;

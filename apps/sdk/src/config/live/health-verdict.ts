@@ -5,7 +5,7 @@ import { types } from 'node:util';
 /** What an Observable gives that completes without a value. */
 export const NO_VALUE: unique symbol = Symbol('no value');
 
-/** Terminus counts `degraded` as serving. */
+/** The statuses of Terminus that count as healthy. It treats `degraded` as serving. */
 const TERMINUS_HEALTHY = ['ok', 'up', 'degraded'];
 const HEALTHY =
   /^\s*\+?(ok(ay)?|up|pong|healthy|pass(ed|ing)?|ready|alive|live|connected|serving|running|online|available|operational|active|success(ful)?|good|fine|green|yellow|degraded|warn|fulfilled|true|yes|1|2\d\d( ok)?)[.!]?\s*$/i;
@@ -16,10 +16,10 @@ const FLAGS = ['ok', 'healthy', 'up', 'ready', 'alive', 'connected', 'success'].
   `is${name.charAt(0).toUpperCase()}${name.slice(1)}`,
 ]);
 const STATUS_FIELDS = ['status', 'statusCode', 'state', 'health'];
-/** A key, or the name that Postgres gives to an expression. */
+/** Matches a column that marks an object as a database row: a key, or the name that Postgres gives to an expression. */
 const ROW_COLUMN = /^(_?id|uuid|pg_\w+|\?column\?)$/i;
 const REPORT_FIELD = /^(status|name|service|component|check|code|message|reason|details)$/;
-/** Also ends the search in an object that refers to itself. */
+/** How deep a result is searched. The limit also ends the search in an object that refers to itself. */
 export const MAX_DEPTH = 4;
 
 type Fields = Partial<Record<string, unknown>>;
@@ -75,7 +75,7 @@ function unhealthyObject(fields: Fields, depth: number): string | null {
   if (depth > 0 && isRow(fields)) return null;
   if (['error', 'errors', 'err'].some((name) => hasContent(fields[name]))) return 'an error';
   if (Array.isArray(rows)) return firstProblem(rows, (row) => failingRow(Object(row)));
-  // As in `pool.isUp || { reason: 'exhausted' }`.
+  // An object with only a message is a failure, as in `pool.isUp || { reason: 'exhausted' }`.
   if (depth === 0 && status === undefined && isComplaint(fields)) return 'a message instead of true';
   // The other fields of an HTTP response describe its request and connection.
   if (typeof (fields['statusCode'] ?? status) === 'number')
@@ -87,7 +87,10 @@ function unhealthyObject(fields: Fields, depth: number): string | null {
 /** ioredis gives `[error, reply]` for each command of a pipeline or transaction. */
 const isPipelineReply = (item: unknown): boolean => Array.isArray(item) && item.length === 2 && item[0] === null;
 
-/** Undefined unless these are the fields of a child process, as `spawnSync`, `spawn`, execa, zx or ShellJS give them. */
+/**
+ * The exit code of a child process as `spawnSync`, `spawn`, execa, zx or ShellJS describe it. Null if it has none, and
+ * undefined if the fields are not those of a process.
+ */
 function exitCodeOf(fields: Fields): number | null | undefined {
   const names = 'stdout' in fields ? ['exitCode', 'status', 'code'] : isRow(fields) ? [] : ['exitCode'];
   const name = names.find((each) => each in fields);
@@ -96,7 +99,9 @@ function exitCodeOf(fields: Fields): number | null | undefined {
   return typeof code === 'number' ? code : null;
 }
 
-/** An HTTP response or a child process. Other instances of classes have no fields that we could judge. */
+/**
+ * Whether the value is an HTTP response or a child process. Other class instances have no fields that could be judged.
+ */
 function isOutcome(value: unknown): boolean {
   const fields: Fields = Object(value);
   return typeof (fields['statusCode'] ?? fields['status']) === 'number' || exitCodeOf(fields) !== undefined;
@@ -162,6 +167,6 @@ const isError = (value: unknown): boolean => value instanceof Error || types.isN
 const hasContent = (value: unknown): boolean =>
   typeof value === 'object' && value !== null ? isError(value) || Object.keys(value).length > 0 : Boolean(value);
 
-/** Also of another realm, as under Jest. */
+/** Whether the value is a plain object, including one from another realm, as under Jest. */
 export const isPlain = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;

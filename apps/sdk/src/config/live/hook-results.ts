@@ -16,7 +16,7 @@ export const isObservable = (value: unknown): value is Observable =>
 export const isGenerator = (value: unknown): boolean =>
   ['Generator', 'AsyncGenerator'].includes(Object(value)[Symbol.toStringTag]);
 
-/** A `BehaviorSubject` holds a state, and is no work that ends. */
+/** Whether the value is a `BehaviorSubject`, which holds a state and is not work that completes. */
 const isState = (value: unknown): value is { getValue(): unknown } =>
   isObservable(value) && typeof Object(value).getValue === 'function';
 
@@ -44,7 +44,10 @@ function hasWork(value: unknown, depth: number): boolean {
   return depth < MAX_DEPTH && partsOf(value).some(([, part]) => hasWork(part, depth + 1));
 }
 
-/** An object with a verdict of its own has none that count: a promise in it may be a worker. */
+/**
+ * The entries of a list, map or plain object. An object with its own verdict yields none, because a promise in it may
+ * be a long-running worker.
+ */
 function partsOf(value: unknown): readonly (readonly [unknown, unknown])[] {
   if (Array.isArray(value) || value instanceof Map) return [...value.entries()];
   const { ok, status } = Object(value);

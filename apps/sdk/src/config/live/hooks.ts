@@ -21,7 +21,7 @@ const RULES_ONLY = "(the validator's own message is withheld, because it may quo
 const PLAIN_RESULT = /^(false|null|no value|an error|ok: false|(the status )?[345]\d\d|the exit code \d{1,3})$/;
 const SYSTEM_CODE =
   /^E(CONN(REFUSED|RESET|ABORTED)|TIMEDOUT|NOTFOUND|HOSTUNREACH|PIPE|NOENT|ACCES|NOSPC|MFILE|ADDRINUSE)$/;
-/** After this long, the search for findings lets the application run. */
+/** How long the search for findings may block the event loop before it yields. */
 const MAX_BUSY_MS = 10;
 
 type Validated<Value> = {
@@ -42,12 +42,12 @@ brandError(HookError, 'HookError');
  * encoding, so searching it would not do: once the code has been given a secret, its messages stay in the process.
  */
 export class Hooks<Value extends object> {
-  /** The first value belongs to the trace of the call that waits for it. */
+  /** Runs a hook. The first value's hooks stay in the trace of the call that waits for it. */
   #enter: <Result>(hook: () => Result) => Result = detached;
 
   constructor(private readonly parts: LiveConfigParts<Value>) {}
 
-  /** The first value is in use. */
+  /** Call once the first value is in use. Later hooks run outside the caller's async context. */
   started(): void {
     this.#enter = inBackground;
   }
@@ -58,13 +58,13 @@ export class Hooks<Value extends object> {
     // Later values are built from the same settings, so neither a validator nor a caller may get hold of them.
     const input = copyOfJson(objectOf(path, settings, namespaces));
     const secrets = settings.filter(({ secret }) => secret);
-    // Those of a last-known-good file were revealed by an earlier process.
+    // Registered here because the secrets in a last-known-good file were revealed by an earlier process.
     for (const { value } of secrets) this.parts.readers.secrets.add(value);
     const secretPaths = secrets.map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
     return this.#validateInput(input, secretPaths);
   }
 
-  /** What a candidate does, whose `state` the validator has turned into `output`. */
+  /** Finds out what a candidate does. The validator has already turned its `state` into `output`. */
   async findings({ candidate, stored, state, output }: Validated<Value>, signal: AbortSignal): Promise<Findings> {
     const { path, namespaces, options } = this.parts;
     let busySinceMs = this.parts.watches.clock.nowMs();
@@ -96,7 +96,9 @@ export class Hooks<Value extends object> {
     });
   }
 
-  /** With a time limit, so that a candidate can neither hold up the stored settings nor outstay its roll-out. */
+  /**
+   * Validates with a time limit, so that a candidate can neither hold up the stored settings nor outlast its roll-out.
+   */
   validateInTime(state: ConfigState): Promise<Value> {
     return this.#inTime('validate', this.validate(state));
   }
@@ -133,7 +135,7 @@ export class Hooks<Value extends object> {
     throw this.#failure({ start: 'health returned ', text: result, shared: 'health did not return true' });
   }
 
-  /** One line within the limit of a report. */
+  /** Describes an error in one line that fits the size limit of a report. */
   reasonOf(error: unknown): string {
     if (error instanceof HookError) return asReason(error.message);
     if (!this.parts.readers.hasSeenSecrets) return asReason(messageOf(error));

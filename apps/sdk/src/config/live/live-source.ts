@@ -20,7 +20,7 @@ export type Views = (candidates: readonly Candidate[]) => Promise<FeedState>;
 
 /** Reads the settings of one `live` object. */
 export class LiveSource {
-  /** Settings above the path count too. */
+  /** Whether the view is merged from layers, in which case settings above the path count too. */
   readonly isMerged: boolean;
   readonly #feedParts: FeedParts;
   readonly #namespaces: readonly string[];
@@ -46,7 +46,7 @@ export class LiveSource {
       : new NamespaceFeed(this.#feedParts, this.#only);
   }
 
-  /** A linearizable read, so its revision is at least that of any response before it. */
+  /** Reads the stored settings. The read is linearizable, so its revision is at least that of any earlier response. */
   async read(): Promise<Views> {
     const parts = this.#feedParts;
     const historyEpoch = parts.watches.history.epoch;

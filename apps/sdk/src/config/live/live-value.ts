@@ -17,11 +17,14 @@ type ValueParts<Value extends object> = {
   /** The stored settings cannot be used. */
   readonly failed: (error: unknown) => void;
   readonly candidateFailed: (error: unknown) => void;
-  /** A step is over, and this is what to report. */
+  /** Called after each step, with the standing to report. */
   readonly settled: (standing: Standing) => void;
 };
 
-/** Decides which settings a `live` object uses. Validators and hooks are asynchronous, so its steps take turns; none waits for the cluster. */
+/**
+ * Decides which settings a `live` object uses. Validators and hooks are asynchronous, so its steps run one at a time;
+ * none waits for the cluster.
+ */
 export class LiveValue<Value extends object> {
   readonly #closed = new AbortController();
   readonly #applied: AppliedValue<Value>;
@@ -55,7 +58,10 @@ export class LiveValue<Value extends object> {
     return this.#steps;
   }
 
-  /** @param isWrite it makes a `change` even if the settings are equal, and gives rejected ones another try */
+  /**
+   * Offers stored settings. With `isWrite`, they make a `change` even if they are equal, and rejected ones get another
+   * try.
+   */
   offerStored(stored: FeedState, isWrite: boolean): Promise<void> {
     return this.#enqueue(async () => {
       const isForced = isWrite || this.#judged === null;
@@ -65,7 +71,10 @@ export class LiveValue<Value extends object> {
     });
   }
 
-  /** @param stored is judged too, because an instance that starts now would get it */
+  /**
+   * Offers settings with candidates laid over them. `stored` is validated too, because an instance that starts now
+   * would get it.
+   */
   offerOverlay(stored: FeedState, overlay: Overlay): Promise<void> {
     return this.#enqueue(async () => {
       if (!isActive(overlay)) return;
@@ -76,7 +85,7 @@ export class LiveValue<Value extends object> {
     });
   }
 
-  /** No hook is called after this. Nothing could take a candidate back later, so `current` leaves it now. */
+  /** Stops calling hooks. `current` drops its candidates now, because nothing could take them back later. */
   close(): void {
     this.#closed.abort();
     this.#applied.current = this.#base;

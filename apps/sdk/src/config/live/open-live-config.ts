@@ -6,7 +6,10 @@ import { LastKnownGoodFile } from './last-known-good.js';
 import { checkLiveOptions, type LiveConfigParts } from './live-options.js';
 import { LiveSource } from './live-source.js';
 
-/** Before that of any cluster: a file does not say which history its revision belongs to. */
+/**
+ * The history epoch of a value from the file. It is lower than any cluster's, because a file does not say which history
+ * its revision belongs to.
+ */
 const FILE_EPOCH = -1;
 
 /** Resolves when the first value has been validated and applied, and a cluster that responds knows the reader. */

@@ -1,14 +1,14 @@
 import type { ReaderReport } from '../readers/reader.js';
 import { isLater, type Position } from './config-feed.js';
 
-/** What a reader has made of the stored settings. */
+/** Whether a reader has accepted the stored settings. */
 export type Standing = {
-  /** The last that it has seen, and their content. */
+  /** The position of the last stored settings that the reader has seen. `content` is their fingerprint. */
   readonly judged: Position;
   readonly content: string;
-  /** Why it does not use those. */
+  /** Why the reader does not use those settings, or null if it does. */
   readonly reason: string | null;
-  /** The last that it has accepted. Null if none are in effect. */
+  /** The position of the last settings that the reader has accepted. Null if none are in effect. */
   readonly accepted: Position | null;
 };
 

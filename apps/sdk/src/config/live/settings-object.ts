@@ -30,7 +30,7 @@ export function namespaceOf(
   return new MergedLayers(holders, namespaces).standing.at(-1)?.namespace ?? null;
 }
 
-/** Of the whole namespace for ''. */
+/** The key prefix of the settings below `path`. The empty path stands for the whole namespace. */
 export const folderOf = (path: string): string => (path === '' || path.endsWith('/') ? path : `${path}/`);
 
 export const isWithin = (path: string, key: string): boolean => key === path || key.startsWith(folderOf(path));
@@ -41,7 +41,10 @@ export function rangeOf(keyPrefix: string, path: string): WireRange {
   return path === folderOf(path) ? { prefix } : { from: keyPrefix + path, to: prefixEnd(prefix) };
 }
 
-/** @param folders those made for this object; everything else belongs to whoever wrote or reads the settings */
+/**
+ * Sets the value at `path`. It modifies only the objects in `folders`, which were made for this value. Any other object
+ * belongs to the code that wrote or reads the settings, and is copied.
+ */
 function setPath(
   { root, folders }: { readonly root: Folder; readonly folders: Set<Folder> },
   path: readonly string[],
@@ -60,7 +63,7 @@ function setPath(
   define(node, path.at(-1) ?? '', value);
 }
 
-/** Not by assignment: a key named `__proto__` is a key like any other. */
+/** Defines the property instead of assigning it, so that `__proto__` is a key like any other. */
 function define(node: Folder, name: string, value: unknown): void {
   Object.defineProperty(node, name, { value, enumerable: true, configurable: true, writable: true });
 }

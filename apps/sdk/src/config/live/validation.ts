@@ -18,7 +18,10 @@ export type ConfigValidator<Value> =
     }
   | (new () => Value);
 
-/** `brokenRule` says what is wrong in words of our own. It is null for a secret, about which even that tells something. */
+/**
+ * One validation failure. `brokenRule` describes it in the SDK's own words, and is null for a secret, because even the
+ * rule reveals something about it.
+ */
 type Problem = {
   readonly path: string;
   readonly rule: string;
@@ -88,7 +91,10 @@ function classLibraries(): [typeof import('class-validator'), typeof import('cla
   }
 }
 
-/** Validators may quote the value that they refuse, and these errors are logged. */
+/**
+ * Hides the messages that concern secrets. Validators may quote the value that they refuse, and these errors are
+ * logged.
+ */
 const withoutSecrets = (problems: readonly Problem[], secretPaths: readonly string[]): readonly Problem[] =>
   problems.map((problem) => {
     const { path, rule, brokenRule } = problem;

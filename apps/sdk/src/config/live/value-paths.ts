@@ -12,7 +12,7 @@ export const isContainer = (value: unknown): value is Readonly<Record<string, un
 
 export const startsWith = (path: Path, start: Path): boolean => start.every((name, index) => path[index] === name);
 
-/** class-transformer makes a Map of an object. */
+/** Reads a member of an object or of a Map, because class-transformer may turn an object into a Map. */
 function memberOf(parent: unknown, name: string): unknown {
   if (types.isMap(parent)) return parent.get(name);
   return isContainer(parent) && Object.hasOwn(parent, name) ? parent[name] : undefined;

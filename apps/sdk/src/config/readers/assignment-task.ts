@@ -5,7 +5,7 @@ import type { CanaryCandidate, Findings, RolloutParticipant, Validation } from '
 import { OUTAGE_PAUSE_MS, Retries, type SessionParts } from './retries.js';
 
 const HEALTH_INTERVAL_MS = 1_000;
-/** An older sign of health must not reach a new leader. */
+/** The deadline of a health report, so that an outdated one does not reach a new leader. */
 const HEALTH_DEADLINE_MS = 2_000;
 
 type Verdict = Omit<RequestOf<'rolloutReport'>, 'lease' | 'id'>;
@@ -13,7 +13,7 @@ type Passed = Extract<Validation, { readonly reason: null }>;
 
 export type TaskParts = SessionParts & {
   readonly clock: Clock;
-  /** Those of these readers that are still open. */
+  /** Returns the participants of the given readers that are still open. */
   readonly participants: (readers: readonly number[]) => readonly RolloutParticipant[];
   readonly confirm: () => Promise<void>;
 };
@@ -77,7 +77,10 @@ export class AssignmentTask implements CanaryCandidate {
     return this.parts.participants(this.assignment.readers);
   }
 
-  /** With all its readers closed, the instance has no opinion. The cluster learns that from their reports. */
+  /**
+   * Whether the instance may report a verdict. Once all its readers are closed it has none, which the cluster learns
+   * from their reports.
+   */
   #mayVouch(): boolean {
     return this.isActive && this.#participants().length > 0;
   }
@@ -104,7 +107,10 @@ export class AssignmentTask implements CanaryCandidate {
     }
   }
 
-  /** Null if the validators are too slow for it. The instance is then listed as having validated only. */
+  /**
+   * Collects the findings, or returns null if the validators miss the deadline. The instance is then listed as having
+   * validated only.
+   */
   async #findings(passed: readonly Passed[], deadlineMs: number): Promise<readonly Findings[] | null> {
     const { sleeps, clock } = this.parts;
     const late = new AbortController();
@@ -135,7 +141,7 @@ export class AssignmentTask implements CanaryCandidate {
     }
   }
 
-  /** Does not wait for the slower readers once one has a reason. */
+  /** Asks all readers, and resolves with the first reason for a rejection without waiting for the slower ones. */
   #firstReason(ask: (participant: RolloutParticipant) => Promise<string | null>): Promise<string | null> {
     return new Promise((resolve, reject) => {
       const asked = this.#participants().map(async (participant) => {

@@ -17,7 +17,10 @@ export class AssignmentWatch {
   readonly #reading = new CoalescedTask(() => this.#read());
   readonly #readRetries: Retries;
   readonly #openRetries: Retries;
-  /** By roll-out and role. One that has failed stays until the cluster has aborted its roll-out, so that it is not started again. */
+  /**
+   * The tasks, by roll-out and role. A failed one stays until the cluster has aborted its roll-out, so that it is not
+   * started again.
+   */
   readonly #tasks = new Map<string, AssignmentTask>();
   #watchId: number | null = null;
   #isStopped = false;

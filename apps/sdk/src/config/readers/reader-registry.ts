@@ -23,9 +23,9 @@ type Entry = { readonly reader: Reader; readonly label: string; readonly attempt
 type Session = {
   readonly lease: KeptLease;
   readonly watch: AssignmentWatch;
-  /** Also of closed readers, until the cluster has removed them. */
+  /** The sender of each reader. A closed reader keeps its sender until the cluster has removed it. */
   readonly senders: Map<number, ReportSender>;
-  /** The cluster has stored a report, so it has roll-outs. */
+  /** Whether the cluster has stored a report, which shows that it supports roll-outs. */
   isRegistered: boolean;
 };
 
@@ -35,7 +35,7 @@ export class ReaderRegistry {
   hasSeenSecrets = false;
   readonly secrets: RevealedSecrets = new RevealedSecrets();
   readonly #entries = new Map<number, Entry>();
-  /** Never reused, so that no assignment can name a later reader. */
+  /** The number of the last reader. Numbers are never reused, so that no assignment can name a later reader. */
   #lastNumber = 0;
   #session: Session | null = null;
   #isConnected = false;
@@ -81,7 +81,10 @@ export class ReaderRegistry {
     if (this.#isConnected) await this.parts.sleeps.outlasts(sent, REGISTRATION_WAIT_MS);
   }
 
-  /** Null: the session is lost, and with it all reports and candidates. */
+  /**
+   * Registers the readers under a new session. Null means that the session is lost, and with it all reports and
+   * candidates.
+   */
   sessionChanged(lease: KeptLease | null): void {
     const previous = this.#session;
     this.#session = null;
@@ -92,7 +95,7 @@ export class ReaderRegistry {
     for (const number of this.#entries.keys()) this.#startSender(number);
   }
 
-  /** Even if the session has survived, its reports and roll-outs may not have. */
+  /** Registers the readers again. Even if the session has survived, its reports and roll-outs may not have. */
   historyChanged(): void {
     this.sessionChanged(this.#session?.lease ?? null);
   }

@@ -17,7 +17,7 @@ export interface CanaryCandidate extends Candidate {
 
 /** What a candidate does to one live object. The paths are within the namespace. */
 export type Findings = {
-  /** Of the live object. */
+  /** The path of the live object. */
   readonly path: string;
   readonly isAffected: boolean;
   readonly unused: readonly string[];
@@ -29,7 +29,7 @@ export type Validation =
   | { readonly reason: string }
   | {
       readonly reason: null;
-      /** The candidate changes the reader's settings, if not its value. */
+      /** Whether the candidate changes the reader's settings, even if the validated value stays the same. */
       readonly isAffected: boolean;
       /** Runs the validator some more times, until the signal aborts. */
       readonly findings: (signal: AbortSignal) => Promise<Findings>;
@@ -48,7 +48,7 @@ export interface RolloutParticipant {
   release(candidate: CanaryCandidate): void;
   /** Leaves the candidate without asking the cluster. */
   drop(candidate: CanaryCandidate): void;
-  /** The same for all candidates, also the released ones. */
+  /** Like `drop`, for all candidates, including the released ones. */
   dropAll(): void;
   /** Returns why the instance is unhealthy, or null. */
   health(): Promise<string | null>;

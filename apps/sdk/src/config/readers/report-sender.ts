@@ -8,7 +8,7 @@ const NO_REPORT = JSON.stringify(null);
 type SenderParts = SessionParts & {
   readonly reader: number;
   readonly label: string;
-  /** Null once the reader is closed. */
+  /** Returns the current report, or null once the reader is closed. */
   readonly report: () => ReaderReport | null;
   /** The cluster has stored a report, or refused one. */
   readonly attempted: (isStored: boolean) => void;
@@ -22,7 +22,9 @@ export class ReportSender {
   readonly #retries: Retries;
   /** What the cluster has, as text. Null after a request whose outcome is unknown. */
   #stored: string | null = NO_REPORT;
-  /** Such a node is upgraded by a restart, so the next connection is the time to try again. */
+  /**
+   * Whether the node is too old for reports. An upgrade restarts it, so the next connection is the time to try again.
+   */
   #isNodeTooOld = false;
   #isStopped = false;
 

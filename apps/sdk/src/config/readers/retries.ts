@@ -5,7 +5,7 @@ import type { RequestPort } from '../../requests/request-port.js';
 import type { KeptLease } from '../../session/kept-lease.js';
 import type { Sleeps } from '../sleeps.js';
 
-/** The request has already waited for the cluster. */
+/** The pause before a retry during an outage. It is short, because the request has already waited for the cluster. */
 export const OUTAGE_PAUSE_MS = 100;
 const REFUSAL_BACKOFF = { baseMs: 500, maxMs: 10_000 };
 
@@ -16,7 +16,7 @@ export type SessionParts = {
   readonly lease: KeptLease;
 };
 
-/** A failure that passes by itself. */
+/** Whether the error is temporary, and goes away without intervention. */
 export const isOutage = (error: unknown): boolean =>
   hasCode(error, 'UNAVAILABLE', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'COMPACTED', 'FUTURE_REVISION');
 

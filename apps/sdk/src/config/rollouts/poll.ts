@@ -1,12 +1,12 @@
 import { hasCode } from '../../errors/latchkey-error.js';
 import type { ConfigParts } from '../config-parts.js';
 
-/** A check of a small fleet is over within the first pauses. */
+/** The first pause is short, because the check of a small fleet ends quickly. */
 const FIRST_PAUSE_MS = 20;
 const MAX_PAUSE_MS = 250;
 
 export type PollOptions = {
-  /** How long reads may fail for want of a leader or a node, before their error is thrown. */
+  /** How long reads may fail because there is no leader or no node, before their error is thrown. */
   readonly maxOutageMs: number;
   readonly signal?: AbortSignal | undefined;
 };

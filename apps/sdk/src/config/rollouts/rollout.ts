@@ -42,9 +42,9 @@ brandError(RolloutAbortedError, 'RolloutAbortedError');
 
 /** A handle of a running or recent roll-out. The cluster drives it, whether or not this client stays. */
 export class Rollout {
-  /** Those that the node knew of when this call started the roll-out. `status` has what the instances find. */
+  /** The warnings that the node knew of when this call started the roll-out. `status` has what the instances find. */
   readonly warnings: readonly ConfigWarning[];
-  /** Of the call that started the roll-out, if it had any. */
+  /** The notes from the call that started the roll-out, if it had any. */
   readonly notes?: readonly ConfigNote[];
   readonly #historyEpoch: number;
 
@@ -68,7 +68,10 @@ export class Rollout {
     throw new LatchkeyError('NOT_FOUND', `roll-out ${id} of ${namespace} is no longer kept`);
   }
 
-  /** The values that it tries. Once it has ended, only those of its first 20 keys that fit in 8 KiB. Secrets are masked. */
+  /**
+   * The changes that the roll-out tries. Once it has ended, only those of its first 20 keys that fit in 8 KiB are kept.
+   * Secrets are masked.
+   */
   async changes(): Promise<{ readonly changes: readonly ConfigDifference[]; readonly omittedKeys: readonly string[] }> {
     const { revision, candidate } = await this.parts.requests.call({
       op: 'rolloutStatus',
@@ -135,7 +138,10 @@ export class Rollout {
     return this.parts.requests.call({ op: 'rolloutAbort', ...this.#address(), ...note });
   }
 
-  /** In another history, the id may name another roll-out. */
+  /**
+   * Identifies the roll-out in a request. Throws if the history has changed, because the id may then name another
+   * roll-out.
+   */
   #address(): { readonly namespace: string; readonly id: number } {
     const { namespace, id } = this;
     if (this.parts.watches.history.epoch === this.#historyEpoch) return { namespace, id };

@@ -5,7 +5,7 @@ import { optionCheck } from '../../option-warnings.js';
 import type { ConfigParts } from '../config-parts.js';
 import { poll } from './poll.js';
 
-/** The error's `instances` has all of them. */
+/** How many instances an error message names. The error's `instances` has all of them. */
 const MAX_NAMED_INSTANCES = 3;
 
 /** `instances` has an entry for each `live` object, so one process may appear several times. */

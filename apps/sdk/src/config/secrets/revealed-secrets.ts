@@ -1,7 +1,7 @@
 import querystring from 'node:querystring';
 import { SECRET_MASK } from '@latchkey/contracts';
 
-/** A parser's error may quote only the start of a value. */
+/** The length of the shortest part of a secret that is masked. A parser's error may quote only the start of a value. */
 const FRAGMENT_CHARACTERS = 6;
 const MAX_KEPT_CHARACTERS = 512 * 1024;
 const BASE64 = /^[\w+/-]{12,}=*$/;
@@ -42,7 +42,7 @@ export class RevealedSecrets {
     if (this.#characterCount > MAX_KEPT_CHARACTERS) this.addUnknown();
   }
 
-  /** Null if not all secrets are known. */
+  /** Masks the secrets in a text. Returns null if not all secrets are known. */
   masked(whole: string): string | null {
     if (!this.#isComplete) return null;
     const characters = whole.slice(0, MAX_TEXT_CHARACTERS).split('');

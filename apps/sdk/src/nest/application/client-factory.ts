@@ -15,7 +15,7 @@ export const TEST_BACKEND: unique symbol = Symbol('LatchkeyTestingModule');
 export type Backend = { readonly connectOptions: ConnectOptions; close(): Promise<void> };
 export type StartBackend = () => Promise<Backend>;
 
-/** Of the applications that have not been closed, oldest first. */
+/** The factories of the applications that have not been closed, oldest first. */
 const factories = new Set<WeakRef<ClientFactory>>();
 
 /** Decides where an application connects. It needs no options itself, so it exists before `ConfigModule` has loaded. */
@@ -91,7 +91,10 @@ export class ClientFactory {
     return this.client.then(logConnection);
   }
 
-  /** Nest runs no shutdown hooks after a failed start, and an open client keeps the process alive. */
+  /**
+   * Runs a step of the start, and closes the client if it fails. Nest runs no shutdown hooks after a failed start, and
+   * an open client keeps the process alive.
+   */
   async closeIfStartFails<Result>(step: () => Promise<Result>): Promise<Result> {
     try {
       return await step();
@@ -104,19 +107,19 @@ export class ClientFactory {
 
   async close(): Promise<void> {
     factories.delete(this.reference);
-    // Nest has reported a failure to open either.
+    // If either failed to open, Nest has already reported that.
     await (await this.client?.catch(() => undefined))?.close();
     await (await this.backend?.catch(() => undefined))?.close();
   }
 
-  /** A test may have replaced the client. */
+  /** Whether this factory provides the client. A test may have replaced it. */
   private makesClient(): boolean {
     return this.discovery
       .getProviders()
       .some(({ token, inject }) => token === Latchkey && inject?.includes(ClientFactory));
   }
 
-  /** Not injected as optional, which `useMocker` would fill with a mock. */
+  /** Looks up the test backend. It is not an optional injection, because `useMocker` would fill that with a mock. */
   private findBackend(): StartBackend | undefined {
     return this.discovery.getProviders().findLast(({ token }) => token === TEST_BACKEND)?.instance;
   }

@@ -64,7 +64,10 @@ export function declarationsOf(instances: ReadonlyMap<object, Wrapper>, scanner:
 
 export const isCalledByModule = (trigger: Trigger): boolean => trigger.decorator !== 'LeaderOnly' || trigger.autoStart;
 
-/** Not refused, because the instances may be configured for different work. */
+/**
+ * Warns of a `@LeaderOnly` method that several instances run. It is allowed, because they may be configured for
+ * different work.
+ */
 function warnOfRepeatedLeaders(declarations: readonly Declaration[]): void {
   const started = declarations.filter(({ trigger }) => trigger.decorator === 'LeaderOnly' && trigger.autoStart);
   for (const { label, instance, moduleName } of started) {

@@ -20,14 +20,17 @@ import { failStart } from './needed-grants.js';
 import { warnOfMissingInit, warnOfWaitingHook, watchForUndiscovered } from './start-warnings.js';
 
 const SLOW_START_MS = 5_000;
-/** Refusals that only a person can remove. The tasks outlast other errors by themselves. */
+/**
+ * The refusals that fail the start, because only a person can fix them. The tasks recover from other errors by
+ * themselves.
+ */
 const FATAL_AT_START = ['PERMISSION_DENIED', 'UNAUTHENTICATED', 'INVALID_ARGUMENT', 'TOO_LARGE'] as const;
 
 /** Finds the methods with `@LeaderOnly`, `@Partitioned`, `@CronOnce` or a decorator for settings, and starts them when the application is ready. */
 @Injectable()
 export class LatchkeyExplorer {
   static readonly [EXPLORER]: true = true;
-  /** Those that have not been started. The methods of one election share a task. */
+  /** The declarations that have not been started. The methods of one election share a task. */
   private readonly waiting = new Map<Declaration, Task>();
   private readonly running = new Set<Task>();
   private slowStartTimer: NodeJS.Timeout | undefined;
@@ -50,7 +53,7 @@ export class LatchkeyExplorer {
     return (this.prepared ??= this.factory.closeIfStartFails(async () => {
       const { runtime, waiting } = this;
       clearTimeout(this.slowStartTimer);
-      // A second `forRoot` may have said so after the client was made.
+      // A second `forRoot` may have set `runJobs: false` after the client was made.
       if (!runtime.runsJobs) runtime.readers?.withdraw();
       const instances = instancesOf(this.discovery);
       for (const instance of instances.keys()) bindRuntime(instance, runtime);
@@ -136,7 +139,10 @@ export class LatchkeyExplorer {
   }
 }
 
-/** Nest has no event for one provider's initialisation, but looks its hook up when its turn comes. */
+/**
+ * Calls `next` after the provider's `onModuleInit`. Nest has no event for that, but looks the hook up just before
+ * calling it, so it can be wrapped.
+ */
 function afterModuleInit(instance: Partial<OnModuleInit>, next: () => void): void {
   const own = instance.onModuleInit?.bind(instance);
   const value = async (): Promise<void> => {

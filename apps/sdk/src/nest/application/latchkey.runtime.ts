@@ -14,7 +14,10 @@ import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.
 import { RunningWork } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
 
-/** Long enough for an accepted request to get a free lock, short enough that a busy lock does not hold up shutdown. */
+/**
+ * How long a call may wait for a lock during shutdown: long enough for an accepted request to get a free lock, and
+ * short enough that a busy lock does not hold up shutdown.
+ */
 const SHUTDOWN_WAIT_MS = 2_000;
 
 /** The state that the decorated methods of one application share. */
@@ -69,12 +72,15 @@ export class LatchkeyRuntime {
     this.#warnings.add(message);
   };
 
-  /** Undefined if a test has replaced the client. */
+  /** The client's registry of live objects. Undefined if a test has replaced the client. */
   get readers(): ReaderRegistry | undefined {
     return CORES.get(this.client)?.config.readers;
   }
 
-  /** Without its hook methods, the replica must not vouch for any more settings. */
+  /**
+   * Call before the providers are destroyed. Without its hook methods, the replica must not vouch for any more
+   * settings.
+   */
   providersAreGoingDown(): void {
     this.areProvidersUp = false;
     if (this.liveConfigs.some(({ hooks }) => hooks.hasMethods)) this.readers?.withdraw();

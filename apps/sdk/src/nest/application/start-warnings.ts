@@ -6,7 +6,9 @@ import { isHook, isLedElsewhere, reportUnused, watchBuilt } from '../triggers.js
 import { decoratedMethodsOf, describeMethod, instancesOf, isCalledByModule, type Declaration } from './discovery.js';
 import type { LatchkeyRuntime } from './latchkey.runtime.js';
 
-/** Nest also builds guards, pipes and lazily loaded modules. */
+/**
+ * Reports decorated methods that discovery misses, because Nest also builds guards, pipes and lazily loaded modules.
+ */
 export function watchForUndiscovered(
   modules: ModulesContainer,
   scanner: MetadataScanner,

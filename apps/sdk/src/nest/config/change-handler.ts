@@ -70,7 +70,10 @@ export class ChangeHandler implements Task {
     if (reveal) await configOf(this.host.client, namespace).getAll(prefix, { reveal });
   }
 
-  /** Each live object has a watch of its own, and validates asynchronously, so it may be behind this one. */
+  /**
+   * Waits until the affected live objects have this change. Each has its own watch and validates asynchronously, so it
+   * may be behind this one.
+   */
   async #syncLiveConfigs(change: Change): Promise<void> {
     const { liveConfigs, stopping } = this.host;
     for (const { live } of liveConfigs.filter((each) => this.#isAffected(each, change))) {

@@ -11,7 +11,7 @@ export type Namespaces = string | readonly string[];
 
 export type LiveConfigOptions<Value extends object = object> = LiveOptions<Value> & {
   readonly namespace: Namespaces;
-  /** Default: the whole namespace. */
+  /** The path of the settings in the namespace. Default: the whole namespace. */
   readonly path?: string;
 };
 
@@ -36,7 +36,10 @@ export async function openLive<Value extends object>(
   return configOf(client, namespace).live(path, options);
 }
 
-/** For `LatchkeyTestingModule`, under which the application's real file must be neither read nor replaced. */
+/**
+ * Removes `lastKnownGoodFile`. Under `LatchkeyTestingModule`, the application's real file must be neither read nor
+ * replaced.
+ */
 export function withoutFile<Value extends object>({
   lastKnownGoodFile: _file,
   ...options

@@ -31,7 +31,7 @@ export class ProviderHooks {
     return Object.values(this.#methods).flat().length > 0;
   }
 
-  /** To pass to `live` in place of the original ones. */
+  /** The hooks to pass to `live` in place of the original ones. */
   get options(): OwnHooks {
     const apply = (value: object): Promise<void> => this.#apply(value);
     // `live` reads more kinds of results than its type offers.

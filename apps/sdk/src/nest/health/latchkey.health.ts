@@ -50,7 +50,10 @@ export class LatchkeyHealthIndicator {
     return { status: 'up', leaderId: status.node.leaderId };
   }
 
-  /** Terminus 10 counts only a thrown error as a failure, and Terminus 12 only a returned result. */
+  /**
+   * Whether the application uses Terminus 10, which counts only a thrown error as a failure. Terminus 12 counts only a
+   * returned result.
+   */
   private usesTerminus10(): boolean {
     const names = new Set<unknown>(this.discovery.getProviders().map(({ name }) => name));
     return names.has('HealthCheckExecutor') && !names.has('HealthIndicatorService');

@@ -13,7 +13,10 @@ import { RunningWork, sleep, TIMED_OUT, withTimeout } from '../../jobs/waiting.j
 const RETRY_DELAY_MS = 1_000;
 const SLOW_STOP_MS = 10_000;
 
-/** Its signal aborts when leadership is lost, when a method of the same election fails, and on shutdown. */
+/**
+ * What a `@LeaderOnly` method receives. Its signal aborts when leadership is lost, when a method of the same election
+ * fails, and on shutdown.
+ */
 export type LeaderContext = HeldLock & { readonly leadership: Leadership };
 type Method = { readonly label: string; readonly call: (context: LeaderContext) => unknown };
 
@@ -112,7 +115,10 @@ export class Campaign implements Task {
     );
   }
 
-  /** Resolves when the term is over and its methods have returned; to true if one of them ended it by failing. */
+  /**
+   * Resolves when the term is over and its methods have returned. The result is true if one of them ended it by
+   * failing.
+   */
   async #lead(leadership: Leadership): Promise<boolean> {
     const { stopping } = this.host;
     this.#onOutcome();

@@ -147,7 +147,10 @@ function lockDecorator(
   };
 }
 
-/** Nest's `StreamableFile` puts a buffer into its stream at once. */
+/**
+ * Whether the result is a stream that has not been read. Nest's `StreamableFile` puts a buffer into its stream at once,
+ * so that does not count.
+ */
 function isUnreadStream(result: unknown): boolean {
   const stream = result instanceof StreamableFile ? result.getStream() : result;
   return stream instanceof Readable && stream.readable && stream.readableLength === 0;
@@ -185,7 +188,7 @@ function checkKind(isList: boolean, { mode, permits, weight }: LockedOptions): v
     throw invalid('name', 'can be a list only for exclusive locks');
 }
 
-/** Refuses at the declaration what every call would be refused for. */
+/** Refuses invalid options when the method is declared, instead of failing every call. */
 function checkValues(name: unknown, options: LockedOptions): void {
   const { permits, weight, lockDelayMs = 0 } = options;
   if ([name].flat().includes('') || [name].flat().length === 0) throw invalid('name', 'must not be empty');

@@ -16,7 +16,7 @@ import {
 const PLACEHOLDER = /(?<![\p{L}\d_]):([\p{L}\d_$]+(?:\.[\p{L}\d_$]+)*)/gu;
 /** Where `@Param('id')`, `@Query`, `@Body`, `@Payload` and `@Args` record their arguments. */
 const ROUTE_ARGUMENTS = '__routeArguments__';
-/** How the key of a `@Param` begins there. */
+/** The prefix of a `@Param`'s key in that metadata. */
 const PATH_PARAMETER = '5:';
 /** Text that looks like a placeholder: `{id}`, `order:id` or `order_:id`. */
 const LOOKALIKE = /\{(\w+)\}|(?<=\w):(\w+)/g;
@@ -70,7 +70,7 @@ export function compileName(
 /** The text before the first placeholder. */
 export const fixedStartOf = (template: string): string => template.split(PLACEHOLDER)[0] ?? '';
 
-/** Finds such text for a parameter that no placeholder uses. */
+/** Finds text that looks like a placeholder for a parameter that no real placeholder uses. */
 function lookalikeIn(template: string, parameters: readonly string[]): string | undefined {
   const used = [...template.matchAll(PLACEHOLDER)].map(([, path = '']) => path.split('.')[0]);
   const unused = bindingsOf(parameters).flatMap(({ name }) => (used.includes(name) ? [] : name));
@@ -157,7 +157,7 @@ const isNamePart = (value: unknown): boolean =>
 const doubtIf = (isDoubtful: boolean, source: Source, doubt: string): Match =>
   isDoubtful ? { ...source, doubt } : source;
 
-/** Those whose decorator has this name, from left to right. */
+/** The route arguments whose decorator has this name, as in `@Param('id')`, from left to right. */
 function routeArguments(prototype: object, key: string | symbol, name: string): readonly RouteArgument[] {
   const bound: Record<string, { index: number; data?: unknown }> =
     Reflect.getMetadata(ROUTE_ARGUMENTS, prototype.constructor, key) ?? {};

@@ -1,4 +1,4 @@
-/** Also a regular expression that is a default value. */
+/** Matches a comment, a string, or a regular expression that is a default value. */
 const COMMENT_OR_STRING =
   /\/\*.*?\*\/|\/\/[^\n]*|(?<== ?)\/(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\[\n])+\/|(["'`])(?:\\.|(?!\1)[^\\])*\1/gs;
 /** What minifiers and compilers for old targets leave of a name: `e`, `_x2`, `_0`, `id_1`. */
@@ -86,5 +86,5 @@ function listAfter(bracket: string, code: string): readonly string[] {
   return items.map((item) => item.trim());
 }
 
-/** Without a default value. */
+/** The name in a parameter's text, without its default value. */
 const nameOf = (item: string): string => item.replace(/=.*/s, '').trim();

@@ -3,7 +3,7 @@ type Connection = { readonly isTransactionActive?: unknown; readonly queryRunner
 /** TypeORM's `DataSource`, whose manager typeorm-transactional replaces during a transaction, or the `TransactionHost` of nestjs-cls. */
 export type TransactionSource = { readonly manager?: Connection; isTransactionActive?(): boolean };
 
-/** Asks the prototype, because a provider may be a proxy that works only during a request. */
+/** Checks only the prototype, because a provider may be a proxy that works only during a request. */
 export function isTransactionSource(provider: object): provider is TransactionSource {
   const prototype: object = Object.getPrototypeOf(provider) ?? {};
   return ['createQueryRunner', 'isTransactionActive'].some((name) => name in prototype);
@@ -27,7 +27,10 @@ function isActive(value: unknown): boolean {
   return (queryRunner?.isTransactionActive ?? isTransactionActive) === true;
 }
 
-/** Also the fields of an options object, but not those of an entity, whose getters may run queries. */
+/**
+ * The argument, and the fields of an options object that may hold a transaction. An entity's fields are not read,
+ * because its getters may run queries.
+ */
 function withFields(argument: unknown): readonly unknown[] {
   if (Object(argument).constructor !== Object) return [argument];
   const { manager, entityManager, transaction } = Object(argument);

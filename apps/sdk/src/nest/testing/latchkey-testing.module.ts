@@ -10,8 +10,8 @@ export type LatchkeyTestingOptions = {
 };
 
 /**
- * For unit tests: real locks and settings, kept in the test's own process. Each testing module has its own. It takes the place of
- * `LatchkeyModule.forRoot`, also of one that another imported module has.
+ * A module for unit tests, with real locks and settings that are kept in the test's own process. Each testing module
+ * has its own. It replaces `LatchkeyModule.forRoot`, even where another imported module has that.
  */
 @Global()
 @Module({
