@@ -195,7 +195,10 @@ function configParts(
   };
 }
 
-/** Well below what an SDK waits for a renewal: an eighth of the TTL, and at least 50 ms. */
+/**
+ * How long renewals are gathered into a batch. It is well below what an SDK waits for a renewal: an eighth of the TTL,
+ * and at least 50 ms.
+ */
 const renewalGatherMs = (ttlMs = 0): number => Math.min(50, Math.max(10, ttlMs / 200));
 
 function attachLeaseClient({ node, clock }: Core): LeaseClient {

@@ -10,11 +10,14 @@ export const DEFAULT_QUOTA_BYTES = 256 * 1024 * 1024;
 export type NodeOptions = {
   readonly nodeId: NodeId;
   readonly clusterId: string;
-  /** The cluster's first members and their peer URLs, this one too; for a node that joins: members, and itself. */
+  /**
+   * The cluster's first members and their peer URLs, including this node. For a node that joins, these are existing
+   * members and itself.
+   */
   readonly peers: ReadonlyMap<NodeId, string>;
-  /** Nodes that join, and their peer URLs, as far as `peers` does not name them. */
+  /** The joining nodes that `peers` does not name, and their peer URLs. */
   readonly joiningPeers: ReadonlyMap<NodeId, string>;
-  /** Not one of the first members: begins without any, and waits until the cluster adds it. */
+  /** Whether this node joins an existing cluster: it starts without members, and waits until the cluster adds it. */
   readonly join: boolean;
   /** False for a single node that has no peer listener: it refuses to add members. */
   readonly canHavePeers: boolean;
@@ -22,24 +25,24 @@ export type NodeOptions = {
   readonly electionTimeoutMs: number;
   /** A checkpoint of the applied state is saved after so many log entries. */
   readonly snapshotEntries: number;
-  /** Revisions of history that are kept; 0 = all. */
+  /** How many revisions of history are kept. 0 keeps all. */
   readonly historyRevisions: number;
-  /** Older history is not kept; 0 = however old. */
+  /** The maximum age of history. 0 means no limit. */
   readonly historyMaxAgeMs: number;
-  /** Values of versions that are not current: more of them than this are read from the database. */
+  /** How many bytes of past versions' values stay in memory. The rest is read from the database. */
   readonly historyMemoryBytes: number;
-  /** The database is looked at for damage this long after the last look has ended; 0 = never. */
+  /** The time from the end of one scrub of the database to the start of the next. 0 turns scrubbing off. */
   readonly verifyIntervalMs: number;
   readonly maxValueBytes: number;
-  /** For simulations: see `StateMachineOptions.workPerStep`. */
+  /** Lets a simulation set `StateMachineOptions.workPerStep`. */
   readonly applyWorkPerStep?: number | undefined;
-  /** For simulations. Default: `DEFAULT_REST`. */
+  /** Lets a simulation change when the node rests. Default: `DEFAULT_REST`. */
   readonly rest?: RestOptions | undefined;
   /** Default: `DEFAULT_IDENTITY_LIMITS`. */
   readonly identityLimits?: IdentityLimitOptions;
   /** Other machines can reach the client port. Default: false. */
   readonly listensBeyondLoopback?: boolean;
-  /** Of the ports that use TLS. `expiring` describes each certificate that expires soon. Default: none. */
+  /** The certificates of the ports that use TLS. `expiring` describes each one that expires soon. Default: none. */
   readonly certificates?: readonly { expiring(): readonly string[]; refused?(): readonly string[] }[];
   /** Describes each file that a setting was read from, and that a restart could not use. Default: none. */
   readonly secretFiles?: { problems(): readonly string[] };

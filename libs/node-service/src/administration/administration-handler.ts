@@ -14,7 +14,7 @@ import {
 
 export type AdministrationHandlerParts = {
   readonly replica: Pick<Replica<unknown>, 'status' | 'changeMembership' | 'transferLeadership'>;
-  /** As this node knows them, with their addresses. */
+  /** The members as this node knows them, with their addresses. */
   readonly members: () => readonly Member[];
   /** Whether this node can reach others at all: it has a peer secret. */
   readonly canHavePeers: boolean;
@@ -24,7 +24,10 @@ export type AdministrationHandlerParts = {
 export class AdministrationHandler {
   constructor(private readonly parts: AdministrationHandlerParts) {}
 
-  /** @throws ReplicaError (as a rejection) when this node does not lead: then nothing was done */
+  /**
+   * Handles an encoded request. Rejects with a ReplicaError if this node is not the leader, in which case nothing was
+   * done.
+   */
   async answer(question: Uint8Array): Promise<Uint8Array> {
     return encodeAnswer(await this.answerTo(decodeQuestion(question)));
   }
@@ -57,13 +60,13 @@ export class AdministrationHandler {
     } catch (error) {
       if (error instanceof ReplicaError && error.reason === 'notCaughtUp')
         throw this.blocked(`cannot promote ${question.node} yet`, [question.node]);
-      // The core looks first whether a change is under way: what it finds done already is committed.
+      // The Raft core first checks whether a change is in flight, so whatever it finds already done is committed.
       const isFinal = error instanceof ReplicaError && error.code === 'MEMBERSHIP_REFUSED' && error.retry === 'never';
       if (!isFinal || !this.isAsWanted(question)) throw error;
     }
   }
 
-  /** What the operator cannot have meant, in words that name it. @throws WireError */
+  /** Refuses a request that the operator cannot have meant, with a message that names the mistake. @throws WireError */
   private refuseMistakes(question: ChangeQuestion): void {
     const { node, type } = question;
     const members = this.parts.members();
@@ -87,7 +90,10 @@ export class AdministrationHandler {
       throw wireError('INVALID_ARGUMENT', `peerUrl: already used by ${sameUrl.id}`, { field: 'peerUrl' });
   }
 
-  /** A change must not be what takes the cluster its majority: it could never be completed, nor taken back. @throws WireError */
+  /**
+   * Refuses a change that would cost the cluster its majority, because it could be neither completed nor undone.
+   * @throws WireError
+   */
   private refuseWithoutMajority({ type, node }: ChangeQuestion): void {
     if (type === 'addLearner') return;
     const status = this.parts.replica.status();
@@ -122,7 +128,8 @@ export class AdministrationHandler {
   private async transfer({ to, leaderBefore, isRepeat }: TransferQuestion): Promise<TransferResult> {
     const status = this.parts.replica.status();
     const { nodeId, membership } = status;
-    // Where nobody was known to lead before, whoever leads now will do: each leader would hand over again, for as long as it is asked.
+    // If no leader was known before, the current one will do. Otherwise each new leader would hand over again for as
+    // long as the request is repeated.
     const isDone = isRepeat && to === null && leaderBefore !== nodeId;
     if (to === nodeId || isDone) return { leaderId: nodeId };
     if (to !== null && membership.learners.includes(to))
@@ -161,7 +168,9 @@ function isMember({ voters, votersOutgoing, learners }: Membership, node: NodeId
   return [voters, votersOutgoing, learners].some((nodes) => nodes.includes(node));
 }
 
-/** Of its own disk a leader knows at least what is committed. */
+/**
+ * A member's match index. For the leader itself it is the commit index, which its own disk is known to have reached.
+ */
 function matchIndexOf({ nodeId, commitIndex, progress }: ReplicaStatus, id: string): number | null {
   if (id === nodeId) return commitIndex;
   return progress.find(({ peer }) => peer === id)?.matchIndex ?? null;

@@ -18,25 +18,28 @@ export type AdministrationParts = {
   /** @throws ReplicaError */
   readonly askLeader: (question: Uint8Array) => Promise<Uint8Array>;
   readonly status: () => ReplicaStatus;
-  /** As this node knows them. */
+  /** The members as this node knows them. */
   readonly members: () => readonly Member[];
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
 };
 
 type Repeatable = ChangeQuestion | TransferQuestion;
 
-/** For another change, an election or a learner that is nearly there, an operator's request waits this long in all. */
+/**
+ * The total time that an operator's request waits for another change, an election, or a learner that has nearly caught
+ * up.
+ */
 export const PATIENCE_MS = 5_000;
 const RETRY_DELAY_MS = 50;
 
 /**
- * What operators do to the cluster, from any of its nodes: the leader is asked, again if another one leads meanwhile. To
- * repeat it does no harm: each says what shall be, not what to add to it.
+ * Runs an operator's requests from any node. Each goes to the leader, and is sent again if the leader changes. Repeats
+ * are safe, because each request names the desired state.
  */
 export class Administration {
   constructor(private readonly parts: AdministrationParts) {}
 
-  /** By the leader; without one, what this node knows by itself. @throws WireError */
+  /** Lists the members as the leader knows them or, without a leader, as this node does. @throws WireError */
   async members(principal: Principal = ANONYMOUS): Promise<MembersResult> {
     throwIfDenied(await this.parts.access.admit(principal, { op: 'status' }));
     try {
@@ -47,7 +50,7 @@ export class Administration {
     }
   }
 
-  /** As a learner. @throws WireError */
+  /** Adds a member as a learner. @throws WireError */
   async addMember(node: NodeId, peerUrl: string, principal: Principal = ANONYMOUS): Promise<MembersResult> {
     return this.parts.access.audited(principal, { action: 'member.add', target: node, detail: peerUrl }, () =>
       this.change({ type: 'addLearner', node, peerUrl, isRepeat: false }),
@@ -68,7 +71,7 @@ export class Administration {
     );
   }
 
-  /** @param to null for the voter that is furthest. @throws WireError */
+  /** Transfers leadership. With a null `to`, it goes to the most up-to-date voter. @throws WireError */
   async transferLeadership(to: NodeId | null, principal: Principal = ANONYMOUS): Promise<TransferResult> {
     return this.parts.access.audited(principal, { action: 'leadership.transfer', target: to ?? '' }, () =>
       this.transfer(to),
@@ -86,14 +89,17 @@ export class Administration {
     try {
       return membersOf(await this.askUntilKnown(question));
     } catch (error) {
-      // The last thing that a node learns which is removed by its own operator.
+      // A node that was asked to remove itself learns only that it was removed, which is a success.
       const hasLeft = question.type === 'remove' && this.parts.status().phase === 'removed';
       if (hasLeft && question.node === this.parts.status().nodeId) return this.membersHere();
       throw error;
     }
   }
 
-  /** @throws WireError for a refusal that waiting does not change, or when patience has run out */
+  /**
+   * Repeats a request until the leader gives a result.
+   * @throws WireError for a final refusal, or after `PATIENCE_MS`
+   */
   private async askUntilKnown(question: Repeatable): Promise<AdministrationAnswer> {
     const { clock } = this.parts;
     const deadlineMs = clock.nowMs() + PATIENCE_MS;
@@ -136,7 +142,7 @@ function membersOf(answer: AdministrationAnswer): MembersResult {
 const unexpected = (answer: AdministrationAnswer): WireError =>
   'error' in answer ? new WireError(answer.error) : wireError('INTERNAL', 'unexpected response type from the leader');
 
-/** An earlier attempt may have done it: that must not sound as if nothing was done. */
+/** Turns a retryable error into OUTCOME_UNKNOWN, because an earlier attempt may have taken effect. */
 const perhapsDone = (error: ErrorBody): ErrorBody =>
   error.retry === 'safe'
     ? errorBody('OUTCOME_UNKNOWN', `the request may or may not have been executed: ${error.message}`)

@@ -2,15 +2,15 @@ import type { ErrorBody, MembersResult, TransferResult } from '@latchkey/contrac
 import { nodeId, type NodeId } from '@latchkey/raft';
 
 /**
- * What an operator wants of the leader, as it travels between nodes. `isRepeat`: it was asked before and nobody knows what
- * became of that, so finding it done already is a success.
+ * An operator's request, as a node sends it to the leader. `isRepeat` means that an earlier attempt has an unknown
+ * outcome, so finding the work already done is a success.
  */
 export type AdministrationQuestion =
   | { readonly type: 'members' }
   | { readonly type: 'addLearner'; readonly node: NodeId; readonly peerUrl: string; readonly isRepeat: boolean }
   | { readonly type: 'promote'; readonly node: NodeId; readonly isRepeat: boolean }
   | { readonly type: 'remove'; readonly node: NodeId; readonly isRepeat: boolean }
-  /** `to` null: to whoever is furthest. `leaderBefore`: who led when the operator asked, if that was known. */
+  /** A null `to` means the most up-to-date voter. `leaderBefore` is the leader at the time of the request, if known. */
   | {
       readonly type: 'transfer';
       readonly to: NodeId | null;
@@ -24,7 +24,10 @@ export type TransferQuestion = Extract<AdministrationQuestion, { readonly type: 
 export type AdministrationAnswer =
   | { readonly members: MembersResult }
   | { readonly transferred: TransferResult }
-  /** By its `retry`: nothing was done and it may be possible in a moment, it may have been done, or it never will be. */
+  /**
+   * The error's `retry` tells whether nothing was done and a retry may work, the outcome is unknown, or the refusal is
+   * final.
+   */
   | { readonly error: ErrorBody };
 
 const encoder = new TextEncoder();
@@ -34,11 +37,11 @@ export const encodeQuestion = (question: AdministrationQuestion): Uint8Array =>
   encoder.encode(JSON.stringify(question));
 export const encodeAnswer = (answer: AdministrationAnswer): Uint8Array => encoder.encode(JSON.stringify(answer));
 
-/** Comes from the leader, a member of the cluster. */
+/** Decodes a response without validating it, because it comes from the leader, a member of the cluster. */
 export const decodeAnswer = (body: Uint8Array): AdministrationAnswer =>
   JSON.parse(decoder.decode(body)) as AdministrationAnswer;
 
-/** @throws Error for what is no question; it comes from a member, perhaps of another version */
+/** Decodes a request from a member, which may run another version. @throws Error if it is malformed */
 export function decodeQuestion(body: Uint8Array): AdministrationQuestion {
   const fields: unknown = JSON.parse(decoder.decode(body));
   if (typeof fields !== 'object' || fields === null) throw notAQuestion();

@@ -1,7 +1,10 @@
 import type { Clock, Timer } from '@latchkey/replica';
 import type { AuthReader, StateReader } from '@latchkey/state-machine';
 
-/** Expiry follows the wall clock, which may jump, whereas timers are monotonic. */
+/**
+ * The longest wait before expiry is checked again. It follows the wall clock, which may jump, whereas timers are
+ * monotonic.
+ */
 const MAX_EXPIRY_WAIT_MS = 500;
 
 /** Tells listeners when a caller may have lost access: credentials or roles have changed, or a token has expired. */

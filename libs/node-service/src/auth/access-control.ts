@@ -26,7 +26,7 @@ import { bodyOf } from '../requests/failures.js';
 const NO_NEEDS: readonly Need[] = [];
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
 const BOOTSTRAPPING = errorBody('UNAVAILABLE', 'this node has not loaded its tokens and roles yet; retry later');
-/** At most 1,024 bytes in UTF-8. */
+/** The length limit of an audit note's text, which keeps it within 1,024 bytes of UTF-8. */
 const MAX_NOTE_CHARACTERS = 300;
 
 export type AccessParts = {
@@ -70,7 +70,7 @@ export class AccessControl {
     return { enabled: true, identity, admin, roles, grants: grants.map(wireGrant), expiresAtMs };
   }
 
-  /** Null while authentication is off, and for a credential that is not valid. */
+  /** The caller's identity. Null while authentication is off, and for a credential that is not valid. */
   identityOf(principal: Principal): string | null {
     const actor = this.actorOf(principal);
     return actor === null ? null : textOfBytes(actor.identity);
@@ -85,7 +85,7 @@ export class AccessControl {
     return this.parts.changes.subscribe(listener);
   }
 
-  /** By the state applied so far; null if the caller is allowed. */
+  /** Why the caller is denied, by the state applied so far; null if it is allowed. */
   denial(principal: Principal, needs: readonly Need[] = NO_NEEDS): ErrorBody | null {
     const { reader, tokens } = this.parts;
     if (!reader.auth.isEnabled) return tokens.hasBootstrapToken ? BOOTSTRAPPING : null;
@@ -106,7 +106,10 @@ export class AccessControl {
     };
   }
 
-  /** For a request that has no read barrier of its own. Null: go ahead now. Otherwise the decision after catching up. */
+  /**
+   * Authorizes a request that has no read barrier of its own. Returns null if it may go ahead now, and otherwise the
+   * decision after catching up.
+   */
   admit(principal: Principal, request: RequestWith<'needs'>): Promise<ErrorBody | null> | null {
     if (!this.isEnabled && this.parts.node.hasCaughtUp) return null;
     // Operators need the status most when there is no quorum.
@@ -114,7 +117,10 @@ export class AccessControl {
     return this.admitNeeds(principal, needsOfRequest(request));
   }
 
-  /** The decision on a state that includes everything acknowledged so far, or why there is none. */
+  /**
+   * Decides on a state that includes everything acknowledged so far. Resolves to null if the caller is allowed, and
+   * otherwise to the denial or to why no decision was possible.
+   */
   async confirm(principal: Principal, needs: readonly Need[]): Promise<ErrorBody | null> {
     const { reader, tokens, readBarrier } = this.parts;
     // Authentication is never turned off again, so this needs no leader.

@@ -12,7 +12,10 @@ type AttachedAccess = {
   readonly stop: () => Promise<void>;
 };
 
-/** Must precede the other apply listeners, so that a watch ends before it sees anything written after a revocation. */
+/**
+ * Sets up access control. Call it before other apply listeners are added, so that a watch ends before it sees anything
+ * written after a revocation.
+ */
 export function attachAccess(parts: Parts): AttachedAccess {
   const { node, clock, proposer } = parts;
   const { reader } = node.state;

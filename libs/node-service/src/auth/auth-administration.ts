@@ -57,7 +57,7 @@ export class AuthAdministration {
     return this.issueToken(principal, token, 'create');
   }
 
-  /** Oldest first, expired ones included. */
+  /** Lists the tokens, oldest first, including expired ones. */
   async listTokens(principal: Principal): Promise<readonly TokenInfo[]> {
     await this.begin(principal);
     return [...this.reader.auth.credentials.all]

@@ -18,16 +18,25 @@ export type Guard = {
 
 export const ANONYMOUS: Principal = { credential: '' };
 
-/** Longer than any subject that can be mapped, and short enough for a log entry. */
+/**
+ * The size at which a certificate's subject is cut: longer than any that can be mapped, and short enough for a log
+ * entry.
+ */
 const MAX_SUBJECT_BYTES = 512;
 
-/** Tokens are random, so a plain hash protects them, and the timing of a lookup by hash reveals nothing usable. */
+/**
+ * Turns credentials into a principal. Tokens are random, so a plain hash protects them, and the timing of a lookup by
+ * hash reveals nothing usable.
+ */
 export function principalOf({ token, certificateSubject }: Credentials): Principal {
   if (token !== undefined) return { credential: TOKEN_PREFIX + createHash('sha256').update(token).digest('hex') };
   if (certificateSubject === undefined) return ANONYMOUS;
   return { credential: CERTIFICATE_PREFIX + bytesOfText(certificateSubject).slice(0, MAX_SUBJECT_BYTES) };
 }
 
-/** For a further command on behalf of the same caller, which must not use up the request's exactly-once identity. */
+/**
+ * The origin for a further command on behalf of the same caller, which must not use up the request's exactly-once
+ * identity.
+ */
 export const withoutRetry = ({ credential }: CommandOrigin): CommandOrigin =>
   credential === undefined ? { type: 'none' } : { type: 'none', credential };

@@ -3,8 +3,9 @@ import { CLUSTER_IDENTITY } from '@latchkey/state-machine';
 type Entry = Readonly<Record<'identity' | 'action' | 'detail', string>> & { readonly id: number };
 
 /**
- * By entry id, the identity that started the roll-out which the cluster promoted. The log records a promotion as the
- * cluster's, and what `apply` records cannot change, so the author is looked up in the roll-out's start.
+ * Maps the audit entries of each automatic promotion, by id, to the identity that started the roll-out. The log records
+ * a promotion as the cluster's, and what `apply` records cannot change, so the author is looked up in the roll-out's
+ * start.
  * @param entries newest first
  */
 export function rolloutAuthors(entries: readonly Entry[]): ReadonlyMap<number, string> {

@@ -14,7 +14,7 @@ const meanOf = (sum: number, count: number): number | null => (count === 0 ? nul
 
 /** Throughput and latency of the last five minutes. It needs no timer, so an idle node stays idle. */
 export class ActivityLog {
-  /** Only the leader can compare an entry's proposal time with its own clock. */
+  /** Whether this node leads. Only the leader can compare an entry's proposal time with its own clock. */
   isLeading = false;
   private readonly ring = new Map<number, Interval>();
   private readonly firstNumber: number;

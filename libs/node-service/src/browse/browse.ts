@@ -30,7 +30,7 @@ import type { Principal } from '../auth/principal.js';
 import { listSynced } from './synced-listing.js';
 import { viewerOf } from './viewer.js';
 
-/** Each may hold a list of all names. */
+/** How many listings may run at once. Each may hold a list of all names in memory. */
 const MAX_RUNNING_LISTINGS = 32;
 
 type BrowseParts = {
@@ -43,7 +43,7 @@ type BrowseParts = {
 
 /**
  * Paged, searchable listings for people. They read this node's state without a read barrier, so they do not load the
- * leader and still answer when there is none.
+ * leader and still work when there is none.
  */
 export class Browse {
   private readonly terms = new ElectionTerms();

@@ -31,12 +31,12 @@ export class ElectionTerms {
     }
   }
 
-  /** A snapshot does not say when the open terms ended. */
+  /** Forgets the open terms, because a snapshot does not say when they ended. */
   replaced(): void {
     this.open.clear();
   }
 
-  /** Newest first. */
+  /** The finished terms of an election, newest first. */
   finished(name: string): Term[] {
     return this.ended
       .filter((term) => term.name === name)
@@ -73,7 +73,10 @@ function reasonOf(
   return !hasResigned && evictedKeysOf(evictions).has(record.key) ? 'forced' : 'released';
 }
 
-/** One deletion of a range may end any number of terms, so the list is searched once. */
+/**
+ * Caches the evicted election keys of each entry. One deletion of a range may end any number of terms, and the list is
+ * searched only once.
+ */
 const evictedKeys = new WeakMap<readonly KeyRecord[], ReadonlySet<string>>();
 
 function evictedKeysOf(evictions: readonly KeyRecord[]): ReadonlySet<string> {

@@ -21,7 +21,7 @@ const COORDINATOR_OF_LOCK = /^partitions\/[^/]+(?=\/[^/]+$)/;
 export type QueuePageRequest = PageRequest & { readonly isGrouped?: boolean };
 export type QueueContext = ListingContext & { readonly locks: LockView; readonly terms: ElectionTerms };
 
-/** The longest queues come first; the rest is in name order. */
+/** Lists a page of queues: the longest first, and the rest in name order. */
 export async function listQueues(
   context: QueueContext,
   space: WireQueueSpace,

@@ -41,7 +41,7 @@ const searchText = (instance: StoredInstance | null): string =>
     ? ''
     : `${instance.name}@${instance.host} ${instance.labels.map((pair) => pair.join('=')).join(' ')}`;
 
-/** Without sorting them all: a lease may have a million. */
+/** The first few keys in order, found without sorting them all, because a lease may have a million. */
 function firstKeys(keys: Iterable<string>): readonly string[] {
   const first: string[] = [];
   for (const key of keys) {

@@ -65,7 +65,7 @@ function handEditOf(reader: StateReader, key: string, fileRevision: number | nul
   return { author: textOfBytes(latest.author), comment: textOfBytes(latest.comment), updatedAtMs: latest.updatedAtMs };
 }
 
-/** The file may have had, in plain text, what has since become a secret. */
+/** Previews a value with its secrets masked. The file may have had, in plain text, what has since become a secret. */
 function* maskedPreview(secrets: SecretNames, key: string, value: Uint8Array): Steps<string> {
   if (isSecretValue(value)) return SECRET_MASK;
   if (!secrets.concerns(key)) return previewOf(value);

@@ -3,7 +3,10 @@ import type { Guard } from '../auth/principal.js';
 import { textOfBytes } from '../wire/key-text.js';
 import type { Viewer } from './listing.js';
 
-/** Asks for each row, so a listing that takes several turns follows a revocation. */
+/**
+ * Checks the caller's rights for each row, so that a listing that takes several turns of the event loop respects a
+ * revocation.
+ */
 export const viewerOf = ({ may }: Guard, reader: Pick<StateReader, 'auth'>): Viewer => ({
   mayKey: (permission, key) => may({ permission, range: singleKey(toKey(key)) }),
   mayQueue: (action, space, name) => may(queueNeed(action === 'release' ? 'write' : 'read', space, name)),

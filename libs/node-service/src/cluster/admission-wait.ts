@@ -1,12 +1,12 @@
 import type { Clock, ReplicaStatus } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
 
-/** Nodes that start together have met by then. */
+/** How long admission may take before a warning. Nodes that start together have connected by then. */
 export const ADMISSION_PATIENCE_MS = 10_000;
 
 /**
- * Why a node does not take part yet. One that was removed while it was away is refused by all others, as they do not know it
- * any more: nobody can tell it.
+ * Explains why a node is not admitted yet. A node that was removed while it was down is refused by all peers, which no
+ * longer know it, so it is never told of its removal.
  */
 export function whyNotAdmitted({
   connectedPeers,
@@ -34,7 +34,7 @@ export type AdmissionWaitOptions = {
   readonly logger: Pick<PartLogger, 'warn'>;
 };
 
-/** Says it once in the log when that takes long: a node to which nobody speaks would say nothing either. */
+/** Logs one warning if admission takes long. A node that no peer talks to would otherwise log nothing. */
 export class AdmissionWait {
   private warnAtMs: number;
   private hasWarned = false;

@@ -13,10 +13,12 @@ import { schedulerOf } from '@latchkey/scheduler';
 import type { ApplyResult, StateMachine, StateReader } from '@latchkey/state-machine';
 import { ResultParts } from './result-parts.js';
 
-/** Told of every entry right after it was applied, in the same turn. Must be quick, and must not throw. */
+/**
+ * Called right after each entry is applied, in the same turn of the event loop. It must be quick, and must not throw.
+ */
 export type ApplyListener = (result: ApplyResult, proposedAtMs: number) => void;
 
-/** Told when the state was replaced by a checkpoint or a leader's snapshot. Must not throw. */
+/** Called when the state was replaced by a checkpoint or a leader's snapshot. It must not throw. */
 export type ReplacementListener = () => void;
 
 /** The state machine as the replica drives it, and as the rest of the node follows it. */
@@ -25,7 +27,7 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
   private readonly partListeners = new Set<ApplyListener>();
   private readonly replacementListeners: ReplacementListener[] = [];
   private readonly parts: ResultParts;
-  /** Of the unfinished entry. */
+  /** The proposal time of the entry that is being applied in steps. */
   private proposedAtMs = 0;
 
   readonly stepwise: StepwiseApply<ApplyResult> = {
@@ -52,14 +54,14 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
     });
   }
 
-  /** Listeners are called in the order in which they came. */
+  /** Adds a listener for applied entries. Listeners are called in the order in which they were added. */
   onApply(listener: ApplyListener): void {
     this.applyListeners.push(listener);
   }
 
   /**
-   * As `onApply`, for a listener that goes through all grants or events. It gets those of a large entry in parts, in later turns,
-   * when the state may be newer. Parts that are pending when the state is replaced are dropped.
+   * Like `onApply`, for a listener that goes through all grants or events. It gets those of a large entry in parts, in
+   * later turns, when the state may be newer. Parts that are pending when the state is replaced are dropped.
    */
   onApplyInParts(listener: ApplyListener): void {
     this.onApply(listener);
@@ -67,9 +69,9 @@ export class AppliedState implements CheckpointedStateMachine<ApplyResult> {
   }
 
   /**
-   * The state has jumped to a later one, without the entries in between; also at the start, when it comes from the
-   * checkpoint. Listeners are called in the turn of the jump, before another entry is applied and before anybody can
-   * read: whoever follows the entries looks at the state anew.
+   * Adds a listener for when the state jumps to a later one without the entries in between, which includes loading the
+   * checkpoint at the start. It is called in the same turn, before another entry is applied and before any read, so
+   * that code that follows the entries can read the state again.
    */
   onReplaced(listener: ReplacementListener): void {
     this.replacementListeners.push(listener);

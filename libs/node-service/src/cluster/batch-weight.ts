@@ -14,12 +14,14 @@ export function endOfBatch(writes: readonly { readonly command: Command }[], sta
   return writes.length;
 }
 
-/** Of a command in its batch beside keys and values, and of a record that is read. */
+/**
+ * The fixed cost of a command in its batch, besides keys and values. It is also the cost of each record that is read.
+ */
 const OVERHEAD_BYTES = 96;
 
 /**
- * Bytes that a command adds to its batch, and that every node reads when it is applied, roughly: what batches are cut by. Of
- * the transactions that read as much as one may, each gets a log entry of its own.
+ * Estimates the bytes that a command adds to its batch, plus those that every node reads to apply it. Batches are split
+ * by this weight, so a transaction that reads the maximum gets its own log entry.
  */
 export function batchWeight(command: Command): number {
   switch (command.type) {
@@ -76,12 +78,12 @@ export function batchWeight(command: Command): number {
 
 const labelBytes = (command: Command): number => ('plan' in command ? command.plan.labels.flat().join().length : 0);
 
-/** Of an operation on a range, whose bounds are in the entry. */
+/** The weight of an operation on a range: its bounds, which are in the entry, and the records that it may read. */
 function rangeWeight(range: KeyRange, limit: number): number {
   return range.start.length + (range.end?.length ?? 0) + OVERHEAD_BYTES * recordsRead(range, limit);
 }
 
-/** At most; a single key counts as one also when it is not there. */
+/** The most records that a read of the range can return. A single key counts as one even if it does not exist. */
 function recordsRead(range: KeyRange, limit: number): number {
   if (isSingleKey(range)) return 1;
   return limit === 0 ? MAX_READ_RECORDS : Math.min(limit, MAX_READ_RECORDS);

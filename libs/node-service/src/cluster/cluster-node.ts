@@ -94,7 +94,7 @@ export class ClusterNode {
   private readonly router = new LeaderRequestRouter();
   private readonly commitAwaiters: (() => boolean)[] = [];
   private readonly periodicCheckpoints: PeriodicCheckpoints;
-  /** Null: what the node keeps cannot be looked at. */
+  /** Null if the store has no verifier. */
   readonly scrubber: StoreScrubber | null;
   private caughtUp = false;
   private caughtUpOnce = false;
@@ -168,7 +168,7 @@ export class ClusterNode {
     this.scrubber = verifier === null ? null : new StoreScrubber({ ...scrub, verifier });
   }
 
-  /** Whom this node follows: itself while it leads, null while it knows of nobody. */
+  /** The leader that this node knows, which may be itself; null if it knows none. */
   get leaderId(): NodeId | null {
     return this.replica.status().leaderId;
   }
@@ -177,7 +177,7 @@ export class ClusterNode {
     this.parts.events.onRoleChanged(({ leaderId }) => listener(leaderId));
   }
 
-  /** Knows a leader, or did last, and has not been able to catch up with it for a while. */
+  /** Whether this node has been unable to catch up with its current or last leader for a while. */
   get isBehind(): boolean {
     return this.followerCheck.isBehind;
   }
@@ -192,12 +192,12 @@ export class ClusterNode {
     this.followerCheck.onChanged(() => listener(this.servingLeaderId));
   }
 
-  /** Who answers what other nodes ask this one while it leads. */
+  /** Registers the handler for one kind of request that other nodes send to this one while it leads. */
   serveAsLeader(name: HandlerName, handler: LeaderRequestHandler): void {
     this.router.serve(name, handler);
   }
 
-  /** Asks that handler at the leader, which may be this node. @throws ReplicaError */
+  /** Sends a request to the named handler on the leader, which may be this node. @throws ReplicaError */
   askLeader(name: HandlerName, question: Uint8Array): Promise<Uint8Array> {
     return this.explained(this.replica.askLeader(addressedTo(name, question)));
   }
@@ -216,23 +216,26 @@ export class ClusterNode {
     return this.parts.stores.durabilityWaivers ?? [];
   }
 
-  /** A row that was read is not what was written. */
+  /** Call when a row that was read differs from what was written. */
   foundCorrupt(error: LogStoreError): void {
     this.parts.logger.error('database corruption detected', { error: error.message });
     this.replica.storeFoundCorrupt(error);
   }
 
-  /** While one of these says yes, this node wants to know of each commit at once, not with the next heartbeat. */
+  /**
+   * Registers a condition. While any of them holds, this node wants to hear of each commit at once, not with the next
+   * heartbeat.
+   */
   awaitCommitsWhile(awaitsCommits: () => boolean): void {
     this.commitAwaiters.push(awaitsCommits);
   }
 
-  /** Has applied everything that was acknowledged before it started. */
+  /** Whether this node has applied everything that was acknowledged before it started. */
   get hasCaughtUp(): boolean {
     return this.caughtUpOnce;
   }
 
-  /** Has contained everything that the cluster had acknowledged, once since it last knew of no leader, and knows one now. */
+  /** Whether this node can serve: it knows a leader, and has caught up with the cluster since it last had none. */
   get isReady(): boolean {
     if (!this.caughtUp || this.stopping || this.isBehind) return false;
     const { phase, leaderId, isDiskStalled } = this.replica.status();
@@ -250,7 +253,7 @@ export class ClusterNode {
     void this.catchUp();
     this.parts.events.onRoleChanged(({ leaderId }) => {
       if (leaderId !== null) return;
-      // Nobody knows for how long: it may be cut off, or without its database, for hours.
+      // The node must catch up again: it may be cut off, or without its database, for hours.
       this.leaderLosses += 1;
       if (!this.caughtUp) return;
       this.caughtUp = false;
@@ -258,14 +261,14 @@ export class ClusterNode {
     });
   }
 
-  /** From here on it is not ready; requests that are under way go on. */
+  /** Marks the node as not ready. Requests in flight continue. */
   beginStop(): void {
     this.stopping = true;
   }
 
   /**
-   * Before the stop: another node leads when this resolves, if there is one that can. Meanwhile this one goes on serving.
-   * Never rejects.
+   * Hands leadership over before a stop. When this resolves, another node leads, if one can. This node keeps serving
+   * meanwhile. Never rejects.
    */
   handOverLeadership(): Promise<void> {
     this.handingOver ??= this.handOverOnce();
@@ -326,7 +329,7 @@ export class ClusterNode {
         // No leader within the read's time.
         if (HAS_ENDED.has(this.replica.status().phase)) return;
         admissionWait.look();
-        // Before the node takes part a read fails at once.
+        // Pause, because a read fails at once until the node is admitted.
         await new Promise<void>((resolve) => void clock.setTimer(CATCH_UP_PAUSE_MS, resolve));
       }
     }

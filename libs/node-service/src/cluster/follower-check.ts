@@ -4,7 +4,7 @@ import { Listeners } from './listeners.js';
 
 const TICK_MS = 500;
 const MIN_PATIENCE_MS = 2_000;
-/** A leader that has died is replaced by then. */
+/** How many election timeouts a follower may fail to catch up. A dead leader is replaced within that time. */
 const PATIENCE_ELECTION_TIMEOUTS = 3;
 
 export const BEHIND = 'this node cannot keep up with the leader; check its CPU, disk, database and peer connections';
@@ -21,13 +21,13 @@ type FollowerCheckParts = {
  * does not hear it. A read barrier fails in all these cases, so a follower tries one at every tick.
  */
 export class FollowerCheck {
-  /** From the end of the patience until a barrier succeeds, whoever leads meanwhile. */
+  /** True from the end of the allowed wait until a read barrier succeeds, even if the leader changes meanwhile. */
   isBehind = false;
   private readonly changed = new Listeners<null>();
   readonly onChanged = this.changed.add;
   private timer: Timer | null = null;
   private isWaiting = false;
-  /** Counted in ticks, so that a pause of this process is not held against it. */
+  /** How long no barrier has succeeded. Counted in ticks, so that a pause of this process does not count. */
   private waitedMs = 0;
 
   constructor(private readonly parts: FollowerCheckParts) {}
@@ -44,7 +44,10 @@ export class FollowerCheck {
     this.timer = null;
   }
 
-  /** Null while the node may try. Without a leader, or as the leader, the replica knows better. */
+  /**
+   * The error for a request while this node is behind, or null. Without a leader, or as the leader, the replica itself
+   * decides.
+   */
   refusal(): ReplicaError | null {
     if (!this.isBehind || !this.follows()) return null;
     return new ReplicaError('NOT_LEADER', 'safe', `${BEHIND}; request not executed`);

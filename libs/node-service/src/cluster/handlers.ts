@@ -3,6 +3,6 @@ import { oneStep, schedulerOf } from '@latchkey/scheduler';
 import { anyIdentity, type Handlers } from '../requests/handler.js';
 
 export const CLUSTER_HANDLERS = {
-  // A frame may ask a thousand times.
+  // Scheduled, because one frame may hold a thousand status requests.
   status: { needs: anyIdentity, respond: ({ status, clock }) => schedulerOf(clock).share(oneStep(status)) },
 } satisfies Handlers<typeof CLUSTER_OPERATIONS>;

@@ -1,25 +1,26 @@
 import type { Membership, NodeId } from '@latchkey/raft';
 import type { Replica, ReplicaStatus } from '@latchkey/replica';
 
-/** Beyond the election timeout after which Raft itself gives up: for the answer to arrive. */
+/** Time for the result to arrive, after the election timeout at which Raft itself gives up a transfer. */
 const HANDOVER_MARGIN_MS = 250;
-/** A stop must not wait for longer, whatever the election timeout. */
+/** The longest that a stop waits for a handover, whatever the election timeout. */
 const MAX_HANDOVER_MS = 2_500;
 
 export type HandoverParts = {
   readonly replica: Pick<Replica<unknown>, 'transferLeadership' | 'status'>;
   readonly electionTimeoutMs: number;
-  /** Calls back whenever a peer comes or goes. @returns what ends that */
+  /** Calls the listener whenever a peer connects or disconnects. Returns a function that removes it. */
   readonly onPeerChanged: (listener: () => void) => () => void;
   readonly setTimer: (delayMs: number, callback: () => void) => { cancel(): void };
 };
 
-/** The next leader; or why nobody took over, for the log. */
+/** The new leader, or why no node took over, for the log. */
 export type HandoverResult = { readonly leaderId: NodeId } | { readonly notHandedOver: string };
 
 /**
- * A leader that is about to stop hands over first, so that nobody waits for an election timeout. Null
- * when it does not lead. Never rejects, and is over at once when nobody could take over: all nodes may be stopping together.
+ * Transfers leadership before a stop, so that the cluster need not wait for an election timeout. Returns null if this
+ * node is not the leader. It never rejects, and ends at once if no node could take over, as when all are stopping
+ * together.
  */
 export async function handOver(parts: HandoverParts): Promise<HandoverResult | null> {
   const { replica, electionTimeoutMs, onPeerChanged, setTimer } = parts;

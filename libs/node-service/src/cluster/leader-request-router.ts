@@ -1,6 +1,6 @@
 import type { NodeId } from '@latchkey/raft';
 
-/** What only the leader can answer, by subject. The number goes before every request between the nodes. */
+/** The kinds of request that only the leader can handle. The tag is the first byte of such a request between nodes. */
 const HANDLER_TAGS = { leases: 1, administration: 2, activity: 5, rollouts: 6 } as const;
 
 export type HandlerName = keyof typeof HANDLER_TAGS;
@@ -16,7 +16,7 @@ export class LeaderRequestRouter {
     this.handlers.set(HANDLER_TAGS[name], handler);
   }
 
-  /** @throws Error (as a rejection) for a request that is for nobody here */
+  /** Passes a request to its handler. Rejects with an Error if there is none. */
   async answer(from: NodeId, body: Uint8Array): Promise<Uint8Array> {
     const handler = this.handlers.get(body[0] ?? 0);
     if (handler === undefined) throw new Error('no handler for this leader request type');
@@ -24,7 +24,7 @@ export class LeaderRequestRouter {
   }
 }
 
-/** A request as it travels. */
+/** Encodes a request for the leader by prefixing its handler's tag. */
 export function addressedTo(name: HandlerName, request: Uint8Array): Uint8Array {
   const body = new Uint8Array(request.byteLength + 1);
   body[0] = HANDLER_TAGS[name];

@@ -1,8 +1,8 @@
-/** Those who want to hear of one kind of event, in the order in which they came. */
+/** The listeners for one kind of event, in the order in which they were added. */
 export class Listeners<Event> {
   private readonly listeners = new Set<(event: Event) => void>();
 
-  /** @returns what ends it */
+  /** Adds a listener, and returns a function that removes it. */
   readonly add = (listener: (event: Event) => void): (() => void) => {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);

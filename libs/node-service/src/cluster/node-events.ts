@@ -10,7 +10,7 @@ type StateDifference = { readonly peer: NodeId; readonly index: LogIndex };
 type StoreFailure = Parameters<NonNullable<ReplicaObserver['storeFailed']>>[0];
 type SnapshotTransfer = Parameters<NonNullable<ReplicaObserver['snapshotTransfer']>>[0];
 
-/** What the replica tells, handed on to whoever asked, and to the log. */
+/** Passes the replica's events on to listeners and to the log. */
 export class NodeEvents implements ReplicaObserver {
   private readonly onRole = new Listeners<RoleChange>();
   private readonly onLeadership = new Listeners<Term>();
@@ -28,9 +28,9 @@ export class NodeEvents implements ReplicaObserver {
   readonly onPersisted = this.onPersist.add;
   readonly onCheckpointed = this.onCheckpoint.add;
   readonly onSnapshotTransfer = this.onTransfer.add;
-  /** A peer has come or gone. */
+  /** Adds a listener for a peer connecting or disconnecting. */
   readonly onPeerChanged = this.onPeer.add;
-  /** The cluster goes on without this node. */
+  /** Adds a listener for this node's removal from the cluster. */
   readonly onRemoved = this.onRemoval.add;
   readonly onStateDiffers = this.onDifference.add;
   readonly onStoreFailed = this.onStoreFailure.add;
@@ -62,7 +62,9 @@ export class NodeEvents implements ReplicaObserver {
     this.onCheckpoint.tell(checkpoint);
   }
 
-  /** Who follows the applied state hears of it by `AppliedState.onReplaced`, which is in the same turn. */
+  /**
+   * Only logs. Code that follows the applied state uses `AppliedState.onReplaced`, which is called in the same turn.
+   */
   snapshotInstalled({ index, term }: SnapshotMeta): void {
     this.logger.info('the state was replaced by a snapshot', { index, term });
   }
@@ -81,7 +83,7 @@ export class NodeEvents implements ReplicaObserver {
     else this.logger.error('discarding local state and rejoining as a learner', { reason });
   }
 
-  /** The replica warns of it now and then; each difference is counted. */
+  /** Passes on every mismatch, so that each is counted. The replica itself warns only now and then. */
   stateHashDiffers(difference: StateDifference): void {
     this.logger.debug('state hash mismatch with a peer', difference);
     this.onDifference.tell(difference);

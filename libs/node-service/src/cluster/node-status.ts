@@ -10,7 +10,7 @@ import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { quotaStateOf } from '../quota/quota-alarm.js';
 import { missingPeerKeys } from '../secrets/key-agreement.js';
 
-/** For those who look at one node: whether it takes part, and why not. */
+/** The status of one node, with whether it takes part in the cluster, and why not. */
 export type NodeStatusResult = Required<StatusResult> &
   Pick<ReplicaStatus, 'phase' | 'rejoining' | 'storeTrouble'> & { readonly checksSecrets: true };
 
@@ -92,7 +92,7 @@ export class NodeStatus {
     ];
   }
 
-  /** For one that is not. */
+  /** Explains why this node is not ready. Call it only if it is not. */
   whyNotReady(): string {
     const status = this.node.replica.status();
     const { leaderId, membership, phase, rejoining } = status;
@@ -128,16 +128,19 @@ export class NodeStatus {
   }
 }
 
-/** Without duplicates: both ports often use the same files. */
+/** Turns messages into warnings with this code. Drops duplicates, because both ports often use the same files. */
 const coded = (code: string, messages: readonly string[]): { code: string; message: string }[] =>
   [...new Set(messages)].map((message) => ({ code, message }));
 
-/** A database that hangs is noticed before it is given up. */
+/** What is wrong with the store, or null. A database that hangs is reported before the replica gives up on it. */
 function storeTroubleOf({ storeTrouble, isDiskStalled }: ReplicaStatus): string | null {
   return storeTrouble ?? (isDiskStalled ? 'the database does not answer in time' : null);
 }
 
-/** Who has no vote, or none yet, is called a learner; a leader is one until its removal is through. */
+/**
+ * The role that clients see. A node without a vote is a learner, but a leader stays the leader until its removal is
+ * complete.
+ */
 function roleOf({ role, nodeId, membership }: ReplicaStatus): StatusResult['role'] {
   if (role === 'leader') return role;
   if (!membership.voters.includes(nodeId) && !membership.votersOutgoing.includes(nodeId)) return 'learner';

@@ -1,14 +1,14 @@
 import { ReplicaError, type Clock, type Replica, type Timer } from '@latchkey/replica';
 
 /**
- * What was applied is in the tables after this long, however little it is: for those who look at the node with SQL, and so
- * that a look for damage sees something of recent times. A node without writes saves nothing.
+ * Applied state reaches the tables after this long, however little it is. That serves operators who query the node with
+ * SQL, and lets a scrub cover recent data. A node without writes saves nothing.
  */
 export const CHECKPOINT_INTERVAL_MS = 10_000;
 
 /**
- * A node with more new revisions than this in an interval lets some intervals pass. Half a minute of such writes costs little
- * more to save than ten seconds of them, because most of the versions are gone by then.
+ * A node with more new revisions than this in an interval skips some intervals. Half a minute of such writes costs
+ * little more to save than ten seconds of them, because most of the versions are gone by then.
  */
 export const BUSY_REVISIONS = 10_000;
 export const MAX_INTERVALS_PASSED = 2;
@@ -19,8 +19,9 @@ export type PeriodicCheckpointsOptions = {
   /** The last durable checkpoint, and the revision of the applied state. */
   readonly progress: () => { readonly checkpointIndex: number; readonly revision: number };
   /**
-   * Which of the cluster's nodes this is, from 0 on: they begin one after the other. Nodes that are started together would else
-   * save together, and every write would wait for nodes that are busy with it; so a majority of three never is.
+   * This node's position among the cluster's nodes, from 0, which staggers their checkpoints. Nodes that start together
+   * would otherwise save together, and every write would wait for them. This way, a majority of three is never saving
+   * at once.
    */
   readonly place: { readonly number: number; readonly of: number };
 };
@@ -29,7 +30,7 @@ export type PeriodicCheckpointsOptions = {
 export class PeriodicCheckpoints {
   private timer: Timer | null = null;
   private isStopped = false;
-  /** At the end of the last interval. */
+  /** The progress at the end of the last interval. */
   private seen = { checkpointIndex: 0, revision: 0, isBusy: false };
   private passedCount = 0;
 
@@ -61,14 +62,15 @@ export class PeriodicCheckpoints {
     try {
       await this.options.replica.checkpoint('whenItPays');
     } catch (error) {
-      // The store does not answer, or the node is no member at the moment: the next time may do better.
+      // The store does not respond, or the node is not a member at the moment. The next attempt may succeed.
       if (!(error instanceof ReplicaError)) throw error;
     }
   }
 
   /**
-   * The first busy interval is not let pass: its checkpoint is what puts the nodes at a distance when load begins, also in
-   * those that are due by their size, which all nodes would else reach with the same entry.
+   * Whether to skip this interval's checkpoint. The first busy interval is never skipped: its checkpoint staggers the
+   * nodes when load begins. That also staggers the checkpoints that are due by size, which all nodes would otherwise
+   * reach at the same entry.
    */
   private letPass(): boolean {
     const { checkpointIndex, revision } = this.options.progress();

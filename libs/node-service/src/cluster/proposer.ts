@@ -12,9 +12,11 @@ import type { ClusterVersion } from '../upgrade/cluster-version.js';
 import { batchWeight } from './batch-weight.js';
 
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
-/** The responses of a group are sent in one turn, and this many fit into one share of the scheduler. */
+/**
+ * The most batches in a group. Their responses are sent in one turn, and this many fit into one share of the scheduler.
+ */
 export const MAX_GROUP_BATCHES = 128;
-/** In the unit of `batchWeight`, which also counts what a command may read. */
+/** The weight limit of a group, in the unit of `batchWeight`, which also counts what a command may read. */
 const MAX_GROUP_WEIGHT = 64 * 1024;
 /** The frequent commands. Those that change leases, access or roll-outs are rare, and listeners see each entry of them alone. */
 const SHARING_COMMANDS = new Set<Command['type']>([

@@ -4,23 +4,30 @@ import type { CheckpointOptions, CheckpointPatience } from '@latchkey/replica';
 import type { NodeOptions } from '../node-options.js';
 import type { RandomSource } from '../ports/random.js';
 
-/** After the leader's connection closed a follower waits up to this long before it asks for votes, so that two rarely ask at once. */
+/**
+ * The longest that a follower waits before it asks for votes once the leader's connection has closed, so that two
+ * rarely ask at once.
+ */
 const FAST_ELECTION_RETRY_MS = 30;
 const MAX_IN_FLIGHT_APPENDS = 256;
 const MAX_IN_FLIGHT_BYTES = 8 * 1024 * 1024;
 const MAX_APPEND_BYTES = 512 * 1024;
 const MAX_UNCOMMITTED_BYTES = 64 * 1024 * 1024;
-/** What a peer can miss that was away for a moment, such as for a restart; one that has missed more gets a snapshot. */
+/**
+ * How many entries are kept for a peer that was away briefly, such as for a restart. One that has missed more gets a
+ * snapshot.
+ */
 const MAX_TRAILING_ENTRIES = 10_000;
 /**
- * Also begins a checkpoint: large values must fill neither the memory (the log is in it) nor the time of a restart. Not less,
- * because most versions of keys that are written often are gone by the next checkpoint, and are saved by none
- * (docs/internals/decisions/0022-pace-of-checkpoints.md).
+ * A checkpoint also begins after this many bytes of entries, so that large values neither fill the memory, which holds
+ * the log, nor slow a restart. It is no lower because most versions of keys that are written often are gone by the next
+ * checkpoint, and need never be saved (docs/internals/decisions/0022-pace-of-checkpoints.md).
  */
 const CHECKPOINT_BYTES = 64 * 1024 * 1024;
 /**
- * By default history is compacted 100,000 revisions later, and the versions that go then need not be saved: with puts of 256 B that
- * takes 32 MB of entries. A node that is written to less often saves them.
+ * How long a checkpoint may be delayed. By default history is compacted 100,000 revisions later, and the versions that
+ * go then need not be saved: with puts of 256 B that takes 32 MB of entries. A node that is written to less often saves
+ * them.
  */
 const CHECKPOINT_PATIENCE: CheckpointPatience = {
   passingRows: 10_000,
@@ -29,7 +36,7 @@ const CHECKPOINT_PATIENCE: CheckpointPatience = {
 };
 const DISK_STALL_ELECTION_TIMEOUTS = 5;
 const MAX_SEED = 2 ** 31;
-/** Also for the round trips of a slow disk; above it the outcome is unknown. */
+/** The outcome of a proposal is unknown after this long. It allows for the round trips of a slow disk. */
 const PROPOSAL_TIMEOUT_MS = 10_000;
 
 /** When the applied state is saved, and how its snapshots are checked. */
@@ -42,13 +49,13 @@ export const checkpointOptions = (
   crc32,
 });
 
-/** Among those that it was started with, in an order that all of them know. */
+/** This node's position among the peers that it was started with, in an order that all of them know. */
 export function placeAmongPeers({ nodeId, peers }: NodeOptions): { readonly number: number; readonly of: number } {
   const others = [...peers.keys()].filter((peer) => peer !== nodeId);
   return { number: others.filter((peer) => peer < nodeId).length, of: others.length + 1 };
 }
 
-/** All that the settings name, and where they are. */
+/** All nodes that the settings name, with their peer URLs. */
 export const knownPeers = ({
   peers,
   joiningPeers,
@@ -58,7 +65,7 @@ export const REPLICA_LIMITS = {
   maxQueuedInputs: 65_536,
   maxPendingProposals: 65_536,
   proposalTimeoutMs: PROPOSAL_TIMEOUT_MS,
-  /** As long as an election may take. */
+  /** A read waits as long as an election may take. */
   readTimeoutMs: 5_000,
 } as const;
 

@@ -17,7 +17,7 @@ export class ResultParts {
     return this.pending.size === 0;
   }
 
-  /** Half of a step, because each change may also answer a waiting client. */
+  /** The changes in one part: half of a step, because each change may also send a response to a waiting client. */
   private get partSize(): number {
     return Math.ceil(this.scheduler.workPerStep / 2);
   }

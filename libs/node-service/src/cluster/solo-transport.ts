@@ -1,6 +1,6 @@
 import type { PeerTransport } from '@latchkey/replica';
 
-/** For a cluster of one: nobody to talk to, so no listener either. */
+/** The transport of a single-node cluster. It has no peers, so it opens no listener. */
 export class SoloTransport implements PeerTransport {
   async start(): Promise<void> {}
   send(): void {}

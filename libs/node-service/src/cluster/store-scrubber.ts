@@ -10,12 +10,18 @@ import type { PartLogger } from '../ports/loggers.js';
 
 /** What is read and checked in one go: a few milliseconds of the database and of this process. */
 export const SCRUB_PAGE_BYTES = 128 * 1024;
-/** A page is followed by a pause of so many times what it took: both work on it for at most 2 % of the time. */
+/**
+ * A page is followed by a pause of this many times its duration, so that scrubbing takes at most 2 % of the time of the
+ * database and of this process.
+ */
 export const SCRUB_PAUSE_FACTOR = 49;
-/** A page of so many rows that took so long that its pause would be longer has waited for its turn, not worked. */
+/**
+ * The longest pause, for each `SCRUB_ROWS_PER_PAUSE` rows. A page that would need a longer one spent its time waiting,
+ * not working.
+ */
 export const SCRUB_PAUSE_MAX_MS = 2_000;
 export const SCRUB_ROWS_PER_PAUSE = 50_000;
-/** The database may be away for long: that it cannot be looked at is said no more often. */
+/** A failure to scrub is logged at most this often, because the database may be down for long. */
 const FAILURE_LOG_INTERVAL_MS = 60_000;
 
 export type StoreScrubberOptions = {
@@ -23,13 +29,13 @@ export type StoreScrubberOptions = {
   readonly verifier: StoreVerifier;
   readonly replica: Pick<Replica<unknown>, 'status' | 'storeFoundCorrupt'>;
   readonly logger: PartLogger;
-  /** From the end of one pass to the beginning of the next; 0: there are none. */
+  /** The time from the end of one pass to the start of the next. 0 turns scrubbing off. */
   readonly intervalMs: number;
 };
 
 /**
- * Reads all that is durable, again and again, and looks whether it is what was written: damage that nobody reads would
- * otherwise be found by the next start, when the other copies may be damaged too (FAILURE-MODES 29, 34).
+ * Repeatedly reads all durable data and checks that it is what was written. Damage in data that is never read would
+ * otherwise be found only at the next start, when the other copies may be damaged too (FAILURE-MODES 29, 34).
  */
 export class StoreScrubber {
   private pages = 0;
@@ -42,22 +48,22 @@ export class StoreScrubber {
 
   constructor(private readonly options: StoreScrubberOptions) {}
 
-  /** Since the start. */
+  /** The pages checked since the start. */
   get verifiedPages(): number {
     return this.pages;
   }
 
-  /** Since the start, those that have found nothing. */
+  /** The passes since the start that found no damage. */
   get verifiedPasses(): number {
     return this.passes;
   }
 
-  /** Since the start, passes that have found damage. */
+  /** The passes since the start that found damage. */
   get damagedPasses(): number {
     return this.failures;
   }
 
-  /** Once the store is loaded. */
+  /** Starts scrubbing. Call it once the store is loaded. */
   start(): void {
     if (this.options.intervalMs > 0 && !this.isStopped) void this.run();
   }
@@ -72,7 +78,7 @@ export class StoreScrubber {
     for (;;) {
       await this.pause(this.options.intervalMs);
       if (this.isStopped) return;
-      // Else the store is not in use, or known to be lost.
+      // In any other phase the store is not in use, or is known to be lost.
       if (this.options.replica.status().phase === 'running') await this.pass();
     }
   }
@@ -87,12 +93,12 @@ export class StoreScrubber {
     } catch (error) {
       this.failed(error);
     } finally {
-      // What it holds is of the store; that it cannot be given back says nothing about what was read.
+      // Releases the store's resources. A failure to do so says nothing about the data that was read.
       await pages.return?.().catch(() => undefined);
     }
   }
 
-  /** False at the end. */
+  /** Checks one page and then pauses. Returns false at the end of the pass. */
   private async nextPage(pages: AsyncIterator<VerifiedPage>): Promise<boolean> {
     const { clock } = this.options;
     const startedAtMs = clock.nowMs();
@@ -107,7 +113,7 @@ export class StoreScrubber {
   private failed(error: unknown): void {
     if (this.isStopped) return;
     const { clock, logger, replica } = this.options;
-    // A bug; everything else that goes wrong with a store has a name.
+    // Every expected failure of a store is a LogStoreError, so anything else is a bug.
     if (!(error instanceof LogStoreError)) throw error;
     if (error.code === 'corrupt') {
       this.failures += 1;

@@ -4,7 +4,7 @@ import { eventLoopScheduler, type Scheduler } from '@latchkey/scheduler';
 /** Real time. `nowMs` is monotonic: a step of the wall clock moves no deadline (FAILURE-MODES 42). */
 export class SystemClock implements Clock {
   readonly scheduler: Scheduler = eventLoopScheduler;
-  /** The global is a getter, which costs as much as reading the time. */
+  /** Cached, because the global is a getter that costs as much as reading the time. */
   readonly #performance = performance;
   readonly #timers = new Set<NodeJS.Timeout>();
   #isClosed = false;

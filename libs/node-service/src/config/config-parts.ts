@@ -23,10 +23,13 @@ export type ConfigParts = {
   readonly running: { count: number };
 };
 
-/** Of a command that is computed from the state, while other clients keep changing that state. */
+/** How often a command that is computed from the state is tried while other clients keep changing that state. */
 const MAX_ATTEMPTS = 8;
 
-/** Null if the state that the command was computed from has changed. @throws WireError for any other refusal */
+/**
+ * Proposes a change and returns its outcome, or null if the state that it was computed from has changed.
+ * @throws WireError for any other refusal
+ */
 export async function commit(
   { proposer }: ConfigParts,
   command: Command,

@@ -30,7 +30,7 @@ import { syncFile } from './sync/sync-file.js';
 import { undoChange } from './undo-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
 
-/** Each may hold a whole namespace in memory. */
+/** How many large requests may run at once. Each may hold a whole namespace in memory. */
 const MAX_RUNNING_REQUESTS = 16;
 
 type Work<Name extends OperationName> = (
@@ -44,7 +44,10 @@ const onNamespace = (
   ...permissions: readonly ('read' | 'write' | 'reveal' | 'plan')[]
 ): readonly Need[] => permissions.map((permission) => ({ permission, range: prefixRange(settingKey(namespace)) }));
 
-/** The response shows the values that are replaced. A refusal may come before the command, so the lock is authorized here too. */
+/**
+ * The permissions that a planned change needs. It includes `read`, because the response shows the replaced values. A
+ * refusal may come before the command, so the lock is authorized here too.
+ */
 function plannedChange({
   namespace,
   dryRun,
@@ -138,7 +141,9 @@ export const CONFIG_HANDLERS = {
   },
 } satisfies Handlers<typeof CONFIG_OPERATIONS & typeof SYNC_OPERATIONS>;
 
-/** For work that reads many settings. It runs after a read barrier. */
+/**
+ * Wraps work that reads many settings: limits how many such requests run at once, and runs each after a read barrier.
+ */
 function limited<Name extends OperationName>(work: Work<Name>): RunHandler<Name>['run'] {
   return async ({ config, readBarrier }, request, call) => {
     if (config.running.count >= MAX_RUNNING_REQUESTS)

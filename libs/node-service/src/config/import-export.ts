@@ -35,7 +35,7 @@ import { keepSecrets, keptKeys, type KeptSecrets } from '../secrets/keep-secrets
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
-/** Beyond these a job is not tried among the quick ones. */
+/** A job above these limits counts as large, and is not tried among the quick ones. */
 const MAX_SMALL_FILE_BYTES = 256 * 1024;
 const MAX_SMALL_NAMESPACE_BYTES = 2 * 1024 * 1024;
 const MAX_SMALL_NAMESPACE_KEYS = 20_000;
@@ -147,7 +147,7 @@ export async function parseFile(
   return { request, mayReveal, hidesValues, stored, imported };
 }
 
-/** An empty file is more often a failed export than a wish to delete everything. */
+/** Refuses to prune with an empty file, which is more often a failed export than a wish to delete everything. */
 function refuseEmptyFile(name: string, { settingCount }: ImportedSettings): void {
   if (settingCount === 0)
     throw wireError('INVALID_ARGUMENT', `${name}: the file has no settings; refusing to prune the whole namespace`, {
@@ -173,7 +173,10 @@ const schemasOf = ({ reader }: ConfigParts, namespace: string): readonly PrefixS
     .filter(({ prefix, isCandidate }) => !isCandidate && prefix.startsWith(settingKey(namespace)))
     .map(({ prefix, schema }) => ({ prefix: withinNamespace(prefix), schema }));
 
-/** Its fields would not be matched with the file's keys, and would be stored as plain text if it is a secret. */
+/**
+ * Refuses a prefix that lies inside a setting. That setting's fields would not be matched with the file's keys, and
+ * would be stored as plain text if it is a secret.
+ */
 function refuseSettingAbove({ reader }: ConfigParts, { namespace, prefix = '' }: RequestOf<'configImport'>): void {
   const above = Array.from(prefix.matchAll(/\//g), ({ index }) => prefix.slice(0, index)).find(
     (parent) => reader.get(toKey(settingKey(namespace, parent))) !== null,
@@ -197,7 +200,10 @@ function refuseKeysOutside(
     );
 }
 
-/** The prefix `db` also covers `dbx`. A file that has nothing but the folder was hardly meant to delete that. */
+/**
+ * Refuses to prune the siblings of a folder. The prefix `db` also covers `dbx`, which a file with only keys of `db` is
+ * unlikely to be meant to delete.
+ */
 function refusePrunedSiblings(
   { prefix = '' }: RequestOf<'configImport'>,
   keys: readonly string[],
@@ -274,7 +280,10 @@ function importedValue(
   return isSame ? held : plain;
 }
 
-/** A map that a file gives in place of a secret may become one key per field. Those are secrets too. */
+/**
+ * Whether a key lies below a secret. A map that a file gives in place of a secret may become one key per field, and
+ * those are secrets too.
+ */
 const isBelowSecret = (current: Snapshot, key: string): boolean =>
   Array.from(key.matchAll(/\//g), ({ index }) => current.get(key.slice(0, index))).some(
     (parent) => parent !== undefined && isSecretValue(parent),

@@ -103,7 +103,11 @@ export async function rollBackKey(
   );
 }
 
-/** Reaches further back than a read: a compaction keeps the version that is current then, however old it is. @throws WireError */
+/**
+ * The key's record at a revision. This reaches further back than a read, because a compaction keeps the version that is
+ * current then, however old it is.
+ * @throws WireError
+ */
 function recordAt(reader: StateReader, key: Key, revision: number, mustExist: boolean): PastRecord | null {
   const version = heldVersions(reader, key).findLast((each) => each.revision <= revision);
   if (version !== undefined && revision <= reader.revision) return version.record;
@@ -117,13 +121,16 @@ function recordAt(reader: StateReader, key: Key, revision: number, mustExist: bo
   throw new WireError(errorBodyOfRefusal(found));
 }
 
-/** The history has no version of a value on a lease, but a later version tells when the key was created. */
+/**
+ * Whether the key existed on a lease at that revision. The history has no version of such a value, but a later version
+ * tells when the key was created.
+ */
 function existedOnLease(reader: StateReader, key: Key, revision: number): boolean {
   const later = reader.configHistory.versions(key).find(({ modRevision }) => modRevision > revision) ?? reader.get(key);
   return later !== null && later.value !== null && later.createRevision <= revision;
 }
 
-/** Whether a plain write will not do. */
+/** Whether the rollback needs a `configChange` instead of a plain write. */
 function needsChange(reader: StateReader, key: Key, origin: CommandOrigin): boolean {
   if (reader.clusterVersion < BEHAVIOURS.clusterVersion) return false;
   // A session may repeat the request on a 0.2 node, which accepts only the outcome of a change.
@@ -133,7 +140,10 @@ function needsChange(reader: StateReader, key: Key, origin: CommandOrigin): bool
   return values.some(isSecretValue);
 }
 
-/** A plain write would take an old field for a new value of the secret. */
+/**
+ * Whether a secret lies above or below the key. A plain write would then take an old field for a new value of the
+ * secret.
+ */
 async function overlapsSecret(
   { reader, clock }: ConfigParts,
   { namespace, key }: { readonly namespace: string; readonly key: string },

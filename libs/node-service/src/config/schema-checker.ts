@@ -8,7 +8,7 @@ import { SchemaFindings, type CheckedSetting } from './schema-findings.js';
 
 export { withinNamespace } from './schema-findings.js';
 
-/** What the event loop checks itself. Each limit stands for some milliseconds at worst. */
+/** The limits of what is validated on the event loop instead of in a job. Each allows a few milliseconds at worst. */
 const MAX_LIGHT_SCHEMA_BYTES = 1_024;
 const MAX_LIGHT_PATTERN_SCHEMA_BYTES = 256;
 const MAX_LIGHT_VALUE_BYTES = 16 * 1024;
@@ -18,7 +18,10 @@ const EXPANDING_SYNTAX = /\(\?[^:]|\\[pP]|\{\d/;
 
 const MAX_JOB_VALUES = 1_000;
 const MAX_JOB_BYTES = 128 * 1024;
-/** Of the values that wait for a job. Large writes get only half, so that they cannot crowd out small ones. */
+/**
+ * The size limit of the values that wait for a job. Large writes get only half, so that they cannot crowd out small
+ * ones.
+ */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 const BYTES_PER_WAITING_CHECK = 2_048;
 const BYTES_PER_WAITING_SETTING = 128;
@@ -112,7 +115,7 @@ export class SchemaChecker {
     }
   }
 
-  /** Undefined if it takes a job to tell. */
+  /** Validates a value on the event loop. Returns undefined if that needs a job. */
   private lightProblem(schema: string, value: Uint8Array): SchemaProblem | null | undefined {
     if (value.length > MAX_LIGHT_VALUE_BYTES || !isLight(schema)) return undefined;
     const budget = new WorkBudget(MAX_LIGHT_STEPS, MAX_LIGHT_STEPS);
@@ -151,7 +154,10 @@ export class SchemaChecker {
     }
   }
 
-  /** Of the first settings. Null if one of several exceeded a limit, without saying which. */
+  /**
+   * Validates a batch in a job, and returns the results for its first settings. Null if one of several exceeded a
+   * limit, because the job does not say which.
+   */
   private async problemsOf(
     { prefix, schema }: StoredSchema,
     batch: readonly OpenedSetting[],

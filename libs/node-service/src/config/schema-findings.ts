@@ -14,7 +14,7 @@ type Finding = { readonly setting: CheckedSetting; readonly schema: StoredSchema
 export class SchemaFindings {
   /** Null if no schema applies. */
   verdict: SchemaVerdict | null = null;
-  /** A value was over its budget. The others are not checked then, because each may take as long. */
+  /** Whether a value exceeded its budget. The others are then not checked, because each may take as long. */
   isAbandoned = false;
   private first: Finding[] = [];
   private count = 0;
@@ -58,7 +58,10 @@ const violationOf = ({ setting, schema, problem }: Finding): SchemaViolation => 
   ...(setting.isSecret ? withoutContent(problem) : problem),
 });
 
-/** The path and these two messages quote property names of the value. Other messages quote only the schema. */
+/**
+ * Removes the parts of a problem that quote a secret. The path and these two messages quote property names of the
+ * value, whereas other messages quote only the schema.
+ */
 function withoutContent({ rule, message }: SchemaProblem): SchemaProblem {
   const quotesName = rule === 'additionalProperties' || rule === 'unevaluatedProperties';
   return { path: '', rule, message: quotesName ? 'has a property that is not allowed' : message };

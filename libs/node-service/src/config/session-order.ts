@@ -1,11 +1,14 @@
 import type { Clock } from '@latchkey/replica';
 
-/** Longer than an ordinary validation takes, with the start of a child process. */
+/**
+ * The longest that a write holds back later ones. It exceeds an ordinary validation, including the start of a child
+ * process.
+ */
 const MAX_HOLD_MS = 1_000;
 
 /** Keeps a session's writes in order while one of them is being validated. A slow validation lets the later ones pass. */
 export class SessionOrder {
-  /** For each session, resolves when its last write has had its turn. */
+  /** For each session, a promise that resolves when its last write no longer holds back later ones. */
   private readonly lastTurns = new Map<string, Promise<unknown>>();
 
   constructor(private readonly clock: Pick<Clock, 'setTimer'>) {}
@@ -14,7 +17,7 @@ export class SessionOrder {
     return this.lastTurns.size > 0 && this.lastTurns.has(session);
   }
 
-  /** Calls `propose` once `ready` has resolved and the session's earlier writes have had their turn. */
+  /** Calls `propose` once `ready` has resolved and the session's earlier writes no longer hold it back. */
   async inTurn<Ready, Result>(
     session: string,
     ready: Ready | Promise<Ready>,

@@ -55,7 +55,10 @@ async function checkedSchema({ jobs }: ConfigParts, prefix: string, schema: Uint
   });
 }
 
-/** Pages may be of different revisions, because a value that is written meanwhile is checked against the candidate. */
+/**
+ * Yields the present values in pages. They may be of different revisions, because a value that is written meanwhile is
+ * checked against the pending schema.
+ */
 function* presentValues(reader: StateReader, prefix: string): Generator<readonly KeyRecord[]> {
   for (let range = prefixRange(prefix); ;) {
     const { records } = reader.range({ range, limit: PAGE_RECORDS, revision: null, keysOnly: false });

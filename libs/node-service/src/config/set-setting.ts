@@ -44,7 +44,7 @@ export function isConditionalSetting(request: RequestOf<'configSet'>): boolean {
   return write.op === 'configChange' ? isConditionalChange(write) : isConditionalOperation(write);
 }
 
-/** Null for the outcome of another request. */
+/** Converts an outcome to the request's result. Returns null if it is the outcome of another request. */
 export function settingResult(
   outcome: Outcome,
   request: RequestOf<'configSet'>,

@@ -16,7 +16,7 @@ import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { withinNamespace } from './schema-checker.js';
 
-/** Of the settings that one diff, rollback, import or export reads. */
+/** The limits on the settings that one diff, rollback, import or export reads. */
 const MAX_SNAPSHOT_KEYS = 50_000;
 const MAX_SNAPSHOT_BYTES = 8 * 1024 * 1024;
 
@@ -37,7 +37,7 @@ export async function snapshotAt(
   );
 }
 
-/** In key order. */
+/** The differences between two snapshots, in key order. */
 export function differences(from: Snapshot, to: Snapshot): readonly WireDifference[] {
   const changes: WireDifference[] = [];
   for (const [key, before] of from) {
@@ -72,7 +72,7 @@ function* recordsAt(reader: StateReader, scope: Scope, revision: number): Steps<
   return records;
 }
 
-/** Null if the scope lists none. */
+/** The records of the scope's listed keys, or null if it lists none. */
 function* ofListedKeys(reader: StateReader, scope: Scope, revision: number): Steps<readonly PastRecord[] | null> {
   if (scope.keys === undefined) return null;
   const records: PastRecord[] = [];
@@ -84,7 +84,7 @@ function* ofListedKeys(reader: StateReader, scope: Scope, revision: number): Ste
 
 const rangeOf = ({ namespace, prefix }: Scope): KeyRange => prefixRange(settingKey(namespace, prefix));
 
-/** Null if the revision is compacted. */
+/** Reads the scope from the key space. Returns null if the revision is compacted. */
 function* fromKeySpace(reader: StateReader, scope: Scope, revision: number): Steps<readonly PastRecord[] | null> {
   const query = { range: rangeOf(scope), limit: MAX_SNAPSHOT_KEYS, revision: toRevision(revision), keysOnly: false };
   const found = yield* reader.rangeSteps(query);
@@ -110,7 +110,7 @@ function* fromHistory(reader: StateReader, scope: Scope, revision: number): Step
   return records;
 }
 
-/** Empty if the setting did not exist then. */
+/** The setting's version at a revision, or an empty list if it did not exist then. */
 export function versionAt(reader: StateReader, key: Key, revision: number): readonly PastRecord[] {
   const current = reader.get(key);
   if (current !== null && current.modRevision <= revision) return [current];

@@ -19,9 +19,12 @@ type Version = ReturnType<StateReader['configHistory']['versions']>[number];
 /** How a change affected one setting. */
 type Step = {
   readonly version: Version;
-  /** Null if the setting did not exist; undefined if that version is no longer kept. */
+  /** The previous value. Null if the setting did not exist; undefined if that version is no longer kept. */
   readonly before: Uint8Array | null | undefined;
-  /** Of the last version that only repeats this one; 0 for a deletion. */
+  /**
+   * The revision that the setting must still have: that of the last version that only repeats this one, or 0 for a
+   * deletion.
+   */
   readonly ifRevision: number;
 };
 
@@ -61,7 +64,7 @@ export async function undoChange(parts: ConfigParts, request: Request, call: Run
   }
 }
 
-/** Of the requested revision, or of the last one that changed a value. */
+/** The steps of the requested revision, or of the last one that changed a value. */
 function* stepsOfChange(reader: StateReader, { namespace, key, revision }: Request): Steps<readonly Step[]> {
   const keys: Iterable<Key> =
     key === undefined ? keysWithHistory(reader, settingKey(namespace)) : [toKey(settingKey(namespace, key))];
@@ -91,7 +94,10 @@ function lastStep(versions: readonly Version[], limit: number): Step | null {
   };
 }
 
-/** Secrets are not decrypted for this: the result would confirm a guess to a caller who may not see them. */
+/**
+ * Whether a version only repeats the previous one. Secrets are not decrypted for this, because the result would confirm
+ * a guess to a caller who may not see them.
+ */
 function repeats({ value, comment }: Version, previous: Version | undefined): boolean {
   if (previous === undefined || previous.value === null || value === null) return false;
   const keyId = keyIdOf(value);

@@ -36,14 +36,14 @@ type Validated = {
   readonly checked: readonly Command[];
 };
 
-/** Of a write whose schemas keep changing between validation and apply. */
+/** How often a write is tried while its schemas keep changing between validation and apply. */
 const MAX_ATTEMPTS = 8;
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
 const NO_CHANGE = changeCommandOf({ namespace: '', changes: [] });
 
 /**
- * Proposed as invalid in place of a write that must stay out of the log. The session may know the outcome of an earlier attempt.
- * It names a key of that write, so that it needs no other permission.
+ * A stand-in that is proposed as invalid in place of a write that must stay out of the log, because the session may
+ * know the outcome of an earlier attempt. It names a key of that write, so that it needs no other permission.
  */
 function withheld(command: Command | undefined): ValueCommand {
   const [first] = command === undefined ? [] : settingValuesOf(command);
@@ -146,7 +146,9 @@ export class ValidatingProposer {
     };
   }
 
-  /** The replicated refusal holds only a code. Undefined where there is nothing to add. */
+  /**
+   * Builds a detailed error, because the replicated refusal holds only a code. Undefined where there is nothing to add.
+   */
   private explain(
     refusal: Refusal,
     command: Command | WireError | undefined,

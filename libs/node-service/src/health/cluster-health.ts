@@ -18,7 +18,7 @@ type HealthParts = {
 type ProbeResponse = {
   readonly report: NodeReport<NodeStatusResult>;
   readonly wallTimeMs: number;
-  /** From a leader: gives the lag of members that do not respond. */
+  /** The leader's replication progress, which gives the lag of members that do not respond. */
   readonly progress: readonly { readonly peer: string; readonly matchIndex: number }[];
   readonly stopIntent?: StopIntent | null | undefined;
 };
@@ -29,7 +29,7 @@ export type ProbedMember = Omit<MemberHealth<NodeStatusResult>, 'lagEntries'> &
 
 /** The state of every member, collected on demand over the peer connections. */
 export class ClusterHealth {
-  /** Peers learn it from their probes. */
+  /** Whether this node intends to stop. Peers learn it from their probes. */
   stopIntent: () => StopIntent | null = () => null;
   private readonly probes: PeerProbes<ProbeResponse>;
   private readonly writes: RecentWrites;

@@ -1,7 +1,10 @@
 import type { Clock } from '@latchkey/replica';
 import type { NodeEvents } from '../cluster/node-events.js';
 
-/** Longer than the pause between two attempts, during which a full or read-only store loads and looks healthy. */
+/**
+ * How long a failure is reported. It is longer than the pause between two attempts, during which a full or read-only
+ * store loads and looks healthy.
+ */
 const REPORT_FAILURE_MS = 10_000;
 
 /** Remembers failures of the store that the replica's status shows only for a moment, or not at all. */

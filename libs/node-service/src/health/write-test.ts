@@ -1,6 +1,6 @@
 import { LogStoreError, type Clock, type IdentityStore, type Replica } from '@latchkey/replica';
 
-/** However often the node is asked. */
+/** The least time between two tests, however often the node is asked. */
 const MIN_INTERVAL_MS = 1_000;
 const MAX_DURATION_MS = 5_000;
 

@@ -8,7 +8,7 @@ import { RevisionSizes } from './revision-sizes.js';
 export type HistoryCompactorOptions = {
   readonly clock: Clock;
   readonly reader: Pick<StateReader, 'revision' | 'compactRevision' | 'eventSteps'>;
-  /** Revisions to keep; 0 = all. */
+  /** How many revisions to keep. 0 keeps all. */
   readonly keptRevisions: number;
   /** Size limit of the history. Ignored if `keptRevisions` is 0. */
   readonly maxBytes: number;

@@ -43,7 +43,10 @@ export class HistoryReclaimer {
     while (!this.isStopped && this.parts.machine.reclaim()) yield;
   }
 
-  /** Only a checkpoint deletes rows, and there is at most one per log index: an empty entry allows the next periodic one. */
+  /**
+   * Proposes an empty entry, which allows the next periodic checkpoint. Only a checkpoint deletes rows, and there is at
+   * most one per log index.
+   */
   private async makeCheckpointDue(): Promise<void> {
     const { machine, replica } = this.parts;
     if (!machine.hasObsoleteRows || replica.status().checkpointIndex < machine.lastApplied) return;

@@ -12,10 +12,13 @@ import {
 } from '@latchkey/state-machine';
 import { wireError } from '../wire/wire-error.js';
 
-/** Of values in one call of the store, but at least one value. */
+/** The size limit of the values in one call of the store. A call always reads at least one value. */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
 
-/** Requests whose values are read at the same time. Each may bring megabytes into memory, and a frame may hold a thousand. */
+/**
+ * How many requests may read values at the same time. Each may bring megabytes into memory, and a frame may hold a
+ * thousand.
+ */
 const MAX_READING = 16;
 
 export type PastValuesOptions = {
@@ -36,8 +39,8 @@ export class PastValues {
   constructor(private readonly options: PastValuesOptions) {}
 
   /**
-   * What `use` makes of `records` once their values are at hand: at once when all of them are, so that whoever reads nothing
-   * old waits for nothing.
+   * Calls `use` once the values of `records` are in memory. If all of them already are, the call is synchronous, so a
+   * read of recent data never waits.
    * @throws WireError COMPACTED, UNAVAILABLE
    */
   with<Result>(records: Iterable<PastRecord | null>, use: (valueOf: ValueOf) => Result): Result | Promise<Result> {
@@ -78,7 +81,7 @@ export class PastValues {
       const { compactRevision } = reader;
       throw wireError('COMPACTED', 'the requested revision has been compacted', { compactRevision });
     }
-    // The rows of a later state are there already, while this node still brings itself to it.
+    // The store already has the rows of a later state, which this node is still loading.
     throw wireError('UNAVAILABLE', 'old values cannot be read at the moment');
   }
 
@@ -92,7 +95,7 @@ export class PastValues {
   }
 }
 
-/** Of records that are all in memory. */
+/** The `ValueOf` for records whose values are all in memory. */
 export const valueAtHand: ValueOf = (record) => {
   if (!isCold(record)) return record;
   throw new TypeError(`the value of revision ${record.modRevision} was not read`);

@@ -1,18 +1,19 @@
 import type { Revision } from '@latchkey/state-machine';
 
-/** How exactly an age is known: to so many parts of it. */
+/** Ages are sampled this many times per maximum age. */
 const STEPS_PER_AGE = 32;
 
 /**
- * Which revisions are older than some age, by what this process has seen since it began: on its monotonic clock, so that a
- * clock that is set takes no history away. After a restart history is kept for up to one age longer.
+ * Tracks which revisions are older than a maximum age, from what this process has seen since it started. It uses the
+ * monotonic clock, so setting the wall clock deletes no history. After a restart, history is kept for up to one maximum
+ * age longer.
  */
 export class RevisionAges {
   private readonly samples: { readonly revision: Revision; readonly atMs: number }[] = [];
 
   constructor(private readonly maxAgeMs: number) {}
 
-  /** How often to `note`. */
+  /** How often to call `note`. */
   get stepMs(): number {
     return Math.ceil(this.maxAgeMs / STEPS_PER_AGE);
   }

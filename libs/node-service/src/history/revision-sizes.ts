@@ -1,14 +1,17 @@
 import { pastValueBytes, type PastRevisionEvents, type Revision } from '@latchkey/state-machine';
 
-/** How exactly a size is known: to so many parts of it. */
+/** Sizes are sampled this many times per size limit. */
 const STEPS_PER_SIZE = 10;
-/** What a version costs in memory beside its key and value, a deletion too. One revision may have a thousand of them. */
+/**
+ * What a version costs in memory beside its key and value, even for a deletion. One revision may have a thousand of
+ * them.
+ */
 const VERSION_BYTES = 250;
 
-/** How far back the last so many bytes of history reach. */
+/** Tracks how many revisions back the last `maxBytes` of history reach. */
 export class RevisionSizes {
   private readonly samples: { readonly revision: Revision; readonly byteCount: number }[] = [];
-  /** Written since the beginning. */
+  /** The bytes of history noted so far. */
   private byteCount = 0;
   /** The latest revision that by itself turned more than the limit into history, as deleting a large range does. */
   private oversized: Revision | null = null;
@@ -39,11 +42,11 @@ export class RevisionSizes {
     const stepBytes = this.maxBytes / STEPS_PER_SIZE;
     if (this.byteCount - (this.samples.at(-1)?.byteCount ?? 0) < stepBytes) return;
     this.samples.push({ revision: last.revision, byteCount: this.byteCount });
-    // Whatever becomes of the compactions, no more are needed than reach back once too far.
+    // Whether or not compactions succeed, only one sample beyond the limit is needed.
     while ((this.samples[1]?.byteCount ?? Infinity) <= this.byteCount - this.maxBytes) this.samples.shift();
   }
 
-  /** The latest revision up to which there is too much, a step at least; null when there is not. */
+  /** The revision to compact to, once the history exceeds the limit by at least one step; otherwise null. */
   latestExcess(): Revision | null {
     const [oldest] = this.samples;
     if (oldest === undefined || this.byteCount - oldest.byteCount < this.maxBytes) return this.oversized;

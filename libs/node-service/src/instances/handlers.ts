@@ -29,7 +29,7 @@ export const INSTANCE_HANDLERS = {
   },
 } satisfies Handlers<typeof INSTANCE_OPERATIONS>;
 
-/** As with leases, a caller sees those of its own identity, and an administrator sees all. */
+/** Lists instances. As with leases, a caller sees those of its own identity, and an administrator sees all. */
 function* listInstances(
   reader: StateReader,
   { after = '', limit = MAX_LISTED_INSTANCES }: RequestOf<'instanceList'>,

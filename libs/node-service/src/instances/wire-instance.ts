@@ -6,7 +6,7 @@ import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 const MAX_LISTED_INSTANCE_BYTES = 4 * 1024 * 1024;
 const INSTANCE_OVERHEAD_BYTES = 64;
 
-/** A listing may name one instance in thousands of entries. */
+/** Caches conversions, because a listing may name one instance in thousands of entries. */
 const converted = new WeakMap<StoredInstance, InstanceInfo>();
 
 export function wireInstance(stored: StoredInstance): InstanceInfo {
@@ -27,7 +27,7 @@ export function instanceOf(reader: Pick<StateReader, 'instances'>, leaseId: Leas
   return stored === null ? null : wireInstance(stored);
 }
 
-/** As `instanceOf`, but also for a session that has ended lately, whose instance has no labels. */
+/** Like `instanceOf`, but also for a session that has ended recently, whose instance has no labels. */
 export function lastInstanceOf(reader: Pick<StateReader, 'instances'>, leaseId: LeaseId): InstanceInfo | null {
   const stored = reader.instances.lastKnown(leaseId);
   return stored === null ? null : wireInstance(stored);

@@ -2,7 +2,9 @@
 import type { Precondition, TxnRequest, TxnResult, WireComparison, WireOperation } from '@latchkey/contracts';
 import { wireError, type WireError } from '../wire/wire-error.js';
 
-/** For a precondition that `ifRevision` cannot express. `write` is a put or a deletion of `key`. */
+/**
+ * Builds a transaction for a precondition that `ifRevision` cannot express. `write` is a put or a deletion of `key`.
+ */
 export function conditionalTxn(key: string, write: WireOperation, { type, revisions }: Precondition): TxnRequest {
   const range = { key };
   const read: WireOperation = { op: 'range', range, keysOnly: true };

@@ -7,12 +7,15 @@ import { keyOfText, rangeOfWire } from '../wire/key-text.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { wireRecord } from '../wire/wire-record.js';
 
-/** The answer to a range or a history stops here with `more`, whatever limit was asked for: it has to fit in a frame. */
+/**
+ * The limits of a range or history response, which has to fit in a frame. It stops here with `more`, whatever limit was
+ * requested.
+ */
 const MAX_RANGE_RECORDS = 10_000;
 const MAX_RANGE_BYTES = 3 * 1024 * 1024;
 const RECORD_OVERHEAD_BYTES = 128;
 
-/** A promise if an old value has to be read from the store first. */
+/** Reads a key. Returns a promise if an old value has to be read from the store first. */
 export function readKey({ reader, past }: HandlerParts, request: GetRequest): Result<'get'> {
   const record = recordAt(reader, request.key, request.revision);
   const now = reader.revision;
@@ -42,7 +45,10 @@ export function readHistory(
   return result instanceof Promise ? result.catch(asRetryable) : result;
 }
 
-/** A history request names no revision that could be compacted, so a retry gets the versions that remain. */
+/**
+ * Makes a compaction retryable. A history request names no revision that could be compacted, so a retry gets the
+ * versions that remain.
+ */
 function asRetryable(error: unknown): never {
   const isCompacted = error instanceof WireError && error.body.code === 'COMPACTED';
   throw isCompacted ? wireError('UNAVAILABLE', 'the history was compacted while it was being read') : error;
@@ -78,7 +84,7 @@ function recordAt(reader: StateReader, key: string, atRevision: number | undefin
   return found;
 }
 
-/** At least one, so that whoever pages on always gets further. */
+/** How many records fit in a response. It is at least one, so that a client that pages always makes progress. */
 function countThatFits(records: readonly (PastRecord | null)[]): number {
   let byteCount = 0;
   for (const [index, record] of records.entries()) {

@@ -86,7 +86,10 @@ async function leaseInfo(
   return { revision, id, ttlMs, remainingMs, instance: instanceOf(reader, id), keys };
 }
 
-/** In key order. An administrator, or another token of the identity, may have attached keys that the caller must not see. */
+/**
+ * The lease's keys that the caller may see, in key order. An administrator, or another token of the identity, may have
+ * attached others.
+ */
 function* visibleKeys(
   reader: StateReader,
   id: LeaseId,

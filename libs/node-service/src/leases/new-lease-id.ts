@@ -3,7 +3,7 @@ import { isLeaseId, leaseId, type LeaseId } from '@latchkey/state-machine';
 import type { RandomSource } from '../ports/random.js';
 
 const ID_BYTES = 8;
-/** So that no other use of a key's hash gives the same id. */
+/** A prefix for the hash, so that no other use of a key's hash gives the same id. */
 const KEY_DOMAIN = 'latchkey lease id of an idempotency key\n';
 
 /** 63 random bits and never zero, so that two nodes need not agree on the next one. */
@@ -14,7 +14,10 @@ export function randomLeaseId(random: RandomSource): LeaseId {
   }
 }
 
-/** The same on every node: a grant that is repeated has to be the same command. */
+/**
+ * Derives a lease id from an idempotency key. It is the same on every node, because a repeated grant has to be the same
+ * command.
+ */
 export function leaseIdOfKey(idempotencyKey: string, identity: string | null = null): LeaseId {
   const scopedKey = identity === null ? idempotencyKey : `${identity}\n${idempotencyKey}`;
   const hash = createHash('sha256').update(KEY_DOMAIN).update(scopedKey).digest();

@@ -1,6 +1,9 @@
 import type { Command, LeaseId } from '@latchkey/state-machine';
 
-/** Half of what is left, within these bounds: so each leader that lasts as long brings the end nearer (FAILURE-MODES 40). */
+/**
+ * A lease is checkpointed after half of its remaining time, within these bounds. So each leader that lasts that long
+ * brings the expiry nearer (FAILURE-MODES 40).
+ */
 const MAX_CHECKPOINT_INTERVAL_MS = 60_000;
 /** A lease with less left than twice this is not worth a log entry. */
 const MIN_CHECKPOINT_INTERVAL_MS = 500;
@@ -10,14 +13,20 @@ export type CountedLease = {
   readonly leaseId: LeaseId;
   readonly ttlMs: number;
   deadlineMs: number;
-  /** As `deadlineMs`, but without renewals that the quorum has not confirmed: a later leader counts at least so long. */
+  /**
+   * Like `deadlineMs`, but without renewals that the quorum has not confirmed. A later leader keeps the lease at least
+   * this long.
+   */
   promisedUntilMs: number;
   checkpointAtMs: number;
-  /** A later leader may count from less than the full TTL: a renewal has to go through the log first. */
+  /** Whether a later leader may count from less than the full TTL. If so, a renewal has to go through the log first. */
   isCheckpointed: boolean;
-  /** The latest of its checkpoints and renewals that are on their way through the log: whether a checkpoint is left depends on it alone. */
+  /**
+   * The lease's latest checkpoint or renewal that is in flight through the log. It alone decides whether a checkpoint
+   * remains.
+   */
   underway: Command | null;
-  /** Its expiry has been proposed and its fate is not known yet. */
+  /** Whether its expiry has been proposed and the outcome is not known yet. */
   isEnding: boolean;
 };
 

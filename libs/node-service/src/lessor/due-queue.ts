@@ -8,7 +8,7 @@ export class DueQueue<Value> {
     return this.heap.length;
   }
 
-  /** Infinity when nothing waits. */
+  /** When the earliest item is due, or Infinity if the queue is empty. */
   get earliestDueMs(): number {
     return this.heap[0]?.dueMs ?? Infinity;
   }
@@ -27,7 +27,7 @@ export class DueQueue<Value> {
     this.heap[position] = item;
   }
 
-  /** The earliest one when it is due, else null. */
+  /** Removes and returns the earliest item if it is due, and otherwise returns null. */
   takeDue(nowMs: number): Value | null {
     const first = this.heap[0];
     if (first === undefined || first.dueMs > nowMs) return null;

@@ -7,7 +7,7 @@ export type LeaseClientOptions = {
   readonly clock: Clock;
   /** @throws ReplicaError */
   readonly askLeader: (body: Uint8Array) => Promise<Uint8Array>;
-  /** By what this node has applied. */
+  /** Whether the lease exists in this node's applied state. */
   readonly lives: (leaseId: LeaseId) => boolean;
   /** Resolves when this node has applied all that was committed before. @throws ReplicaError */
   readonly readBarrier: () => Promise<unknown>;
@@ -21,23 +21,33 @@ type Waiting = {
   readonly reject: (error: unknown) => void;
 };
 
-/** What becomes of a lease is waited for this often and this long each time: of one that is ending, or that the leader does not count yet. */
+/**
+ * How often, and at what interval, the leader is asked again about a lease that is ending or that it does not count
+ * yet.
+ */
 const MAX_ATTEMPTS = 50;
 const RETRY_MS = 20;
-/** This many renewals within one window are many: each question then costs more than the wait. */
+/**
+ * Above this many renewals in one window, they are gathered, because each request to the leader then costs more than
+ * the wait.
+ */
 export const BUSY_RENEWALS = 20;
 const BUSY_WINDOW_MS = 100;
 const MAX_KNOWN_LEASES = 200_000;
 
-/** What this node knows of leases from the leader that counts them. Renewals of one turn travel together. */
+/**
+ * What this node knows of leases from the leader that counts them. The renewals of one turn of the event loop share a
+ * request.
+ */
 export class LeaseClient {
   private gathering: Waiting[] = [];
   private sendAtMs = Infinity;
   private sendTimer: Timer | null = null;
   private window = { endMs: 0, count: 0, wasBusy: false };
   /**
-   * Until when a lease lives at least, on this node's clock, from what the leader said and when it was asked. Stays true
-   * whatever happens to the leader, as every leader counts at least what its predecessor promised.
+   * The earliest time at which each lease can expire, on this node's clock, from the leader's response and the time of
+   * the request. It stays true whatever happens to the leader, because every leader counts at least what its
+   * predecessor guaranteed.
    */
   private readonly livesUntilMs = new Map<LeaseId, number>();
 
@@ -48,17 +58,19 @@ export class LeaseClient {
     for (const change of result.leaseChanges) this.follow(change);
   }
 
-  /** A grant that was asked for at `sentAtMs` has been applied: nobody counts its TTL from earlier. */
+  /**
+   * Call when a grant that was requested at `sentAtMs` has been applied. No leader counts its TTL from an earlier time.
+   */
   granted(leaseId: LeaseId, ttlMs: number, sentAtMs: number): void {
     this.learn(leaseId, sentAtMs + ttlMs);
   }
 
-  /** Null when the lease is gone. @throws ReplicaError when no leader could be asked */
+  /** Renews a lease, or resolves to null if it is gone. @throws ReplicaError if no leader was reachable */
   renew(leaseId: LeaseId): Promise<Remaining | null> {
     return this.settled(leaseId, () => this.gather(leaseId));
   }
 
-  /** A lower bound without asking anybody; null when nothing is known. */
+  /** A lower bound on the lease's remaining time, without a request. Null if nothing is known. */
   knownRemainingMs(leaseId: LeaseId): number | null {
     const untilMs = this.livesUntilMs.get(leaseId);
     if (untilMs === undefined) return null;
@@ -66,7 +78,7 @@ export class LeaseClient {
     return remainingMs > 0 ? Math.floor(remainingMs) : null;
   }
 
-  /** Null when the leader does not count it. @throws ReplicaError */
+  /** Asks the leader for the lease's remaining time. Null if the lease is gone. @throws ReplicaError */
   askRemaining(leaseId: LeaseId): Promise<Remaining | null> {
     return this.settled(leaseId, async () => {
       const sentAtMs = this.options.clock.nowMs();
@@ -76,7 +88,10 @@ export class LeaseClient {
     });
   }
 
-  /** A busy leader applies a grant later than this node, which has told its client of it: it is asked again until the two agree. */
+  /**
+   * Asks the leader until it and this node agree on whether the lease exists. A busy leader may apply a grant after
+   * this node has reported it to its client.
+   */
   private async settled(leaseId: LeaseId, ask: () => Promise<RenewAnswer>): Promise<Remaining | null> {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await ask();
@@ -89,7 +104,10 @@ export class LeaseClient {
     }
   }
 
-  /** It may have been granted by way of a node that is ahead of this one, too. */
+  /**
+   * Whether the lease exists. A "no" is checked after a read barrier, because the lease may have been granted via a
+   * node that is ahead of this one.
+   */
   private async lives(leaseId: LeaseId): Promise<boolean> {
     const { lives, readBarrier } = this.options;
     if (lives(leaseId)) return true;
@@ -111,7 +129,7 @@ export class LeaseClient {
     });
   }
 
-  /** Returns whether this window or the one just before it has had many. */
+  /** Counts a renewal, and returns whether this window or the previous one is busy. */
   private countRenewal(): boolean {
     const nowMs = this.options.clock.nowMs();
     const { endMs, count } = this.window;
@@ -145,7 +163,10 @@ export class LeaseClient {
     }
   }
 
-  /** The leader spoke some time between the question and now: counted from the question, it is never too much. */
+  /**
+   * Records the leader's response. It was made between the request and now, so counting from the request never
+   * overestimates.
+   */
   private promised(leaseId: LeaseId, { ttlMs, remainingMs }: Remaining, sentAtMs: number): Remaining {
     const untilMs = sentAtMs + remainingMs;
     this.learn(leaseId, untilMs);
@@ -153,7 +174,7 @@ export class LeaseClient {
   }
 
   private learn(leaseId: LeaseId, untilMs: number): void {
-    // Answers that came after the end of their lease gather here, if ever so slowly.
+    // Responses that arrive after their lease has ended slowly accumulate here.
     if (this.livesUntilMs.size >= MAX_KNOWN_LEASES) this.livesUntilMs.clear();
     this.livesUntilMs.set(leaseId, Math.max(untilMs, this.livesUntilMs.get(leaseId) ?? 0));
   }

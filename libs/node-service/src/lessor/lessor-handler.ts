@@ -1,7 +1,7 @@
 import { isLeaseId, type LeaseId } from '@latchkey/state-machine';
 import type { Lessor, RenewAnswer } from './lessor.js';
 
-/** Lease ids in one question to the leader. */
+/** The most lease ids in one request to the leader. */
 export const MAX_LEASES_PER_QUESTION = 1_024;
 
 export type LessorQuestion = { readonly type: 'renew' | 'remaining'; readonly leaseIds: readonly LeaseId[] };
@@ -11,11 +11,17 @@ const decoder = new TextDecoder();
 
 export const encodeQuestion = (question: LessorQuestion): Uint8Array => encoder.encode(JSON.stringify(question));
 
-/** Answers in the order of the question's ids. They come from the leader, a member of the cluster. */
+/**
+ * Decodes the responses, which are in the order of the request's ids. They are not validated, because they come from
+ * the leader, a member of the cluster.
+ */
 export const decodeAnswers = (body: Uint8Array): readonly RenewAnswer[] =>
   JSON.parse(decoder.decode(body)) as RenewAnswer[];
 
-/** Serves the questions that other nodes send to the leader. @throws ReplicaError, or Error for a question that is none */
+/**
+ * Handles a lease request that a node sends to the leader.
+ * @throws ReplicaError, or Error if the request is malformed
+ */
 export async function answerQuestion(lessor: Lessor, body: Uint8Array): Promise<Uint8Array> {
   const { type, leaseIds } = decodeQuestion(body);
   const answers =

@@ -22,22 +22,25 @@ export type LessorOptions = {
 };
 
 export type Remaining = { readonly ttlMs: number; readonly remainingMs: number };
-/** `gone`: ended or never granted. `ending`: its expiry, or an entry that its renewal needs, is on its way and decides; ask again. */
+/**
+ * The result of a renewal. `gone`: the lease has ended or was never granted. `ending`: its expiry, or an entry that its
+ * renewal needs, is in flight and will decide, so ask again.
+ */
 export type RenewAnswer = Remaining | 'gone' | 'ending';
 
-/** Leases that end, or are checkpointed, by one log entry. */
+/** The most leases that one log entry expires or checkpoints. */
 const MAX_LEASES_PER_BATCH = 512;
 /** A failed attempt to end leases is repeated after this. */
 const RETRY_DELAY_MS = 50;
-/** Renewals that need no entry wait no longer for those that came with them and do: a few commits. */
+/** How long renewals that need no log entry wait for those in the same batch that do: a few commits. */
 const ENTRY_PATIENCE_MS = 20;
 
-/** One leadership. */
+/** The lessor's state during one term of leadership. */
 type Run = {
   readonly term: number;
   readonly leases: Map<LeaseId, CountedLease>;
   readonly due: DueQueue<CountedLease>;
-  /** Past their deadline, waiting for the next round; not in `due`. */
+  /** The leases that are past their deadline and wait for the next round. They are not in `due`. */
   overdue: CountedLease[];
   isExpiring: boolean;
   /** Leases that have ended since the start; null once all that were there then are counted. */
@@ -45,11 +48,12 @@ type Run = {
 };
 
 /**
- * Counts leases out, on the leader only. Nothing here ends a lease: it proposes the entry that does (FAILURE-MODES 39).
+ * Counts down the leases' TTLs, on the leader only. Nothing here ends a lease: it proposes the entry that does
+ * (FAILURE-MODES 39).
  *
- * Never early: a new leader counts a full TTL (or what a checkpoint left) from its start, because renewals that the old
- * leader acknowledged must survive; a renewal is acknowledged only by a leader that confirmed its quorum after the
- * renewal arrived, and an expiry is proposed only after such a confirmation. Source: FAILURE-MODES 37–42.
+ * No lease expires early: a new leader counts a full TTL (or what a checkpoint left) from its start, because renewals
+ * that the old leader acknowledged must survive; a renewal is acknowledged only by a leader that confirmed its quorum
+ * after the renewal arrived, and an expiry is proposed only after such a confirmation. Source: FAILURE-MODES 37–42.
  */
 export class Lessor {
   private run: Run | null = null;
@@ -93,7 +97,7 @@ export class Lessor {
 
   /**
    * Gives each lease a full TTL from now.
-   * @throws ReplicaError when this node cannot say that it leads: nothing was promised
+   * @throws ReplicaError if this node cannot confirm that it leads, in which case no renewal is acknowledged
    */
   async renew(leaseIds: readonly LeaseId[]): Promise<readonly RenewAnswer[]> {
     const run = this.running();
@@ -102,7 +106,8 @@ export class Lessor {
     for (const leaseId of leaseIds) {
       const lease = run.leases.get(leaseId);
       if (lease === undefined || lease.isEnding) continue;
-      // Moved at once, so that no expiry begins while the quorum is asked; without its consent nobody hears of it.
+      // Moved at once, so that no expiry begins while the quorum is asked. No client is told unless the quorum
+      // confirms.
       lease.deadlineMs = Math.max(lease.deadlineMs, arrivedAtMs + lease.ttlMs);
       lease.checkpointAtMs = checkpointTimeMs(arrivedAtMs, lease.ttlMs);
       if (lease.isCheckpointed && lease.underway?.type !== 'leaseRenew')
@@ -116,7 +121,10 @@ export class Lessor {
     return leaseIds.map((leaseId) => this.renewed(run, leaseId, arrivedAtMs));
   }
 
-  /** What is left of each, as a lower bound that stays true even if another node leads by now; null when not counted. */
+  /**
+   * The remaining time of each lease, as a lower bound that stays true even if another node leads by now. Null for a
+   * lease that is not counted.
+   */
   remaining(leaseIds: readonly LeaseId[]): readonly (Remaining | null)[] {
     const run = this.running();
     const nowMs = this.options.clock.nowMs();
@@ -132,7 +140,10 @@ export class Lessor {
     return lease !== undefined && lease.deadlineMs > atMs + lease.ttlMs;
   }
 
-  /** A lease that is counted some turns later ends later, never earlier. Its renewals are asked again until then. */
+  /**
+   * Starts counting the existing leases, in steps. A lease that is reached some turns later ends later, never earlier,
+   * and its renewals are retried until then.
+   */
   private *countExisting(run: Run): Steps {
     for (const { leaseId, ttlMs, remainingTtlMs } of this.options.reader.leases()) {
       if (this.run !== run) return;
@@ -158,7 +169,7 @@ export class Lessor {
     const lease = run.leases.get(leaseId);
     if (lease === undefined) return 'gone';
     const untilMs = arrivedAtMs + lease.ttlMs;
-    // The last: its expiry was on its way when the renewal came, and has failed since.
+    // The last condition means that its expiry was in flight when the renewal arrived, and has failed since.
     if (lease.isEnding || lease.isCheckpointed || lease.deadlineMs < untilMs) return 'ending';
     lease.promisedUntilMs = Math.max(lease.promisedUntilMs, untilMs);
     return promised(lease, this.options.clock.nowMs());
@@ -178,7 +189,7 @@ export class Lessor {
         if (lease !== undefined) lease.isCheckpointed = true;
         return;
       case 'renewed':
-        // Another checkpoint may be on its way behind it: see `propose`.
+        // Another checkpoint may be in flight behind it: see `propose`.
         return;
     }
   }
@@ -242,7 +253,10 @@ export class Lessor {
     this.arm();
   }
 
-  /** One that is lost costs little: a later end after another change of leader, or another question from who renews. */
+  /**
+   * Proposes checkpoints and renewals. Losing one costs little: a later expiry after another change of leader, or a
+   * retry of the renewal.
+   */
   private async propose(proposed: readonly Proposed[]): Promise<void> {
     let failure: unknown = null;
     try {
@@ -254,7 +268,7 @@ export class Lessor {
     for (const { lease, command, wasCheckpointed } of proposed) {
       if (lease.underway !== command) continue;
       lease.underway = null;
-      // A checkpoint of unknown fate may still come, so that renewals go on through the log.
+      // A checkpoint with an unknown outcome may still commit, so renewals must keep going through the log.
       if (failure === null) lease.isCheckpointed = command.type === 'leaseCheckpoint';
       else lease.isCheckpointed = wasCheckpointed || isUnknown(failure);
     }
@@ -270,13 +284,13 @@ export class Lessor {
     });
   }
 
-  /** One round at a time; who falls due meanwhile is in the next. */
+  /** Expires the overdue leases, one round at a time. A lease that falls due meanwhile is in the next round. */
   private async expire(run: Run): Promise<void> {
     if (run.isExpiring || run.overdue.length === 0) return;
     run.isExpiring = true;
     try {
       while (this.run === run && run.overdue.length > 0) {
-        // After a pause of this process the confirmation also gives renewals that wait in a socket their turn.
+        // After a pause of this process, the confirmation also lets renewals that wait in a socket be read first.
         await this.options.confirmLeadership();
         if (this.run === run) await this.expireBatch(run, run.overdue.splice(0, MAX_LEASES_PER_BATCH));
       }
@@ -304,7 +318,8 @@ export class Lessor {
     try {
       await this.options.propose(ending.map(({ leaseId }) => ({ type: 'leaseExpire', leaseId, lessorTerm: run.term })));
     } catch (error) {
-      // Unknown: the entry may still end the lease in this term, so no renewal may be acknowledged before that is settled.
+      // If the outcome is unknown, the entry may still end the lease in this term, so no renewal may be acknowledged
+      // before that is settled.
       for (const lease of ending) lease.isEnding = isUnknown(error);
       run.overdue.push(...ending);
       throw error;

@@ -2,7 +2,10 @@ import { ReplicaError } from '@latchkey/replica';
 import type { LeaseId } from '@latchkey/state-machine';
 import type { LeaseClient } from './lease-client.js';
 
-/** At least so long does the lease live; 0 when nobody could be asked. Asks the leader only if nothing is known here. */
+/**
+ * A lower bound on the lease's remaining time, or 0 if no leader is reachable. Asks the leader only if nothing is known
+ * here.
+ */
 export function remainingMsOf(leases: LeaseClient, leaseId: LeaseId): number | Promise<number> {
   return leases.knownRemainingMs(leaseId) ?? ask(leases, leaseId);
 }

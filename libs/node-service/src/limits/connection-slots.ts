@@ -27,7 +27,7 @@ type Entry = { readonly disconnect: () => void; principal: Principal; account: A
 type Account = {
   readonly identity: string;
   readonly counted: Set<Entry>;
-  /** Least recently used first. */
+  /** The connections beyond the identity's limit, least recently used first. */
   readonly reserve: Set<Entry>;
   readonly refusal: ErrorBody;
 };

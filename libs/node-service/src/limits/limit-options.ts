@@ -5,11 +5,11 @@ export type IdentityLimitOptions = {
   readonly connections: number;
   readonly leases: number;
   readonly watches: number;
-  /** Of live objects. A large one counts as several. */
+  /** How many reports of live objects. A large one counts as several. */
   readonly reports?: number;
-  /** Per second, with bursts of as many. */
+  /** Requests per second, with bursts of the same size. */
   readonly requestRate: number;
-  /** Of all callers together. */
+  /** The limit for all unauthenticated callers together. */
   readonly unauthenticatedConnections: number;
 };
 

@@ -2,7 +2,7 @@ import type { ErrorBody, OperationName } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { limitReached } from './limit-options.js';
 
-/** Long enough that a client retries in batches. */
+/** The shortest delay that a refusal asks for. It is long enough that a client retries in batches. */
 const MIN_RETRY_AFTER_MS = 100;
 const SECOND_MS = 1_000;
 const PRUNE_INTERVAL_MS = 60_000;
@@ -38,7 +38,7 @@ export class RequestRates {
     return this.check(identity, 1);
   }
 
-  /** As `take`, but counts nothing. */
+  /** Like `take`, but counts nothing. */
   peek(identity: string): ErrorBody | null {
     return this.check(identity, 0);
   }

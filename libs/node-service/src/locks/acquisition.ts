@@ -24,7 +24,7 @@ import { entryIdOfAcquire } from './lock-command.js';
 import type { Guard } from '../auth/principal.js';
 
 export type AcquireReply = Guard & {
-  /** On behalf of the caller. @throws ReplicaError */
+  /** Proposes on behalf of the caller. @throws ReplicaError */
   readonly propose: AcquisitionParts['propose'];
   readonly granted: (result: ResultOf<'acquire'>) => void;
   readonly failed: (error: ErrorBody) => void;
@@ -41,10 +41,10 @@ export type AcquisitionParts = {
   readonly remainingMs: (leaseId: LeaseId) => number | Promise<number>;
 };
 
-/** Whoever waits for less is queued at once: its time counts from there. */
+/** A request with a shorter wait is queued at once, because its wait counts from then. */
 const MIN_PATIENT_WAIT_MS = 100;
 
-/** In a deadlock's cycle, for a lock that the caller may not read. */
+/** Stands in a deadlock's cycle for a lock that the caller may not read. */
 const HIDDEN_LOCK = '(hidden)';
 const MAY_BE_GRANTED = 'the queue entry may still exist and be granted the lock; release it or acquire again';
 
@@ -88,7 +88,10 @@ export class Acquisition implements Waiter {
     return this.phase === 'answered';
   }
 
-  /** As far as this node knows others are in front, and the client has time: nothing is answered before one of those has left. */
+  /**
+   * Whether the request will have to wait: as far as this node knows, others are ahead of it and the client has time.
+   * It gets no response before one of them has left.
+   */
   get mustQueue(): boolean {
     const { space, name, leaseId: lease } = this.entryId;
     const { reader } = this.parts;
@@ -134,7 +137,7 @@ export class Acquisition implements Waiter {
   }
 
   /**
-   * As `entered`, for a command with an idempotency key, whose outcome may be that of an earlier attempt. If that
+   * Like `entered`, for a command with an idempotency key, whose outcome may be that of an earlier attempt. If that
    * attempt was refused, or its queue entry was removed when its client left, it had no lasting effect, and the command
    * is sent again without the key. A lock that was granted, at once or after a wait, is not requested again: it has
    * been released since.
@@ -152,7 +155,7 @@ export class Acquisition implements Waiter {
     void andThen(check, (wasGranted) => proceed(wasGranted === false));
   }
 
-  /** Its command was not carried out, or nobody knows. */
+  /** Fails the request. Its command was not executed, or the outcome is unknown. */
   fail(error: ErrorBody): void {
     if (this.isAnswered) return;
     const mayHaveEntered = this.phase === 'entering' && error.code === 'OUTCOME_UNKNOWN';
@@ -178,7 +181,10 @@ export class Acquisition implements Waiter {
     if (denial !== null) void this.leave(denial);
   }
 
-  /** The client does not want it any more, or cannot wait here: answered with the reason, or the grant if that came first. */
+  /**
+   * Cancels the wait, because the client no longer wants the lock or cannot wait on this node. The response is the
+   * reason, or the grant if that came first.
+   */
   cancel(reason: CancelReason = 'CANCELLED'): void {
     if (this.phase === 'entering') this.cancelledAs ??= reason;
     else if (this.phase === 'waiting') void this.leave(reason);
@@ -220,7 +226,7 @@ export class Acquisition implements Waiter {
       return this.fail(errorBody(reason, STAY_MESSAGES[reason], this.detailsOf(reason)));
     const gaveUp =
       typeof reason === 'string' ? errorBody(reason, LEAVE_MESSAGES[reason], this.detailsOf(reason)) : reason;
-    // The client has repeated itself, and waits there with its other request.
+    // The client has retried, and its other request still waits on this queue entry.
     if (this.parts.waiters.countAt(this.entryId) > 1) return this.fail(gaveUp);
     this.phase = 'leaving';
     const outcome = await leaveQueue(this.parts, this.entryId, () =>

@@ -18,13 +18,13 @@ const MAX_ATTEMPTS = 300;
 
 /**
  * Removes a queue entry, unless it was granted first. A forgotten entry would eventually be granted the lock, and keep
- * it for as long as its lease is renewed. So a failed attempt is repeated until one is answered, the lease ends, a
+ * it for as long as its lease is renewed. So a failed attempt is repeated until one has an outcome, the lease ends, a
  * request waits on the entry again, or the lease has a newer entry, which it may be waiting on at another node.
  *
  * If the lock was granted before an attempt got through, the lease keeps it until the client releases it. Another node
  * may have reported the grant to another request of the same lease, and this node cannot know.
  * @param onFailed called after each attempt that failed
- * @returns null if no attempt was answered
+ * @returns null if no attempt had an outcome
  */
 export async function leaveQueue(
   { clock, reader, waiters, propose }: LeavingParts,

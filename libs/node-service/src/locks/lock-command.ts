@@ -8,7 +8,10 @@ import {
 } from '@latchkey/state-machine';
 import { bytesOfText } from '../wire/key-text.js';
 
-/** Three bytes of UTF-8 for each character of the longest owner, and what stands around it. */
+/**
+ * The size limit of a lock's value: three bytes of UTF-8 for each character of the longest owner, plus the surrounding
+ * JSON.
+ */
 export const MAX_LOCK_VALUE_BYTES: number = 3 * MAX_OWNER_CHARACTERS + 64;
 
 const lockValue = (mode: string, owner?: unknown, traceparent?: string): Uint8Array =>
@@ -21,13 +24,16 @@ const WITHOUT_OWNER = {
   semaphore: lockValue('semaphore'),
 };
 
-/** For several locks, the entry in the first one's queue: all are granted and removed together. */
+/**
+ * The queue entry of an acquire. For several locks it is the one in the first lock's queue, because all are granted and
+ * removed together.
+ */
 export function entryIdOfAcquire(request: AcquireRequest): QueueEntryId {
   const caller = hasLockKind(request) ? (request.caller ?? DEFAULT_CALLER) : undefined;
   return { space: request.space, name: bytesOfText(request.name), leaseId: leaseId(request.lease), caller };
 }
 
-/** Plain locks and elections use the command that every cluster version knows. */
+/** The command that joins a queue. Plain locks and elections use the one that every cluster version knows. */
 export function enterCommand(request: AcquireRequest): Command {
   if (hasLockKind(request)) return lockEnter(request);
   const { space, name, lease, waitMs } = request;

@@ -25,21 +25,21 @@ import { MAX_LOCK_VALUE_BYTES } from './lock-command.js';
 import type { QueueTimes } from './queue-times.js';
 import { blockersBehind } from './trace-context.js';
 
-/** Locks in one answer to a listing. */
+/** The most locks in one listing. */
 const MAX_LISTED_LOCKS = 10_000;
-/** Of what holders and waiters say of themselves, in one answer. Further waiters, and further locks, are left out. */
+/** The size limit of the holders' and waiters' owners in one response. Further waiters and locks are left out. */
 const MAX_LISTED_BYTES = 3 * 1024 * 1024;
 const ENTRY_OVERHEAD_BYTES = 128;
-/** One more than can fit. */
+/** One more entry than can fit in a response. */
 const MAX_LISTED_ENTRIES = MAX_LISTED_BYTES / ENTRY_OVERHEAD_BYTES + 1;
 const EXCLUSIVE_LIMIT = 1;
 
 type Entry = Pick<QueueEntryInfo, 'leaseId' | 'record'>;
 
-/** What is left of an answer. */
+/** The space that is left in a response. */
 type Room = { bytes: number; readonly instanceField: InstanceField };
 
-/** Locks and elections as people look at them, from this node's applied state. */
+/** Describes locks and elections for inspection, from this node's applied state. */
 export class LockView {
   constructor(
     private readonly reader: StateReader,
@@ -187,7 +187,7 @@ function* withOwners(space: WireQueueSpace, lock: WireLock): Steps<WireLock> {
   return { ...lock, holders: yield* parsedOwners(lock.holders), queue: yield* parsedOwners(lock.queue) };
 }
 
-/** Apart from the reading, because 3 MiB of dense owners take longer than a turn to parse. */
+/** Parses the owners in separate steps, because 3 MiB of dense JSON takes longer than one turn of the event loop. */
 function* parsedOwners<Owned extends { readonly owner: unknown }>(entries: readonly Owned[]): Steps<Owned[]> {
   const parsed: Owned[] = [];
   for (const entry of entries) {
@@ -210,8 +210,8 @@ function kindOf(
 }
 
 /**
- * An empty value is how other etcd clients hold a lock; what is not JSON is theirs as well. So is an owner that no acquire may
- * have: answers have no room for it.
+ * The owner in a lock's value, or null. Other etcd clients hold locks with values that are empty or not JSON. An owner
+ * that no acquire may have is ignored too, because responses have no room for it.
  */
 function ownerOf(value: Uint8Array): unknown {
   if (value.byteLength === 0 || value.byteLength > MAX_LOCK_VALUE_BYTES) return null;

@@ -12,8 +12,9 @@ import { isQueueKey, entryKey, normalizeQueueKey } from './queue-entry-key.js';
 type Since = { readonly createRevision: number; readonly atMs: number };
 
 /**
- * Since when leases hold, or else wait, by the clock of the leader that proposed it; for display. Mostly that is when the key was written. Kept are
- * only the others: those that waited before they held, and those that have been given a new value since.
+ * Tracks since when each queue entry has held or waited, by the proposing leader's clock, for display. That is usually
+ * when its key was written, so only the exceptions are kept: entries that waited before they held, and those that have
+ * been given a new value since.
  */
 export class QueueTimes {
   private readonly times = new Map<string, Since>();
@@ -22,7 +23,7 @@ export class QueueTimes {
   applied({ revisions, grants }: ApplyResult, proposedAtMs: number): void {
     const [first] = revisions;
     if (first === undefined) return;
-    // Before the events: whoever has held and left within this entry is to be forgotten.
+    // Grants come before events, so that a holder that was granted and left within this log entry is forgotten.
     for (const grant of grants) {
       // The state has the grant times of these.
       if (grant.caller !== undefined) continue;
@@ -37,7 +38,7 @@ export class QueueTimes {
     }
   }
 
-  /** The state has jumped: forgets the queue entries that are gone. Of those that are new nothing is known here. */
+  /** Call when the state was replaced. Forgets the queue entries that are gone; nothing is known of the new ones. */
   *replaced(reader: Pick<StateReader, 'queueEntry'>): Steps {
     for (const [key, { createRevision }] of this.times) {
       const space = key.startsWith('locks/') ? 'locks' : 'elections';
@@ -49,7 +50,7 @@ export class QueueTimes {
     }
   }
 
-  /** Of the queue entry whose key is `record`. */
+  /** Since when the queue entry whose key is `record` has held or waited. */
   sinceMs(
     entryId: { readonly space: QueueSpace; readonly name: string; readonly leaseId: LeaseId },
     record: KeyRecord,

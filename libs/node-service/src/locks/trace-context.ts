@@ -3,7 +3,10 @@ import type { Clock } from '@latchkey/replica';
 import { valueOfHold, type LeaseId, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
 import { lastInstanceOf } from '../instances/wire-instance.js';
 
-/** `lockValue` writes it last, so it is found without parsing the owner. An owner's own text cannot end a value like this. */
+/**
+ * Matches the trace context, which `lockValue` writes last so that it is found without parsing the owner. An owner's
+ * own text cannot end a value like this.
+ */
 const TRACEPARENT_AT_END = /,"traceparent":"(00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2})"}$/;
 const END_BYTES = 73;
 

@@ -49,7 +49,7 @@ export class Waiters {
     }
   }
 
-  /** For a change that may concern any waiter: a snapshot, or changed permissions. */
+  /** Rechecks every waiter, after a change that may concern any of them: a snapshot, or changed permissions. */
   *recheckAll(): Steps {
     yield* eachInSteps([...this.byEntry.keys()], (key) => this.tell(key));
   }

@@ -2,7 +2,10 @@
 export interface SecretCipher {
   /** The first is the active key. `encrypt` and `fingerprint` need one. */
   readonly keyIds: readonly string[];
-  /** With the active key. The result decrypts only with the same `context`. With `requestId`, equal arguments give an equal result. */
+  /**
+   * Encrypts with the active key. The result decrypts only with the same `context`. With `requestId`, equal arguments
+   * give an equal result.
+   */
   encrypt(plain: Uint8Array, context: Uint8Array, requestId?: string): Buffer;
   /** Null unless `encrypted` is unaltered, and was made with this key and context. */
   decrypt(keyId: string, encrypted: Uint8Array, context: Uint8Array): Buffer | null;

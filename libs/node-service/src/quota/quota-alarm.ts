@@ -17,7 +17,7 @@ export function quotaExceeded({ dataBytes, quotaBytes }: Usage): ErrorBody {
   return errorBody('QUOTA_EXCEEDED', message, { dataBytes, quotaBytes });
 }
 
-/** Data that hovers around a threshold is not logged more often. */
+/** The least time between two log lines for one state, in case the data hovers around a threshold. */
 const REPEAT_MS = 10_000;
 
 /** Logs when the data crosses 80 % or 100 % of the quota, in either direction. */

@@ -15,7 +15,7 @@ const RECORD_OVERHEAD_BYTES = 128;
 const PART_BYTES = 8;
 const SAMPLED_KEYS = 10_000;
 
-/** What an answer takes in its frame, roughly; 0 for one that is small whatever was asked. */
+/** The approximate size of a response in its frame; 0 for a kind that is always small. */
 export function answerBytes(result: ClientResult): number {
   if (hasOnlyNumbers(result)) return 0;
   if ('record' in result) return recordBytes(result.record);
@@ -55,7 +55,7 @@ function hasOnlyNumbers(result: Readonly<Record<string, unknown>>): boolean {
   return true;
 }
 
-/** The same of a refusal: who holds an election is told with what it proclaims. */
+/** The size of an error response. For an election, it includes the leader's value. */
 export function refusalBytes({ code, details }: ErrorBody): number {
   if (code !== 'LOCK_HELD' && code !== 'LOCK_WAIT_TIMEOUT') return 0;
   const { holder } = details;
@@ -73,7 +73,10 @@ const entryBytes = ({ owner, instance }: WireQueueEntry): number =>
 const listedBytes = (listed: InstanceInfo | ReaderStatus): number =>
   instanceBytes(listed) + ('path' in listed ? ownerBytes([listed.path, listed.namespaces, listed.reason]) : 0);
 
-/** From a sample, because a look at each of a million keys takes longer than a turn. */
+/**
+ * Estimates the keys' size from a sample, because measuring a million keys takes longer than one turn of the event
+ * loop.
+ */
 function keysBytes(keys: readonly string[]): number {
   const stride = Math.ceil(keys.length / SAMPLED_KEYS);
   let byteCount = 0;
@@ -81,7 +84,7 @@ function keysBytes(keys: readonly string[]): number {
   return byteCount;
 }
 
-/** Of a lock it is parsed JSON, whose small parts take more in memory than in a frame. */
+/** The size of an owner. A lock's owner is parsed JSON, whose small parts take more space in memory than in a frame. */
 function ownerBytes(owner: unknown): number {
   if (owner instanceof Uint8Array) return owner.byteLength;
   if (typeof owner === 'string') return owner.length;

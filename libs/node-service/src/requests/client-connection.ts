@@ -59,21 +59,30 @@ export type ConnectionParts = {
   readonly scheduler: Scheduler;
 };
 
-/** Beside the other requests: who waits for locks, maybe for hours, must be able to release one and to give up the wait for another. */
+/**
+ * Waiting acquires have their own limit. A client may wait for hours, and must still be able to release a lock or
+ * cancel a wait.
+ */
 const MAX_WAITING_ACQUIRES = MAX_PENDING_REQUESTS_PER_CONNECTION;
-/** Answers do not wait for the end of the turn when they have become so much: one frame of all would take any memory. */
+/**
+ * Gathered responses are sent at this size without waiting for the end of the turn, because one frame with all of them
+ * could take any amount of memory.
+ */
 const MAX_GATHERED_ANSWER_BYTES = 4 * 1024 * 1024;
-/** No client could be given more in one answer. */
+/** The size limit of one response. No client could receive more. */
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024;
 const MAX_KEYS_AT_ONCE = 10_000;
 const NO_RESULT = {};
 
-/** What one client has asked for over one connection. What becomes known in one turn leaves in one frame. */
+/**
+ * Serves the requests of one client connection. The responses that become ready in one turn of the event loop share a
+ * frame.
+ */
 export class ClientConnection implements AnswerSink, WatchSink {
   readonly unread: UnreadOutput = new UnreadOutput(
     () => this.gatheredAnswerBytes + this.encodingBytes + this.link.unsentBytes,
   );
-  /** Acquires that are not answered; null until the executor has taken them. */
+  /** The pending acquires by request id. A value is null until the executor has taken the request. */
   private readonly waiting = new Map<number, Acquisition | null>();
   private readonly watches = new Map<number, Watch | 'opening'>();
   private evictionWatch: EvictionWatch | null = null;
@@ -106,7 +115,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
     return MAX_WATCH_MESSAGE_BYTES;
   }
 
-  /** Takes the requests of one frame; each is answered once, now or later, as long as the connection lasts. */
+  /** Takes the requests of one frame. Each gets one response, now or later, as long as the connection lasts. */
   receive(frame: ParsedFrame): void {
     const executable: IdentifiedRequest[] = [];
     for (const [id, value] of frame.requests) {
@@ -203,7 +212,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
       return this.fail(id, errorBody('INVALID_ARGUMENT', 'id: this watch exists', { field: 'id' }));
     this.watches.set(id, 'opening');
     const opening = await this.parts.watches.prepare(request, this.principal);
-    // The client may have gone, or taken it back, while a leader was asked.
+    // The client may have disconnected, or cancelled the watch, while the leader was asked.
     if (this.isClosed || this.watches.get(id) !== 'opening') return;
     if ('error' in opening) {
       this.watches.delete(id);

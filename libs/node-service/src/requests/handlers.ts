@@ -50,7 +50,10 @@ export const needsOfRequest = (request: RequestWith<'needs'>): readonly Need[] =
 export const commandOf = (request: RequestWith<'toCommand'>, newLeaseId: () => LeaseId): Command =>
   handlerOf<'toCommand'>(request).toCommand(request, newLeaseId);
 
-/** What an outcome means to the client that asked. `leaseRemainingMs`: for a grant, what is left of it at least. */
+/**
+ * Converts an outcome to the response for its request. For a grant, `leaseRemainingMs` gives a lower bound on the
+ * lease's remaining time.
+ */
 export function answerOf(
   request: RequestWith<'toResult'>,
   outcome: Outcome,

@@ -10,7 +10,10 @@ import type { HandlerParts } from './handler.js';
 import { handlerOf, type RequestWith } from './handlers.js';
 import type { ReadSink } from './read-sink.js';
 
-/** The client gets the first half of a frame's reads, and no fewer than these, while the other half is read: it would only wait meanwhile. */
+/**
+ * The first half of a frame's reads, but at least this many, is sent while the other half is read. The client would
+ * otherwise sit idle.
+ */
 const MIN_READS_IN_FIRST_PART = 128;
 
 type Read = { readonly id: number; readonly request: RequestWith<'read'> };
@@ -18,7 +21,7 @@ type Reader = { readonly sink: ReadSink; readonly principal: Principal };
 
 type ReadParts = HandlerParts & { readonly access: AccessControl };
 
-/** Answers the reads of a frame, one after the other and within the budget of each turn. */
+/** Serves the reads of a frame in order, within the time budget of each turn of the event loop. */
 export class ReadRequests {
   private readonly scheduler: Scheduler;
 
@@ -58,7 +61,7 @@ export class ReadRequests {
     if (reads.length <= MIN_READS_IN_FIRST_PART) return this.answer(reads, reader);
     const firstPart = Math.max(MIN_READS_IN_FIRST_PART, Math.ceil(reads.length / 2));
     this.answer(reads.slice(0, firstPart), reader);
-    // What was answered leaves at the end of this turn.
+    // The first part's responses are sent at the end of this turn.
     this.parts.clock.defer(() => this.answer(reads.slice(firstPart), reader));
   }
 
@@ -71,7 +74,7 @@ export class ReadRequests {
     for (const read of reads) {
       count += 1;
       const { id, request } = read;
-      // It costs next to nothing, and most reads are such.
+      // A `get` costs next to nothing, and is the most common read.
       if (request.op === 'get') {
         try {
           this.check(request, reader);
@@ -102,7 +105,7 @@ export class ReadRequests {
   private check(request: RequestWith<'read'>, { sink, principal }: Reader): void {
     throwIfDenied(this.parts.access.requestDenial(principal, request));
     sink.unread?.assertRoom();
-    // A node that starts would say of each key that there is none, to a client that asks without a read barrier.
+    // A starting node would report every key as missing to a client that reads without a read barrier.
     if (this.parts.reader.lastApplied === 0) throw wireError('UNAVAILABLE', 'this node has not loaded its state yet');
   }
 }

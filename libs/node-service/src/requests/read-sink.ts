@@ -1,7 +1,7 @@
 import type { ClientResult, ErrorBody } from '@latchkey/contracts';
 import type { UnreadOutput } from './unread-output.js';
 
-/** Where the answers to reads go, each once. */
+/** Receives the response to each read, exactly once. */
 export interface ReadSink {
   /** Absent for a caller that is not limited. */
   readonly unread?: UnreadOutput;

@@ -36,15 +36,15 @@ export type RequestOrigin =
   | { readonly type: 'session'; readonly leaseId: LeaseId; readonly acknowledgedThrough: number }
   | { readonly type: 'idempotencyKey'; readonly idempotencyKey: string };
 
-/** Where the answers of a frame go, each once. */
+/** Receives the response to each request of a frame, exactly once. */
 export interface AnswerSink extends ReadSink {
-  /** This request waits for a lock; who may cancel it keeps the handle until its answer. */
+  /** Called when a request waits for a lock. A sink that may cancel it keeps the handle until the response. */
   waits(id: number, acquisition: Acquisition): void;
 }
 
 export type IdentifiedRequest = { readonly id: number; readonly request: ClientRequest };
 type Identified<Request> = { readonly id: number; readonly request: Request };
-/** Who sent a frame, and where its answers go. */
+/** The sender of a frame, and where its responses go. */
 type Caller = { readonly origin: RequestOrigin; readonly sink: AnswerSink; readonly principal: Principal };
 type WriteRequest = RequestWith<'toCommand'>;
 type LeaseGranted = Extract<Outcome, { readonly type: 'leaseGranted' }>;
@@ -53,7 +53,7 @@ type Prepared = {
   readonly request: WriteRequest;
   readonly command: Command;
   readonly acquisition: Acquisition | null;
-  /** Of a write of settings. */
+  /** The review of a write of settings; null for other writes. */
   readonly review: Review | null;
 };
 
@@ -151,7 +151,10 @@ export class RequestExecutor {
     return { id, request, command, acquisition, review: null };
   }
 
-  /** A denied write stays out of the log, but this node may not have applied the grant yet. */
+  /**
+   * Writes once a denial has been rechecked after catching up. A denied write stays out of the log, but this node may
+   * not have applied the grant yet.
+   */
   private async writeIfConfirmed(write: Prepared, caller: Caller): Promise<void> {
     const needs = [...needsOfCommand(write.command), ...needsOfOrigin(caller.origin)];
     const denial = await this.parts.access.confirm(caller.principal, needs);
@@ -225,7 +228,7 @@ export class RequestExecutor {
     );
   }
 
-  /** The state machine has one code for the lease limit and for a session's full window. */
+  /** Whether a TOO_MANY is about the lease limit. The state machine uses the same code for a session's full window. */
   private isLeaseLimit({ op }: WriteRequest, { code }: ErrorBody, origin: RequestOrigin): boolean {
     if (op !== 'leaseGrant' || code !== 'TOO_MANY') return false;
     return origin.type !== 'session' || this.parts.reader.leaseCount >= MAX_LEASES;
@@ -260,8 +263,8 @@ export class RequestExecutor {
   }
 
   /**
-   * The key keeps the refusal of a grant that found no room, and there may be room by now. Without the key it is still granted once
-   * only, as the id of the lease is made of the key.
+   * Repeats a lease grant without its idempotency key, which remembers that the grant found no room although there may
+   * be room by now. The lease is still granted only once, because its id derives from the key.
    */
   private async grantAnew(command: Command, principal: Principal): Promise<BatchResult> {
     const result = await this.parts.proposer.propose([command], this.parts.access.originOf(principal));
@@ -270,7 +273,10 @@ export class RequestExecutor {
     return { ...result, outcomes: [{ ...command, type: 'leaseGranted', revision }] };
   }
 
-  /** The outcome is that of an earlier attempt, since when time has passed: only the leader knows how much. */
+  /**
+   * The result for a grant whose outcome is that of an earlier attempt. Only the leader knows how much time has passed
+   * since.
+   */
   private async grantedBefore({ leaseId: id, revision }: LeaseGranted): Promise<ClientResult> {
     const left = await this.parts.leases.askRemaining(id);
     if (left === null) throw leaseNotFound();

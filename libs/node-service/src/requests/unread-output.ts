@@ -8,7 +8,7 @@ export const DISCONNECT_BYTES = 32 * 1024 * 1024;
 
 /** Counts the responses that take memory until a client reads them (FAILURE-MODES 48). Every front uses it. */
 export class UnreadOutput {
-  /** Read from the state, and not yet passed to the transport. */
+  /** The bytes that were read from the state, and not yet passed to the transport. */
   private heldBytes = 0;
 
   /** @param unsentBytes what the transport holds */

@@ -33,7 +33,7 @@ const MAX_UNASKED_INSTANCES = 10_000;
 
 type Answers = { readonly instances: readonly InstanceVerdict[]; readonly findings: readonly ConfigWarning[] };
 
-/** Runs a plan: a check that collects every answer and stores nothing. @throws WireError */
+/** Runs a plan: a check that collects every instance's verdict and stores nothing. @throws WireError */
 export async function askInstances(
   parts: ConfigParts,
   change: ConfigChangeCommand,

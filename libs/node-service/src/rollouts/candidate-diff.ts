@@ -3,10 +3,13 @@ import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import { key, type Rollout, type RunningRollout, type StateReader } from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';
 
-/** A candidate fits in one log entry, but the values that it replaces can be far larger. */
+/**
+ * The size limit of the values in a diff. A candidate fits in one log entry, but the values that it replaces can be far
+ * larger.
+ */
 const MAX_DIFF_VALUE_BYTES = 2 * 1024 * 1024;
 
-/** Secrets stay encrypted, as in any other read. */
+/** The diff of a running roll-out. Secrets stay encrypted, as in any other read. */
 export function* candidateDiff(reader: StateReader, { rollout, candidate }: RunningRollout): Steps<CandidateDiff> {
   const changes: WireDifference[] = [];
   const omittedKeys: string[] = [];

@@ -1,8 +1,9 @@
 import type { Command, RunningRollout, StateReader } from '@latchkey/state-machine';
 
 /**
- * Before each expiry of a session that began to read during a roll-out and never answered, closes its readers. The expiry would
- * abort the roll-out otherwise, although the process has never used the candidate: typically it is a script that has exited.
+ * Before each expiry of a session that began to read during a roll-out and never responded, closes its readers. The
+ * expiry would abort the roll-out otherwise, although the process has never used the candidate: typically it is a
+ * script that has exited.
  */
 export function excuseNewcomers(
   { rollouts }: Pick<StateReader, 'rollouts'>,

@@ -126,7 +126,10 @@ export const ROLLOUT_HANDLERS = {
   },
 } satisfies Handlers<typeof ROLLOUT_OPERATIONS>;
 
-/** Before cluster version 6 no instance can report, and an empty list would pass for "all is well". */
+/**
+ * Makes a read require cluster version 6. Before that no instance can report, and an empty list would pass for "all is
+ * well".
+ */
 function upgraded<Name extends OperationName>(
   read: (parts: HandlerParts, request: RequestOf<Name>, may: Guard['may']) => Steps<ResultOf<Name>>,
 ): ReadHandler<Name>['read'] {

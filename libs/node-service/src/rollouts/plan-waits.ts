@@ -2,7 +2,10 @@ import type { Clock } from '@latchkey/replica';
 import { runningWithId, type RunningRollout, type StateReader } from '@latchkey/state-machine';
 import { wireError } from '../wire/wire-error.js';
 
-/** Lets requests wait for their plans. The state drops a plan's answers when it ends, so they are picked up while it runs. */
+/**
+ * Lets requests wait for their plans. The state drops a plan's verdicts when it ends, so they are picked up while it
+ * runs.
+ */
 export class PlanWaits {
   private readonly listeners = new Set<() => void>();
 

@@ -67,7 +67,7 @@ function stateAt({ revision, rejectedRevision }: Reader, wanted: number): Reader
   return rejectedRevision >= wanted ? 'rejected' : 'behind';
 }
 
-/** The write that it rejected may be in another of its layers. */
+/** A reader's current state. The write that it rejected may be in another of its layers. */
 const presentState = (each: Reader, lastWrite: number): ReaderStatus['state'] =>
   stateAt(each, Math.max(lastWrite, each.rejectedRevision));
 
@@ -76,7 +76,9 @@ function usesCandidate({ rollouts }: StateReader, prefix: string, { leaseId, rea
   return participant?.state === 'canary' && participant.readerIds.includes(readerId);
 }
 
-/** A deletion is known from the settings' history. */
+/**
+ * The revision of the last write to a reader's settings in one namespace. Deletions are found in the settings' history.
+ */
 function* lastWriteOf(reader: StateReader, prefix: string, view: ReaderView): Steps<number> {
   let last = 0;
   const note = (key: Key): void => {

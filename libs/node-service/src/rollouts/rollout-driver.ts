@@ -59,7 +59,7 @@ export class RolloutDriver {
     this.phases.clear();
   }
 
-  /** Called after every entry, so it looks at no participant. */
+  /** Called after every entry, so it must be cheap and checks no participant. */
   applied(): void {
     const { running } = this.parts.reader.rollouts;
     if (this.term === null || running.size === 0) return;

@@ -27,7 +27,9 @@ export function roleOf({ rollout }: RunningRollout, participant: Participant): R
 /** Tells instances when to read their assignments again. The message has no content, so it needs no permission. */
 export class RolloutWatches {
   private readonly byLease = new Map<LeaseId, Set<RolloutWatch>>();
-  /** By roll-out. Participants get another role only when a phase begins or a reader joins. */
+  /**
+   * The roles last signalled, by roll-out. Participants get another role only when a phase begins or a reader joins.
+   */
   private readonly told = new Map<number, { readonly changeCount: number; readonly roles: Roles }>();
 
   constructor(

@@ -14,9 +14,9 @@ import { textOfBytes } from '../wire/key-text.js';
 import { shownReason } from './shown-reason.js';
 
 const MAX_LISTED_PARTICIPANTS = 200;
-/** Those that the roll-out waits for come first. */
+/** The order in which participants are listed: those that the roll-out waits for come first. */
 const LISTED_STATES: readonly Participant['state'][] = ['asked', 'applying', 'canary', 'accepted'];
-/** A client may report without having registered. */
+/** Stands in for the instance of a client that reports without having registered. */
 const UNNAMED: InstanceInfo = { name: '', host: '', pid: 0, version: '', labels: {} };
 
 export const namespaceOfPrefix = (prefix: string): string => textOfBytes(prefix.slice(CONFIG_PREFIX.length, -1));

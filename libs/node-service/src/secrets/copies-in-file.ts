@@ -6,7 +6,7 @@ import { isSecretValue } from '@latchkey/state-machine';
 import { warningAbout } from '../config/planner/warning-text.js';
 import { jsonBytes } from './secret-fields.js';
 
-/** A shorter value equals others by chance. */
+/** A shorter value could equal others by chance. */
 const MIN_CHARACTERS = 4;
 /** Only a value of this length is looked for inside other text. */
 const MIN_PART_CHARACTERS = 8;
@@ -36,7 +36,10 @@ export class FileSecrets {
     return this.#namesByText.size === 0;
   }
 
-  /** `defaults/password` with the value of `db/password`. A `db/user` that happens to equal it has readers that expect plain text. */
+  /**
+   * Whether a value copies a secret of the same name, as when `defaults/password` has the value of `db/password`. A
+   * `db/user` that happens to equal it does not count, because its readers expect plain text.
+   */
   isTwin(key: string, value: Uint8Array): boolean {
     return (
       CREDENTIAL.test(lastNameOf(key)) &&

@@ -9,11 +9,11 @@ import { storedSecretNames, type SecretParts } from './secret-mask.js';
 
 /** `secret: false` asks for plain text. */
 type Write = { readonly key: string; readonly value: Uint8Array | null; readonly secret?: boolean | undefined };
-/** With `secret`, the value is plain text that must be encrypted. */
+/** A write that replaces or adds to the request's. With `secret`, the value is plain text that must be encrypted. */
 type Rewrite = { readonly key: string; readonly value: Uint8Array; readonly secret?: true };
 
 export type KeptSecrets = {
-  /** By key. Each replaces a write of the request, or adds one. */
+  /** The rewrites by key. Each replaces a write of the request, or adds one. */
   readonly rewrites: Map<string, Rewrite>;
   /** Secrets that were taken out of a written object. Neither `prune` nor `replace` may delete them. */
   readonly separated: Set<string>;
@@ -76,7 +76,10 @@ const isSecretWrite = ({ value, secret }: Write): boolean =>
 const isEnded = ({ named }: Context, key: string): boolean =>
   named.get(key)?.value === null || named.get(key)?.secret === false;
 
-/** A key that is stored in plain text stays so, because it has readers. The mask has nothing to hide, and cannot be encrypted. */
+/**
+ * Whether a plain write gives a value that belongs to a secret. A key that is stored in plain text stays so, because it
+ * has readers. The mask has nothing to hide, and cannot be encrypted.
+ */
 function* belongsToSecret(context: Context, key: string, value: Uint8Array): Steps<boolean> {
   const { reader, secrets } = context;
   if ((secrets.valueAt(key) !== undefined && !secrets.isStored(key)) || MASK_JSON.equals(value)) return false;
@@ -89,7 +92,7 @@ function* belongsToSecret(context: Context, key: string, value: Uint8Array): Ste
   return others.some((other) => !isEnded(context, key.slice(0, key.length - name.length) + other));
 }
 
-/** A secret that this node cannot decrypt may have any field. */
+/** Whether the key is a field of a secret above it. A secret that this node cannot decrypt may have any field. */
 function isFieldOfSecret(context: Context, key: string): boolean {
   const { secrets, sealer } = context;
   return secrets.above(key).some((above) => {

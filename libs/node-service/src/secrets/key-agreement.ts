@@ -4,7 +4,7 @@ import type { KeyCheck, PeerVersions } from '../upgrade/peer-versions.js';
 
 const CHECK_CHARACTERS = 16;
 
-/** The active key first. */
+/** The check values of the encryption keys, the active key first. */
 export function keyChecksOf(keys: ReadonlyMap<string, KeyObject>): KeyCheck[] {
   return [...keys].map(([id, key]) => ({
     id,

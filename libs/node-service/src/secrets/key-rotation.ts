@@ -85,7 +85,7 @@ function* nextBatch({ reader, sealer }: ConfigParts, activeKeyId: string): Steps
   return { writes, more: false, skipped };
 }
 
-/** Of all namespaces, deleted settings included. */
+/** The keys of all settings in all namespaces, including deleted ones. */
 function* allSettingKeys(reader: StateReader): IterableIterator<Key> {
   const current = currentKeys(reader, CONFIG_PREFIX);
   let next = current.next();

@@ -15,7 +15,7 @@ import { SecretMask, type SecretParts } from './secret-mask.js';
 const MAX_SEARCHED_KEYS = 1_000;
 
 type Search = SecretParts & { readonly namespace: string; readonly may: Guard['may'] };
-/** By key: whether the present value has the copy, or only a past one. */
+/** Where each key has a copy: in its present value, or only in a past one. */
 type Copies = Map<string, 'value' | 'history'>;
 
 const isSecret = ({ value, secret }: Write): boolean => value !== null && (secret === true || isSecretValue(value));

@@ -4,7 +4,10 @@ import { settingKey } from '../config/config-command.js';
 import { WireError } from '../wire/wire-error.js';
 import type { SecretSealer } from './secret-sealer.js';
 
-/** Reads and watches carry only ciphertext, so their shared encodings and cached outcomes need no care. This decrypts it. */
+/**
+ * Decrypts secrets for a client. Reads and watches carry only ciphertext, so their shared encodings and cached outcomes
+ * need no special care.
+ */
 export function* revealSecrets(
   sealer: SecretSealer,
   { namespace, secrets }: RequestOf<'configReveal'>,

@@ -10,9 +10,15 @@ export type SecretParts = { readonly reader: StateReader; readonly sealer: Secre
 type Source = { readonly names: SecretNames; readonly valueOf: SecretValueOf };
 
 const NO_NAMES = new SecretNames();
-/** The state keeps a list until a secret is added or removed, so a write does not pay for every secret of its namespace. */
+/**
+ * Caches the names for each list of secret keys. The state keeps a list until a secret is added or removed, so a write
+ * does not pay for every secret of its namespace.
+ */
 const namesOfList = new WeakMap<readonly Key[], SecretNames>();
-/** For a secret whose fields the caller must not learn, or that is not stored. Only its own name is masked. */
+/**
+ * Stands for the value of a secret that is not stored, or whose fields the caller must not learn. Only its own name is
+ * masked.
+ */
 const withoutFields: SecretValueOf = () => ({});
 
 function* namesOf(keys: Iterable<string>): Steps<SecretNames> {
@@ -24,7 +30,7 @@ function* namesOf(keys: Iterable<string>): Steps<SecretNames> {
   return names;
 }
 
-/** @param prefix of a namespace */
+/** The names of the stored secrets of the namespace with this prefix. */
 export function* storedSecretNames(reader: StateReader, prefix: string): Steps<SecretNames> {
   const keys = reader.configHistory.secretKeys(prefix);
   if (keys.length === 0) return NO_NAMES;
@@ -33,7 +39,7 @@ export function* storedSecretNames(reader: StateReader, prefix: string): Steps<S
   return names;
 }
 
-/** The key-value API can store text that is not JSON. */
+/** Parses a value as JSON, or else returns its text, because the key-value API can store anything. */
 function parsed(value: Uint8Array): unknown {
   const json = settingJson(value);
   return json === undefined ? Buffer.from(value).toString() : json;
@@ -44,7 +50,7 @@ export class SecretMask {
   private constructor(private readonly sources: readonly Source[]) {}
 
   /**
-   * For the secrets of a namespace, and of those that a running instance layers with it.
+   * A mask for the secrets of a namespace, and of the namespaces that a running instance layers with it.
    * @param others the secrets of a request or a diff, by key, with their plain values if known
    */
   static *of(
@@ -66,7 +72,7 @@ export class SecretMask {
     return new SecretMask([...sources, ...(yield* SecretMask.ofKeys(others)).sources]);
   }
 
-  /** For these secrets alone. */
+  /** A mask for these secrets alone. */
   static *ofKeys(secrets: ReadonlyMap<string, Uint8Array | null>): Steps<SecretMask> {
     const valueOf = remembered((key) => {
       const plain = secrets.get(key) ?? null;

@@ -58,7 +58,7 @@ export class SecretSealer {
     );
   }
 
-  /** Returns the error, because most callers go on with other secrets. */
+  /** Decrypts a secret. It returns an error instead of throwing, because most callers go on with other secrets. */
   open(key: string, stored: Uint8Array): Uint8Array | WireError {
     const keyId = keyIdOf(stored);
     const failure = (reason: string, cause: string): WireError =>

@@ -37,7 +37,10 @@ export class SecretWrites {
     private readonly scheduler: Scheduler,
   ) {}
 
-  /** For each command: the command with its secrets encrypted, or why it must stay out of the log. Synchronous unless one is refused or the turn's budget is spent. */
+  /**
+   * Returns each command with its secrets encrypted, or the reason why it must stay out of the log. Synchronous unless
+   * one is refused or the turn's budget is spent.
+   */
   prepare(
     commands: readonly Command[],
     origin: CommandOrigin,
@@ -70,7 +73,10 @@ export class SecretWrites {
     }
   }
 
-  /** The same object unless the command gives a secret's value in plain text, under a key above or below it. */
+  /**
+   * Rewrites a command that gives a secret's value in plain text, under a key above or below it. Returns any other
+   * command unchanged.
+   */
   private *withSecretsKept(command: Command, origin: CommandOrigin): Steps<Command> {
     const parts = { reader: this.reader, sealer: this.sealer };
     if (command.type === 'put' || command.type === 'transaction') {
@@ -101,7 +107,10 @@ export class SecretWrites {
     return { ...command, writes: [...writes.values()] };
   }
 
-  /** A rollback writes a stored secret again. One that cannot be decrypted would break every reader that reveals it. */
+  /**
+   * Checks that stored secrets which a rollback writes again can be decrypted. One that cannot would break every reader
+   * that reveals it.
+   */
   private *checkCiphertexts(command: Command): Steps {
     for (const { key, value } of settingValuesOf(command)) {
       const opened = isSecretValue(value) ? this.sealer.open(key, value) : null;
@@ -131,7 +140,10 @@ export class SecretWrites {
     return { ...command, writes, requestHash: this.sealer.fingerprint(origin.idempotencyKey, ...requested) };
   }
 
-  /** A command with a `requestHash` needs `read`. For a caller without it, every attempt is encrypted alike instead. */
+  /**
+   * The id that makes every attempt encrypt alike, for a caller without `read`. Such a caller cannot use a
+   * `requestHash`, which needs that permission.
+   */
   private writeOnlyRequestId({ prefix }: ChangeCommand, origin: CommandOrigin): string | undefined {
     if (origin.type !== 'idempotencyKey' || !this.reader.auth.isEnabled) return undefined;
     // Expiry is checked when the command is applied.

@@ -5,7 +5,7 @@ import type { ClusterHealth, ProbedMember } from '../health/cluster-health.js';
 import type { PartLogger } from '../ports/loggers.js';
 import { stopVerdict, type StopIntent, type StopVerdict, type VoterReport } from './stop-verdict.js';
 
-/** The caller asks every second, so it has given up by then. */
+/** How long this node counts as waiting to stop. The caller asks every second, so it has given up by then. */
 const WAITING_MS = 5_000;
 /** The time that the caller has to stop the node. Until then, the others do not count on it. */
 const STOPPING_MS = 60_000;
@@ -33,7 +33,9 @@ export class SafeStop {
     parts.health.stopIntent = () => this.intent();
   }
 
-  /** Needs no leader. The node goes on voting whatever the verdict is. */
+  /**
+   * Decides whether this node may stop now. It needs no leader, and the node goes on voting whatever the verdict is.
+   */
   async ask(takeTurns: boolean): Promise<StopVerdict> {
     const { clock, logger } = this.parts;
     if (this.intent() === null) this.logged = '';

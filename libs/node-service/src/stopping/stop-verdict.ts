@@ -1,4 +1,6 @@
-/** As `latchkey doctor` has it. Under load, a healthy follower always trails by some entries. */
+/**
+ * The most entries by which a healthy follower trails, as in `latchkey doctor`. Under load it always trails by some.
+ */
 const MAX_LAG_ENTRIES = 5_000;
 
 /** `waiting`: the node was asked to stop and has refused so far. `stopping`: it has agreed. */

@@ -1,16 +1,16 @@
 import { key, StateMachine, type Command } from '@latchkey/state-machine';
 import { LocalLog } from '../lessor/test-support/local-log.js';
 
-/** Long enough to leave memory when it is old. */
+/** The size of a value, large enough that it leaves memory when it is old. */
 const VALUE_BYTES = 100;
 
 /** A log of one node and the rows of its last checkpoint: what is in them is not in memory. */
 export class ColdLog extends LocalLog {
   override readonly machine = new StateMachine({ maxHotHistoryBytes: 0 });
   readonly rows = new Map<string, Uint8Array>();
-  /** How many keys each look into the rows was for. */
+  /** How many keys each lookup of rows asked for. */
   readonly lookups: number[] = [];
-  /** Set: looks into the rows wait for it, and fail if it does. */
+  /** Lookups of rows wait for this promise, and fail if it rejects. */
   gate: Promise<void> = Promise.resolve();
 
   put(name: string, value = this.machine.revision + 1): void {

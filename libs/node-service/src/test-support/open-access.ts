@@ -1,7 +1,7 @@
 import { StateMachine } from '@latchkey/state-machine';
 import { AccessControl } from '../auth/access-control.js';
 
-/** Of a node that has caught up with a cluster in which authentication is off. */
+/** The access control of a node that has caught up with a cluster in which authentication is off. */
 export const OPEN_ACCESS: AccessControl = new AccessControl({
   reader: new StateMachine(),
   node: { hasCaughtUp: true },

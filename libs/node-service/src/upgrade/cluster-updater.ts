@@ -9,7 +9,10 @@ import {
 import type { PartLogger } from '../ports/loggers.js';
 import type { ClusterVersion } from './cluster-version.js';
 
-/** Covers what no announcement signals: a failed proposal, or the removal of a lagging member. */
+/**
+ * How often the leader checks again. It covers what no announcement signals: a failed proposal, or the removal of a
+ * lagging member.
+ */
 const RETRY_MS = 250;
 
 export type ClusterUpdaterParts = {

@@ -11,7 +11,7 @@ import { errorBodyOfReplica, WireError, wireError } from '../wire/wire-error.js'
 import type { BuildVersion, PeerVersions } from './peer-versions.js';
 
 const POLL_MS = 20;
-/** Members of a new cluster have announced themselves by then. */
+/** How long to wait for versions. Members of a new cluster have announced theirs by then. */
 const ANNOUNCEMENT_WAIT_MS = 1_000;
 const RAISE_WAIT_MS = 5_000;
 
@@ -26,7 +26,7 @@ export type ClusterVersionParts = {
 export class ClusterVersion {
   constructor(private readonly parts: ClusterVersionParts) {}
 
-  /** As applied on this node. */
+  /** The cluster version that this node has applied. */
   get current(): Behaviour {
     return this.parts.reader.clusterVersion;
   }

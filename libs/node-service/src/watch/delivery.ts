@@ -5,7 +5,7 @@ import { LargeSends } from './large-sends.js';
 import type { SharedMessage } from './shared-message.js';
 import type { Watch } from './watch.js';
 
-/** A watch is given this much in a row without a check of whether its client reads. */
+/** How much a watch is sent in a row without a check of whether its client reads. */
 const MAX_BURST_BYTES = 8 * 1024 * 1024;
 const ROOM_CHECK_INTERVAL_MS = 20;
 

@@ -11,13 +11,13 @@ import { keyOfEvent, type MatchedRevision } from './shared-message.js';
 const RUN_EVENTS = 256;
 
 type Bounds = { first: string; last: string };
-/** Events in a row, with the smallest and the largest of their keys. */
+/** Consecutive events, with the smallest and the largest of their keys. */
 type Run = Bounds & { readonly events: PastKeyEvent[]; readonly revisions: number[] };
 type Matches = { readonly revision: number; readonly events: PastKeyEvent[] }[];
 
 /**
- * Revisions in a row, prepared to be matched against many ranges. A range skips the runs of events that lie outside it, so a large
- * deletion does not cost each watcher a look at each key.
+ * Consecutive revisions, prepared to be matched against many ranges. A range skips the runs of events that lie outside
+ * it, so a large deletion does not make each watcher check each key.
  */
 export class EventBatch {
   private readonly runs: Run[] = [];
@@ -53,7 +53,7 @@ export class EventBatch {
     }
   }
 
-  /** In order; revisions without an event in the range are left out. */
+  /** The events in a range, in order. Revisions without such an event are left out. */
   *matching(range: KeyRange): Steps<readonly MatchedRevision[]> {
     const indexed = this.byKey.get(range.start);
     if (indexed !== undefined && isSingleKey(range)) return indexed;

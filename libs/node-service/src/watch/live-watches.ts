@@ -3,7 +3,7 @@ import { isSingleKey, type KeyRange } from '@latchkey/state-machine';
 import type { EventBatch } from './event-batch.js';
 import type { Watch } from './watch.js';
 
-/** Watches that want the same: they are matched once and share their messages. */
+/** Watches with the same range and options. They are matched once and share their messages. */
 export type WatchGroup = {
   readonly range: KeyRange;
   readonly withPrevious: boolean;

@@ -12,18 +12,18 @@ import { groupId } from './live-watches.js';
 import { eventMessages, type MatchedRevision, type SharedMessage } from './shared-message.js';
 import type { Watch } from './watch.js';
 
-/** What one watch is given at a time while it catches up, and at least one revision. */
+/** How much a watch is given at a time while it catches up. It always gets at least one revision. */
 const SLICE_LIMITS = { maxRevisions: 256, maxEvents: 10_000 };
-/** Of values: they may have to be read first. */
+/** The size limit of a slice's values, which may have to be read from the store first. */
 const MAX_BYTES_PER_SLICE = 1024 * 1024;
 
-/** What a watch wants of some revisions in a row. */
+/** The events that a watch wants from some consecutive revisions. */
 export type Slice = {
   readonly matched: readonly MatchedRevision[];
   readonly lastRevision: number;
   /** The records whose values are not in memory. */
   readonly cold: readonly PastRecord[];
-  /** Null if there are such. */
+  /** The slice's messages, or null if cold values have to be read first. */
   readonly messages: readonly SharedMessage[] | null;
 };
 

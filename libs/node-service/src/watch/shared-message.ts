@@ -5,15 +5,15 @@ import { textOfBytes } from '../wire/key-text.js';
 import { wireRecord } from '../wire/wire-record.js';
 import { valueAtHand, type ValueOf } from '../history/past-values.js';
 
-/** What a watch was told at one revision. */
+/** The events of one revision that match a watch. */
 export type MatchedRevision = { readonly revision: number; readonly events: readonly PastKeyEvent[] };
 
 export const LARGE_MESSAGE_BYTES = 64 * 1024;
 
-/** Of one message on a socket. WebSocket clients commonly refuse more than 100 MiB. */
+/** The size limit of one message on a socket. WebSocket clients commonly refuse more than 100 MiB. */
 export const MAX_WATCH_MESSAGE_BYTES = 96 * 1024 * 1024;
 
-/** A message for any number of watchers: made once, and encoded once for each way in which it travels. */
+/** A message for any number of watchers. It is built once, and encoded once for each wire format. */
 export class SharedMessage {
   private readonly encodings = new Map<symbol | number, unknown>();
 
@@ -59,7 +59,7 @@ const RECORD_OVERHEAD_BYTES = 128;
 const DELETION_OVERHEAD_BYTES = 64;
 
 /**
- * In order, cut between revisions only.
+ * Splits events into messages, in order and only between revisions.
  * @param valueOf for events of the past, whose values may have to be read
  */
 export function* eventMessages(

@@ -27,16 +27,19 @@ export type WatchHubOptions = {
 export type NewWatch = Pick<Watch, 'denial' | 'onRemoved'> & {
   readonly id: number;
   readonly range: KeyRange;
-  /** Inclusive; null = what comes from now on. May lie in the future. */
+  /** The first revision to deliver, which may lie in the future. Null means the next change. */
   readonly fromRevision: number | null;
   readonly withPrevious: boolean;
   readonly sink: WatchSink;
 };
 
-/** Of what is applied while earlier revisions are still being distributed. Beyond it, the watches go on from the history. */
+/**
+ * How much may be applied while earlier revisions are still being distributed. Beyond it, the watches continue from the
+ * history.
+ */
 const MAX_UNDISTRIBUTED_BYTES = 64 * 1024 * 1024;
 const EVENT_OVERHEAD_BYTES = 64;
-/** Watches for which old values are read at the same time; others have their turn after them. */
+/** How many watches may read old values at the same time. Others wait. */
 export const MAX_READING_WATCHES = 8;
 /** A client that has not read for this long, or this far behind, loses its watch and may resume (FAILURE-MODES 48). */
 export const MAX_BEHIND_MS = 15_000;
@@ -46,16 +49,16 @@ export const PROGRESS_INTERVAL_MS = 10_000;
 const HOUSEKEEPING_INTERVAL_MS = 1_000;
 
 /**
- * Brings what was applied to whoever watches: in order, each revision whole and once, without a gap. Nothing is kept for
- * a slow client: it falls behind with its cursor and later reads on from the history, or is told to resume.
- * Source: FAILURE-MODES 46–48.
+ * Delivers applied changes to watches: in order, each revision whole and once, without a gap. Nothing is kept for a
+ * slow client: it falls behind with its cursor and later reads on from the history, or is told to resume. Source:
+ * FAILURE-MODES 46–48.
  */
 export class WatchHub {
   private readonly live = new LiveWatches();
   private readonly behind = new Set<Watch>();
-  /** Those behind for which old values are being read. */
+  /** The lagging watches for which old values are being read. */
   private readonly reading = new Set<Watch>();
-  /** Those behind that wait until it is their turn to have old values read. */
+  /** The lagging watches that are waiting to have old values read. */
   private readonly unread = new Set<Watch>();
   private undistributed: RevisionEvents[] = [];
   private undistributedBytes = 0;
@@ -90,7 +93,7 @@ export class WatchHub {
     const last = revisions.at(-1);
     if (last === undefined) return;
     if (this.live.isEmpty) {
-      // Whoever is behind reads the history.
+      // Lagging watches read the history instead.
       this.distributedRevision = last.revision;
       if (this.behind.size > 0) this.schedulePump();
       return;
@@ -105,11 +108,11 @@ export class WatchHub {
   }
 
   /**
-   * The state has jumped to a later one without the entries in between. Every watch that had caught up has fallen behind
-   * by that: it reads on from the history, or is told that the history is compacted.
+   * Call when the state has jumped to a later one without the entries in between. Every live watch has then fallen
+   * behind: it continues from the history, or is told that the history is compacted.
    */
   replaced(): void {
-    // What came before the jump: its turn would come only after it.
+    // Distribute the revisions from before the jump now. Their deferred call would come only after it.
     this.distribute();
     this.leaveLiveBehind();
   }
@@ -165,7 +168,7 @@ export class WatchHub {
     if (error !== null) this.end(watch, error);
   }
 
-  /** Also for one that has ended by itself. */
+  /** Removes a watch. It is safe to call for one that has already ended. */
   remove(watch: Watch): void {
     if (watch.isOver) return;
     watch.isOver = true;
@@ -178,7 +181,7 @@ export class WatchHub {
     this.delivery.awaitingRoom.delete(watch);
   }
 
-  /** A sink that could not take more can again. */
+  /** Call when a sink that was full can take messages again. */
   writable(): void {
     if (this.behind.size > 0) this.schedulePump();
   }
@@ -191,7 +194,8 @@ export class WatchHub {
     this.undistributed = [];
     this.undistributedBytes = 0;
     this.distributingAfter = first.revision - 1;
-    // Now, so that no watch becomes live without this batch. Not back: while nobody was live the revision went on without one.
+    // Advance now, so that no watch becomes live without this batch. Never go back: while no watch was live, the
+    // revision advanced without a batch.
     this.distributedRevision = Math.max(this.distributedRevision, last.revision);
     void this.scheduler.share(this.distribution(batch, first.revision - 1));
   }
@@ -206,7 +210,8 @@ export class WatchHub {
 
   private *deliverTo(group: WatchGroup, batch: EventBatch, revisionBefore: number): Steps {
     const matched = yield* batch.matching(group.range);
-    // By the first revision that is new to a watch. That is the same for all but those that have just begun.
+    // Messages are shared by the first revision that is new to a watch. That is the same for all watches except those
+    // that have just begun.
     const shared = new Map<number, readonly SharedMessage[]>();
     for (const watch of [...group.watches]) {
       const start = matched.findIndex((part) => part.revision > watch.cursor);
@@ -345,7 +350,7 @@ export class WatchHub {
     const progress = new SharedMessage({ type: 'progress', revision });
     const quiet = [...this.live.all()].filter(({ lastMessageAtMs }) => nowMs - lastMessageAtMs >= PROGRESS_INTERVAL_MS);
     for (const watch of quiet) {
-      // One that waits for a revision to come has nothing behind it.
+      // A watch that waits for a future revision has no progress to report.
       if (watch.cursor > revision || this.behind.has(watch) || !watch.sink.isWritable) continue;
       if (!this.access.allows(watch)) continue;
       watch.lastMessageAtMs = nowMs;

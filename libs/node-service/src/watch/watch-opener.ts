@@ -10,9 +10,9 @@ import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import type { IdentityQuotas } from '../limits/identity-quotas.js';
 
 type PreparedWatch = {
-  /** Of this node's state, now. */
+  /** The current revision of this node's state. */
   readonly revision: number;
-  /** To be called in the same turn, so that nothing comes between. */
+  /** Opens the watch. Call it in the same turn of the event loop, so that no entry is applied in between. */
   readonly open: (id: number, sink: WatchSink) => Watch;
 };
 
@@ -21,7 +21,7 @@ type WatchRules = {
   readonly quotas?: Pick<IdentityQuotas, 'watchRefusal' | 'countWatch'>;
 };
 
-/** Makes watches for clients of either wire. */
+/** Opens watches for clients of either protocol. */
 export class WatchOpener {
   private readonly access: WatchRules['access'];
   private readonly quotas: WatchRules['quotas'];

@@ -27,7 +27,7 @@ export type Watch = {
   readonly onRemoved?: (() => void) | undefined;
   /** Everything up to and including this revision has been delivered or is not wanted. */
   cursor: number;
-  /** Since when it could not follow; null for one that does. */
+  /** Since when the watch has been behind; null if it is live. */
   behindSinceMs: number | null;
   lastMessageAtMs: number;
   isOver: boolean;

@@ -8,7 +8,10 @@ const ASCII = /^[\u0000-\u007f]*$/;
 export const bytesOfText = (text: string): string =>
   ASCII.test(text) ? text : Buffer.from(text, 'utf8').toString('latin1');
 
-/** Back to text. Bytes that are no UTF-8 (written past this wire) show as replacement characters. */
+/**
+ * Converts a byte string back to text. Bytes that are not UTF-8, which this API cannot write, become replacement
+ * characters.
+ */
 export const textOfBytes = (bytes: string): string =>
   ASCII.test(bytes) ? bytes : Buffer.from(bytes, 'latin1').toString('utf8');
 

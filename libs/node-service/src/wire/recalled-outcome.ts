@@ -4,7 +4,7 @@ import { errorBody, type ErrorBody } from '@latchkey/contracts';
 import type { Outcome, Refusal } from '@latchkey/state-machine';
 import { errorBodyOfRefusal } from './wire-error.js';
 
-/** For a session's sequence, or an idempotency key, that was used before for something else. */
+/** The error for a session's sequence, or an idempotency key, that was used before for something else. */
 export const usedBefore = ({ type }: Outcome): ErrorBody =>
   errorBody('INVALID_ARGUMENT', `this id was used before for another operation (${type})`, { field: 'id' });
 

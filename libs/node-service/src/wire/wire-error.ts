@@ -19,7 +19,7 @@ import {
   type RefusalCode,
 } from '@latchkey/state-machine';
 
-/** An answer that is not a result, on its way to the edge where it becomes a frame or a status code. */
+/** An error response that is thrown up to the transport, where it becomes a frame or a status code. */
 export class WireError extends Error {
   override readonly name = 'WireError';
   constructor(readonly body: ErrorBody) {
@@ -44,7 +44,7 @@ export function errorBodyOfReplica(error: unknown): ErrorBody | null {
     case 'TRANSFER_FAILED':
       return errorBody('UNAVAILABLE', error.message);
     case 'MEMBERSHIP_REFUSED':
-      // What may be possible in a moment is told apart from what never will be.
+      // Tell a refusal that may pass in a moment from one that is final.
       return errorBody(error.retry === 'safe' ? 'UNAVAILABLE' : 'INVALID_ARGUMENT', error.message);
     case 'SHUTTING_DOWN':
       return errorBody('UNAVAILABLE', 'this node is stopping; request not executed');
@@ -102,7 +102,7 @@ const REFUSAL_MESSAGES: Readonly<Record<RefusalCode, string>> = {
   MALFORMED: 'the command is inconsistent or could not be decoded',
 };
 
-/** The state machine has one code for this limit and for that of a session. */
+/** The error for the cluster's lease limit. The state machine uses the same code for a session's limit. */
 export const TOO_MANY_LEASES: ErrorBody = errorBody(
   'TOO_MANY',
   `the cluster is at its limit of ${MAX_LEASES} leases (sessions included); revoke some or let them expire`,
@@ -138,7 +138,7 @@ export type ExplainedRefusal = Refusal & { readonly error?: ErrorBody | undefine
 
 type SharedCode = Extract<RefusalCode, ErrorCode>;
 
-/** A refusal of the replicated state, in the words of the wire. */
+/** Converts a refusal of the state machine to an error response. */
 export function errorBodyOfRefusal(refusal: ExplainedRefusal): ErrorBody {
   if (refusal.error !== undefined) return refusal.error;
   // A code without an entry in WIRE_CODES is an ErrorCode itself.

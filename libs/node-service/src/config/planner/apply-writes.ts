@@ -19,7 +19,7 @@ type Request = RequestOf<'configApply'>;
 /** Stands for the value of a secret in the result. */
 const MASKED = Buffer.from(SECRET_MARKER);
 
-/** A list of writes whose options need a look at the settings first. @throws WireError */
+/** Applies a list of writes whose options require reading the settings first. @throws WireError */
 export async function applyWrites(
   parts: ConfigParts,
   request: Request,
@@ -85,7 +85,7 @@ function* withKeysBelow(parts: ConfigParts, { namespace, changes }: Request): St
   return [...writes.values()];
 }
 
-/** The state machine does this for a write. @throws WireError */
+/** Checks `ifRevision`, as the state machine does for a real write. @throws WireError */
 function checkRevisions({ reader }: ConfigParts, { namespace, changes }: Request): void {
   for (const { key, ifRevision } of changes) {
     const currentRevision = reader.get(toKey(settingKey(namespace, key)))?.modRevision ?? 0;
@@ -97,7 +97,7 @@ function checkRevisions({ reader }: ConfigParts, { namespace, changes }: Request
   }
 }
 
-/** A repeated request may find other keys below those that it replaces. */
+/** Identifies a request by what it asked for, because a repeat may find other keys below those that it replaces. */
 function hashOf({ sealer }: ConfigParts, { changes, ...request }: Request, keepsSecrets: boolean): string {
   const hash = createHash('sha256').update(JSON.stringify(request));
   for (const { value, ...write } of changes) hash.update(JSON.stringify([write, value?.length])).update(value ?? '');

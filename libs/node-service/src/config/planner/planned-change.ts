@@ -72,7 +72,7 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
   });
 }
 
-/** Held to the same limits as a change that a client sends. */
+/** Builds the command for a planned change, under the same limits as a change that a client sends. */
 function commandOf(
   { limits }: ConfigParts,
   { request, ifRevisions }: Plan,

@@ -27,14 +27,16 @@ type ReviewParts = { readonly reader: StateReader; readonly clock: Clock };
 export type SettingsWrite = {
   readonly namespace: string;
   readonly writes: readonly Write[];
-  /** Named by the request with the value that they have already. */
+  /** The keys that the request names with the value that they already have. */
   readonly kept?: readonly Write[];
-  /** Deleted although the request does not name them. */
+  /** The secrets that are deleted although the request does not name them. */
   readonly deletedSecrets?: readonly string[];
   readonly fileWarnings?: readonly string[];
-  /** It is refused while another roll-out runs, so it needs no warning of one. */
+  /**
+   * Whether the write starts a roll-out. It is then refused while another one runs, and needs no warning about that.
+   */
   readonly startsRollout?: boolean;
-  /** It drops past versions, so its caller wants to know of the plain copies that remain. */
+  /** Whether the write drops past versions. Its caller then wants to know of the plain copies that remain. */
   readonly isPurge?: boolean;
 };
 
@@ -65,7 +67,7 @@ export class Review {
     this.nextId = parts.reader.rollouts.nextId;
   }
 
-  /** For a write that no planner has seen, once it is stored. */
+  /** The warnings and notes for a write that did not go through a planner. Call it once the write is stored. */
   *ofDirectWrite(parts: SecretParts): Steps<Warned> {
     const { settings, prefix } = this;
     const search = { reader: parts.reader, sealer: parts.sealer, namespace: settings.namespace, may: this.may };
@@ -182,7 +184,7 @@ export function* warningsOfRollout(
     .map(({ key, value }) => ({ key: textOfBytes(key.slice(prefix.length)), value }));
   // The start has warned of older keys below, and knew which of them the request meant to keep.
   const scene = { reader, prefix, nowMs: clock.wallTimeMs(), reviewedRevision: rollout.startRevision, may };
-  // Without all its keys, one that it wrote below another would pass for a stranger.
+  // Without all of the roll-out's keys, one that it wrote below another would be taken for an unrelated key.
   const hidden = keys.length === keyCount ? yield* shadowWarnings(scene, writes, []) : [];
   return [...hidden, ...findingWarnings(rollout)];
 }

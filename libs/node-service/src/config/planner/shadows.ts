@@ -31,7 +31,8 @@ const OPAQUE = Symbol('a secret, a deletion, or a value that has no fields');
 const NULL_JSON = Buffer.from('null');
 
 /**
- * Keys below a written one override its fields. One that the same request names is intended, and so is a secret beside an object.
+ * Finds the keys below a written one that override its fields. One that the same request names is intended, and so is a
+ * secret beside an object.
  * @param mayRead otherwise no values are compared, because the result would confirm a guess
  */
 export function* shadowsBelow(
@@ -70,7 +71,7 @@ export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<
   if (views.every(({ prefixes }) => prefixes.at(-1) === scene.prefix)) return shadows;
   const byName = new Map(writes.flatMap((write) => (write.value === null ? [] : [[bytesOfText(write.key), write]])));
   const names = new ChangedNames(byName.keys());
-  /** Null once a reader sees all of the value. */
+  /** The layers that hide each write. Null once a reader sees all of its value. */
   const hiders = new Map<Write, Set<string> | null>();
   for (const view of views) {
     for (const name of names.within(view)) {
@@ -89,7 +90,7 @@ export function* shadowsOfLayers(scene: Scene, writes: readonly Write[]): Steps<
   return shadows;
 }
 
-/** A reader that has lost its grant or token gets no value, whatever its layers. */
+/** The first reader that may still read. One that has lost its grant or token gets no value, whatever its layers. */
 function firstAllowed({ reader, nowMs }: Scene, readers: ReadonlyMap<string, Reader>): Reader | undefined {
   for (const each of readers.values()) if (mayStillRead(reader.auth, each, nowMs)) return each;
   return undefined;
@@ -136,7 +137,7 @@ function fieldsOf({ value, secret }: Write): (path: string) => unknown {
   };
 }
 
-/** The key-value API can store text that is not JSON. */
+/** Parses a value as JSON, or else returns its text, because the key-value API can store anything. */
 function parsed(value: Uint8Array): unknown {
   const text = Buffer.from(value.buffer, value.byteOffset, value.length).toString();
   try {

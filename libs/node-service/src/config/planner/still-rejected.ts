@@ -19,7 +19,7 @@ export function* stillRejected(
   const [written, unchanged] = [namesOf(writes), namesOf(kept)];
   const keys = new Set<string>();
   for (const view of rejecting) {
-    // One that the write touches judges its settings again.
+    // An instance that the write touches validates its settings again.
     if (!written.touches(view)) for (const name of unchanged.within(view)) keys.add(textOfBytes(name));
     yield;
   }

@@ -28,19 +28,19 @@ type Submission = {
   readonly request: ReviewOptions & { readonly rollout?: RolloutPlan };
   readonly call: RunCall;
   readonly settings: SettingsWrite;
-  /** `settings` for other changes: those of a repeated request's first attempt. */
+  /** Builds `settings` for other changes: those of a repeated request's first attempt. */
   readonly settingsOf?: (changes: ConfigDiffResult['changes']) => SettingsWrite;
   /** Whether the request decides the value of a key, even if that stays as it is. */
   readonly names: (key: string) => boolean;
   readonly changes: ConfigDiffResult['changes'];
   readonly notes?: readonly ConfigNote[];
-  /** A change, if the request has `check` or `rollout`. */
+  /** The command to propose. It is a `configChange` if the request has `check` or `rollout`. */
   readonly command: Command;
   /** Writes it. Null if the state that it was computed from has changed. */
   readonly store: () => Promise<ConfigDiffResult | null>;
 };
 
-/** No namespace meets it. */
+/** A basis that no namespace can match, so that a change with it is always refused. */
 const IMPOSSIBLE_BASIS = { revision: 0, count: Number.MAX_SAFE_INTEGER };
 
 /**
@@ -148,7 +148,10 @@ async function rollOut(
   return outcome && { revision: outcome.revision, changes };
 }
 
-/** Only the log knows whether a request repeats one that was applied. It is asked by a change that it must refuse otherwise. */
+/**
+ * Whether a request repeats one that was applied. Only the log knows, so this proposes a change that is refused unless
+ * it is a repeat.
+ */
 async function isRepeat(parts: ConfigParts, { request, call, command }: Submission): Promise<boolean> {
   if (call.origin.type === 'none' || command.type !== 'configChange') return false;
   const probe = { ...command, writes: [], basis: IMPOSSIBLE_BASIS };

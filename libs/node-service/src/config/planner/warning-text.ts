@@ -5,13 +5,13 @@ import { textOfBytes } from '../../wire/key-text.js';
 const MAX_LISTED_KEYS = 100;
 const MAX_NAMED = 3;
 
-/** As in "a, b, c and 5 more". */
+/** Lists the first few names, as in "a, b, c and 5 more". */
 export function firstOf(names: Iterable<string>): string {
   const all = [...names];
   return all.slice(0, MAX_NAMED).join(', ') + (all.length > MAX_NAMED ? ` and ${all.length - MAX_NAMED} more` : '');
 }
 
-/** None if there are no keys. */
+/** A list with one warning about the keys, or an empty list if there are no keys. */
 export const warningAbout = <Code extends string>(
   code: Code,
   keys: readonly string[],

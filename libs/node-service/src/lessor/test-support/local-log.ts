@@ -11,7 +11,7 @@ import {
 export class LocalLog {
   readonly machine = new StateMachine();
   term = 1;
-  /** Set: a proposal fails with it instead, and `isApplied` says whether it takes effect all the same. */
+  /** If set, a proposal fails with this error, and `isApplied` says whether it takes effect all the same. */
   failure: { readonly error: ReplicaError; readonly isApplied: boolean } | null = null;
   readonly proposed: Command[] = [];
   private readonly listeners: ((result: ApplyResult, proposedAtMs: number) => void)[] = [];
