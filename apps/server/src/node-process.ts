@@ -26,7 +26,7 @@ import { Metrics } from './metrics/metrics.js';
 import type { NodeSettings } from './settings/settings.js';
 import { acceptClientTls } from './tls/client-tls.js';
 
-/** Answers that are on their way may finish. */
+/** How long a stop waits for requests in flight. */
 const DRAIN_MS = 200;
 const DRAIN_STEP_MS = 10;
 
@@ -34,14 +34,17 @@ export type RunningNode = {
   /** Where clients connect. */
   readonly url: string;
   readonly clusterNode: ClusterNode;
-  /** Hands leadership over, takes no more, lets what is under way finish, and gives everything up. Idempotent. */
+  /**
+   * Hands leadership over, stops accepting requests, lets those in flight finish, and releases all resources.
+   * Idempotent.
+   */
   stop(): Promise<void>;
 };
 
 export type NodeEnd = {
-  /** The node can no longer do its part; the process should exit. */
+  /** Called when the node has failed for good. The process should exit. */
   readonly onFailed: (error: unknown) => void;
-  /** The cluster goes on without this node; it should be stopped. */
+  /** Called when the cluster has removed this node, which should then be stopped. */
   readonly onRemoved: () => void;
 };
 
@@ -106,10 +109,10 @@ async function stopNode(
   const service = app.get<NodeService>(NODE_SERVICE);
   clusterNode.beginStop();
   const server: Server = app.getHttpServer();
-  // Whoever keeps a connection is told to leave it with the next answer: a request that meets the cut is lost, and nobody knows whether
-  // it was carried out.
+  // Tell keep-alive clients to close with the next response. A request that is cut off is lost, and its outcome is
+  // unknown.
   server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'));
-  // While clients are still connected: what they ask meanwhile is answered by way of the new leader.
+  // Hand over while clients are still connected. Their requests meanwhile are served via the new leader.
   await clusterNode.handOverLeadership();
   app.get(ClientGateway).disconnectAll();
   app.get(WaitingAcquires).endWaits();
@@ -117,20 +120,23 @@ async function stopNode(
   server.closeIdleConnections();
   app.get(Metrics).stop();
   try {
-    // Requests over HTTP are not repeated by anybody: those that are under way are answered before the node gives up.
+    // HTTP requests are not retried automatically, so those in flight get their responses before the node stops.
     await closeApp(app, sockets);
   } finally {
     await service.stop();
   }
 }
 
-/** Gives clients that are busy the time to ask once more. */
+/** Waits until all sockets have closed, for at most `DRAIN_MS`. That gives busy clients time for one more request. */
 async function closedOrLate(sockets: ReadonlySet<Socket>): Promise<void> {
   const endMs = performance.now() + DRAIN_MS;
   while (sockets.size > 0 && performance.now() < endMs) await setTimeout(DRAIN_STEP_MS);
 }
 
-/** Waits for no client: neither for a websocket that does not answer the goodbye, nor for one that came while the node started. */
+/**
+ * Closes the application without waiting for any client, such as a websocket that ignores the close frame, or one that
+ * connected while the node started.
+ */
 async function closeApp(app: NestFastifyApplication, sockets: ReadonlySet<Socket>): Promise<void> {
   const cutOff = setInterval(() => {
     for (const socket of sockets) socket.destroy();
@@ -142,7 +148,7 @@ async function closeApp(app: NestFastifyApplication, sockets: ReadonlySet<Socket
   }
 }
 
-/** The connections that are open at the moment, whatever they have become since. */
+/** Tracks the open connections, including those that were upgraded. */
 function followSockets(server: Server): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();
   server.on('connection', (socket: Socket) => {

@@ -7,22 +7,22 @@ import { readSettings } from './settings/read-settings.js';
 import type { NodeSettings } from './settings/settings.js';
 import { SettingsError } from './settings/settings-error.js';
 
-/** See docs/reference/node-settings.md: what a supervisor may tell apart. */
+/** The exit codes, by which a supervisor can tell the causes apart; see docs/reference/node-settings.md. */
 const EXIT = {
   stopped: 0,
-  /** Failed while it ran, or for a reason that has no code of its own. */
+  /** The node failed while it ran, or for a reason that has no code of its own. */
   failed: 1,
   wrongSetting: 2,
   portInUse: 3,
-  /** Missing, foreign, unsafe, corrupt, or in use by another process. */
+  /** The database is missing, foreign, unsafe, corrupt, or in use by another process. */
   database: 4,
-  /** The cluster goes on without this node: it is not to be started again on this database. */
+  /** The cluster has removed this node. It must not be restarted on this database. */
   removed: 5,
-  /** What it held is wrong: it is to be started again, and begins anew. */
+  /** The node's state is invalid. It should be restarted, and then resyncs from the leader. */
   historyLost: 6,
 } as const;
 
-/** A stop that takes longer is not waited for; nothing acknowledged is lost by it. */
+/** The process exits after this long even if the stop has not finished. Nothing that was acknowledged is lost. */
 const MAX_STOP_MS = 4_500;
 
 function exitWithLine(line: string, code: number): never {
@@ -60,7 +60,7 @@ export async function runNode(): Promise<StartedNode> {
   const logger = loggers.part('node');
   const fail = (error: unknown): void => {
     logger.fatal('stopping at once', { error });
-    // Fenced, for example: who is started again at once would only take the database back from the newcomer.
+    // The node may have been fenced, and an immediate restart would only take the database back from the new process.
     if (error instanceof LogStoreError) exitForDatabase(error);
     if (error instanceof HistoryLostError)
       exitWithLine(
@@ -84,7 +84,8 @@ export async function runNode(): Promise<StartedNode> {
   logger.info('started', { url: node.url, cluster: settings.clusterId, storage });
   let isStopping = false;
   const stop = (signal: string): void => {
-    // A Ctrl-C comes twice, from the terminal and from the command line above; without a listener the second would end the process.
+    // A Ctrl-C arrives twice, from the terminal and from the parent command. Without a listener, the second would end
+    // the process.
     if (isStopping) return;
     isStopping = true;
     logger.info('stopping', { signal });
@@ -96,7 +97,10 @@ export async function runNode(): Promise<StartedNode> {
   return node.clusterNode;
 }
 
-/** What the others have decided. Its data is of no use to it any more; under its name it may come back as a new node only. */
+/**
+ * Stops a node that the cluster has removed. Its data is now useless, and it can rejoin under its name only as a new
+ * node.
+ */
 async function leave(node: RunningNode, logger: PartLogger): Promise<void> {
   const line = 'removed from the cluster; to rejoin, start with an empty database and LATCHKEY_JOIN=true';
   logger.warn(line);

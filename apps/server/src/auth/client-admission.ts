@@ -33,7 +33,7 @@ export class ClientAdmission {
 
   /** Call it before the body is read, so that a slow upload with valid credentials does not time out as unauthenticated. */
   follow(request: IncomingMessage, response: ServerResponse): void {
-    // Shared caches treat only `Authorization` as private by themselves.
+    // Shared caches recognise only `Authorization` as making a response private, not this header.
     if (TOKEN_HEADER in request.headers) response.setHeader('cache-control', 'no-store');
     const slot = this.slotOf(request.socket);
     if (slot.isProvisional) slot.identify(principalOf(credentialsOf(request)));

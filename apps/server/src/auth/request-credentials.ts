@@ -9,7 +9,10 @@ const subjects = new WeakMap<Socket, string | undefined>();
 /** Carries the token where a proxy needs `Authorization` for itself. */
 export const TOKEN_HEADER = 'x-latchkey-token';
 
-/** Of an HTTP or upgrade request. Other schemes than Bearer are ignored: they are meant for a proxy. */
+/**
+ * The credentials of an HTTP or upgrade request. Schemes other than Bearer are ignored, because they are meant for a
+ * proxy.
+ */
 export function credentialsOf({ headers, socket }: IncomingMessage): Credentials {
   const own = headers[TOKEN_HEADER];
   return {
@@ -18,7 +21,10 @@ export function credentialsOf({ headers, socket }: IncomingMessage): Credentials
   };
 }
 
-/** In the form of RFC 4514, such as `CN=billing,O=Example`. Node has already escaped commas and line ends within values. */
+/**
+ * The subject of a verified client certificate, in the form of RFC 4514, such as `CN=billing,O=Example`. Node has
+ * already escaped commas and line ends within values.
+ */
 function verifiedSubject(socket: Socket): string | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized || socket.destroyed) return undefined;
   if (!subjects.has(socket)) {

@@ -4,8 +4,8 @@ import { LogStoreError, ReplicaError, type CheckpointView, type Replica, type St
 import { decodeMeta } from '@latchkey/state-machine';
 
 /**
- * Backups that a node makes at a time. Each holds a view of the store, of which there are few and which peers need as well;
- * and the nodes of a cluster can share the work.
+ * How many backups a node makes at a time. Each holds a view of the store, and views are few and needed for peers too.
+ * The nodes of a cluster can share the work.
  */
 export const MAX_CONCURRENT_BACKUPS = 1;
 
@@ -19,10 +19,13 @@ export type BackupsOptions = {
   readonly wallTimeMs: () => number;
 };
 
-/** A backup that can be read once. Whoever has it closes it, read or not. */
+/** A backup that can be read once. The caller must close it, whether or not it was read. */
 export type OpenBackup = {
   readonly header: BackupHeader;
-  /** Of the file, one after the other; the end comes only when all rows were as they were written. @throws LogStoreError */
+  /**
+   * The file's chunks, in order. The stream ends only after every row has passed its checksum.
+   * @throws LogStoreError
+   */
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Idempotent. */
   close(): Promise<void>;
@@ -34,7 +37,7 @@ export class Backups {
 
   constructor(private readonly options: BackupsOptions) {}
 
-  /** @throws WireError, ReplicaError; nothing was done then */
+  /** Opens a backup. @throws WireError, ReplicaError, in which case nothing was done */
   async open(): Promise<OpenBackup> {
     if (this.openCount >= MAX_CONCURRENT_BACKUPS)
       throw wireError('OVERLOADED', 'a backup is already running (limit: 1 per node); retry later or use another node');
@@ -52,7 +55,7 @@ export class Backups {
     const { replica, openCheckpoint } = this.options;
     await replica.readBarrier();
     const index = await replica.checkpoint().catch((error: unknown) => {
-      // Not that too much waits, which is what this code means elsewhere.
+      // From a checkpoint, this code does not mean that too many requests are waiting, as it does elsewhere.
       throw error instanceof ReplicaError && error.code === 'OVERLOADED' ? unavailable(error.message) : error;
     });
     const view = await openCheckpoint();

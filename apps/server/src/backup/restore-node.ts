@@ -31,7 +31,7 @@ export type RestoredNode = {
   /** The first revision of the new cluster will be one above this. */
   readonly revision: number;
   readonly rowCount: number;
-  /** Of the file: the same for all nodes, or they were restored from different backups. */
+  /** The file's digest. It is the same on all nodes, unless they were restored from different backups. */
   readonly digest: string;
   readonly hasAuthentication: boolean;
   /** The keys that the current secret settings need. */
@@ -69,7 +69,7 @@ export async function restoreNode(
   const snapshot: SnapshotMeta = {
     index: logIndex(raised.position.index),
     term: term(raised.position.term),
-    // In the same order on all nodes, whatever order each was told.
+    // Sorted, so that all nodes store the same order, whatever order their settings have.
     membership: { voters: [...peers.keys()].sort(), votersOutgoing: [], learners: [] },
   };
   const stores = fenceStores(await openStores());
@@ -123,7 +123,7 @@ function refuseUnlessEmpty({ hardState, base, entries, checkpoint }: DurableStat
   if (!isEmpty) throw new RestoreRefused('the database already contains node data; restore into an empty one');
 }
 
-/** Rows that no state has are damage, though the file is as it was written. */
+/** Reports invalid state rows as a damaged backup, even though the file itself is intact. */
 function refuseRows(error: unknown): never {
   const isOfRows = error instanceof CorruptStateRows || error instanceof MalformedCommandBatch;
   if (isOfRows) throw new BackupDamaged(`invalid state rows: ${error.message}`, { cause: error });
@@ -136,7 +136,7 @@ async function stageRows(
   { raised, staging }: { readonly raised: StateMeta; readonly staging: SnapshotStaging },
 ): Promise<Staged> {
   const newRows = new NewClusterRows(raised, attached);
-  // As the nodes will when they start: what they cannot take would leave all of them without a state.
+  // Load the rows as the nodes will when they start. Rows that they refuse would leave all of them without a state.
   const machine = new StateMachine();
   const trial = machine.beginRestore();
   const file = createReadStream(path);

@@ -1,4 +1,4 @@
-/** The backup cannot be restored like this. Nothing was written. */
+/** The backup cannot be restored as requested. Nothing was written. */
 export class RestoreRefused extends Error {
   override readonly name = 'RestoreRefused';
 }

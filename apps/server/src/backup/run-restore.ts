@@ -7,13 +7,13 @@ import { SettingsError } from '../settings/settings-error.js';
 import { restoreNode } from './restore-node.js';
 import { RestoreRefused } from './restore-refused.js';
 
-/** As those of a node's process (docs/reference/node-settings.md). */
+/** The exit codes, which are the same as a node's (docs/reference/node-settings.md). */
 const EXIT = { failed: 1, wrongSetting: 2, database: 4 } as const;
 
-/** A restore speaks to no peer; the settings of a cluster demand a secret all the same. */
+/** A placeholder: a restore contacts no peer, but the settings of a cluster require a secret. */
 const UNUSED_SECRET = 'unused by a restore';
 
-/** Those of a node that say whose database it is; all others would only be in the way. */
+/** The node settings that identify a database and its node. A restore ignores all others. */
 const OF_THE_DATABASE = [
   'LATCHKEY_NODE_ID',
   'LATCHKEY_CLUSTER_ID',
@@ -26,8 +26,8 @@ const OF_THE_DATABASE = [
 ] as const;
 
 /**
- * The process behind `latchkey restore`: a file as its argument, the node's settings in its environment. Prints a line of
- * JSON, or a line that says why not on stderr.
+ * The process behind `latchkey restore`. Its argument is the file, and its environment has the node's settings. It
+ * prints a line of JSON, or the reason for a failure on stderr.
  */
 export async function runRestore(): Promise<void> {
   const [path] = process.argv.slice(2);

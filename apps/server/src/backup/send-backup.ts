@@ -2,12 +2,14 @@ import type { ServerResponse } from 'node:http';
 import type { OpenBackup } from './backups.js';
 
 /**
- * A client that takes nothing for so long is cut off: meanwhile the database may not reclaim what is deleted, and would
- * itself end the view after a minute.
+ * A client that reads nothing for this long is disconnected. During a backup the database may not reclaim deleted rows,
+ * and it would end the view itself after a minute.
  */
 export const MAX_STALL_MS = 30_000;
 
-/** What became of a download. `reason` names what broke it; the client sees that its end is missing. */
+/**
+ * The outcome of a download. `brokenBy` is what interrupted it, in which case the client sees that the end is missing.
+ */
 export type SendResult = { readonly byteCount: number; readonly brokenBy: Error | null };
 
 /** Sends a backup as fast as the client takes it, one piece in memory at a time. Never rejects; closes the backup. */
@@ -31,7 +33,7 @@ export async function sendBackup(
     response.end();
     return { byteCount, brokenBy: null };
   } catch (error) {
-    // Not an orderly end, which would look like a whole answer.
+    // Destroy the response, because an orderly end would look like a complete file.
     response.destroy();
     return { byteCount, brokenBy: error instanceof Error ? error : new Error(String(error)) };
   } finally {

@@ -5,11 +5,11 @@ import { IsFlag, IsTextLike, OptionalField } from '../transport/field-rules.js';
 
 export const NODE_ID = /^[A-Za-z0-9_.-]{1,64}$/;
 export const NODE_ID_RULE = 'must be a node id: 1 to 64 letters, digits, dots, dashes or underscores';
-/** No path: the transport has its own. */
+/** A peer URL has no path, because the transport adds its own. */
 const PEER_URL = /^https?:\/\/[A-Za-z0-9._[\]:-]{1,255}:\d{1,5}$/;
 export const PEER_URL_RULE = 'must be a URL such as http://10.0.0.4:7401';
 
-/** For a body in which everything is optional: `curl -X POST` is enough. */
+/** Treats a missing body as empty, so that `curl -X POST` is enough where every field is optional. */
 export const EMPTY_IF_ABSENT: PipeTransform = { transform: (body: unknown) => (body === undefined ? {} : body) };
 
 export class AddMemberBody {

@@ -17,7 +17,7 @@ import {
   TransferLeadershipBody,
 } from './cluster.dto.js';
 
-/** Who belongs to the cluster, and who leads it. Each change is answered with the members after it. */
+/** Lists and changes the cluster's members and its leader. A change of members responds with the new list. */
 @ApiTags('Cluster')
 @Controller('v1')
 export class MembersController {
@@ -30,7 +30,7 @@ export class MembersController {
     return this.administration.members(principal);
   }
 
-  /** As a learner: it receives everything and has no vote, so that a wrong address endangers nothing. */
+  /** Adds a member as a learner. It receives the log but has no vote, so a wrong address does no harm. */
   @Post('members')
   @ApiRoute({ id: 'addMember', summary: 'Add a learner', response: 'Members' })
   async add(@Caller() principal: Principal, @JsonBody() { id, peerUrl }: AddMemberBody): Promise<MembersResult> {
@@ -45,7 +45,7 @@ export class MembersController {
     return this.administration.promoteMember(nodeOfPath(id), principal);
   }
 
-  /** Voter or learner, also the leader itself. */
+  /** Removes a voter or a learner, or the leader itself. */
   @Delete('members/:id')
   @ApiRoute({ id: 'removeMember', summary: 'Remove a member', response: 'Members', errors: ['NOT_FOUND'] })
   async remove(@Caller() principal: Principal, @IdParam() id: string): Promise<MembersResult> {

@@ -4,7 +4,7 @@ import { runJob, ValidatorCache, type JobInput, type JobName, type JobResult } f
 export type JobMessage = {
   readonly name: JobName;
   readonly input: JobInput<JobName>;
-  /** Of CPU time. */
+  /** The job's limit of CPU time. */
   readonly limitMs: number;
 };
 export type JobReply<Name extends JobName> = JobResult<Name> | { readonly type: 'timedOut' };

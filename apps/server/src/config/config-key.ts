@@ -16,7 +16,7 @@ import { LazyValue } from '../json/json-chunks.js';
 
 /** Parsing more than this is worth a step of its own. */
 const LARGE_VALUE_BYTES = 16 * 1024;
-/** Leaves room for a key of one byte. */
+/** The longest namespace that leaves room for a key of one byte. */
 const MAX_NAMESPACE_BYTES = MAX_KEY_BYTES - 'config//k'.length;
 
 export type ConfigValue = {
@@ -35,7 +35,7 @@ export const configPrefix = (namespace: string): string => `config/${checkedName
 
 export const configKey = (namespace: string, key: string): string => configPrefix(namespace) + key;
 
-/** The SDK has the same rule. @throws WireError */
+/** Checks a namespace. The SDK has the same rule. @throws WireError */
 function checkedNamespace(namespace: string): string {
   if (namespace === '' || namespace.includes('/') || Buffer.byteLength(namespace) > MAX_NAMESPACE_BYTES)
     throw wireError('INVALID_ARGUMENT', `namespace: must be 1 to ${MAX_NAMESPACE_BYTES} bytes without a slash`, {

@@ -21,7 +21,7 @@ import { ConfigWatchQuery } from './config.dto.js';
 import { currentRecords, revealStored, storedEntries, type RevealedRecords } from './current-records.js';
 import { RevealingSink } from './secrets/revealing-sink.js';
 
-/** Keys and values that are sent as one event. */
+/** The size limit of the keys and values in a reset, which is sent as one event. */
 const MAX_RESET_BYTES = 64 * 1024 * 1024;
 
 type Watched = {

@@ -10,7 +10,7 @@ import { revealRecords, type Executor } from './secrets/reveal.js';
 export type CurrentRecords = {
   readonly revision: number;
   readonly records: readonly KeyRecord[];
-  /** Of their keys and values. */
+  /** The total size of their keys and values. */
   readonly byteCount: number;
 };
 

@@ -12,9 +12,9 @@ const LIMITS = {
 const MAX_HEAP_MIB = 512;
 /** A process is replaced, and loses its compiled schemas, only if the room has changed by more than this. */
 const HEAP_TOLERANCE_MIB = 32;
-/** What a process needs beside its heap. */
+/** The memory that a process needs besides its heap. */
 const PROCESS_MIB = 72;
-/** For the node to take the results. */
+/** The memory that is kept free for the node to receive the results. */
 const RESERVE_MIB = 64;
 
 /** One process, which runs jobs in the order of their arrival. */
@@ -67,12 +67,15 @@ export class ForkedConfigJobs implements ConfigJobs {
       const { reply } = await this.runIn(this.quick, job, LIMITS.quick.heapMib);
       if (reply.type !== 'timedOut' && reply.type !== 'outOfMemory') return reply;
     }
-    // Before the next quick job starts, which may have the same schema.
+    // Mark it as slow before the next quick job starts, which may have the same schema.
     this.slowJobs.add(job);
     return null;
   }
 
-  /** Each value under a slow schema would otherwise hold the quick process up to its time limit. */
+  /**
+   * Whether the job's schema is known to be slow. Each value under it would otherwise occupy the quick process until
+   * its time limit.
+   */
   private hasSlowSchema({ schemaPrefix }: ConfigJob<JobName>): boolean {
     if (schemaPrefix === undefined) return false;
     if (this.slowJobs.size === 0) return this.slow.worker !== null && this.compiledPrefix === schemaPrefix;

@@ -3,9 +3,9 @@ import type { JobName } from '@latchkey/config/jobs';
 import { wireError } from '@latchkey/node-service';
 import type { JobMessage, JobReply } from './config-jobs.worker.js';
 
-/** Right both beside this file and from a chunk of the bundle. */
+/** The worker's file. The path resolves both from this file and from a chunk of the bundle. */
 export const WORKER_FILE: URL = new URL('../config/config-jobs.worker.js', import.meta.url);
-/** Only for a process that does not keep its own time limit, such as one that was stopped. */
+/** A backstop for a process that does not enforce its own time limit, such as one that was stopped. */
 const MAX_SILENCE_MS = 120_000;
 
 export type ProcessReply<Name extends JobName> = JobReply<Name> | { readonly type: 'outOfMemory' };
@@ -21,7 +21,10 @@ export interface JobProcess {
   end(): void;
 }
 
-/** A worker thread would not do, because the node's `--max-old-space-size` overrides a thread's heap limit. */
+/**
+ * Runs jobs in a child process. A worker thread would not do, because the node's `--max-old-space-size` overrides a
+ * thread's heap limit.
+ */
 export class ForkedProcess implements JobProcess {
   private readonly child: ChildProcess;
   private settle: ((reply: ProcessReply<JobName> | Error) => void) | null = null;
@@ -57,7 +60,7 @@ export class ForkedProcess implements JobProcess {
         clearTimeout(timer);
         this.settle = null;
         if (reply instanceof Error) reject(reply);
-        // The worker answers with the result of the job that it was given.
+        // The worker replies with the result of the job that it was given.
         else resolve(reply as ProcessReply<Name>);
       };
       // A failure to send is followed by `error` or `exit`, which tell the cause.

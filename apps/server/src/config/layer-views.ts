@@ -14,7 +14,7 @@ const MAX_VIEW_BYTES = 3 * 1024 * 1024;
 /** A setting is repeated in each one above it, so a merged view can be a hundred times the size of its layers. */
 const MAX_MERGED_FIELDS = 2_000_000;
 const MAX_MERGED_CHARACTERS = 64 * 1024 * 1024;
-/** Larger views are merged one at a time, because each may take 200 MiB while it is. */
+/** Views above this size are merged one at a time, because each merge may take 200 MiB. */
 const MAX_SMALL_BYTES = 32 * 1024;
 
 type Entries = JsonText<readonly Json<'Setting'>[]>;
@@ -27,7 +27,7 @@ type Read = { readonly revision: number; readonly stored: readonly Stored[] };
 /** Builds the views of `/v1/layers`. */
 export class LayerViews {
   private queue: Promise<unknown> = Promise.resolve();
-  /** The last large view, while others wait: the watchers of a change all ask for the same. */
+  /** The last large view, kept while other requests wait, because all watchers of a change ask for the same one. */
   private last: { readonly key: string; readonly stored: readonly Stored[]; readonly entries: Entries } | null = null;
 
   constructor(private readonly reader: StateReader) {}
@@ -66,7 +66,7 @@ export class LayerViews {
     return { revision, entries: this.last.entries };
   }
 
-  /** In one turn, and so at one revision. Null beyond `maxBytes`. */
+  /** Reads the layers in one turn of the event loop, and so at one revision. Returns null if they exceed `maxBytes`. */
   private read(query: LayersQuery, maxBytes: number): Read | null {
     const stored: Stored[] = [];
     let byteCount = 0;
@@ -127,7 +127,7 @@ const mergedTooLarge = (): Error =>
     `the merged layers exceed the limit of ${MAX_MERGED_FIELDS} fields or ${MAX_MERGED_CHARACTERS} characters; use a prefix`,
   );
 
-/** With the keys above the prefix, whose settings may replace those below it. */
+/** The ranges to read: each layer's prefix and the keys above it, whose settings may replace those below. */
 const rangesOf = (query: LayersQuery): Layer[] =>
   layersOf(query).flatMap((layer) => [
     layer,

@@ -96,7 +96,7 @@ export class LayersController {
   }
 }
 
-/** One watch for each layer, so it starts at the topmost key above the prefix. */
+/** The range to watch in each layer. A layer has a single watch, so it starts at the topmost key above the prefix. */
 const watchedRangesOf = (query: LayersQuery): readonly WireRange[] => {
   const [prefix = query.prefix ?? ''] = keysAbove(query.prefix ?? '');
   return query.namespaces.split(',').map((namespace) => ({ prefix: configPrefix(namespace) + prefix }));

@@ -5,8 +5,8 @@ import { isWide } from '../transport/http/json-outline.js';
 import { configBytes } from './config-key.js';
 
 /**
- * Converts the writes of a body, checks the request and executes it. For 10,000 writes each takes tens of milliseconds, so they do not
- * share a turn.
+ * Converts the writes of a body, checks the request and executes it. With 10,000 writes, each of these steps takes tens
+ * of milliseconds, so they do not share a turn of the event loop.
  */
 export async function executeWrites<Request, Result>(
   changes: readonly unknown[],
@@ -18,7 +18,10 @@ export async function executeWrites<Request, Result>(
   return eventLoopScheduler.run(oneStep(() => execute(request)));
 }
 
-/** What the request's check is bound to refuse is left as it is: copying megabytes of it would take long. */
+/**
+ * Converts the writes. Those that validation will refuse anyway are left as they are, because copying megabytes of them
+ * would be slow.
+ */
 function* wireWrites(changes: readonly unknown[]): Steps<readonly unknown[]> {
   if (changes.length > MAX_CHANGE_KEYS) return changes;
   const wide = changes.findIndex(isWide);

@@ -6,7 +6,7 @@ import { gzip } from 'node:zlib';
 import { Injectable } from '@nestjs/common';
 import { wireError } from '@latchkey/node-service';
 
-/** Relative to a chunk of the bundle, and to this file as `nest build` emits it. */
+/** Where the built dashboard may be: relative to a chunk of the bundle, and to this file as `nest build` emits it. */
 const FOLDERS = ['../ui/', '../../../../bundle/ui/'].map((path) => new URL(path, import.meta.url));
 const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',

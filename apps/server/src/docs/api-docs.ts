@@ -13,13 +13,16 @@ const ASSETS: ReadonlyMap<string, string> = new Map([
   ['favicon-32x32.png', 'image/png'],
 ]);
 
-/** Links are relative, so that the page works behind a proxy with a path prefix. */
+/** The page's HTML. Links are relative, so that it works behind a proxy with a path prefix. */
 const pageText = (folder: string): string => `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Latchkey API</title>
 <link rel="icon" href="${folder}favicon-32x32.png"><link rel="stylesheet" href="${folder}swagger-ui.css"></head>
 <body><div id="ui"></div><script src="${folder}swagger-ui-bundle.js"></script><script src="${folder}start.js"></script></body></html>
 `;
-/** A proxy with Basic authentication needs `Authorization` for itself, and `fetch` refuses a URL with credentials. */
+/**
+ * The script that starts Swagger UI. It sends the token in its own header, because a proxy with Basic authentication
+ * needs `Authorization` for itself. It also strips credentials from the URL, which `fetch` would refuse.
+ */
 const START_SCRIPT = `const url = Object.assign(new URL('openapi.json', document.currentScript.src), { username: '', password: '' });
 function requestInterceptor(request) {
   const { authorization, Authorization = authorization, ...others } = request.headers;
@@ -32,7 +35,7 @@ SwaggerUIBundle({ url: url.href, dom_id: '#ui', requestInterceptor });
 
 export type DocsFile = { readonly contentType: string; readonly content: string | Buffer };
 
-/** The files of `/docs`. Nothing is loaded before somebody asks for it. */
+/** The files of `/docs`. Nothing is loaded before it is requested. */
 export class ApiDocs {
   private document: Promise<Buffer> | null = null;
   private readonly assets = new Map<string, Buffer>();
@@ -69,9 +72,9 @@ export class ApiDocs {
     const { app } = this;
     if (app === null) throw new Error('the application is not there yet');
     const { buildOpenApiDocument } = await import('./openapi-document.js');
-    // Loading it has used up this turn.
+    // Yield, because loading the module has used up this turn of the event loop.
     await setImmediate();
-    // As bytes, or each of the requests that wait for it would encode it, all in one turn.
+    // Cached as bytes. Otherwise each waiting request would encode it, all in one turn of the event loop.
     return Buffer.from(JSON.stringify(await eventLoopScheduler.share(buildOpenApiDocument(app))));
   }
 }

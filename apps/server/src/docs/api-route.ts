@@ -16,7 +16,7 @@ type Route = {
   readonly id: string;
   readonly summary: string;
   readonly description?: string;
-  /** In addition to those that `openapi-document.ts` derives for every route. */
+  /** The route's error codes, in addition to those that `openapi-document.ts` derives for every route. */
   readonly errors?: readonly ErrorCode[];
 };
 

@@ -9,7 +9,10 @@ import { StreamedReply } from '../transport/http/route-parameters.js';
 import { ApiDocs, type DocsFile } from './api-docs.js';
 import { ApiFileRoute } from './api-route.js';
 
-/** Public, because it holds no data and a browser cannot send a token to open a page. */
+/**
+ * Serves the API documentation. It is public, because it holds no data and a browser cannot send a token to open a
+ * page.
+ */
 @Public()
 @ApiTags('Documentation')
 @Controller('docs')

@@ -92,13 +92,13 @@ export class ElectionsService {
     };
   }
 
-  /** Written once for all watchers. */
+  /** The leader's JSON, which is serialized once for all watchers. */
   private leaderText(record: KeyRecord): JsonText {
     const known = this.leaderTexts.get(record);
     if (known !== undefined) return known;
     const instance = record.leaseId === null ? null : instanceOf(this.node.state.reader, record.leaseId);
     const leader = { lease: record.leaseId, instance, fencingToken: record.createRevision };
-    // This is one step anyway, and `jsonChunks` would take several times as long over it.
+    // This is one step anyway, and `jsonChunks` would take several times as long.
     const text = new JsonText([JSON.stringify({ ...leader, ...configValue(record.value) })]);
     this.leaderTexts.set(record, text);
     return text;

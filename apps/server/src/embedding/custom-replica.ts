@@ -80,7 +80,7 @@ export async function startReplica<Outcome>({
   };
 }
 
-/** A copy, because the caller may reuse its buffer while the command is queued. */
+/** Checks a command and copies it, because the caller may reuse its buffer while the command is queued. */
 function checkedCopy(command: Uint8Array): Uint8Array {
   if (!(command instanceof Uint8Array)) throw new TypeError('a command must be a Uint8Array or a Buffer');
   if (command.length > MAX_COMMAND_BYTES)

@@ -1,7 +1,7 @@
 import type { CheckpointedStateMachine, StateRowChange } from '@latchkey/replica';
 
 const ROW_BYTES = 256 * 1024;
-/** No row of Latchkey's own state machine has a key that starts with it. */
+/** The first byte of every row's key. No row of Latchkey's own state machine has a key that starts with it. */
 const KEY_PREFIX = 0xfe;
 
 /** A state machine that is small enough to be serialized whole at every checkpoint. */

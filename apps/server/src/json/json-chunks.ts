@@ -1,7 +1,7 @@
 import { isNestedTooDeep } from '@latchkey/contracts';
 import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
 
-/** Values that one call of `JSON.stringify` is given: a millisecond or so. */
+/** The most parts that one call of `JSON.stringify` is given, which takes about a millisecond. */
 const MAX_LIGHT_PARTS = 2 * WORK_PER_STEP;
 const CHARACTERS_PER_PART = 64;
 const CHUNK_CHARACTERS = 64 * 1024;
@@ -17,14 +17,14 @@ export class LazyList<Item, Shape = unknown> {
   ) {}
 }
 
-/** The same for one value. */
+/** Like `LazyList`, for a single value. */
 export class LazyValue {
   constructor(readonly make: () => unknown) {}
 }
 
-/** JSON that is already written, mostly for many readers. */
+/** JSON that is already serialized, usually to be shared by many readers. */
 export class JsonText<Value = unknown> {
-  /** Only a type: what the text was written from. */
+  /** Records the type that the text was serialized from. It has no value at run time. */
   declare readonly source?: Value;
 
   constructor(readonly chunks: readonly string[]) {}
@@ -34,7 +34,7 @@ export class JsonText<Value = unknown> {
   }
 }
 
-/** What is written as a list of `Item`s without being one. */
+/** A value that is not an array, but is serialized as a list of `Item`s. */
 export type LazyItems<Item> = { readonly shape: (item: never, index: number) => Item } | JsonText<readonly Item[]>;
 
 export class NestedTooDeep extends Error {}
@@ -43,7 +43,7 @@ export class NestedTooDeep extends Error {}
 export const isLight = (value: unknown): boolean => partsLeft(value, MAX_LIGHT_PARTS) >= 0;
 
 /**
- * What `JSON.stringify` gives for plain data, without taking long over any one step.
+ * Yields the text that `JSON.stringify` gives for plain data, in chunks that are each quick to make.
  * @throws NestedTooDeep
  */
 export function* jsonChunks(value: unknown, maxDepth: number = Infinity): Generator<string, void, void> {
@@ -163,7 +163,7 @@ function partsLeft(value: unknown, budget: number): number {
   if (typeof value === 'string') return budget - 1 - Math.floor(value.length / CHARACTERS_PER_PART);
   if (typeof value !== 'object' || value === null) return budget - 1;
   if (value instanceof LazyList || value instanceof LazyValue || value instanceof JsonText) return -1;
-  // More than other parts, which also keeps a light value shallow enough for the stack.
+  // A container costs more than other parts, which also keeps a light value shallow enough for the stack.
   let left = budget - 4;
   if (Array.isArray(value)) {
     for (let index = 0; index < value.length && left >= 0; index += 1) left = partsLeft(value[index], left);

@@ -24,11 +24,14 @@ export function* parseInSteps(
 }
 
 class Parser {
-  /** For each level around the position: where it opens, and its last comma or else the same. Level 0 is a list around the text. */
+  /**
+   * For each nesting level around the position, where it opens and where its last comma is (its start, if it has none).
+   * Level 0 is an implicit list around the text.
+   */
   private readonly starts = [-1];
   private readonly commas = [-1];
   private readonly root: unknown[] = [];
-  /** The outer levels, as far as they were cut. */
+  /** The outer levels that have been cut so far. */
   private readonly open: Open[] = [{ value: this.root, from: 0, hasMembers: false }];
 
   constructor(

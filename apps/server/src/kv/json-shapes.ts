@@ -12,7 +12,7 @@ export function jsonValue(bytes: Uint8Array): JsonValue {
   return isUtf8(buffer) ? { value: buffer.toString('utf8') } : { valueBase64: buffer.toString('base64') };
 }
 
-/** The other way round; exactly one of the two is given. @throws WireError */
+/** The inverse of `jsonValue`. Exactly one of the two fields must be given. @throws WireError */
 export function bytesOfJson(body: { readonly value?: unknown; readonly valueBase64?: unknown }): Uint8Array {
   const { value, valueBase64 } = body;
   if (value !== undefined && valueBase64 !== undefined)
@@ -23,7 +23,7 @@ export function bytesOfJson(body: { readonly value?: unknown; readonly valueBase
     return Buffer.from(value, 'utf8');
   }
   if (typeof valueBase64 === 'string') {
-    // What is not base64 would be left out without a word.
+    // `Buffer.from` would silently drop characters that are not base64.
     if (!isBase64Text(valueBase64))
       throw wireError('INVALID_ARGUMENT', 'valueBase64: must be base64', { field: 'valueBase64' });
     return Buffer.from(valueBase64, 'base64');

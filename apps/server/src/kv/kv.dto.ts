@@ -34,7 +34,7 @@ export class ListKeysQuery extends GetKeyQuery {
   @OptionalField() @IsFlagText('Omits the values.') keysOnly?: string;
 }
 
-/** Exactly one of the two. */
+/** The body of a put. It must have exactly one of `value` and `valueBase64`. */
 export class PutKeyBody {
   @ValidateIf((body: PutKeyBody) => body.value !== undefined || body.valueBase64 === undefined)
   @IsString({ message: 'must be text (or give valueBase64)' })

@@ -23,13 +23,16 @@ export function txnOfJson(body: Fields, depth = 0, room: Room = { count: MAX_TXN
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Comparisons and operations that are still worth converting. Below zero the wire's check refuses the request before it gets further. */
+/**
+ * How many more comparisons and operations are worth converting. Below zero, the wire's validation refuses the request
+ * before it gets further.
+ */
 type Room = { count: number };
 
 const isFields = (value: unknown): value is Fields =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Whatever is not as it should be is left for the wire's own check, which names it. */
+/** Converts the items of a list. Anything malformed is left for the wire's own validation, which names it. */
 function mapped(list: unknown, room: Room, change: (item: Fields) => Fields): unknown {
   if (!Array.isArray(list)) return list;
   room.count -= list.length;

@@ -20,7 +20,7 @@ function* watchChunks(message: WatchMessage, json: EventJson): Generator<string,
     case 'created':
       return yield `: watching from revision ${message.revision}\n\n`;
     case 'progress':
-      // A client that resumes later does not ask for what is compacted by then.
+      // Advance the id, so that a client that resumes later does not ask for revisions that are compacted by then.
       return yield idText(message.revision);
     case 'ended':
       return yield* eventChunks(message.error, null, 'ended');

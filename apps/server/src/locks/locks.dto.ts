@@ -21,7 +21,7 @@ const CALLER = 'Tells several holders under one lease apart.';
 export class WaitBody {
   @IsLeaseId() lease!: string;
 
-  /** A curl that hangs until a lock is free surprises more than a 409. */
+  /** The default is not to wait, because a curl that hangs until a lock is free is more surprising than a 409. */
   @OptionalField()
   @IsDurationMs(0, MAX_WAIT_MS, 'Default: 0, which fails with LOCK_HELD instead of waiting.')
   waitMs?: number | null;

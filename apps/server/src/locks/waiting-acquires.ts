@@ -17,7 +17,7 @@ export class WaitingAcquires {
     idempotencyKey: string | undefined,
     response: ServerResponse,
   ): Promise<AcquireResult> {
-    // It may have hung up while its body was unpacked: nothing would end its wait any more.
+    // The client may have disconnected while its body was decompressed, and then nothing would end its wait.
     if (response.destroyed) throw wireError('CANCELLED', 'the client disconnected; request not executed');
     const onWaiting = (acquisition: Acquisition): void => this.waitFor(acquisition, response);
     return requests.execute('acquire', request, { idempotencyKey, onWaiting });
@@ -29,7 +29,7 @@ export class WaitingAcquires {
     for (const acquisition of this.waiting) acquisition.cancel('UNAVAILABLE');
   }
 
-  /** Has `endWaits` cancel this wait, until it is deleted. */
+  /** Registers a wait for `endWaits` to cancel, until `delete` is called. */
   add(acquisition: Acquisition): void {
     this.waiting.add(acquisition);
     if (this.isStopping) acquisition.cancel('UNAVAILABLE');

@@ -1,7 +1,10 @@
 import type { LoggerService } from '@nestjs/common';
 import type { PartLogger } from '@latchkey/node-service';
 
-/** What Nest says about itself: only what matters to whoever runs the node. */
+/**
+ * Passes Nest's own messages to the node's log. Routine ones are logged at trace level, because they do not matter to
+ * an operator.
+ */
 export class NestLogger implements LoggerService {
   constructor(private readonly logger: PartLogger) {}
 

@@ -4,7 +4,7 @@ import type { LogLevels } from '../settings/settings.js';
 
 export const LOGGERS = Symbol('Loggers');
 
-/** What a stranger wrote may be long; a log line shall not be. */
+/** Logged text is cut at this length, because it may come from an untrusted client. */
 const MAX_TEXT_CHARACTERS = 1_024;
 
 export function createLoggers(options: {

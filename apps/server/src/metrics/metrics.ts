@@ -30,13 +30,19 @@ export type Observed = ObservedHealth & {
   readonly damagedPasses: number;
 };
 
-/** A scraper comes every few seconds; finer sampling would wake an idle node for nothing. */
+/**
+ * How often the event loop's delay is sampled. A scraper comes every few seconds, so finer sampling would wake an idle
+ * node for nothing.
+ */
 const EVENT_LOOP_SAMPLE_MS = 100;
 const SCRAPE_COST_MS = 3;
 const ROLES = ['leader', 'follower', 'candidate', 'learner'];
 const REJOIN_REASONS = ['replaced', 'behind', 'corrupt', 'diverged'] as const satisfies readonly RejoinReason[];
 const NANOSECONDS_PER_SECOND = 1e9;
-/** What is measured is the time from one sample to the next, most of which was meant to pass. */
+/**
+ * Converts a sample to the event loop's delay. A sample is the time since the previous one, so the sampling interval is
+ * subtracted.
+ */
 const latenessSeconds = (nanoseconds: number): number =>
   Math.max(0, nanoseconds / NANOSECONDS_PER_SECOND - EVENT_LOOP_SAMPLE_MS / 1_000);
 

@@ -6,9 +6,12 @@ import { createEmbeddedStores, createMemoryStores } from '../plugins/stock-adapt
 import type { NodeSettings } from '../settings/settings.js';
 import { SettingsError } from '../settings/settings-error.js';
 
-/** A write that hangs for so long is given up, and the node is silent until its database works: well after a leader has given way. */
+/**
+ * A write that hangs for this many election timeouts is given up, and the node is silent until its database works. That
+ * is well after a leader has stepped down.
+ */
 const PERSIST_ELECTION_TIMEOUTS = 10;
-/** Disks have bad moments, also under nodes that are told to be quick. */
+/** The lower bound of that timeout, because disks stall briefly even under nodes with a short election timeout. */
 const MIN_PERSIST_TIMEOUT_MS = 5_000;
 
 /** The only place that chooses the stores and the transport. Those that are not chosen are not loaded. */
@@ -49,7 +52,7 @@ export async function createPeerTransport(settings: NodeSettings, logger: PartLo
     throw error instanceof TlsFileError ? new SettingsError('LATCHKEY_PEER_TLS_CERT_FILE', error.message) : error;
   });
   if (settings.transport !== 'socketio') return createPluginTransport(settings.transport, settings, logger);
-  // A secret says that others may come: then also a cluster of one listens.
+  // A peer secret means that other nodes may join, so with one even a single-node cluster listens.
   if (peerSecret === '') return new SoloTransport();
   const { createSocketIoTransport } = await import('./socketio-peer-transport.js');
   return createSocketIoTransport({

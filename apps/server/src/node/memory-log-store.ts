@@ -1,2 +1,3 @@
-// The build rewrites aliases in static imports only: what is to be loaded on demand is one file of its own.
+// The build rewrites aliases only in static imports, so each package that is loaded on demand gets a file like this
+// one.
 export { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '@latchkey/storage-memory';

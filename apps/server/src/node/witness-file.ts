@@ -8,7 +8,10 @@ import type { NodeSettings } from '../settings/settings.js';
 
 type NodeAddress = Pick<NodeSettings, 'clusterId' | 'nodeId' | 'clientPort' | 'peerPort' | 'dataDir'>;
 
-/** Keeps the note in the user's state directory or, where that is read-only as in the chart, in the temporary one. */
+/**
+ * Records what the store has confirmed in a file, in the user's state directory or, where that is read-only as in the
+ * chart, in the temporary one.
+ */
 export class WitnessFile implements StoreWitness {
   private readonly paths: readonly string[];
   private written = '';
@@ -17,7 +20,7 @@ export class WitnessFile implements StoreWitness {
     { clusterId, nodeId, clientPort, peerPort, dataDir }: NodeAddress,
     private readonly logger: PartLogger,
   ) {
-    // Not by the database URL, which a failover may change.
+    // The name does not depend on the database URL, which a failover may change.
     const address = JSON.stringify([clusterId, nodeId, clientPort, peerPort, dataDir && resolve(dataDir)]);
     const name = `latchkey-store-${createHash('sha256').update(address).digest('hex').slice(0, 32)}.json`;
     this.paths = [...stateDirectory(), tmpdir()].map((directory) => join(directory, name));
@@ -83,6 +86,6 @@ function remove(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {
-    // A note that stays only names less than the store holds.
+    // A leftover note is harmless: it names less than the store holds.
   }
 }

@@ -37,7 +37,7 @@ export class OriginPolicy {
     ]);
   }
 
-  /** For HTTP and Socket.IO alike; undefined if no origin is listed. */
+  /** The CORS options for both HTTP and Socket.IO, or undefined if no origin is listed. */
   get cors(): CorsOptions | undefined {
     const { allowedOrigins } = this.settings;
     if (allowedOrigins.length === 0) return undefined;
@@ -67,7 +67,10 @@ export class OriginPolicy {
     if (refusal !== null) await this.requireToken(refusal, isSameOrigin(request) ? token : undefined);
   }
 
-  /** A page has a token only if it was given one, whereas the browser presents a client certificate for any page. */
+  /**
+   * Throws the refusal unless the request has a valid token. A page has a token only if it was given one, whereas the
+   * browser presents a client certificate for any page.
+   */
   private async requireToken(refusal: ErrorBody, token: string | undefined): Promise<void> {
     if (token === undefined || !this.access.isEnabled) throw new WireError(refusal);
     await this.access.authenticate({ token });
@@ -105,7 +108,10 @@ export class OriginPolicy {
 export const mayBeFromPage = (request: IncomingMessage): boolean =>
   'origin' in request.headers || 'sec-fetch-site' in request.headers || isBrowserUnderName(request);
 
-/** A proxy may have rewritten `Host`. A page of another origin can set neither `Sec-Fetch-Site` nor `X-Forwarded-Host`. */
+/**
+ * Whether a request comes from the node's own origin. A proxy may have rewritten `Host`, and a page of another origin
+ * can set neither `Sec-Fetch-Site` nor `X-Forwarded-Host`.
+ */
 function isSameOrigin({ headers }: IncomingMessage): boolean {
   const { origin, host } = headers;
   if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return true;

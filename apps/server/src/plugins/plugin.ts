@@ -12,9 +12,9 @@ type PluginContext = {
 };
 
 export type StorageContext = PluginContext & {
-  /** Empty if not set. */
+  /** The node's data directory. Empty if not set. */
   readonly dataDir: string;
-  /** Empty if not set. */
+  /** The node's database URL. Empty if not set. */
   readonly databaseUrl: string;
   /** The node's log, for what a load repairs or discards. Absent in `latchkey restore`. */
   readonly logger?: PartLogger | undefined;

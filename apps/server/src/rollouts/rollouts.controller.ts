@@ -131,5 +131,5 @@ export class RolloutsController {
   }
 }
 
-/** `Number` alone would also read `0x10` and `1e2`. The request's check refuses NaN. */
+/** Parses a decimal id. `Number` alone would also read `0x10` and `1e2`. The request's validation refuses NaN. */
 const idOf = (text: string): number => (/^\d+$/.test(text) ? Number(text) : Number.NaN);

@@ -7,9 +7,9 @@ const TOKEN = /^$|^[\x21-\x7e]{32,256}$/;
 const TOKEN_RULE = 'must be 32 to 256 random visible ASCII characters, such as the output of `openssl rand -hex 32`';
 
 const MAX_PORT = 65_535;
-/** Apart from its own values a node keeps at least this much history, or a watch would be cut off by the next write. */
+/** The lowest value of `LATCHKEY_HISTORY_REVISIONS`, which keeps all history. */
 const MIN_HISTORY_REVISIONS = 0;
-/** A hundred days. A timer of Node can wait for 24, and there are several per age. */
+/** A hundred days. A Node timer can wait for only 24 days, but an age is sampled in several shorter steps. */
 const MAX_HISTORY_AGE_MS = 8_640_000_000;
 
 /** A day. */
@@ -26,11 +26,16 @@ export class Environment {
   @IsString()
   LATCHKEY_PEERS = '';
 
-  /** Of a first member: those that have joined since, or will. Before it founds a cluster alone they must know of none. */
+  /**
+   * On a first member: the nodes that have joined since, or will. Before it founds a cluster alone, they must know of
+   * none.
+   */
   @IsString()
   LATCHKEY_JOINING_PEERS = '';
 
-  /** A new node of a cluster that exists: `LATCHKEY_PEERS` then names members to connect to, and itself. */
+  /**
+   * True for a new node of an existing cluster. `LATCHKEY_PEERS` then names members to connect to, and the node itself.
+   */
   @IsIn(['true', 'false'], { message: 'must be true or false' })
   LATCHKEY_JOIN = 'false';
 
@@ -87,7 +92,7 @@ export class Environment {
   @Matches(TOKEN, { message: TOKEN_RULE })
   LATCHKEY_RECOVERY_TOKEN = '';
 
-  /** Accepted as well while the secret is rotated. */
+  /** The previous peer secret, which is accepted too during a rotation. */
   @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
   LATCHKEY_PREVIOUS_PEER_SECRET = '';
 
@@ -126,9 +131,9 @@ export class Environment {
   LATCHKEY_ELECTION_TIMEOUT_MS = 600;
 
   /**
-   * Log entries between two checkpoints. A restart replays up to so many, which takes a fraction of a second; a checkpoint
-   * writes the rows that changed, so that a short interval costs little more than a long one. Only what is written again
-   * and again (a lease, one hot key) is saved once per checkpoint instead of once in many.
+   * The number of log entries between two checkpoints. A restart replays up to that many, which takes a fraction of a
+   * second. A checkpoint writes only the rows that changed, so a short interval costs little more than a long one. The
+   * extra cost is for rows that are written again and again (a lease, one hot key), which every checkpoint saves.
    */
   @IsInt({ message: 'must be an integer' })
   @Min(1, { message: 'must be 1 or more' })
@@ -138,13 +143,13 @@ export class Environment {
   @Min(MIN_HISTORY_REVISIONS, { message: 'must be 0 (keep all) or more' })
   LATCHKEY_HISTORY_REVISIONS = 100_000;
 
-  /** A day: what a watch or a reader of old revisions can fall behind. */
+  /** How far a watch or a reader of old revisions can fall behind. The default is a day. */
   @IsInt({ message: 'must be an integer' })
   @Min(0, { message: `must be 0 (however old) or up to ${MAX_HISTORY_AGE_MS} ms` })
   @Max(MAX_HISTORY_AGE_MS, { message: `must be 0 (however old) or up to ${MAX_HISTORY_AGE_MS} ms` })
   LATCHKEY_HISTORY_MAX_AGE_MS = 86_400_000;
 
-  /** Values of old versions; those beyond are read from the database. */
+  /** The memory for the values of old versions. The rest is read from the database. */
   @IsInt({ message: 'must be an integer' })
   @Min(0, { message: 'must be 0 (as few as possible) or more bytes' })
   LATCHKEY_HISTORY_MEMORY_BYTES = 67_108_864;
@@ -161,7 +166,10 @@ export class Environment {
   @Max(CURRENT_BEHAVIOUR, { message: `must be between ${BASE_CLUSTER_VERSION} and ${CURRENT_BEHAVIOUR}` })
   LATCHKEY_MAX_CLUSTER_VERSION: number = CURRENT_BEHAVIOUR;
 
-  /** A small database is read through within a second or two of these; a large one takes as long as 2 % of the time gives. */
+  /**
+   * The pause between two scrubs. A pass over a small database takes a second or two, and a large one takes longer,
+   * because scrubbing uses at most 2 % of the time.
+   */
   @IsInt({ message: 'must be an integer' })
   @Min(0, { message: `must be 0 (never) or up to ${MAX_VERIFY_INTERVAL_MS} ms` })
   @Max(MAX_VERIFY_INTERVAL_MS, { message: `must be 0 (never) or up to ${MAX_VERIFY_INTERVAL_MS} ms` })
@@ -214,7 +222,7 @@ export class Environment {
 
 export type VariableName = keyof Environment;
 
-/** Variables whose value may stand in a file named by `<variable>_FILE`, so that it is not in the environment. */
+/** Variables whose value may be in a file named by `<variable>_FILE`, so that it is not in the environment. */
 export const SECRET_VARIABLES: readonly VariableName[] = [
   'LATCHKEY_PEER_SECRET',
   'LATCHKEY_ENCRYPTION_KEYS',
@@ -226,7 +234,9 @@ export const SECRET_VARIABLES: readonly VariableName[] = [
   'LATCHKEY_TRANSPORT_OPTIONS',
 ];
 
-/** Of the same family, read by the command line or handed to the commands that it runs. */
+/**
+ * `LATCHKEY_` variables that are not node settings. The CLI reads them, or passes them to the commands that it runs.
+ */
 export const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([
   'LATCHKEY_ENDPOINTS',
   'LATCHKEY_TOKEN',
@@ -238,7 +248,7 @@ export const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([
   'LATCHKEY_LOCK_NAME',
   'LATCHKEY_CONFIG',
   'LATCHKEY_DATA',
-  // Of docker-compose.yml.
+  // These belong to docker-compose.yml.
   'LATCHKEY_DATABASE_PASSWORD',
   'LATCHKEY_N1_PORT',
   'LATCHKEY_N2_PORT',

@@ -4,7 +4,7 @@ import { SettingsError } from './settings-error.js';
 
 const MAX_PEERS = 32;
 
-/** `n1=http://host:7401,n2=…` @throws SettingsError */
+/** Parses a list such as `n1=http://host:7401,n2=…`. @throws SettingsError */
 export function parsePeers(
   text: string,
   variable: 'LATCHKEY_PEERS' | 'LATCHKEY_JOINING_PEERS' = 'LATCHKEY_PEERS',
@@ -40,7 +40,7 @@ export function peerUrlOfText(address: string): string | null {
 
 const isLogLevel = (text: string): text is LogLevel => LOG_LEVELS.some((level) => level === text);
 
-/** `info`, or with levels for single parts: `info,raft=trace`. @throws SettingsError */
+/** Parses a level such as `info`, optionally with levels for single parts: `info,raft=trace`. @throws SettingsError */
 export function parseLogLevels(text: string): LogLevels {
   let general: LogLevel = 'info';
   const byPart = new Map<string, LogLevel>();

@@ -43,7 +43,10 @@ function readAdapter<Kind extends string, Factory>(
   return { source, options: parseOptions(optionsVariable, optionsText) };
 }
 
-/** As `import`, then as `require` would: from the working directory, and a package also from where Latchkey is installed. */
+/**
+ * Resolves a module as `import` would, then as `require` would: from the working directory, and a package also from
+ * where Latchkey is installed.
+ */
 function locate(specifier: string): URL | null {
   if (isBuiltin(specifier)) return null;
   const bases = [pathToFileURL(process.cwd() + sep), ...(specifier.startsWith('.') ? [] : [new URL(import.meta.url)])];

@@ -19,15 +19,16 @@ const MIN_HEARTBEATS_PER_ELECTION_TIMEOUT = 3;
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Kubernetes tells every container of the services beside it. One named `latchkey` or `latchkey-client` gives names like ours,
- * and LATCHKEY_CLIENT_PORT itself, with an address for a port.
+ * Matches the variables that Kubernetes sets in every container for the services of its namespace. A service named
+ * `latchkey` or `latchkey-client` gives names like ours, even LATCHKEY_CLIENT_PORT, with an address in place of a port.
  */
 const SERVICE_VARIABLE = /_SERVICE_(HOST|PORT)(_\w+)?$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/;
 const isServiceAddress = (name: string, value = ''): boolean => name.endsWith('_PORT') && /^\w+:\/\//.test(value);
 
 /**
- * The node's settings from its environment.
- * @throws SettingsError for the first wrong variable, also for one that nobody knows (a typing error would be silent otherwise)
+ * Reads the node's settings from its environment.
+ * @throws SettingsError for the first wrong variable, including an unknown one, because a typo would otherwise go
+ * unnoticed
  */
 export function readSettings(variables: Variables, factories: PluginFactories = {}): NodeSettings {
   refuseUnknown(variables);

@@ -5,7 +5,7 @@ import { SettingsError } from './settings-error.js';
 export type ListenerTls = { readonly credentials: TlsCredentials; readonly mode: TlsMode };
 
 export type TransportSecurity = {
-  /** Empty for a cluster of one that shall stay so. */
+  /** The peer secret. Empty for a single-node cluster that will not grow. */
   readonly peerSecret: string;
   /** Empty unless the secret is being rotated. */
   readonly previousPeerSecret: string;

@@ -7,7 +7,7 @@ export type StreamEvent = {
 /** Reads server-sent events as a browser does. */
 export class EventStreamReader {
   readonly events: StreamEvent[] = [];
-  /** With which a browser comes back; it may stand alone. */
+  /** The id with which a browser would reconnect. It may arrive without an event. */
   lastEventId: string | null = null;
   private readonly aborter = new AbortController();
   private readonly lookers = new Set<() => void>();

@@ -16,7 +16,7 @@ export async function callNode(
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   const response = await fetch(`${url}${path}`, { method, headers, ...(body === undefined ? {} : { body: text }) });
   const answer: unknown = await response.json();
-  // The tests look at each field that they expect.
+  // The tests check each field that they expect.
   return { status: response.status, body: answer as Record<string, unknown> };
 }
 
@@ -24,7 +24,7 @@ export async function leaseOf(call: HttpCall): Promise<string> {
   return String((await call('POST', '/v1/leases', { ttlMs: TTL_MS })).body['id']);
 }
 
-/** Until so many wait for the lock. The queue is replicated state, so asking is the only way to know. */
+/** Waits until this many wait for the lock. The queue is replicated state, so polling is the only way to know. */
 export async function queueLength(call: HttpCall, path: string, length: number): Promise<void> {
   for (;;) {
     const { queue } = (await call('GET', path)).body as { queue: unknown[] };

@@ -63,7 +63,7 @@ export class TestClient {
     });
   }
 
-  /** All in one frame. */
+  /** Sends the requests in one frame, and returns their responses. */
   async ask(requests: readonly object[], session: string | null = null): Promise<readonly Response[]> {
     const pairs = requests.map((request) => [(this.lastId += 1), request] as const);
     const answers = pairs.map(([id]) => new Promise<Response>((resolve) => this.waiting.set(id, resolve)));
@@ -71,7 +71,7 @@ export class TestClient {
     return Promise.all(answers);
   }
 
-  /** A request of which the test needs the id. */
+  /** Sends a request, and returns its id along with the promise of its response. */
   start(request: object, session: string | null = null): { readonly id: number; readonly answer: Promise<Response> } {
     this.lastId += 1;
     const id = this.lastId;
@@ -90,13 +90,13 @@ export class TestClient {
     this.sendRaw(packr.pack(frame));
   }
 
-  /** As a frame of requests. */
+  /** Sends the bytes as a frame of requests. */
   sendRaw(bytes: Uint8Array): void {
     const tag = Buffer.of(CLIENT_EVENTS.indexOf(REQUESTS_EVENT));
     this.sendMessage(Buffer.concat([tag, bytes]));
   }
 
-  /** As it is, below Socket.IO. */
+  /** Sends a message unchanged, below Socket.IO. */
   sendMessage(message: string | Uint8Array): void {
     this.socket.io.engine.write(message);
   }
@@ -132,7 +132,7 @@ export class TestClient {
   }
 
   private hear(event: (typeof CLIENT_EVENTS)[number] | undefined, document: unknown): void {
-    // The server's own promises about what its messages are.
+    // The casts rely on the server's message types.
     if (event === RESPONSES_EVENT) this.answered(document as Parameters<TestClient['answered']>[0]);
     if (event === NODE_EVENT) this.announcements.push(document as NodeAnnouncement);
     if (event !== WATCH_EVENT) return;
@@ -149,7 +149,7 @@ export class TestClient {
   private answered(frame: readonly (readonly [number, 0 | 1, Record<string, unknown>])[]): void {
     this.responseFrames += 1;
     for (const [id, ok, body] of frame) {
-      // The server's own promise about the shape of an error.
+      // The cast relies on the server's error type.
       const error = body as unknown as ErrorBody;
       if (id === 0) this.complaints.push(error);
       this.waiting.get(id)?.(ok === 1 ? { ok: true, result: body } : { ok: false, error });

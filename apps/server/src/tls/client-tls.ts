@@ -6,7 +6,7 @@ import { acceptTls } from '@latchkey/tls';
 import type { ListenerTls } from '../settings/tls-settings.js';
 
 const HANDSHAKE_TIMEOUT_MS = 5_000;
-/** Too low, but a higher estimate would queue handshakes behind long jobs. */
+/** The estimated cost of a handshake. It is too low, but a higher estimate would queue handshakes behind long jobs. */
 const HANDSHAKE_COST_MS = 0.9;
 
 /** Call it after the connection limits are attached, so that they see the sockets that requests arrive on. */

@@ -34,14 +34,17 @@ type NoOthers<Fields, Name extends OperationName> = Record<Exclude<keyof Fields,
 
 type Options = {
   readonly idempotencyKey?: string | undefined;
-  /** Called when the request waits for a lock, with the handle by which to end that. */
+  /** Called when the request waits for a lock, with a handle that can cancel the wait. */
   readonly onWaiting?: (acquisition: Acquisition) => void;
 };
 
 /** Bounds the responses that clients have yet to read. */
 type Backlog = Pick<UnreadAnswers, 'unread'>;
 
-/** What a handler may do with a result before it is written: a value can be dense JSON that has to be parsed. */
+/**
+ * Estimates the time that a handler spends on a result before it is written: a value can be dense JSON that has to be
+ * parsed.
+ */
 const SHAPED_BYTES_PER_MS = 8 * 1024;
 const RESPONSE_COST_MS = 0.1;
 const ONLY_ID = 1;
@@ -59,19 +62,25 @@ export class ApiRequests {
     @Inject(AccessControl) private readonly access: AccessControl,
   ) {}
 
-  /** The same requests on behalf of a caller. Without this they are anonymous, and refused once authentication is on. */
+  /**
+   * Returns a copy that acts on behalf of a caller. Without it, requests are anonymous, and refused once authentication
+   * is on.
+   */
   as(principal: Principal, backlog: Backlog = this.backlog): ApiRequests {
     const requests = new ApiRequests(this.executor, this.settings, backlog, this.access);
     requests.principal = principal;
     return requests;
   }
 
-  /** For a write that reads first, and might otherwise answer a caller who may not write. @throws WireError */
+  /**
+   * Authorizes a write that reads first, and might otherwise respond to a caller who may not write.
+   * @throws WireError
+   */
   authorize(...needs: readonly Need[]): Promise<void> {
     return this.access.authorize(this.principal, needs);
   }
 
-  /** For a large read that does not go through `execute`. @throws WireError */
+  /** Checks that there is room for a large read that does not go through `execute`. @throws WireError */
   checkBacklog(): void {
     this.backlog.unread.assertRoom();
   }

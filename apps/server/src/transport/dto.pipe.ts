@@ -9,8 +9,8 @@ const MAX_SHOWN_CHARACTERS = 64;
 /**
  * Checks a body, query or payload against its DTO class, and names the first wrong or unknown field.
  *
- * It looks at the top level only. A field may hold megabytes of a user's JSON: walking that would block the event loop, and Nest would
- * delete keys such as `constructor` from it.
+ * It checks only the top level. A field may hold megabytes of a user's JSON: walking that would block the event loop,
+ * and Nest would delete keys such as `constructor` from it.
  */
 @Injectable()
 export class DtoPipe extends ValidationPipe {
@@ -59,7 +59,10 @@ export class DtoPipe extends ValidationPipe {
   }
 }
 
-/** No DTO has more fields than the cap, so one more is enough to find an unknown one. @throws WireError */
+/**
+ * Copies the fields into a DTO. No DTO has more fields than the cap, so one more is enough to find an unknown one.
+ * @throws WireError
+ */
 function shallowInstance<Dto>(type: Type<Dto>, fields: unknown): Dto {
   const dto = new type();
   for (const name of Object.keys(Object(fields)).slice(0, MAX_REQUEST_FIELDS + 1)) {

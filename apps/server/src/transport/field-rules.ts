@@ -21,7 +21,7 @@ import { BASE64 } from './http/base64-text.js';
 const MAX_WATCH_ID_CHARACTERS = 1_024;
 const TEXT = { message: 'must be text' };
 const INTEGER = { message: 'must be an integer' };
-/** Without a format, generators for typed languages choose 32 bits. */
+/** The schema of an integer. Without a format, generators for typed languages choose 32 bits. */
 const INT64 = { type: 'integer', format: 'int64' } as const;
 /** Swagger refuses a property without any type. */
 const ANY_JSON = [

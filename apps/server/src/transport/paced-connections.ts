@@ -6,7 +6,7 @@ import type { Server } from 'socket.io';
 import { eventLoopScheduler } from '@latchkey/scheduler';
 import { onWebSocket } from './engine-io-internals.js';
 
-/** What the libraries take for each step, most of it after the step's own callback. */
+/** The time that the libraries take for each step, most of it after the step's own callback. */
 const UPGRADE_COST_MS = 0.25;
 const HANDSHAKE_COST_MS = 0.4;
 const CLOSE_COST_MS = 0.1;

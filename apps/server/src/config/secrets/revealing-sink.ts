@@ -20,7 +20,9 @@ export class RevealingSink implements WatchSink {
     return this.pendingCount === 0 && this.stream.isWritable;
   }
 
-  /** Each client's message may be its own. */
+  /**
+   * Counts the last message as a copy while the sink is busy, because revealing may give each client its own message.
+   */
   get copiedBytes(): number {
     return this.isWritable ? (this.stream.copiedBytes ?? 0) : this.lastByteCount;
   }
@@ -61,7 +63,7 @@ export class RevealingSink implements WatchSink {
   }
 }
 
-/** The same list if it has no secret. */
+/** Reveals the secrets in the events. Returns the same list if it has none. */
 async function revealEvents(requests: Executor, events: readonly WireEvent[]): Promise<readonly WireEvent[]> {
   const stored = await eventLoopScheduler.share(
     mapInSteps(events, (event) => (event.type === 'put' ? event.record : null)),

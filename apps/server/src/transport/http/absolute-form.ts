@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 
-/** Not `URL`, which would resolve the `..` in a name and change its escapes. */
+/** Matches a request target in absolute form. `URL` would resolve the `..` in a name and change its escapes. */
 const ABSOLUTE_FORM = /^(?:http|ws)s?:\/\/(?:[^/?#]*@)?([^/?#]*)\/?(.*)$/is;
 
 /** Rewrites `GET http://host/path`, as sent to a forward proxy, to `GET /path`. Its host replaces `Host` (RFC 9112 §3.2.2). */

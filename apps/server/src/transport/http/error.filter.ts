@@ -8,7 +8,10 @@ import { isEventSource, sendReconnect } from './event-stream.js';
 
 export const NO_SUCH_ROUTE: ErrorBody = errorBody('NOT_FOUND', 'no such route; see /docs');
 
-/** Every failed answer is `{code, message, retry, details}`, also for routes that do not exist and bodies that are no JSON. */
+/**
+ * Sends every error as `{code, message, retry, details}`, including those for unknown routes and for bodies that are
+ * not JSON.
+ */
 @Catch()
 export class ErrorFilter implements ExceptionFilter {
   constructor(

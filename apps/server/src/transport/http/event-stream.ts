@@ -5,9 +5,9 @@ import type { Clock, Timer } from '@latchkey/replica';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { collect, isLight, jsonChunks, textOf, type Chunks } from '../../json/json-chunks.js';
 
-/** Proxies and clients give up on a stream that says nothing. */
+/** How often a quiet stream sends a comment, because proxies and clients give up on a silent one. */
 const KEEP_ALIVE_INTERVAL_MS = 15_000;
-/** A client has so long to read the rest of a stream that has ended; then its connection is cut. */
+/** How long a client has to read the rest of an ended stream before its connection is cut. */
 const MAX_FAREWELL_MS = 15_000;
 const WRITE_COST_MS = 0.03;
 const WRITTEN_BYTES_PER_MS = 512 * 1024;
@@ -24,9 +24,9 @@ export type EventStreamOptions = {
   readonly format: symbol;
   /** The text of a message; '' sends nothing. */
   readonly encode: (message: WatchMessage) => string;
-  /** The same for a large message. It may be called for one that is then not delivered. */
+  /** Like `encode`, for a large message. It may be called for one that is then not delivered. */
   readonly encodeInChunks?: (message: WatchMessage) => Chunks;
-  /** The watch is over; true when the stream goes on by other means. */
+  /** Called when the watch has ended. Returns true if the stream goes on by other means. */
   readonly onEnded?: (message: Extract<WatchMessage, { readonly type: 'ended' }>) => boolean;
   readonly onWritable: () => void;
   /** What goes before and after a text, for this client alone. */
@@ -35,9 +35,9 @@ export type EventStreamOptions = {
 
 /** One stream of server-sent events as the sink of a watch. */
 export class EventStream implements WatchSink {
-  /** Of the next sign of life; of the cut, once the stream has ended. */
+  /** The timer of the next keep-alive or, once the stream has ended, of the disconnect. */
   private timer: Timer | null = null;
-  /** What is written only as the client reads, in order. */
+  /** The chunks that are waiting to be written, in order, as the client reads. */
   private pending: Iterator<string | Buffer>[] = [];
   private isFlowing = false;
   private isEnded = false;
@@ -53,7 +53,7 @@ export class EventStream implements WatchSink {
       this.timer?.cancel();
       this.pending = [];
     });
-    // The headers are all that was asked for; the next request on the connection waits for the end.
+    // A HEAD request wants only the headers, and the next request on the connection waits for this one to end.
     if (response.req.method === 'HEAD') this.end();
     else this.keepAlive();
   }
@@ -99,7 +99,10 @@ export class EventStream implements WatchSink {
     this.end();
   }
 
-  /** Says nothing more. Who does not read the rest would otherwise keep it, and the connection, for ever. */
+  /**
+   * Ends the stream, with a deadline. A client that does not read the rest would otherwise hold it, and the connection,
+   * for ever.
+   */
   end(): void {
     const { clock, response } = this.options;
     this.timer?.cancel();
@@ -157,10 +160,10 @@ export function sendReconnect(response: ServerResponse, error: ErrorBody): void 
   response.writeHead(200, STREAM_HEADERS).end(eventText({ ...error }, null, 'ended'));
 }
 
-/** An id without data: a browser whose connection breaks goes on from there, and not from when it is back. */
+/** An id without data. A browser whose connection breaks resumes from there, and not from the time of its reconnect. */
 export const idText = (revision: number): string => `id: ${revision}\n\n`;
 
-/** `id` only where a client may resume: after the last event of a revision. */
+/** Encodes one event. Pass `id` only where a client may resume: after the last event of a revision. */
 export function* eventChunks(data: object, id: number | null, name?: string): Generator<string, void, void> {
   const text = `${name === undefined ? '' : `event: ${name}\n`}${id === null ? '' : `id: ${id}\n`}data: `;
   // JSON on one line: no value can end the event early. A small event is one chunk.

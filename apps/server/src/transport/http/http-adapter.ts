@@ -12,7 +12,10 @@ import { readBody } from './request-body.js';
 
 /** Longer than the 60 s after which common proxies drop an idle connection, so that the proxy closes it first. */
 const KEEP_ALIVE_TIMEOUT_MS = 65_000;
-/** A wait for a lock sends nothing. TCP probes keep it in the tables of load balancers and NAT, and find a client that is gone. */
+/**
+ * The delay before TCP probes. A wait for a lock sends nothing, so probes keep it in the tables of load balancers and
+ * NAT, and find a client that is gone.
+ */
 const TCP_KEEPALIVE_DELAY_MS = 30_000;
 
 /** Fastify, set up for the rules of docs/reference/http.md. Its server hands requests to `HttpGate`, which passes them on. */
@@ -39,7 +42,7 @@ export class HttpAdapter extends FastifyAdapter {
         sendError(reply.raw, NO_SUCH_ROUTE),
       // `IncompleteRequests` responds to these.
       clientErrorHandler: () => undefined,
-      // A stopping node answers what is under way, and then closes the connections itself.
+      // A stopping node responds to the requests in flight, and then closes the connections itself.
       return503OnClosing: false,
       forceCloseConnections: false,
       // Naming compilers keeps Fastify from loading its own, which the bundle leaves out.

@@ -16,7 +16,7 @@ import { canonicalUrl } from './name-routing.js';
 import { BODY_TOO_LARGE, limitBody, MAX_BODY_BYTES } from './request-body.js';
 import { UnreadAnswers } from './unread-answers.js';
 
-/** What Fastify and Nest take for a small request. Thousands may arrive in one turn. */
+/** The time that Fastify and Nest take for a small request. Thousands may arrive in one turn of the event loop. */
 const REQUEST_COST_MS = 0.1;
 
 const isTooLarge = ({ headers }: IncomingMessage): boolean => Number(headers['content-length']) > MAX_BODY_BYTES;

@@ -35,6 +35,6 @@ function* write(body: object, onChunk: (chunk: Buffer) => void): Steps<Buffer> {
 function send(reply: FastifyReply, body: object, json: string | Buffer, hashOf: () => string): void {
   if (!isRead(reply.request) || !isCurrent(reply, entityTagOf(reply, body) ?? hashOf()))
     return void reply.type(JSON_TYPE).send(json);
-  // Fastify would answer HEAD with a length of 0, which a cache may take for that of its copy.
+  // Fastify would respond to HEAD with a length of 0, which a cache may take for that of its copy.
   takeOver(reply).writeHead(HttpStatus.NOT_MODIFIED).end();
 }

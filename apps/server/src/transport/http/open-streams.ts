@@ -4,7 +4,7 @@ import { wireError, type ClusterNode } from '@latchkey/node-service';
 import type { Clock, Timer } from '@latchkey/replica';
 import type { EventStream } from './event-stream.js';
 
-/** An election is over by then. */
+/** How long streams stay open without a leader. An election is over by then. */
 const LEADERLESS_MS = 3_000;
 
 export type OpenStreamsOptions = {
@@ -14,8 +14,9 @@ export type OpenStreamsOptions = {
 };
 
 /**
- * Streams of server-sent events. A node that is cut off from the others hears of no changes, and its streams would be silent as if
- * there were none: so they end, and their clients come back, by way of a load balancer to another node.
+ * The open streams of server-sent events. A node that is cut off from the others hears of no changes, and its streams
+ * would be silent as if there were none. So it ends them, and their clients reconnect, via a load balancer to another
+ * node.
  */
 export class OpenStreams {
   private readonly streams = new Set<Pick<EventStream, 'endWith'>>();

@@ -13,7 +13,9 @@ import { SMALL_UPLOAD_BYTES } from '../uploads/upload-limit.js';
 import type { UploadPool } from '../uploads/upload-pool.js';
 import { MIN_SCANNED_CHARACTERS, outlineProblem } from './json-outline.js';
 
-/** Base64 of the largest values that one transaction can carry, and the JSON around them. */
+/**
+ * The size limit of a body: the base64 of the largest values that one transaction can carry, plus the JSON around them.
+ */
 export const MAX_BODY_BYTES = 3 * 1024 * 1024;
 export const BODY_TOO_LARGE: ErrorBody = errorBody(
   'TOO_LARGE',
@@ -21,7 +23,10 @@ export const BODY_TOO_LARGE: ErrorBody = errorBody(
   { field: 'body' },
 );
 
-/** A parsed body counts as an upload until its response, but one that waits for a lock must not keep others out. */
+/**
+ * The longest that a parsed body counts as an upload. It counts until its response, but one that waits for a lock must
+ * not keep others out.
+ */
 const MAX_HANDLING_MS = 2_000;
 const MAX_SHOWN_CHARACTERS = 64;
 /** A rough cost of validating a small body and writing its value again. */
@@ -145,7 +150,7 @@ function* largeBodySteps(text: string): Steps<unknown> {
   return body;
 }
 
-/** An id like 1234567890123456789 would be rounded. @throws SyntaxError */
+/** Refuses a number that JavaScript would round, such as the id 1234567890123456789. @throws SyntaxError */
 function checkNumbers(piece: string, body: string): void {
   const inexact = findInexactNumber(piece);
   if (inexact === null) return;

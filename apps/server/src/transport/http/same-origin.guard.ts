@@ -3,7 +3,10 @@ import type { FastifyRequest } from 'fastify';
 import { mayBeFromPage, OriginPolicy } from '../../origins/origin-policy.js';
 import { isRead } from './route-parameters.js';
 
-/** These expose no data. Health checkers often present themselves as browsers, and a page must load to ask for a token. */
+/**
+ * The paths that any page may read, which expose no data. Health checkers often present themselves as browsers, and a
+ * page must load to ask for a token.
+ */
 const OPEN_PATH = /^\/((healthz|readyz|v1\/auth|)\/?|(ui|docs)(\/[^?]*)?)(\?|$)/;
 
 /** Applies the origin policy to HTTP routes. */

@@ -2,9 +2,9 @@ import type { ServerResponse } from 'node:http';
 import { UnreadOutput } from '@latchkey/node-service';
 import { destroyWhenStalled } from './limits/stalled-response.js';
 
-/** No read is begun over HTTP while clients have yet to read so much. */
+/** No HTTP read begins while clients have this many bytes left to read. */
 const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
-/** Who reads nothing of an answer for so long is cut off. */
+/** A client that reads nothing of a response for this long is disconnected. */
 const MAX_SILENCE_MS = 30_000;
 
 export type UnreadAnswersOptions = {
@@ -12,7 +12,10 @@ export type UnreadAnswersOptions = {
   readonly maxSilenceMs?: number;
 };
 
-/** What was answered over HTTP lies in memory until the clients read it, of all connections together (FAILURE-MODES 48). */
+/**
+ * Counts the HTTP responses that stay in memory until their clients read them, across all connections (FAILURE-MODES
+ * 48).
+ */
 export class UnreadAnswers {
   readonly unread: UnreadOutput;
   private readonly maxSilenceMs: number;
@@ -30,8 +33,9 @@ export class UnreadAnswers {
   }
 
   /**
-   * To be called with each response, before anything is done for it. A request that came behind others on its connection begins
-   * when they are answered and read: a thousand of them fit into one packet, and each could ask for megabytes.
+   * Call it with each response, before any work is done for it. A pipelined request begins only once the earlier
+   * responses on its connection have been read: a thousand requests fit into one packet, and each could ask for
+   * megabytes.
    */
   follow(response: ServerResponse, begin: () => void): void {
     response.on('prefinish', () => {
@@ -43,7 +47,7 @@ export class UnreadAnswers {
     });
     if (response.socket !== null) return begin();
     response.once('socket', () => {
-      // The time that the answer before had to be read in.
+      // Clear the socket's timeout, which was the time for reading the previous response.
       response.setTimeout(0);
       begin();
     });

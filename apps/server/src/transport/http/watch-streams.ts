@@ -33,7 +33,10 @@ export class WatchStreams {
     return prepared;
   }
 
-  /** `prepare` for a client that may have seen events before, and whether they were of this history. @throws WireError */
+  /**
+   * Like `prepare`, for a client that may have seen events before. Also tells whether they were of this history.
+   * @throws WireError
+   */
   async resume(
     request: WatchRequest,
     { fromRevision, seen }: ResumePoint,
@@ -66,7 +69,10 @@ export class WatchStreams {
   }
 }
 
-/** The query's own check counts characters, and does not know the namespace. @throws WireError */
+/**
+ * Checks the size of a watch's prefix. The query's own validation counts characters, and does not know the namespace.
+ * @throws WireError
+ */
 export function watchedRange(prefix: string): { readonly prefix: string } {
   if (Buffer.byteLength(prefix) <= MAX_KEY_BYTES) return { prefix };
   const message = `prefix: must not be longer than ${MAX_KEY_BYTES} bytes in UTF-8, including any config/<namespace>/`;

@@ -1,6 +1,7 @@
 /**
- * Socket.IO's `parser` option of the client wire: Socket.IO opens a connection and ends it. What is said in between is binary, and is read and
- * written at engine.io (`SocketLink`), past Socket.IO's packets, emitters and turns of the event loop (decision 20).
+ * The parser for Socket.IO's `parser` option on the client wire. Socket.IO only opens and closes a connection. The
+ * messages in between are binary, and are read and written at the engine.io level (`SocketLink`), which bypasses
+ * Socket.IO's packets, emitters and turns of the event loop (decision 20).
  */
 import { EventEmitter } from 'node:events';
 import {
@@ -11,14 +12,14 @@ import {
   type SocketIoPacket,
 } from '@latchkey/transport-socketio';
 
-/** @public Socket.IO takes it by this name. */
+/** @public Socket.IO looks this class up by its name. */
 export class Encoder {
   encode(packet: SocketIoPacket): string[] {
     return [encodeControl(packet)];
   }
 }
 
-/** @public Socket.IO takes it by this name. */
+/** @public Socket.IO looks this class up by its name. */
 export class Decoder extends EventEmitter {
   private isGreeted = false;
 
@@ -30,7 +31,7 @@ export class Decoder extends EventEmitter {
     }
     const packet = decodeControl(data, () => false);
     if (packet.type === packetType.connect) {
-      // Socket.IO would make one more socket of it, and each of them would hear all messages.
+      // Socket.IO would create a second socket, and both would receive all messages.
       if (this.isGreeted) throw new CodecError('a second handshake');
       this.isGreeted = true;
     }

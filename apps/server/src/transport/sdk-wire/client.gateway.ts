@@ -33,9 +33,12 @@ import { isForeignOrigin, refusalOfHandshake } from './handshake.js';
 import { Inbox } from './inbox.js';
 import { SocketLink } from './socket-link.js';
 
-/** Between the upgrade and the handshake. */
+/** The time allowed between the upgrade and the handshake. */
 const CONNECT_TIMEOUT_MS = 10_000;
-/** Only frees what a vanished client holds: the SDK probes a silent node itself. A ping costs as much as a lease renewal. */
+/**
+ * Pings only free what a vanished client holds, because the SDK probes a silent node itself. A ping costs as much as a
+ * lease renewal.
+ */
 const PING_INTERVAL_MS = 20_000;
 const PING_TIMEOUT_MS = 5_000;
 const REQUESTS_TAG = CLIENT_EVENTS.indexOf(REQUESTS_EVENT);
@@ -45,7 +48,7 @@ const NO_REQUEST_ID = 0;
 type Client = { readonly socket: Socket; readonly connection: ClientConnection; readonly link: SocketLink };
 
 /**
- * The client wire. Frames are taken from the connection itself, not by way of message decorators: those cost a pipeline of
+ * The client wire. Frames are taken from the connection itself, not via message decorators: those cost a pipeline of
  * observables for each message, and guards on them do not cover the connection (FAILURE-MODES 54).
  */
 @WebSocketGateway({
@@ -91,7 +94,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     return this.connections.size;
   }
 
-  /** Sent to clients and not read by them yet. */
+  /** The bytes that were sent to clients and not read by them yet. */
   get unsentBytes(): number {
     let sum = 0;
     for (const link of this.connections.values()) sum += link.unsentBytes;
@@ -130,13 +133,16 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     socket.on('error', (error: Error) => this.logger.debug('client socket', { error: error.message }));
   }
 
-  /** Cuts all clients off; they go on at another node. */
+  /** Disconnects all clients, which continue at another node. */
   disconnectAll(): void {
     this.server?.disconnectSockets(true);
     this.connections.clear();
   }
 
-  /** In steps, because a new leader has heartbeats to send. A later announcement takes over. */
+  /**
+   * Announces to all clients in steps, because a new leader has heartbeats to send. A later announcement supersedes
+   * this one.
+   */
   private *announceToAll(announcement: NodeAnnouncement): Steps {
     for (const link of [...this.connections.values()]) {
       if (announcement !== this.latestAnnouncement) return;

@@ -13,10 +13,12 @@ import { FrameReader, MalformedFrame, MAX_DEPTH } from './frame-decoder.js';
 export const MAX_PARTS_AT_ONCE = 20_000;
 /** More than any valid request has: a change of 10,000 settings has 50,000. */
 const MAX_REQUEST_PARTS = 60_000;
-/** Of a request that has too many parts, so many of its own fields are still read, so that its refusal can name the cause. */
+/**
+ * How many top-level fields of a request with too many parts are still read, so that its refusal can name the cause.
+ */
 const MAX_REQUEST_FIELDS = 64;
 const REQUEST_DEPTH = 3;
-/** The rest of a list or map of this size is jumped over. */
+/** The rest of a list or map of at least this size is skipped in one jump. */
 const LARGE_BYTES = 4_096;
 
 const tooManyParts = (): InvalidRequest =>
@@ -52,7 +54,7 @@ export function* readDenseFrame(
   return null;
 }
 
-/** Passes over what exceeds its budget, without building it. A list keeps its length. */
+/** A reader that skips what exceeds its budget, without building it. A list keeps its length. */
 class SkippingReader extends FrameReader {
   /** Where each large list and map ends, by the position of its first member. */
   private readonly ends = new Map<number, number>();
@@ -61,7 +63,10 @@ class SkippingReader extends FrameReader {
     super(frame, 0);
   }
 
-  /** The frame with the position of each request in its place. A frame of another shape gives a value that `parseFrame` refuses alike. */
+  /**
+   * Reads the frame with each request replaced by its position. A frame of the wrong shape gives a value that
+   * `parseFrame` refuses in the same way.
+   */
   *outline(): Steps<unknown> {
     if (this.listLength() !== 3) return null;
     const head = [this.scalar(), this.scalar()];
@@ -125,7 +130,7 @@ class SkippingReader extends FrameReader {
     return isMap(tag) ? 2 * count : count;
   }
 
-  /** Only for what `check` has passed. */
+  /** Skips the rest of a list or map. Call it only on data that has passed `check`. */
   private skipRest(start: number, count: number): void {
     const end = count === 0 ? this.position : this.ends.get(start);
     if (end !== undefined) return void (this.position = end);
@@ -141,7 +146,7 @@ class SkippingReader extends FrameReader {
     }
   }
 
-  /** Passes one request, and refuses what `read` would. */
+  /** Walks over one request without building it, and refuses what `read` would. */
   private *check(): Steps {
     const levels = [{ left: 1, isMap: false, start: this.position }];
     for (let count = 1, level = levels.at(-1); level !== undefined; count += 1, level = levels.at(-1)) {

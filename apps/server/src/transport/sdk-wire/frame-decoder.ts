@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
-/** The bytes are no MessagePack document of the kinds that the client wire uses. */
+/** The bytes are not a MessagePack document with the types that the client wire uses. */
 export class MalformedFrame extends Error {
   override readonly name = 'MalformedFrame';
 }
@@ -8,14 +8,17 @@ export class MalformedFrame extends Error {
 /** The frame has too many values to be decoded in one go. */
 export class DenseFrame extends Error {}
 
-/** Deeper than any request: transactions nest 32 deep with three levels each, an owner's JSON a little. */
+/**
+ * The nesting limit, which is deeper than any request: transactions nest 32 deep with three levels each, and an owner's
+ * JSON adds a little.
+ */
 export const MAX_DEPTH = 128;
 
 /**
- * Reads one MessagePack document from a stranger. A library would allocate what a length claims before it looks whether
- * so many bytes are there, and would build dates, errors and expressions from extension types; here a length is checked
- * first, extension types are refused (save `undefined`, as msgpackr writes it, whose field is left out), and a field
- * named `__proto__` is a field like any other. Byte strings are views of `frame`.
+ * Reads one MessagePack document from an untrusted client. A library would allocate what a length claims before
+ * checking that the bytes are there, and would build dates, errors and expressions from extension types. Here a length
+ * is checked first, extension types are refused (except `undefined`, as msgpackr writes it, whose field is left out),
+ * and a field named `__proto__` is a field like any other. Byte strings are views of `frame`.
  * @throws MalformedFrame, DenseFrame
  */
 export function decodeFrame(frame: Buffer, maxParts: number = Infinity): unknown {
@@ -25,13 +28,14 @@ export function decodeFrame(frame: Buffer, maxParts: number = Infinity): unknown
   return value;
 }
 
-/** A list gets no more room before its items have been read. */
+/** The most items that are allocated for a list before they have been read. */
 const MAX_RESERVED_ITEMS = 16;
-/** No field of the wire has a longer name. */
+/** The longest text that is cached. No field of the wire has a longer name. */
 const MAX_REPEATED_LENGTH = 16;
 /**
- * The last short text of each length, first and last character (`lease` and `locks` come in turns). Most are names of fields and
- * operations, which every request has: to compare them takes a tenth of what it takes to make a string.
+ * Caches the last short text for each length, first character and last character (`lease` and `locks` alternate). Most
+ * are names of fields and operations, which every request has, and comparing one takes a tenth of the time of making a
+ * string.
  */
 const repeatedTexts: (string | undefined)[] = Array.from({ length: (MAX_REPEATED_LENGTH + 1) << 8 });
 
@@ -167,7 +171,7 @@ export class FrameReader {
   }
 
   private textAt(start: number, length: number): string {
-    // One character for each byte: plain ASCII, or bytes to be looked at once more.
+    // Latin-1 gives one character for each byte, which is right for ASCII. Anything else is decoded again as UTF-8.
     const text = this.frame.toString('latin1', start, start + length);
     if (ASCII.test(text)) return text;
     const bytes = this.frame.subarray(start, start + length);

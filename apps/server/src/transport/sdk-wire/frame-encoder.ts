@@ -19,7 +19,7 @@ import { SocketMessage } from './socket-message.js';
  */
 const packr = new Packr({ useRecords: false, encodeUndefinedAsNil: false, variableMapSize: true, useToJSON: false });
 
-/** What travels begins with the tag of its event. */
+/** The byte that begins every message of this event. */
 const tagOf = (event: (typeof CLIENT_EVENTS)[number]): Buffer => Buffer.of(CLIENT_EVENTS.indexOf(event));
 const NODE_TAG = tagOf(NODE_EVENT);
 const RESPONSES_TAG = tagOf(RESPONSES_EVENT);
@@ -33,7 +33,7 @@ export const encodeAnnouncement = (announcement: NodeAnnouncement): SocketMessag
 export const encodeResponses = (responses: ResponseFrame): SocketMessage =>
   SocketMessage.of([RESPONSES_TAG, packr.pack(responses)]);
 
-/** Few, because an event can hold two large values. */
+/** How many items are packed in one step. It is low, because an event can hold two large values. */
 const PACKED_ITEMS = 64;
 const PACKED = Symbol('MessagePack');
 const packMessage = (message: WatchMessage): Buffer => packr.pack(message);
@@ -70,9 +70,10 @@ export const encodeLargeWatchFrame = (watchId: number, message: SharedMessage): 
   SocketMessage.of([WATCH_TAG, arrayHeader(1), PAIR_HEADER, packr.pack(watchId)], packedMessage(message));
 
 /**
- * A `WatchFrame` of messages that are packed already, as many watchers get the same one. Of a single message it is the same
- * one for each connection on which the watch has this id, as it mostly has where many clients run the same program: V8
- * collects the whole heap for the sake of large buffers, and with one for each connection that cost more than sending them.
+ * Builds a `WatchFrame` from messages that are already packed, because many watchers get the same one. A frame with a
+ * single message is shared by all connections on which the watch has this id, as is usual when many clients run the
+ * same program. Large buffers make V8 collect the whole heap, and with one for each connection that cost more than
+ * sending them.
  */
 export function encodeWatchFrame(
   entries: readonly (readonly [watchId: number, message: SharedMessage])[],

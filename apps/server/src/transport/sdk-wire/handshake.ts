@@ -28,8 +28,9 @@ const invalid = (field: string, problem: string): ErrorBody =>
   errorBody('INVALID_ARGUMENT', `${field}: ${problem}`, { field });
 
 /**
- * A page of another site must not act through its visitor's browser; programs send no `Origin`. Nor may one that seems to be
- * of this node by a name: whoever owns a name can let it lead here once the page is loaded. An address cannot be bent.
+ * Whether a request may come from another site's page, which must not act through its visitor's browser. Programs send
+ * no `Origin`. A page that seems to be this node's by host name is refused too, because the name's owner can point it
+ * here once the page is loaded (DNS rebinding). That is impossible with an IP address.
  */
 export function isForeignOrigin(request: IncomingMessage): boolean {
   const { origin, host } = request.headers;
@@ -39,7 +40,10 @@ export function isForeignOrigin(request: IncomingMessage): boolean {
   return originHost !== host || !isAddress(hostname);
 }
 
-/** Browsers name no `Origin` when a page reads from where it came from, nor say anything else of it to `http://` and a name. */
+/**
+ * Whether a browser reached this node by a host name instead of an address. Browsers send no `Origin` for a same-origin
+ * read, and over `http://` to a name no other header about the page either.
+ */
 export function isBrowserUnderName({ headers }: IncomingMessage): boolean {
   const agent = headers['user-agent'] ?? '';
   if (!agent.startsWith('Mozilla/') || NOT_A_BROWSER.test(agent)) return false;

@@ -8,11 +8,14 @@ const MAX_WAITING_BYTES = 1024 * 1024;
 /** While this much waits in all inboxes, each takes no more than a small upload. */
 const MAX_TOTAL_WAITING_BYTES = 16 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 128;
-/** Most of a large message is written data, which is copied for each peer and for the store later in the turn. */
+/**
+ * Estimates the time to replicate a message. Most of a large one is written data, which is copied for each peer and for
+ * the store later in the turn.
+ */
 const REPLICATED_BYTES_PER_MS = 96 * 1024;
 
 const emptyWaits = new WeakMap<Socket['conn'], (callback: () => void) => void>();
-/** Of the process, as is the scheduler that they wait for. */
+/** The bytes that wait in all inboxes. It is per process, like the scheduler that they wait for. */
 let totalWaitingBytes = 0;
 
 /** Handles the messages of one connection in order, within the budget of each turn. While the budget lasts, that is as they arrive. */
@@ -54,7 +57,7 @@ export class Inbox<Message extends { readonly length: number }> {
     this.onEmpty.push(() => (this.connection.readyState === 'closed' ? socket.terminate() : resume()));
   }
 
-  /** For input that cannot be paused: calls `proceed` once there is room. */
+  /** Calls `proceed` once there is room. Use it for input that cannot be paused. */
   whenRoom(proceed: () => void): void {
     if (this.isFull) this.onEmpty.push(proceed);
     else proceed();

@@ -20,9 +20,12 @@ const WRITTEN_BYTES_PER_MS = 512 * 1024;
 
 /** One Socket.IO connection, websocket only. */
 export class SocketLink implements ClientLink {
-  /** Handed to Socket.IO and not yet to the websocket. */
+  /** The bytes that were handed to Socket.IO and not yet to the websocket. */
   private queuedBytes = 0;
-  /** More than usual while one revision is on its way, which cannot be sent in parts. */
+  /**
+   * The unsent bytes at which the client is disconnected. It is raised while a large revision is in flight, because
+   * that cannot be sent in parts.
+   */
   private allowedBytes = DISCONNECT_BYTES;
   readonly copiesMessages: boolean;
 
@@ -37,10 +40,11 @@ export class SocketLink implements ClientLink {
     onWritten(socket.conn, onDrain);
   }
 
-  /** For each message of the client, when it arrives. */
+  /** Calls `listener` with each message of the client as it arrives. */
   onMessage(listener: (message: Buffer) => void): void {
     this.socket.conn.on('message', (message: unknown) => {
-      // Text is Socket.IO's own; and it may have ended the connection before the client's last words came.
+      // Text messages belong to Socket.IO, which may also have ended the connection before the client's last messages
+      // arrived.
       if (Buffer.isBuffer(message) && this.socket.connected) listener(message);
     });
   }

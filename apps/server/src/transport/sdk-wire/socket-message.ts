@@ -17,7 +17,9 @@ export class SocketMessage {
 
   private constructor(
     frame: readonly Buffer[],
-    /** Without the shared part. engine.io sends the frame, and wants this only to tell the kind of packet. */
+    /**
+     * The message without its shared part. engine.io sends the frame, and needs this only to tell the kind of packet.
+     */
     readonly message: Buffer,
     readonly byteCount: number,
   ) {

@@ -8,7 +8,7 @@ import { parseInSteps } from '../../json/parse-in-steps.js';
 
 /** The type, namespace and acknowledgement id of a packet. */
 const PACKET_HEAD = /^[0-6](\d{1,16}-)?(\/[^,]{0,64},)?\d{0,16}(?=\s*[[{])/;
-/** The same of an event, and its name. */
+/** Like `PACKET_HEAD` for an event, including its name. */
 const EVENT_HEAD = /^2(\/[^,]{0,64},)?\d{0,16}\[\s{0,16}"[\w:]{1,64}"/;
 // The number is not quoted, because it may be a secret.
 const INEXACT_NUMBER = 'has a number that cannot be stored exactly; send it as a string';
@@ -21,7 +21,7 @@ export class LargePacket {
     readonly problem: string | null,
   ) {}
 
-  /** Null for a packet that is malformed, or refused and no event. */
+  /** Parses a packet. Returns null if it is malformed, or is refused and is not an event. */
   static *parse(encoded: string): Steps<LargePacket | null> {
     let problem = outlineProblem(encoded, 2);
     if (problem !== null) {

@@ -10,10 +10,13 @@ import type { UploadPool } from '../uploads/upload-pool.js';
 import { LargePacket } from './checking-decoder.js';
 import { queryOf } from './engine-gate.js';
 
-/** What Nest takes for an event, after this turn's callbacks. */
+/** The time that Nest takes for an event, after this turn's callbacks. */
 const EVENT_COST_MS = 0.15;
 const CHARACTERS_PER_MS = 16 * 1024;
-/** Engine.IO splits the body of a polling request in one go. Twice what a connection may have pending. */
+/**
+ * The most packets in one polling request, whose body Engine.IO splits in one go. It is twice what a connection may
+ * have pending.
+ */
 const MAX_POLLED_PACKETS = 32_768;
 const PACKET_SEPARATOR = '\x1e';
 
@@ -56,7 +59,7 @@ function takeOver(connection: Socket['conn']): Inbox<string | Buffer> {
   return inbox;
 }
 
-/** Engine.IO closes a session whose request is cut off. */
+/** Cuts off a polling request with too many packets, which makes Engine.IO close its session. */
 function limitPackets(request: IncomingMessage): void {
   let count = 1;
   request.on('data', (chunk: string | Buffer) => {

@@ -29,7 +29,7 @@ export class SendBacklog {
     return this.queuedBytes;
   }
 
-  /** With what the WebSocket below has yet to write. */
+  /** The queued bytes, plus those that the WebSocket below has yet to write. */
   get heldBytes(): number {
     return this.queuedBytes + bufferedBytesOf(this.connection);
   }

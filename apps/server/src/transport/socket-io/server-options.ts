@@ -3,7 +3,7 @@ import { MAX_BODY_BYTES } from '../http/request-body.js';
 import { CheckingDecoder } from './checking-decoder.js';
 import { JsonEncoder } from './json-encoder.js';
 
-/** Of the one server that the JSON gateways share. */
+/** The options of the one server that the JSON gateways share. */
 export const SERVER_OPTIONS: GatewayMetadata = {
   path: '/socket.io',
   parser: { Encoder: JsonEncoder, Decoder: CheckingDecoder },

@@ -40,7 +40,7 @@ export class BodyUpload {
     request.on('data', count);
   }
 
-  /** For a small body that has arrived, and is large when decompressed. @throws WireError */
+  /** Reserves room for a small body that has arrived, and is large when decompressed. @throws WireError */
   reserveWhole(): Promise<void> {
     return new Promise((resolve, reject) => {
       let isWaiting = false;

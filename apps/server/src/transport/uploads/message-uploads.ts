@@ -7,8 +7,9 @@ import { SMALL_UPLOAD_BYTES, type UploadLimit } from './upload-limit.js';
 import type { Reservation } from './upload-pool.js';
 
 /**
- * The SDK leaves a node that is silent for 1.5 s, and sends everything again. Its probe is stuck behind the upload, so the node sends
- * unsolicited pongs meanwhile (RFC 6455 §5.5.3). It sends none for an upload that is stuck on its way, so that the SDK tries another route.
+ * The SDK leaves a node that is silent for 1.5 s, and sends everything again. Its probe is stuck behind the upload, so
+ * the node sends unsolicited pongs meanwhile (RFC 6455 §5.5.3). It sends none for an upload that is stuck in the
+ * network, so that the SDK tries another route.
  */
 const PONG_INTERVAL_MS = 400;
 

@@ -6,7 +6,10 @@ import { UploadPool } from './upload-pool.js';
 
 /** A body or message of up to this size needs no reservation, so large ones cannot delay it. */
 export const SMALL_UPLOAD_BYTES = 32 * 1024;
-/** Large writes are parsed faster than they are written and applied, and the log keeps the difference in memory. */
+/**
+ * No upload starts while the log's backlog is this large. Large writes are parsed faster than they are written and
+ * applied, and the log keeps the difference in memory.
+ */
 const MAX_BACKLOG_BYTES = 16 * 1024 * 1024;
 
 /** Bounds the memory of the large bodies and messages that a node is receiving or has yet to parse, on all fronts together. */
@@ -16,7 +19,10 @@ export class UploadLimit {
     { maxBytes: 32 * 1024 * 1024, maxWaiting: 1_024, bytesPerTurn: SOCKET_BYTES_PER_TURN },
     () => this.node.replica.backlogBytes() >= MAX_BACKLOG_BYTES,
   );
-  /** Not refused outright, because this node may not have applied the sender's new token yet. */
+  /**
+   * The pool for provisional connections. They are not refused outright, because this node may not have applied the
+   * sender's new token yet.
+   */
   private readonly provisional = new UploadPool({
     maxBytes: MAX_FRAME_BYTES,
     maxWaiting: 64,

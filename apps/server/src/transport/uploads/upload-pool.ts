@@ -1,6 +1,9 @@
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
 
-/** Below the 10 s that a request body may pause, so that the refusal names the real cause. */
+/**
+ * How long an upload may wait for room. It is below the 10 s that a request body may pause, so that the refusal names
+ * the real cause.
+ */
 export const MAX_WAIT_MS = 8_000;
 /** While others wait, an upload must receive this much in each interval. */
 export const MIN_PROGRESS_BYTES = 128 * 1024;

@@ -17,7 +17,7 @@ const LINGER_MS = 5_000;
 
 type Refusal = readonly [status: number, body: ErrorBody];
 
-/** Options of `createServer`. */
+/** The timeout options for `createServer`. */
 export const requestTimeouts = (maxStallMs = MAX_STALL_MS): ServerOptions => ({
   headersTimeout: maxStallMs,
   requestTimeout: MAX_REQUEST_MS,
@@ -69,7 +69,10 @@ export class IncompleteRequests {
     return [408, errorBody('UNAVAILABLE', `timed out receiving the request (limits: ${limits})`)];
   }
 
-  /** Closing at once would lose the response: TLS has not written it yet, and unread input makes the kernel reset the connection. */
+  /**
+   * Sends a refusal and then closes. Closing at once would lose the response: TLS has not written it yet, and unread
+   * input makes the kernel reset the connection.
+   */
   private close(socket: Duplex, [status, body]: Refusal): void {
     if (this.refused.has(socket)) return;
     if (!socket.writable || !this.canRespond(socket)) return void socket.destroy();
