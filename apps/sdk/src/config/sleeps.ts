@@ -1,5 +1,8 @@
 import type { Clock } from '../ports/clock.js';
 
+/** After this long, work on many settings lets the application run. */
+const MAX_BUSY_MS = 10;
+
 /** Pauses and time limits. They end with the client, so that none keeps the process alive after `close()`. */
 export class Sleeps {
   readonly #cancels = new Set<() => void>();
@@ -26,6 +29,16 @@ export class Sleeps {
       this.#cancels.add(cancel);
       signal?.addEventListener('abort', cancel);
     });
+  }
+
+  /** Returns a function to await between the steps of long work. It pauses only if the work has been busy for a while. */
+  pacer(): () => Promise<void> {
+    let busySinceMs = this.clock.nowMs();
+    return async () => {
+      if (this.clock.nowMs() - busySinceMs < MAX_BUSY_MS) return;
+      await this.sleep(1);
+      busySinceMs = this.clock.nowMs();
+    };
   }
 
   /** Waits until `work` settles, but no longer than the limit. Returns true if the limit came first. */

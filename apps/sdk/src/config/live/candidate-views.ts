@@ -70,27 +70,34 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
   }
 
   async check(candidate: Candidate): Promise<Validation> {
-    const { source, hooks } = this.parts;
+    const { source, hooks, sleeps } = this.parts;
+    const pace = sleeps.pacer();
     // A roll-out in another layer may end either way.
     const others = this.#candidates;
     let stored: FeedState, alone: FeedState, combined: FeedState | false;
     try {
       const views = await source.read();
-      [stored, alone, combined] = await Promise.all([
-        views([]),
-        views([candidate]),
-        others.length > 0 && views([...others, candidate]),
-      ]);
+      const viewOf = async (candidates: readonly Candidate[]): Promise<FeedState> => {
+        await pace();
+        return views(candidates);
+      };
+      stored = await viewOf([]);
+      alone = await viewOf([candidate]);
+      combined = others.length > 0 && (await viewOf([...others, candidate]));
+      await pace();
     } catch (error) {
       if (isOutage(error)) throw error;
       return { reason: unreadable(error) };
     }
     try {
-      const output = await hooks.validateInTime(alone);
-      if (combined) await hooks.validateInTime(combined);
+      const output = await hooks.validateInTime(alone, pace);
+      if (combined) await hooks.validateInTime(combined, pace);
+      await pace();
+      const isAffected = [alone, combined].some((state) => state && contentOf(state) !== contentOf(stored));
+      await pace();
       return {
         reason: null,
-        isAffected: [alone, combined].some((state) => state && contentOf(state) !== contentOf(stored)),
+        isAffected,
         findings: (signal) => hooks.findings({ candidate, stored, state: alone, output }, signal),
       };
     } catch (error) {

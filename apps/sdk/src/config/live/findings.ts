@@ -27,6 +27,8 @@ export type Trial = {
   readonly after: Outcome;
   /** Runs the validator. Resolves to null if it refuses the input. */
   readonly run: (input: unknown) => Promise<Outcome | null>;
+  /** Lets the application run, if the search has been busy for a while. */
+  readonly pace: () => Promise<void>;
   /** Fields that a class has copied although it does not declare them. */
   readonly undeclared: readonly Path[];
   readonly reveals: boolean;
@@ -47,7 +49,8 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
       (isWithin(path, key) || isWithin(key, path)) &&
       ((value !== null && isSecretValue(value)) || secrets.some((each) => isWithin(each, key) || isWithin(key, each))),
   );
-  const isSameInput = JSON.stringify(before) === JSON.stringify(after.input);
+  await trial.pace();
+  const isSameInput = isSameText(before, after.input);
   const previous = isSameInput ? after : await trial.run(before);
   const isSecret = (each: Path): boolean => secrets.includes(keyOf(each));
   const removed = [...removedFields(before, after.input, [], isSecret)];
@@ -66,6 +69,7 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
   // A value that equals the default can be removed too, but not made invalid.
   const removable = await ignoredOf(trial, ofKind('dropped'), noise, { other: undefined, isDropped: true });
   const unused = await ignoredOf(trial, removable, noise, { other: INVALID, isDropped: true });
+  await trial.pace();
   return {
     path,
     isAffected: (reveals && touchesSecret) || previous === null || changedPaths(previous, after).length > 0,
@@ -74,6 +78,8 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
     masked: reveals ? [] : keysOf(maskedPaths(trial)),
   };
 }
+
+const isSameText = (one: unknown, other: unknown): boolean => JSON.stringify(one) === JSON.stringify(other);
 
 /**
  * Finds the removed fields that the validator fills in under another name: removing one puts another value in the
@@ -114,6 +120,8 @@ function* removedFields(
   path: Path,
   isSecret: (path: Path) => boolean,
 ): Generator<Path> {
+  // Most settings are unchanged, and comparing their text is faster than walking them.
+  if (path.length === 1 && isSameText(before, after)) return;
   const fields = isContainer(before) && !Array.isArray(before) ? Object.entries(before) : [];
   if (after === undefined && fields.length === 0) yield path;
   else if (isSecret(path))

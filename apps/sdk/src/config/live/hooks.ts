@@ -21,8 +21,6 @@ const RULES_ONLY = "(the validator's own message is withheld, because it may quo
 const PLAIN_RESULT = /^(false|null|no value|an error|ok: false|(the status )?[345]\d\d|the exit code \d{1,3})$/;
 const SYSTEM_CODE =
   /^E(CONN(REFUSED|RESET|ABORTED)|TIMEDOUT|NOTFOUND|HOSTUNREACH|PIPE|NOENT|ACCES|NOSPC|MFILE|ADDRINUSE)$/;
-/** How long the search for findings may block the event loop before it yields. */
-const MAX_BUSY_MS = 10;
 
 type Validated<Value> = {
   readonly candidate: Candidate;
@@ -53,7 +51,7 @@ export class Hooks<Value extends object> {
   }
 
   /** @throws SchemaViolationError, or what the validator throws */
-  async validate({ settings }: ConfigState): Promise<Value> {
+  async validate({ settings }: ConfigState, pace?: () => Promise<void>): Promise<Value> {
     const { path, namespaces } = this.parts;
     // Later values are built from the same settings, so neither a validator nor a caller may get hold of them.
     const input = copyOfJson(objectOf(path, settings, namespaces));
@@ -61,25 +59,27 @@ export class Hooks<Value extends object> {
     // Registered here because the secrets in a last-known-good file were revealed by an earlier process.
     for (const { value } of secrets) this.parts.readers.secrets.add(value);
     const secretPaths = secrets.map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
+    if (pace !== undefined) await pace();
     return this.#validateInput(input, secretPaths);
   }
 
   /** Finds out what a candidate does. The validator has already turned its `state` into `output`. */
   async findings({ candidate, stored, state, output }: Validated<Value>, signal: AbortSignal): Promise<Findings> {
     const { path, namespaces, options } = this.parts;
-    let busySinceMs = this.parts.watches.clock.nowMs();
-    const [before, input] = [stored, state].map(({ settings }) => copyOfJson(objectOf(path, settings, namespaces)));
-    const { clock } = this.parts.watches;
+    const pace = this.parts.sleeps.pacer();
+    // Not copied: a validator gets a copy of each, and nothing else changes them.
+    const [before, input] = [stored, state].map(({ settings }) => objectOf(path, settings, namespaces));
     const run = async (each: unknown): Promise<Outcome | null> => {
-      if (clock.nowMs() - busySinceMs >= MAX_BUSY_MS) {
-        await this.parts.sleeps.sleep(1);
-        busySinceMs = clock.nowMs();
-      }
+      await pace();
+      const copy = copyOfJson(each);
+      await pace();
       signal.throwIfAborted();
-      return this.#validateInput(copyOfJson(each), []).then(
+      const outcome = await this.#validateInput(copy, []).then(
         (result) => ({ input: each, output: result }),
         () => null,
       );
+      await pace();
+      return outcome;
     };
     const undeclared = await this.#enter(() => undeclaredFields(options.validate, output));
     const [reveals, hasValidator] = [options.reveal === true, options.validate !== undefined];
@@ -90,6 +90,7 @@ export class Hooks<Value extends object> {
       before,
       after: { input, output },
       run,
+      pace,
       undeclared,
       reveals,
       hasValidator,
@@ -99,8 +100,8 @@ export class Hooks<Value extends object> {
   /**
    * Validates with a time limit, so that a candidate can neither hold up the stored settings nor outlast its roll-out.
    */
-  validateInTime(state: ConfigState): Promise<Value> {
-    return this.#inTime('validate', this.validate(state));
+  validateInTime(state: ConfigState, pace?: () => Promise<void>): Promise<Value> {
+    return this.#inTime('validate', this.validate(state, pace));
   }
 
   /**

@@ -12,25 +12,30 @@ export const isContainer = (value: unknown): value is Readonly<Record<string, un
 
 export const startsWith = (path: Path, start: Path): boolean => start.every((name, index) => path[index] === name);
 
+/** The common case, which spares the slow checks of `types`. */
+const isLiteral = (value: unknown): boolean =>
+  Array.isArray(value) || (isContainer(value) && Object.getPrototypeOf(value) === Object.prototype);
+
 /** Reads a member of an object or of a Map, because class-transformer may turn an object into a Map. */
 function memberOf(parent: unknown, name: string): unknown {
-  if (types.isMap(parent)) return parent.get(name);
+  if (!isLiteral(parent) && types.isMap(parent)) return parent.get(name);
   return isContainer(parent) && Object.hasOwn(parent, name) ? parent[name] : undefined;
 }
 
 const namesOf = (value: object): readonly string[] =>
-  types.isMap(value) ? Array.from(value.keys(), String) : Object.keys(value);
+  !isLiteral(value) && types.isMap(value) ? Array.from(value.keys(), String) : Object.keys(value);
 
 export const fieldAt = (value: unknown, path: Path): unknown => path.reduce(memberOf, value);
 
 const isBuiltIn = (value: unknown): boolean =>
-  types.isMap(value)
+  !isLiteral(value) &&
+  (types.isMap(value)
     ? [...value.keys()].some((key) => typeof key !== 'string')
-    : types.isDate(value) || types.isSet(value) || types.isRegExp(value) || ArrayBuffer.isView(value);
+    : types.isDate(value) || types.isSet(value) || types.isRegExp(value) || ArrayBuffer.isView(value));
 
 /** A function, or an instance such as a URL, whose state cannot be seen. The prototypes of Jest's realm are not ours. */
 function isOpaque(value: unknown): boolean {
-  if (!isContainer(value)) return typeof value === 'function';
+  if (!isContainer(value) || isLiteral(value)) return typeof value === 'function';
   const isPlain =
     Array.isArray(value) || types.isMap(value) || Object.getPrototypeOf(Object.getPrototypeOf(value) ?? {}) === null;
   return !isPlain && Object.getPrototypeOf(value) !== null && Object.keys(value).length === 0;
@@ -57,8 +62,11 @@ export function changedPaths(one: Outcome, other: Outcome, { isCertain = false }
       changed.push(path);
     else {
       seen.add(left);
-      for (const name of new Set([...namesOf(left), ...namesOf(right)]))
-        compare(fieldAt(left, [name]), fieldAt(right, [name]), [...path, name]);
+      const [names, others] = [namesOf(left), namesOf(right)];
+      for (const name of others.every((each, at) => each === names[at]) ? names : new Set([...names, ...others])) {
+        const [ofLeft, ofRight] = [memberOf(left, name), memberOf(right, name)];
+        if (!Object.is(ofLeft, ofRight)) compare(ofLeft, ofRight, [...path, name]);
+      }
     }
   };
   compare(one.output, other.output, []);
