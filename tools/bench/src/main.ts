@@ -10,6 +10,7 @@ import { limitsCommand } from './limits/limits-command.js';
 import { partitionsCommand } from './partitions/partitions-command.js';
 import { BARE_MEMBER_COMMAND, serveBareMember, type BareMemberPlace } from './peers/bare/bare-member.js';
 import { soakCommand } from './soak/soak-command.js';
+import { syncCommand } from './sync/sync-command.js';
 
 const program = new Command('bench')
   .description('Measures clusters of three nodes on this machine, fsync on.')
@@ -32,6 +33,7 @@ program.addCommand(instructionsCommand());
 program.addCommand(storesCommand());
 program.addCommand(httpCommand());
 program.addCommand(partitionsCommand());
+program.addCommand(syncCommand());
 program.addCommand(limitsCommand());
 program.addCommand(soakCommand());
 program.addCommand(systemCommand(), { hidden: true });
