@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import { SecretNames } from '@latchkey/config/rules';
+import type { ConfigDifference, Latchkey } from '@latchkey/sdk';
 import { printable } from '../output/printable.js';
-import { hasMask, isWithin, reads, viewOf, type Changes, type Fleet, type Stack } from './fleet.js';
+import { hasMask, isWithin, readFleet, reads, viewOf, type Changes, type Fleet, type Stack } from './fleet.js';
 import { differingParts, partText, shortJson, type Part } from './value-parts.js';
 
 /** What a change means for the instances of one name. Where `before` equals `after`, another layer hides the change. */
@@ -28,6 +30,28 @@ export function effectsOf(fleet: Fleet, changes: Changes): Effects {
       .filter((stack) => hiddenOf(stack).length > 0)
       .flatMap((stack) => servicesOf(stack).map((service) => ({ service, namespaces: hiddenOf(stack) }))),
   };
+}
+
+/** The effects of a change of one namespace, which may be far larger than the change. */
+export async function readEffects(
+  latchkey: Latchkey,
+  namespace: string,
+  list: readonly ConfigDifference[],
+): Promise<Effects> {
+  const keys = list.map(({ key }) => key);
+  const changes = new Map([[namespace, list]]);
+  const near = effectsOf(await readFleet(latchkey, [namespace], keys), changes);
+  // A value that the diff does not show may be a plain copy of a secret, whose key can be anywhere in the layers.
+  const shown = new Map(
+    list.flatMap(({ key, before, after }) => differingParts(key, before, after)).map((part) => [part.path, part]),
+  );
+  const isInDiff = ({ path, before, after }: Effect): boolean =>
+    [before, after].every(
+      (value) =>
+        value === undefined ||
+        [shown.get(path)?.before, shown.get(path)?.after].some((each) => isDeepStrictEqual(each, value)),
+    );
+  return near.effects.every(isInDiff) ? near : effectsOf(await readFleet(latchkey, [namespace]), changes);
 }
 
 const servicesOf = ({ readers }: Stack): readonly string[] => [...new Set(readers.map(({ name }) => name))];

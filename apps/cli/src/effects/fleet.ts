@@ -1,5 +1,5 @@
 // Who reads some namespaces, and what those readers see before and after a change.
-import { MergedLayers, type LayerSetting } from '@latchkey/config/rules';
+import { keysAbove, MergedLayers, type LayerSetting } from '@latchkey/config/rules';
 import { LatchkeyError, SECRET_MASK, type ConfigDifference, type Latchkey, type ReaderStatus } from '@latchkey/sdk';
 
 /** The differences of each namespace. */
@@ -14,7 +14,15 @@ export type Fleet = {
   readonly layers: ReadonlyMap<string, readonly LayerSetting[]>;
 };
 
-export async function readFleet(latchkey: Latchkey, namespaces: readonly string[]): Promise<Fleet> {
+/** Each costs a few requests for each layer. */
+const MAX_READ_PATHS = 16;
+
+/** @param keys reads only the settings that their values are made of, and maybe some more */
+export async function readFleet(
+  latchkey: Latchkey,
+  namespaces: readonly string[],
+  keys?: readonly string[],
+): Promise<Fleet> {
   const statuses = await Promise.all(namespaces.map((namespace) => latchkey.config(namespace).status()));
   const stacks = new Map<string, Map<string, ReaderStatus>>();
   for (const reader of statuses.flatMap(({ instances }) => instances)) {
@@ -24,7 +32,7 @@ export async function readFleet(latchkey: Latchkey, namespaces: readonly string[
   const names = new Set([...stacks.keys()].flatMap((stack) => stack.split('/')));
   const layers = await Promise.all(
     Array.from(names, async (namespace) => {
-      const settings = await settingsOf(latchkey, namespace).catch((error: unknown) =>
+      const settings = await settingsOf(latchkey, namespace, keys).catch((error: unknown) =>
         error instanceof LatchkeyError && error.code === 'PERMISSION_DENIED' ? null : Promise.reject(error),
       );
       return settings === null ? [] : [[namespace, settings] as const];
@@ -39,8 +47,22 @@ export async function readFleet(latchkey: Latchkey, namespaces: readonly string[
   };
 }
 
-export const settingsOf = async (latchkey: Latchkey, namespace: string): Promise<readonly LayerSetting[]> =>
-  (await latchkey.config(namespace).getAll()).map((entry) => ({ ...entry, namespace }));
+export async function settingsOf(
+  latchkey: Latchkey,
+  namespace: string,
+  keys: readonly string[] = [''],
+): Promise<readonly LayerSetting[]> {
+  const config = latchkey.config(namespace);
+  let paths = [...new Set(keys)];
+  while (paths.length > MAX_READ_PATHS) paths = [...new Set(paths.map((path) => keysAbove(path).at(-1) ?? ''))];
+  const above = new Set(paths.flatMap((path) => keysAbove(path)).filter(Boolean));
+  const topmost = paths.filter((path) => !paths.some((other) => other !== path && path.startsWith(other)));
+  const lists = await Promise.all([
+    ...topmost.map((path) => config.getAll(path)),
+    ...Array.from(above, async (key) => (await config.get(key)) ?? []),
+  ]);
+  return [...new Map(lists.flat().map((entry) => [entry.key, { ...entry, namespace }])).values()];
+}
 
 /** What a reader of these layers sees once the changes are stored. */
 export function viewOf({ layers }: Fleet, namespaces: readonly string[], changes: Changes): MergedLayers<LayerSetting> {

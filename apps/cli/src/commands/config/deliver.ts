@@ -9,8 +9,7 @@ import {
 } from '@latchkey/sdk';
 import { listenForInterrupt } from '../../client/interrupt.js';
 import { withClient } from '../../client/with-client.js';
-import { effectsOf } from '../../effects/effects.js';
-import { readFleet } from '../../effects/fleet.js';
+import { readEffects } from '../../effects/effects.js';
 import type { Output } from '../../output/output.js';
 import type { GlobalOptions } from '../arguments/global-options.js';
 import { followRollout, type Following } from '../rollouts/follow-rollout.js';
@@ -55,7 +54,7 @@ export async function deliver(
       const written = await run(delivery.options);
       const { instances, accepted = false, warnings = [], ...diff } = written.diff ?? { revision: 0, changes: [] };
       if (instances === undefined) return print(options, output, written, 'dry run, nothing written');
-      const effects = effectsOf(await readFleet(latchkey, [namespace]), new Map([[namespace, diff.changes]]));
+      const effects = await readEffects(latchkey, namespace, diff.changes);
       return showPlan({ ...diff, ...effects, warnings, instances, accepted }, namespace, { ...format, json }, output);
     }
     // It needs the same permission and cluster version as the wait, which must not be refused after the write.
