@@ -40,6 +40,8 @@ export const MAX_KEPT_VERSIONS = 1_000;
 export const MAX_FILE_NAME_BYTES = 4_096;
 /** It becomes a part of a comment. */
 export const MAX_SYNC_FILE_NAME_BYTES = 255;
+/** Files of settings in one folder. */
+export const MAX_SYNC_FILES = 200;
 /** YAML documents that one import may select. */
 export const MAX_DOCUMENTS = 100;
 export const MAX_REVEALED_SECRETS = 1_000;

@@ -36,7 +36,8 @@ export function useTeams() {
     };
     const tokens = { deploy: await tokenOf('deploy', 'read', 'write'), review: await tokenOf('review', 'plan') };
     const serviceToken = await tokenOf('service', 'read');
-    const person = await clientOf('person', await tokenOf('oncall', 'read', 'write', 'reveal'));
+    const personToken = await tokenOf('oncall', 'read', 'write', 'reveal');
+    const person = await clientOf('person', personToken);
     const variablesOf = (token: string) => ({ LATCHKEY_ENDPOINTS: cluster.url, LATCHKEY_TOKEN: token });
     const cli = async (token: string, words: string[]) => {
       const ended = await run(['config', ...words], variablesOf(token));
@@ -51,6 +52,7 @@ export function useTeams() {
       sync: (...flags: string[]) => cli(tokens.deploy, ['sync', folder, ...flags]),
       plan: (...flags: string[]) => cli(tokens.review, ['plan', folder, ...flags]),
       deploy: (...words: string[]) => cli(tokens.deploy, words),
+      byHand: (...words: string[]) => cli(personToken, words),
       stored: async (namespace = app) =>
         Object.fromEntries((await person.config(namespace).getAll()).map(({ key, value }) => [key, value])),
       /** An instance that reads `limits` through both layers. `seen` has every value that it has applied. */

@@ -1,13 +1,7 @@
 // Asks the instances about every step of a sync before the first is written.
-import {
-  LatchkeyError,
-  type ConfigDifference,
-  type ConfigWrite,
-  type InstanceVerdict,
-  type Latchkey,
-} from '@latchkey/sdk';
+import { LatchkeyError, type ConfigWrite, type InstanceVerdict, type Latchkey } from '@latchkey/sdk';
 import { hasMask, viewOf, type Changes, type Fleet, type Stack } from '../effects/fleet.js';
-import { WriteOrder, type Step } from './write-order.js';
+import { changesOf, WriteOrder, type Step } from './write-order.js';
 
 export type CheckedStep = Step & { readonly verdicts: readonly InstanceVerdict[] };
 
@@ -62,9 +56,7 @@ export function mergedVerdicts(verdicts: readonly InstanceVerdict[]): readonly I
 async function askAfter(asking: Asking, done: readonly Step[], step: Step): Promise<readonly InstanceVerdict[]> {
   const stacks = asking.fleet.stacks.filter(({ namespaces }) => namespaces.includes(step.namespace));
   if (stacks.length === 0) return [];
-  const changes = new Map<string, readonly ConfigDifference[]>();
-  for (const each of [...done, step])
-    changes.set(each.namespace, [...(changes.get(each.namespace) ?? []), ...each.changes]);
+  const changes = changesOf([...done, step]);
   const combined: InstanceVerdict[] = [];
   const settled = new Set<string>();
   for (const stack of stacks.filter(({ namespaces }) => done.some((each) => namespaces.includes(each.namespace)))) {

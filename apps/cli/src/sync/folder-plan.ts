@@ -1,8 +1,9 @@
 // What a sync would do, and whether it may. `config plan` prints this, and `config sync` carries it out.
 import { keysAbove, type LayerSetting } from '@latchkey/config/rules';
-import { LatchkeyError, type InstanceVerdict } from '@latchkey/sdk';
+import { LatchkeyError, type InstanceVerdict, type ReaderStatus } from '@latchkey/sdk';
 import { effectsOf, type Effects } from '../effects/effects.js';
 import { isWithin, readFleet, reads, settingsOf, type Changes, type Fleet } from '../effects/fleet.js';
+import { hiddenEdits, mixedMaps, type HiddenEdit, type MixedMap } from './across-layers.js';
 import { checkedSteps, hasFailed, mergedVerdicts, type CheckedStep } from './checked-steps.js';
 import { misspellingsOf, placesOf, type Misspelling, type Place } from './misspellings.js';
 import { allowedFallbacks } from './settings-folder.js';
@@ -20,6 +21,10 @@ export type FolderPlan = Effects & {
   readonly unused: readonly string[];
   /** As `namespace/key`: keys that are in no file, and override a file's value. */
   readonly overriding: readonly string[];
+  readonly hiddenEdits: readonly HiddenEdit[];
+  readonly mixed: readonly MixedMap[];
+  /** The live objects that reject what is stored now. */
+  readonly rejecting: readonly ReaderStatus[];
   readonly misspellings: readonly Misspelling[];
   /** Files without settings, which would delete some. */
   readonly emptied: readonly string[];
@@ -54,7 +59,8 @@ export async function planFolder(
   );
   const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
   for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
-  const hasConflict = files.some(({ edits }) => edits.some(({ state }) => state === 'conflict'));
+  const hidden = hiddenEdits(job, fleet, files, changes);
+  const isInConflict = files.some(hasConflict) || hidden.some(({ conflicts }) => conflicts.length > 0);
   return {
     ...effects,
     files,
@@ -64,11 +70,16 @@ export async function planFolder(
     unchecked: [...new Set(steps.map(({ namespace }) => namespace))].filter((each) => !isRead(fleet, each)),
     unused: [...new Set(unused.map(({ namespace, path }) => `${namespace}/${path}`))],
     overriding: await overridingKeys(job, fleet, files),
+    hiddenEdits: hidden,
+    mixed: mixedMaps(fleet, steps),
+    rejecting: fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected')),
     misspellings,
     emptied: emptied.map(({ file }) => file.fileName),
-    isAccepted: !hasConflict && !instances.some(hasFailed) && misspellings.length + emptied.length === 0,
+    isAccepted: !isInConflict && !instances.some(hasFailed) && misspellings.length + emptied.length === 0,
   };
 }
+
+export const hasConflict = ({ edits }: ComparedFile): boolean => edits.some(({ state }) => state === 'conflict');
 
 export const keysOf = ({ isWhole, changes }: Step): { readonly onlyKeys?: readonly string[] } =>
   isWhole ? {} : { onlyKeys: changes.map(({ key }) => key) };
@@ -82,6 +93,7 @@ export function fileOf(files: readonly ComparedFile[], { namespace }: Step): Com
 /** Whether anything stored differs from the files. */
 export const hasDrift = ({ files, overriding }: FolderPlan): boolean =>
   overriding.length > 0 ||
+  files.some(({ remarks }) => remarks.some(({ code }) => code === 'EDIT_BREAKS_SCHEMA')) ||
   files.some(({ changes, edits }) => changes.length > 0 || edits.some(({ state }) => state !== 'extra'));
 
 const isRead = ({ stacks }: Fleet, namespace: string): boolean =>

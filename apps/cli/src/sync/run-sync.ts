@@ -6,7 +6,7 @@ import { phaseText } from '../commands/rollouts/rollout-text.js';
 import { EXIT_CODE } from '../exit-code.js';
 import { printable } from '../output/printable.js';
 import type { CheckedStep } from './checked-steps.js';
-import { fileOf, keysOf, type FolderPlan } from './folder-plan.js';
+import { fileOf, hasConflict, keysOf, type FolderPlan } from './folder-plan.js';
 import { callSync, type ComparedFile, type SyncJob } from './sync-job.js';
 
 export type WrittenStep = { readonly namespace: string; readonly revision: number; readonly keys: readonly string[] };
@@ -79,8 +79,6 @@ async function isApplied({ job, following }: Run, namespace: string, revision: n
   const wait = { timeoutMs: job.rollout.timeoutMs, allowStarting: true, advice: '; to go back, revert the commit' };
   return (await acceptedBy(job.latchkey.config(namespace), { result: { revision } }, wait, following)) !== null;
 }
-
-const hasConflict = ({ edits }: ComparedFile): boolean => edits.some(({ state }) => state === 'conflict');
 
 const overtaken = ({ file }: ComparedFile): CliError =>
   new CliError(

@@ -1,12 +1,12 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { MAX_SYNC_FILES } from '@latchkey/contracts';
 import type { ConfigFileFormat } from '@latchkey/sdk';
 import { messageOf, usageError } from '../cli-error.js';
 import { readInput, readJsonInput } from '../commands/arguments/input-file.js';
 import { refuseEmptyPath, statOf } from '../files/path-arguments.js';
 import type { Output } from '../output/output.js';
 
-const MAX_FILES = 200;
 const FORMATS: Readonly<Record<string, ConfigFileFormat>> = {
   json: 'json',
   jsonc: 'json',
@@ -17,7 +17,10 @@ const FORMATS: Readonly<Record<string, ConfigFileFormat>> = {
   properties: 'properties',
 };
 const SETTINGS_FILE = new RegExp(`^(.+?)(\\.flagd)?\\.(${Object.keys(FORMATS).join('|')})$`, 'i');
-const SCHEMA_FILE = /^(.+)\.schema\.json$/i;
+const SCHEMA_FILE = /^(.+)\.schema\.\w+$/i;
+/** What file managers, merge tools and people add to the name of a copy. */
+const COPY_SUFFIX =
+  /(( -)? copy( \d+)?| ?\(\d+\)| \d+|\.(bak|backup|old|orig|example|sample)|_(BACKUP|BASE|LOCAL|REMOTE)_\d+)$/i;
 /** Nobody expects these to be synced. */
 const NOT_SETTINGS = /^\.(?!env)|^(CODE)?OWNERS$|^README$|\.md$/i;
 const ALLOWED_FALLBACK = /latchkey:[ \t]*allow-fallback[ \t]+(\S+)/g;
@@ -35,25 +38,34 @@ export type SettingsFolder = { readonly files: readonly SettingsFile[]; readonly
 /** Each file is one namespace, which it is named after. @throws CliError (usage) */
 export async function readSettingsFolder(folder: string, output: Output): Promise<SettingsFolder> {
   const [files, schemas, ignored] = [new Map<string, SettingsFile>(), new Map<string, string>(), new Array<string>()];
-  for (const fileName of namesIn(folder).filter((name) => !NOT_SETTINGS.test(name))) {
+  const names = namesIn(folder).filter((name) => !NOT_SETTINGS.test(name));
+  const stems = new Set(names.map((name) => SETTINGS_FILE.exec(name)?.[1]));
+  const isCopy = (stem: string): boolean =>
+    COPY_SUFFIX.test(stem) && stems.has(stem.replace(COPY_SUFFIX, '').replace(/\.(flagd)$/i, ''));
+  for (const fileName of names) {
     const path = join(folder, fileName);
     const [, namespace, flagd, extension = ''] = SETTINGS_FILE.exec(fileName) ?? [];
     const format = flagd === undefined ? FORMATS[extension.toLowerCase()] : 'flagd';
     const [, described] = SCHEMA_FILE.exec(fileName) ?? [];
-    if (namespace === undefined || format === undefined || fileName.startsWith('.') || statOf(path)?.isDirectory())
-      ignored.push(fileName);
-    else if (described !== undefined) schemas.set(described, path);
+    // A broken link is not skipped: reading it gives the error.
+    const isOther = fileName.startsWith('.') || statOf(path)?.isFile() === false;
+    if (namespace === undefined || format === undefined || isOther || isCopy(namespace)) ignored.push(fileName);
+    else if (described !== undefined && format !== 'json')
+      throw usageError(`${path}: a schema must be JSON, and named ${described}.schema.json`);
+    else if (described !== undefined) schemas.set(path, described);
     else if (files.has(namespace))
       throw usageError(
         `${files.get(namespace)?.fileName} and ${fileName} are both for the namespace ${namespace}; keep one`,
       );
-    else if (files.size === MAX_FILES) throw usageError(`${folder} has more than ${MAX_FILES} files; split it`);
+    else if (files.size === MAX_SYNC_FILES)
+      throw usageError(`${folder} has more than ${MAX_SYNC_FILES} files; split it`);
     else files.set(namespace, { namespace, fileName, format, content: await readInput(path) });
   }
   if (files.size === 0) throw usageError(`${folder} has no file of settings, such as orders.yaml; nothing was changed`);
-  for (const [namespace, path] of schemas) {
+  for (const [path, namespace] of schemas) {
     const file = files.get(namespace) ?? files.get(namespace.replace(/\.flagd$/i, ''));
     if (file === undefined) throw usageError(`${path} has no file to describe, such as ${namespace}.yaml`);
+    if (file.schema !== undefined) throw usageError(`${file.fileName} has two schemas; keep one`);
     files.set(file.namespace, { ...file, schema: Buffer.from(JSON.stringify(await readJsonInput(path, output))) });
   }
   return { files: [...files.values()], ignored };

@@ -25,6 +25,7 @@ export async function showFolderPlan(job: SyncJob, folder: string, format: PlanF
     if (!format.json) output.note('latchkey: a sync would be refused');
     output.exitWith(EXIT_CODE.aborted);
   } else if (format.exitCode === true && hasDrift(plan)) output.exitWith(EXIT_CODE.drift);
+  else if (format.exitCode === true && plan.rejecting.length > 0) output.exitWith(EXIT_CODE.notAccepted);
 }
 
 /** @throws CliError, whose message says what was written */

@@ -1,6 +1,7 @@
 import type { SettingEdit } from '@latchkey/sdk-core';
 import { changeLines, type Line } from '../commands/config/change-lines.js';
 import { block, heading, serviceLines } from '../commands/config/plan-text.js';
+import { reasonLines } from '../commands/config/status.js';
 import { counted } from '../commands/rollouts/rollout-text.js';
 import { differingParts, partText, shortJson } from '../effects/value-parts.js';
 import { printable } from '../output/printable.js';
@@ -11,8 +12,6 @@ import type { ComparedFile } from './sync-job.js';
 
 const MAX_NAMED_KEYS = 20;
 const MAX_PARTS = 10;
-/** The plan says these itself, for the whole folder. */
-const REPLACED_WARNINGS = ['SHADOWED', 'ROLLOUT_RUNNING'];
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]
@@ -23,10 +22,14 @@ export const folderText = (plan: FolderPlan): string =>
 export function folderMarkdown(plan: FolderPlan, folder: string): string {
   const passed =
     plan.steps.length === 0 ? 'no changes' : plan.instances.length === 0 ? 'no instance is running' : 'accepted';
-  const kept = plan.files.flatMap(({ edits }) => edits).filter(({ state }) => state === 'kept').length;
-  const outcome = plan.isAccepted
-    ? passed + (kept === 0 ? '' : `, and keeps ${counted(kept, 'hand edit')}`)
-    : 'not accepted';
+  const hidden = new Set(plan.hiddenEdits.map(({ edit }) => edit));
+  const kept = plan.files.flatMap(({ edits }) => edits).filter((each) => each.state === 'kept' && !hidden.has(each));
+  const remarks = [
+    kept.length > 0 && `and keeps ${counted(kept.length, 'hand edit')}`,
+    hidden.size > 0 && `but a later layer hides ${counted(hidden.size, 'hand edit')}`,
+    plan.rejecting.length > 0 && 'but instances reject what is stored now',
+  ];
+  const outcome = plan.isAccepted ? [passed, ...remarks.filter(Boolean)].join(', ') : 'not accepted';
   const sections = otherSections(plan).filter((lines) => lines.length > 0);
   return [
     heading(folder, outcome),
@@ -37,6 +40,7 @@ export function folderMarkdown(plan: FolderPlan, folder: string): string {
 
 const otherSections = (plan: FolderPlan): readonly (readonly Line[])[] => [
   serviceLines(plan, []),
+  warningLines(plan).map((text) => ({ text: printable(text), isVital: true })),
   noteLines(plan).map((text) => ({ text: printable(text) })),
   refusalLines(plan).map((text) => ({ text: printable(text), isVital: true })),
 ];
@@ -51,10 +55,14 @@ const fileLines = ({ files, overriding }: FolderPlan): readonly Line[] =>
     return [{ text: title, isVital: true }, ...changeLines(changes, 'parts'), ...editLines];
   });
 
+function whoText({ state, stored, author, updatedAtMs, comment }: SettingEdit): string {
+  const by = `by ${author || 'hand'}${updatedAtMs === null ? '' : ` at ${timeText(updatedAtMs)}`}`;
+  return `${stored === undefined && state !== 'extra' ? 'deleted' : 'set'} ${by}${comment && `: ${JSON.stringify(comment)}`}`;
+}
+
 function linesOfEdit(edit: SettingEdit): readonly string[] {
   const { key, state, file, stored, base, isBaseKnown } = edit;
-  const by = `by ${edit.author || 'hand'}${edit.updatedAtMs === null ? '' : ` at ${timeText(edit.updatedAtMs)}`}`;
-  const who = `${stored === undefined && state !== 'extra' ? 'deleted' : 'set'} ${by}${edit.comment && `: ${JSON.stringify(edit.comment)}`}`;
+  const who = whoText(edit);
   if (state === 'extra') return [`! ${key} is in no file, and overrides a file's value; ${who}`];
   if (state === 'overwritten') return [`! ${key} is overwritten; it was ${who}`];
   const text = (value: unknown): string => (value === undefined ? 'absent' : shortJson(value));
@@ -87,6 +95,21 @@ const keysIn = (files: readonly ComparedFile[], wanted: SettingEdit['state']): r
     edits.flatMap(({ key, state }) => (state === wanted ? `${file.namespace}/${key}` : [])),
   );
 
+const warningLines = ({ rejecting, hiddenEdits, mixed }: FolderPlan): readonly string[] =>
+  [
+    ...reasonLines(rejecting).map((line) => `the stored settings are ${line}`),
+    ...hiddenEdits
+      .filter(({ conflicts }) => conflicts.length === 0)
+      .map(
+        ({ namespace, edit, services }) =>
+          `${listed(services)} does not see the hand edit of ${namespace}/${edit.key}, because a later layer overrides it`,
+      ),
+    ...mixed.map(
+      ({ path, services }) =>
+        `between two writes, ${listed(services)} sees a mix of the old and the new ${path}; to avoid that, move it in one commit and change it in another`,
+    ),
+  ].map((text) => `warning: ${text}`);
+
 function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan): readonly string[] {
   const about = (names: readonly string[], text: (named: string) => string): readonly string[] =>
     names.length === 0 ? [] : [text(listed(names))];
@@ -94,9 +117,12 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
   const extra = keysIn(files, 'extra').filter((key) => !hidden.has(key));
   return [
     ...about(ignored, (named) => `not read: ${named}; a file of settings is named as in orders.yaml`),
-    ...files.flatMap(({ warnings = [], notes = [] }) =>
-      [...warnings.filter(({ code }) => !REPLACED_WARNINGS.includes(code)), ...notes].map(({ message }) => message),
+    ...about(
+      files.flatMap(({ vanished }) => vanished.map(({ fileName }) => fileName)),
+      (named) =>
+        `synced before, but not in this folder: ${named}. The settings stay; to delete them, sync an empty file of that name with --allow-empty`,
     ),
+    ...files.flatMap(({ remarks }) => remarks.map(({ message }) => message)),
     ...files.flatMap(({ file, changes, running }) => {
       const rollout = `roll-out ${running?.id} of ${file.namespace}`;
       if (running?.isReverted === true) return `a sync would abort ${rollout}, which ${file.fileName} reverts`;
@@ -118,7 +144,7 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
 const overwriteFlag = (keys: readonly string[]): string =>
   ['--overwrite', ...keys.slice(0, MAX_NAMED_KEYS).map(shellWord)].join(' ');
 
-export function refusalLines({ files, instances, misspellings, emptied }: FolderPlan): readonly string[] {
+function refusalLines({ files, instances, hiddenEdits, misspellings, emptied }: FolderPlan): readonly string[] {
   const secrets = files.flatMap(({ file, edits }) =>
     edits.flatMap(({ key, state, secret }) => (state === 'conflict' && secret ? `${file.namespace}/${key}` : [])),
   );
@@ -130,6 +156,12 @@ export function refusalLines({ files, instances, misspellings, emptied }: Folder
       : [
           `${listed(conflicts)}: changed by hand and in the file. Put the stored value in the file, or sync with ${overwriteFlag(conflicts)}`,
         ]),
+    ...hiddenEdits
+      .filter((each) => each.conflicts.length > 0)
+      .map(
+        ({ namespace, edit, services, conflicts: keys }) =>
+          `${listed(keys)} would hide ${namespace}/${edit.key} from ${listed(services)}; it was ${whoText(edit)}. If that is meant, sync with ${overwriteFlag(keys)}`,
+      ),
     ...(instances.some(hasFailed) ? ['not every instance accepts the change'] : []),
     ...misspellings.map(
       ({ removed, added, service }) =>
@@ -143,14 +175,18 @@ export function refusalLines({ files, instances, misspellings, emptied }: Folder
 /** The document of `--json`. */
 export function folderJson(plan: FolderPlan): object {
   const { isAccepted: accepted, instances, effects, hiddenLayers, unchecked, unused, overriding, ignored } = plan;
-  const files = plan.files.map(({ file, changes, edits, warnings = [], notes = [], running }) => ({
+  const files = plan.files.map(({ file, changes, edits, remarks, running }) => ({
     file: file.fileName,
     namespace: file.namespace,
     changes,
     edits,
-    notes: [...warnings.filter(({ code }) => !REPLACED_WARNINGS.includes(code)), ...notes],
+    notes: remarks,
     running,
   }));
-  const refusals = refusalLines(plan).map((line) => line.replace('refused: ', ''));
-  return { accepted, refusals, files, instances, effects, hiddenLayers, unchecked, unused, overriding, ignored };
+  const [refusals, warnings] = [refusalLines(plan), warningLines(plan)].map((lines) =>
+    lines.map((line) => line.replace(/^\w+: /, '')),
+  );
+  const vanished = plan.files.flatMap((each) => each.vanished);
+  const names = { unchecked, unused, overriding, ignored, vanished };
+  return { accepted, refusals, warnings, files, instances, effects, hiddenLayers, ...names };
 }

@@ -10,6 +10,12 @@ export type Step = {
   readonly isWhole: boolean;
 };
 
+export function changesOf(steps: readonly Step[]): Changes {
+  const all = new Map<string, readonly ConfigDifference[]>();
+  for (const { namespace, changes } of steps) all.set(namespace, [...(all.get(namespace) ?? []), ...changes]);
+  return all;
+}
+
 type Write = { readonly namespace: string; readonly change: ConfigDifference };
 
 const RANKS = { added: 0, changed: 1, removed: 2 };

@@ -11,7 +11,7 @@ export type SettingEdit = HandEdit<unknown> & { readonly secret?: true };
 
 export type SyncedFile = ReviewedDiff &
   StartedRollout &
-  Pick<ResultOf<'configSync'>, 'keyCount' | 'adoptionCount' | 'syncRevision' | 'running'> & {
+  Pick<ResultOf<'configSync'>, 'keyCount' | 'adoptionCount' | 'syncRevision' | 'running' | 'vanished'> & {
     readonly edits: readonly SettingEdit[];
   };
 
@@ -19,7 +19,7 @@ export async function syncFile(client: object, request: RequestOf<'configSync'>)
   const parts = CORES.get(client)?.config;
   if (parts === undefined) throw new TypeError('syncFile needs a client of Latchkey');
   const result = await parts.requests.call({ ...request, op: 'configSync' }, callOptions(parts, request));
-  const { keyCount, adoptionCount, syncRevision, running } = result;
+  const { keyCount, adoptionCount, syncRevision, running, vanished } = result;
   const edits = result.edits.map((edit): SettingEdit => {
     const [file, stored, base] = [edit.file, edit.stored, edit.base].map((value) => value && settingValue({ value }));
     return {
@@ -31,5 +31,5 @@ export async function syncFile(client: object, request: RequestOf<'configSync'>)
     };
   });
   const diff = reviewedDiff({ ...parts, namespace: request.namespace }, request, result);
-  return { ...diff, edits, keyCount, adoptionCount, syncRevision, running };
+  return { ...diff, edits, keyCount, adoptionCount, syncRevision, running, vanished };
 }

@@ -13,7 +13,7 @@ import {
   type ConfigFileFormat,
   type EnvNames,
 } from '@latchkey/contracts';
-import { checkFileSchema } from './file-schema.js';
+import { checkFileSchema, withEdits, type KeptEdits } from './file-schema.js';
 import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
 import { reconcileFields, runTogetherKeys, secretFieldKeys } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
@@ -32,6 +32,8 @@ type ImportInput = {
   readonly secretKeys?: readonly string[];
   /** JSON text of a schema for this file alone. */
   readonly fileSchema?: Uint8Array | undefined;
+  /** Checks the file against `fileSchema` with these in it. */
+  readonly edits?: KeptEdits | undefined;
   /** Gives the warnings about unchanged values as `spellings`. */
   readonly separatesSpellings?: boolean;
 };
@@ -57,13 +59,13 @@ export type ImportedSettings = PackedSettings & {
  * @throws ConfigFileError
  */
 export function importSettings(
-  { file, current, schemas = [], secretKeys = [], fileSchema, separatesSpellings }: ImportInput,
+  { file, current, schemas = [], secretKeys = [], fileSchema, edits, separatesSpellings }: ImportInput,
   cache: ValidatorCache = new ValidatorCache(),
 ): ImportedSettings | { readonly tooLarge: string } {
   const indexes = new Map(current.keys.map((key, index) => [key, index]));
   const heldAt = (index: number): unknown => valueOf(valueAt(current.values, index));
   const {
-    settings,
+    settings: given,
     replacedKeys,
     wholeKeys = [],
     warnings: fileWarnings,
@@ -73,7 +75,9 @@ export function importSettings(
     secretKeys,
     isUnchanged: separatesSpellings === true ? unchangedIn(current, indexes, secretKeys) : undefined,
   });
-  if (fileSchema !== undefined) checkFileSchema(file, settings, fileSchema);
+  // `$schema` points an editor to the file's schema.
+  const settings = fileSchema === undefined ? given : new Map([...given].filter(([key]) => key !== '$schema'));
+  if (fileSchema !== undefined) checkFileSchema(file, edits ? withEdits(settings, edits) : settings, fileSchema);
   const stored = new Set(current.keys);
   const compared = { file, settings, stored, heldAt: (key: string) => heldAt(indexes.get(key) ?? 0) };
   const warnings = fileWarnings.concat(reconcileFields(compared));

@@ -10,6 +10,7 @@ export {
 } from './config-jobs.js';
 export { SECRET_PLACEHOLDER } from '@latchkey/config/files';
 export type { ImportedSettings } from './file-jobs.js';
+export type { KeptEdits } from './file-schema.js';
 export type { PrefixSchema } from './namespace-schemas.js';
 export { packValues, valueAt, type PackedSettings } from './packed-values.js';
 export { ValidatorCache } from './validator-cache.js';

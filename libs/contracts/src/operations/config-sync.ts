@@ -1,4 +1,10 @@
-import { MAX_CHANGE_KEYS, MAX_CONFIG_FILE_BYTES, MAX_SCHEMA_BYTES, MAX_SYNC_FILE_NAME_BYTES } from '../limits.js';
+import {
+  MAX_CHANGE_KEYS,
+  MAX_CONFIG_FILE_BYTES,
+  MAX_SCHEMA_BYTES,
+  MAX_SYNC_FILE_NAME_BYTES,
+  MAX_SYNC_FILES,
+} from '../limits.js';
 import type { ReviewOptions } from '../plan.js';
 import type { RolloutPlan } from '../rollout.js';
 import { checkNamespace, checkSettingKey } from '../validation/check-config.js';
@@ -45,6 +51,8 @@ type SyncRequest = Omit<ReviewOptions, 'strict'> &
     readonly fileName: string;
     /** A JSON Schema that the file must match. It is not stored. */
     readonly schema?: Uint8Array;
+    /** The namespaces of all files of the folder. Asks for `vanished`. */
+    readonly folder?: readonly string[];
     /** The hand edits that give way to the file: all, or those of these keys. */
     readonly overwrite?: true | readonly string[];
     /** Changes only these keys. */
@@ -58,6 +66,8 @@ type SyncRequest = Omit<ReviewOptions, 'strict'> &
 
 type SyncResult = ConfigDiffResult & {
   readonly edits: readonly HandEdit<Uint8Array>[];
+  /** With `folder`: the files that it lacks, as far as the caller may read their namespaces. */
+  readonly vanished: readonly { readonly namespace: string; readonly fileName: string }[];
   /** How many settings the file has. */
   readonly keyCount: number;
   /** How much a request with `adopt` has yet to record. */
@@ -82,6 +92,11 @@ export const SYNC_OPERATIONS = {
     format: (value, field) => checkOneOf(value, field, CONFIG_FILE_FORMATS),
     fileName: (value, field) => checkText(value, field, MAX_SYNC_FILE_NAME_BYTES),
     schema: optional((value, field) => checkBytes(value, field, MAX_SCHEMA_BYTES)),
+    folder: optional((list, field) => {
+      if (!Array.isArray(list) || list.length > MAX_SYNC_FILES)
+        refuse(field, `must be a list of at most ${MAX_SYNC_FILES} namespaces`);
+      for (const namespace of list) checkNamespace(namespace, field);
+    }),
     overwrite: optional((value, ...rest) => {
       if (value !== true) checkKeys(value, ...rest);
     }),

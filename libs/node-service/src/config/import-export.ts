@@ -6,6 +6,7 @@ import {
   SECRET_PLACEHOLDER,
   valueAt,
   type ImportedSettings,
+  type KeptEdits,
   type PackedSettings,
   type PrefixSchema,
 } from '@latchkey/config/jobs';
@@ -48,6 +49,13 @@ type Import = {
   /** What the file was compared with. */
   readonly stored: Snapshot;
   readonly imported: ImportedSettings;
+};
+
+type Reading = {
+  readonly stored: Snapshot;
+  readonly call: RunCall;
+  readonly schema?: Uint8Array | undefined;
+  readonly edits?: KeptEdits | undefined;
 };
 
 /** @throws WireError */
@@ -113,11 +121,7 @@ export const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly
 export async function parseFile(
   parts: ConfigParts,
   request: RequestOf<'configImport'> & { readonly format: ConfigFileFormat; readonly fileName: string },
-  {
-    stored,
-    call,
-    schema,
-  }: { readonly stored: Snapshot; readonly call: RunCall; readonly schema?: Uint8Array | undefined },
+  { stored, call, schema, edits }: Reading,
 ): Promise<Import> {
   const { namespace, content: bytes, fileName: name, format, documents, depth, prefix, prune = false } = request;
   const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
@@ -130,6 +134,7 @@ export async function parseFile(
       file: { name, format, bytes, documents, depth, prefix, hidesValues, prune },
       schemas: schemasOf(parts, namespace),
       fileSchema: schema,
+      edits,
       separatesSpellings: request.strict === true,
       secretKeys,
       current: await packed(parts, stored, (key, value) => {
@@ -167,7 +172,7 @@ function* namesOf(
   return (key) => named.get(key) ?? (prune && key.startsWith(prefix));
 }
 
-const schemasOf = ({ reader }: ConfigParts, namespace: string): readonly PrefixSchema[] =>
+export const schemasOf = ({ reader }: ConfigParts, namespace: string): readonly PrefixSchema[] =>
   reader.configSchemas
     .all()
     .filter(({ prefix, isCandidate }) => !isCandidate && prefix.startsWith(settingKey(namespace)))

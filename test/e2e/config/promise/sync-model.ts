@@ -145,6 +145,12 @@ export class SyncModel {
       else if (file !== base) return null;
       else this.count('kept');
     }
+    for (const name of overwrites ? [] : NAMES) {
+      const edited = result.get(`base/${name}`);
+      if (edited === files.get(`base/${name}`) || viewOf(this.stored, name) !== edited) continue;
+      // A later layer would hide a hand edit that the service sees.
+      if (viewOf(result, name) !== edited) return null;
+    }
     return result;
   }
 

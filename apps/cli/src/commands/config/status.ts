@@ -27,14 +27,14 @@ export function addConfigStatusCommand(config: Command, output: Output): void {
       const status = await withClient(options, (latchkey) => latchkey.config(namespace).status());
       if (options.json) return output.json(status);
       if (status.instances.length === 0) return output.line(`no running instance reads ${namespace} with live()`);
-      output.line([formatTable(COLUMNS, status.instances), ...reasonLines(status.instances)].join('\n'));
+      output.line([formatTable(COLUMNS, status.instances), ...reasonLines(status.instances)].join('\n\n'));
     });
 }
 
 /** Below the table, which would cut them. A fleet mostly gives one reason. */
-function reasonLines(readers: readonly ReaderStatus[]): readonly string[] {
+export function reasonLines(readers: readonly ReaderStatus[]): readonly string[] {
   const names = new Map<string, Set<string>>();
   for (const { reason, ...reader } of readers)
     if (reason !== null) names.set(reason, (names.get(reason) ?? new Set<string>()).add(instanceText(reader)));
-  return Array.from(names, ([reason, who]) => `\n${printable(`rejected by ${firstOf([...who])}: ${reason}`)}`);
+  return Array.from(names, ([reason, who]) => printable(`rejected by ${firstOf([...who])}: ${reason}`));
 }

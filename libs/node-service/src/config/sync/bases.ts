@@ -31,6 +31,8 @@ export type Bases = {
   /** Keys whose history has been cut, and has no version of a sync. */
   readonly unknown: ReadonlySet<string>;
   readonly syncRevision: number;
+  /** Who wrote that revision; null if no sync has written one. */
+  readonly syncAuthor: string | null;
   /** A purge forgets deleted keys. Until the next write of a sync, a key without a history may have been deleted by hand. */
   readonly isPurged: boolean;
 };
@@ -49,6 +51,7 @@ export const adoptionComment = (fileName: string, droppedKeys: readonly string[]
 export function* basesOf(reader: StateReader, namespace: string): Steps<Bases> {
   const [known, unknown, droppedAt] = [new Map<string, Base>(), new Set<string>(), new Map<string, number>()];
   let syncRevision = 0;
+  let syncAuthor: string | null = null;
   for (const key of keysWithHistory(reader, settingKey(namespace))) {
     const versions = reader.configHistory.versions(key);
     const synced = versions.filter(({ comment }) => isSyncComment(comment));
@@ -56,7 +59,8 @@ export function* basesOf(reader: StateReader, namespace: string): Steps<Bases> {
       for (const hash of comment.split(`] ${DROPPED} `)[1]?.split(' ') ?? [])
         droppedAt.set(hash, Math.max(modRevision, droppedAt.get(hash) ?? 0));
     const last = synced.at(-1);
-    syncRevision = Math.max(syncRevision, last?.modRevision ?? 0);
+    if (last !== undefined && last.modRevision > syncRevision)
+      ({ modRevision: syncRevision, author: syncAuthor } = last);
     if (last === undefined && versions[0]?.isFirst === false) unknown.add(withinNamespace(key));
     if (last !== undefined && last.value !== null) {
       const fileName = textOfBytes(last.comment.slice(MARK.length).replace(/\]( .*)?$/s, ''));
@@ -75,7 +79,7 @@ export function* basesOf(reader: StateReader, namespace: string): Steps<Bases> {
     yield;
   }
   const { sinceRevision } = reader.configHistory.retentionOf(settingKey(namespace));
-  return { known, unknown, syncRevision, isPurged: syncRevision > 0 && sinceRevision >= syncRevision };
+  return { known, unknown, syncRevision, syncAuthor, isPurged: syncRevision > 0 && sinceRevision >= syncRevision };
 }
 
 const hashOf = (key: string): string => createHash('sha256').update(key).digest('base64url').slice(0, HASH_CHARACTERS);

@@ -1,26 +1,29 @@
-import { valueAt } from '@latchkey/config/jobs';
+import { valueAt, type KeptEdits } from '@latchkey/config/jobs';
 import {
   MAX_CHANGE_BYTES,
   MAX_CHANGE_KEYS,
   warned,
+  type ConfigNote,
   type HandEdit,
   type RequestOf,
   type ResultOf,
   type WireDifference,
 } from '@latchkey/contracts';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
-import { key as toKey } from '@latchkey/state-machine';
+import { isSecretValue, key as toKey } from '@latchkey/state-machine';
 import { withoutRetry } from '../../auth/principal.js';
 import type { RunCall } from '../../requests/handler.js';
 import { maskedChanges } from '../../secrets/masked-changes.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { WireError } from '../../wire/wire-error.js';
 import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, type ConfigParts } from '../config-parts.js';
-import { importTarget, notesOf, parseFile } from '../import-export.js';
+import { importTarget, notesOf, parseFile, schemasOf } from '../import-export.js';
 import { applyPlan } from '../planner/planned-change.js';
 import { snapshotAt, type Snapshot } from '../snapshots.js';
 import { adoptionComment, basesOf, isSyncComment, MAX_DROPPED_PER_COMMENT, syncComment, type Bases } from './bases.js';
 import { compareThreeWays, isSame, shapeOf, type Comparison, type Edit } from './three-way.js';
+import { vanishedFiles } from './vanished-files.js';
 
 type Request = RequestOf<'configSync'>;
 type Result = ResultOf<'configSync'>;
@@ -33,11 +36,9 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
   const present = (): Promise<Snapshot> => snapshotAt(parts, { namespace }, parts.reader.revision);
   const shape = await run(shapeOf(await present(), await run(basesOf(parts.reader, namespace))));
   // With `prune`, the target holds the file's keys and no others. `strict` sets harmless spellings apart.
-  const parsed = await parseFile(
-    parts,
-    { ...request, prune: true, strict: true },
-    { stored: shape, call, schema: request.schema },
-  );
+  const parse = (edits?: KeptEdits): ReturnType<typeof parseFile> =>
+    parseFile(parts, { ...request, prune: true, strict: true }, { stored: shape, call, schema: request.schema, edits });
+  const parsed = await parse();
   const { imported } = parsed;
   const { target: file, kept, secrets } = await run(importTarget(parts, parsed, shape));
   const plainAt = (key: string): Uint8Array | null =>
@@ -48,12 +49,8 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
   const isText = request.format === 'env' || request.format === 'properties';
   const compare = async (stored: Snapshot, revision: number): Promise<Compared> => {
     const bases = await run(basesOf(parts.reader, namespace));
-    return {
-      ...(await run(compareThreeWays({ file, plainAt, stored, bases, overwrites, isText }))),
-      stored,
-      bases,
-      revision,
-    };
+    const sides = { file, plainAt, stored, bases, overwrites, isText };
+    return { ...(await run(compareThreeWays(sides))), stored, bases, revision };
   };
   const compareNow = async (): Promise<Compared> => {
     const { revision } = parts.reader;
@@ -83,16 +80,46 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
   compared ??= await compareNow();
   const { changes, notes } = await run(secrets.maskedChanges(result.changes));
   const edits = compared.edits.map((edit) => ({ ...edit, file: secrets.masked(edit.file) }));
+  const ofSchema = await schemaNotes(parts, request, compared, parse);
   return {
     ...result,
     changes,
-    ...warned([], [...(result.notes ?? []), ...notes, ...notesOf(imported, kept)]),
+    ...warned([], [...(result.notes ?? []), ...notes, ...notesOf(imported, kept), ...ofSchema]),
+    vanished: request.folder ? await run(vanishedFiles(parts.reader, request.folder, call.guard.may)) : [],
     edits: await run(describedEdits(parts, namespace, edits)),
     keyCount: imported.settingCount,
     adoptionCount: adoptionsOf(parts, namespace, compared).reduce((sum, { keys }) => sum + keys.length, 0),
     syncRevision: compared.bases.syncRevision,
     running: runningRollout(parts, namespace, compared),
   };
+}
+
+/**
+ * A file's schema cannot be stored: it describes a whole file, and storing one takes the right to reveal secrets. So the plan checks
+ * the hand edits against it.
+ */
+async function schemaNotes(
+  parts: ConfigParts,
+  { namespace, fileName, schema, dryRun }: Request,
+  { edits, stored }: Compared,
+  parse: (edits: KeptEdits) => Promise<unknown>,
+): Promise<readonly ConfigNote[]> {
+  if (schema === undefined || dryRun !== true) return [];
+  const staying = edits
+    .filter(({ state }) => state === 'kept' || state === 'extra')
+    .map(({ key, stored: field }) => ({ key, value: stored.get(key) ?? field }))
+    .filter(({ value }) => value === null || !isSecretValue(value));
+  try {
+    if (staying.length > 0) await parse(staying);
+  } catch (error) {
+    if (!(error instanceof WireError) || error.body.code !== 'INVALID_ARGUMENT') throw error;
+    const problem = error.body.message.replace(/^.*?refused by its schema: /, '');
+    return [
+      { code: 'EDIT_BREAKS_SCHEMA', keys: [], message: `a hand edit breaks the schema of ${fileName}: ${problem}` },
+    ];
+  }
+  const message = `the schema of ${fileName} does not stop a hand edit, but a plan names one that breaks it; to stop them, use "config schema set"`;
+  return schemasOf(parts, namespace).length > 0 ? [] : [{ code: 'SCHEMA_NOT_STORED', keys: [], message }];
 }
 
 function withChanges(stored: Snapshot, { changes }: Compared, { onlyKeys }: Request): Snapshot {

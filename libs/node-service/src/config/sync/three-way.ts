@@ -1,5 +1,6 @@
 // Compares three values for each key, as `kubectl apply` does: the file's, the stored one, and the base.
 import { isSameJson, keysAbove, settingJson } from '@latchkey/config/jobs';
+import { FLAG_FIELDS } from '@latchkey/config/rules';
 import type { HandEdit } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue } from '@latchkey/state-machine';
@@ -55,7 +56,7 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
     sides.isText === true && given !== null && stored !== null && textOf(given) === textOf(stored) ? stored : given;
   const isBaseKnown = base !== null || !(sides.bases.unknown.has(key) || (stored === null && sides.bases.isPurged));
   const isPinned = sides.bases.known.get(key)?.isPinned === true;
-  const isExtra = file === null && base === null;
+  const isExtra = file === null && base === null && !isFieldOfDroppedFlag(sides, key);
   if (isExtra && !sides.overwrites(key, { isInFile: overlapsFile(sides, key) }))
     return void comparison.edits.push({ key, state: 'extra', file, stored: null, base, isBaseKnown });
   if (isSame(file, stored)) {
@@ -80,6 +81,16 @@ function fieldSetByHand({ stored, file, bases }: Sides, key: string): Value {
   return fieldAt(stored.get(above), key.slice(above.length + 1).split('/'));
 }
 
+/** Without its flag, such a field would be an invalid flag. */
+function isFieldOfDroppedFlag({ file, bases }: Sides, key: string): boolean {
+  return keysAbove(key).some(
+    (flag) =>
+      !file.has(flag) &&
+      FLAG_FIELDS.includes(key.slice(flag.length + 1).split('/')[0] ?? '') &&
+      fieldAt(bases.known.get(flag)?.value, ['variants']) !== null,
+  );
+}
+
 const FOLDERS = new WeakMap<Snapshot, ReadonlySet<string>>();
 
 function overlapsFile({ file }: Sides, key: string): boolean {
@@ -93,10 +104,11 @@ function textOf(bytes: Uint8Array): string {
   return typeof json === 'string' ? json : Buffer.from(bytes).toString();
 }
 
-/** A key that is stored below an object of the file overrides that field, so the field is what the file says of it. */
+/** A key that is stored below an object of the file overrides that field, so the field is what the file says of it, or said. */
 function fileAndBase({ file, bases }: Sides, key: string, mayOverride: boolean): { file: Value; base: Value } {
   const own = { file: file.get(key) ?? null, base: bases.known.get(key)?.value ?? null };
-  const above = own.file === null && mayOverride ? keysAbove(key).findLast((each) => file.has(each)) : undefined;
+  const objects = own.file === null && mayOverride ? keysAbove(key) : [];
+  const above = objects.findLast((each) => file.has(each)) ?? objects.findLast((each) => bases.known.has(each));
   if (above === undefined) return own;
   const names = key.slice(above.length + 1).split('/');
   return {
