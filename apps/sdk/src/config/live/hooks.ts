@@ -53,8 +53,10 @@ export class Hooks<Value extends object> {
   /** @throws SchemaViolationError, or what the validator throws */
   async validate({ settings }: ConfigState, pace?: () => Promise<void>): Promise<Value> {
     const { path, namespaces } = this.parts;
+    const object = objectOf(path, settings, namespaces);
+    if (pace !== undefined) await pace();
     // Later values are built from the same settings, so neither a validator nor a caller may get hold of them.
-    const input = copyOfJson(objectOf(path, settings, namespaces));
+    const input = copyOfJson(object);
     const secrets = settings.filter(({ secret }) => secret);
     // Registered here because the secrets in a last-known-good file were revealed by an earlier process.
     for (const { value } of secrets) this.parts.readers.secrets.add(value);
@@ -68,7 +70,9 @@ export class Hooks<Value extends object> {
     const { path, namespaces, options } = this.parts;
     const pace = this.parts.sleeps.pacer();
     // Not copied: a validator gets a copy of each, and nothing else changes them.
-    const [before, input] = [stored, state].map(({ settings }) => objectOf(path, settings, namespaces));
+    const before = objectOf(path, stored.settings, namespaces);
+    await pace();
+    const input = objectOf(path, state.settings, namespaces);
     const run = async (each: unknown): Promise<Outcome | null> => {
       await pace();
       const copy = copyOfJson(each);
