@@ -33,10 +33,14 @@ export function syncCommand(): Command {
 /** From the start of the process to its end. @throws unless it exits with 0 */
 async function commandMs({ endpoints }: ProcessCluster, ...words: readonly string[]): Promise<number> {
   const fromMs = performance.now();
-  await promisify(execFile)(process.execPath, [builtFile('cli/apps/cli/src/main.js'), 'config', ...words], {
-    env: { LATCHKEY_ENDPOINTS: endpoints.join(',') },
-    maxBuffer: MAX_OUTPUT_BYTES,
-  });
+  await promisify(execFile)(
+    process.execPath,
+    [builtFile('cli/apps/cli/src/main.js'), '--timeout', '2m', 'config', ...words],
+    {
+      env: { LATCHKEY_ENDPOINTS: endpoints.join(',') },
+      maxBuffer: MAX_OUTPUT_BYTES,
+    },
+  );
   return performance.now() - fromMs;
 }
 
