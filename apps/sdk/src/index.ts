@@ -46,7 +46,7 @@ export type { ConfigEntry, ConfigVersion } from './config/config-entry.js';
 export type { ConfigChange, ConfigWatchOptions } from './config/config-watch.js';
 export { LayeredConfig, type LayeredChange } from './config/layers/layered-config.js';
 export type { LayeredEntry } from './config/layers/layers-feed.js';
-export { LiveConfig } from './config/live-config.js';
+export { ListenerError, LiveConfig } from './config/live-config.js';
 export { HookError } from './config/live/hooks.js';
 export type { LiveOptions } from './config/live/live-options.js';
 export type { ConfigValidator } from './config/live/validation.js';

@@ -76,7 +76,10 @@ export class Latchkey implements AsyncDisposable {
     return multiLock(this.core, names, options);
   }
 
-  /** The locks that are held or waited for and whose names begin with `prefix`. Warns if the list is cut; see `listLocks`. */
+  /**
+   * The `locks` of `listLocks`. Warns if the list is cut.
+   * @deprecated Use `listLocks`, whose result says whether the list is complete.
+   */
   async locks(prefix = ''): Promise<readonly WireLock[]> {
     const { locks, more } = await this.listLocks(prefix);
     if (more === true)
@@ -87,7 +90,10 @@ export class Latchkey implements AsyncDisposable {
     return locks;
   }
 
-  /** Like `locks`, with `more` set if the list was cut at 10,000 locks or 3 MiB. */
+  /**
+   * The locks that are held or waited for and whose names begin with `prefix`. `more` is set if the list was cut at
+   * 10,000 locks or 3 MiB.
+   */
   listLocks(
     prefix: string = '',
     options: ConsistencyOptions = {},
@@ -122,7 +128,8 @@ export class Latchkey implements AsyncDisposable {
   /**
    * Calls `work` unless a success is recorded under the name, and waits while another caller runs it. Every caller gets the
    * recorded result, which is stored as JSON. A throw or a crash records nothing, so the next caller runs it.
-   * @throws the error of `work`; LockNotHeldError if the lock was lost during the run; LockHeldError when `waitMs` is over
+   * @throws the error of `work`; LockNotHeldError if the lock was lost during the run; OutcomeUnknownError if `work`
+   * has run and no node confirmed its record; LockHeldError when `waitMs` is over; DeadlockError; the signal's reason
    */
   runOnce<Result>(
     name: string,
@@ -176,7 +183,8 @@ export class Latchkey implements AsyncDisposable {
 
   /**
    * Switches to another token of the same identity, keeping the session, locks and watches. Revoke the old token after this resolves.
-   * @throws UnauthenticatedError, PermissionDeniedError (another identity) or UnavailableError; the old token then stays in use
+   * @throws InvalidArgumentError for a malformed token; UnauthenticatedError; PermissionDeniedError for another identity;
+   * UnavailableError. The old token then stays in use
    */
   async setToken(token: string): Promise<void> {
     await this.core.changeCredentials({ token: readToken(token) });

@@ -134,7 +134,7 @@ export class ConfigClient {
 
   /**
    * Writes a setting.
-   * @throws RevisionMismatchError when `ifRevision` is not the current one
+   * @throws RevisionMismatchError when `ifRevision` is not the current one; the other errors of `apply`
    */
   async set(
     key: string,
@@ -168,7 +168,7 @@ export class ConfigClient {
 
   /**
    * Sets and deletes many entries under one revision. If any condition or schema fails, nothing is written.
-   * @throws RevisionMismatchError, LockNotHeldError, SchemaViolationError
+   * @throws RevisionMismatchError, LockNotHeldError, SchemaViolationError; LatchkeyError with the code STRICT_REFUSED
    */
   async apply(
     writes: readonly ConfigWrite[],
@@ -227,7 +227,7 @@ export class ConfigClient {
   /**
    * Waits until every instance that reads what the write with this revision changed has accepted it. Returns those instances, which
    * may be none.
-   * @throws NotAcceptedError
+   * @throws NotAcceptedError; UnavailableError if an outage lasts for `timeoutMs`; the signal's reason
    */
   waitForInstances(revision: number, options: WaitForInstancesOptions = {}): Promise<ConfigStatus> {
     return waitForInstances(this.parts, { namespace: this.namespace, revision }, options);
@@ -378,6 +378,7 @@ export class ConfigClient {
    * The value at `path`, overlaid with the settings below `path/`, as one object that keeps itself up to date. A path that ends with a slash
    * takes only the settings below it, and '' the whole namespace. Resolves when it has its first value.
    * The object tells the cluster which settings it accepts, and takes part in checks and roll-outs.
+   * @throws SchemaViolationError if the first value is invalid; HookError if `apply` fails for it
    */
   live<Value extends object>(path: string, options: LiveOptions<Value> = {}): Promise<LiveConfig<Value>> {
     return openLiveConfig<Value>({ ...this.parts, namespaces: [this.namespace], path, options });

@@ -1,6 +1,7 @@
 import { EventHub, warnOfListener } from '../client-events.js';
 import { CONFIG_LIVE } from '../diagnostics/channels.js';
 import type { ConfigLiveEvent } from '../diagnostics/events.js';
+import { brandError } from '../errors/error-brand.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { warnOnce } from '../option-warnings.js';
 import { CandidateViews } from './live/candidate-views.js';
@@ -28,10 +29,11 @@ export type LiveStart<Value extends object> = {
 };
 type LiveEvents<Value> = { change: { readonly value: Value; readonly revision: number }; error: unknown };
 
-/** Reported as `error` when a `change` listener throws or rejects. The value was accepted. */
+/** Reported as `error` when a `change` listener throws or rejects. The value was accepted. `cause` is what it threw. */
 export class ListenerError extends Error {
   override readonly name = 'ListenerError';
 }
+brandError(ListenerError, 'ListenerError');
 
 /**
  * The value at `<path>` and the settings below `<path>/` as one object:
@@ -110,7 +112,7 @@ export class LiveConfig<Value extends object> implements Disposable {
   /**
    * - `change`: with the new object. Changes that arrive together make one event; `watch` reports each of them.
    * - `error`: an update was invalid, a hook failed, or the settings cannot be followed at the moment. The last good value stays, and
-   *   following resumes by itself. A `change` listener that throws is reported here too.
+   *   following resumes by itself. A `change` listener that throws is reported here too, as a `ListenerError`.
    */
   on<Name extends keyof LiveEvents<Value>>(name: Name, listener: (event: LiveEvents<Value>[Name]) => void): () => void {
     return this.#events.on(name, listener);

@@ -27,7 +27,7 @@ export class Leadership implements AsyncDisposable {
 
   /**
    * Checks locally that this client still leads.
-   * @throws SessionLostError, LockNotHeldError
+   * @throws SessionLostError, LockNotHeldError; ClientClosedError after `close()`
    */
   assertHeld(): void {
     this.entry.assertHeld();

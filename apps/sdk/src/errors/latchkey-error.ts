@@ -11,7 +11,10 @@ export type ErrorInfo = {
   readonly cause?: unknown;
 };
 
-/** Every failure the SDK reports. `code` is stable; `retry` says whether the same call may be made again. */
+/**
+ * The base class of the SDK's errors, except `HookError` and `ListenerError`. A code without a class of its own is thrown
+ * as this class. `code` is stable; `retry` says whether the same call may be made again.
+ */
 export class LatchkeyError extends Error {
   override readonly name: string = 'LatchkeyError';
   readonly retry: RetryClass;
@@ -59,7 +62,7 @@ export class DeadlockError extends LockHeldError {
 }
 brandError(DeadlockError, 'DeadlockError');
 
-/** No node responded in time, and the request was not executed. */
+/** The request was not executed: no node could serve it in time, or the client or node is overloaded (`OVERLOADED`). */
 export class UnavailableError extends LatchkeyError {
   override readonly name = 'UnavailableError';
 
@@ -123,7 +126,10 @@ export class CompactedError extends LatchkeyError {
 }
 brandError(CompactedError, 'CompactedError');
 
-/** A value breaks a schema, or a new schema is broken by present values. Nothing was written. */
+/**
+ * A value breaks a schema, or present values break a new schema; nothing was written. A live object also reports it when
+ * its validator rejects the settings.
+ */
 export class SchemaViolationError extends LatchkeyError {
   override readonly name = 'SchemaViolationError';
   /** The first 100 violations. */
@@ -137,7 +143,7 @@ export class SchemaViolationError extends LatchkeyError {
 }
 brandError(SchemaViolationError, 'SchemaViolationError');
 
-/** An argument is invalid. `field` names it, if it is known. */
+/** An argument is invalid, or too large (`TOO_LARGE`). `field` names it, if it is known. */
 export class InvalidArgumentError extends LatchkeyError {
   override readonly name = 'InvalidArgumentError';
   readonly field: string | null;

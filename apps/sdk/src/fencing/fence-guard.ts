@@ -46,6 +46,7 @@ export async function guardFence(sql: SqlRunner, fence: Fence): Promise<void> {
 /**
  * BEGIN, `guardFence`, `write`, COMMIT on one connection (not a pool); any error rolls back and is thrown as it is.
  * With TypeORM, call `guardFence(manager, fence)` in `dataSource.transaction` instead.
+ * @throws StaleFencingTokenError; the error of `write`; a plain Error if `write` swallowed the error of a statement
  */
 export async function fencedWrite<Result>(sql: SqlRunner, fence: Fence, write: () => Promise<Result>): Promise<Result> {
   await sql.query('BEGIN');

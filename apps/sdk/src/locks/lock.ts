@@ -32,7 +32,8 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Checks the session's deadline locally, without a request.
-   * @throws SessionLostError if another caller may hold the lock; LockNotHeldError after a release or a forced release
+   * @throws SessionLostError if another caller may hold the lock; LockNotHeldError after a release or a forced release;
+   * ClientClosedError after `close()`
    */
   assertHeld(): void {
     this.entry.assertHeld();

@@ -14,7 +14,7 @@ export type PartitionContext<Checkpoint = unknown> = {
   readonly save: (checkpoint: Checkpoint) => Promise<void>;
   /**
    * Checks the lock locally, without a request. After a pause of the process, it knows of a loss before `signal` does.
-   * @throws LockNotHeldError, SessionLostError
+   * @throws LockNotHeldError, SessionLostError; ClientClosedError after `close()`
    */
   readonly assertHeld: () => void;
 };
