@@ -35,7 +35,9 @@ it(
       restore(`--data-dir=${join(data, 'one')}`, '--node-id=n1', '--cluster-id=new', '--peers=n1=http://127.0.0.1:1'),
       run(['backup', join(data, 'offline'), '--from-store', `--data-dir=${join(data, 'n1')}`]),
     ]);
-    expect(all.stdout).toMatch(/--data '.*need the original encryption keys \("[\w-]+"\) in .*all.encryption-keys/s);
+    expect(all.stdout).toMatch(
+      /--data-dir '.*need the original encryption keys \("[\w-]+"\) in .*all.encryption-keys/s,
+    );
     expect(one.stdout).toContain('start the node\n');
     expect(existsSync(join(data, 'offline'))).toBe(true);
     expect((await run(['init', '--hosts=localhost', `--dir=${join(data, 'cluster')}`])).stdout).toContain('Wrote');

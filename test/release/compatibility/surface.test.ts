@@ -19,6 +19,7 @@ import { openApiBreaks, type OpenApiDocument } from './surface/openapi-breaks.js
 /** Differences that the comparisons report although no program is affected, each with the reason. */
 const HARMLESS: Readonly<Record<string, string>> = {
   'latchkey up --storage: default changed': 'Still Postgres where it is installed, and for existing Postgres data.',
+  'latchkey node --node-id: now required': 'Its old name, --id, satisfies the requirement.',
   'POST /v1/members body peerUrl: pattern changed': 'It also accepts https://.',
 };
 

@@ -20,6 +20,7 @@ function problemOf(line: string): string | null {
         .flatMap(({ options }) => options)
         .findLast(({ long, short }) => [long, short].includes(name));
       if (option === undefined) return `unknown option ${name}`;
+      if (option.hidden) return `hidden option ${name}`;
       if (option.required && name === word) words.shift();
       if (option.variadic && name === word) while (words[0]?.startsWith('-') === false) words.shift();
     } else if (command.commands.length > 0 && name !== '--help') {
@@ -46,7 +47,13 @@ it('shows only command lines that the CLI knows', () => {
   expect(problems.filter(({ problem }) => problem !== null)).toEqual([]);
 });
 
-it.each(['config set payments max 0 --check', 'config set payments/max 0 --chek', 'config sett'])(
+it('uses old names only where it compares releases', () => {
+  const oldName = /(?<![\w-])--(check|data|id|follow)(?![\w-])|--wait[ =](\d|<)|watch\b.* --key\b|\blocks\(/g;
+  const pages = readDocuments(/^(?!CHANGELOG|docs\/operate\/upgrading|docs\/reference\/sdk\/).*\.md$/);
+  expect(pages.flatMap(({ path, text }) => (text.match(oldName) ?? []).map((name) => `${path}: ${name}`))).toEqual([]);
+});
+
+it.each(['config set payments max 0 --wait', 'config set payments/max 0 --chek', 'config sett', 'lock a --wait 1s'])(
   'notices "%s"',
   (line) => {
     expect(problemOf(line)).not.toBeNull();

@@ -16,6 +16,6 @@ export function restoreNotes({ hasAuthentication, encryptionKeyIds }: RestoredNo
 }
 
 export function nextStep(dataDir: string | null, memberCount: number): string {
-  if (dataDir !== null) return `start it: latchkey up --data ${shellWord(dataDir)} --nodes ${memberCount}`;
+  if (dataDir !== null) return `start it: latchkey up --data-dir ${shellWord(dataDir)} --nodes ${memberCount}`;
   return memberCount === 1 ? 'start the node' : 'restore the other nodes from the same file, then start them all';
 }

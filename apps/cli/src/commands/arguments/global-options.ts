@@ -32,10 +32,12 @@ export function addGlobalOptions(program: Command, argv: readonly string[]): voi
   if (!hasOwnKeyFlag(argv)) program.option('--key <file>', 'private key of the client certificate (env: LATCHKEY_KEY)');
 }
 
-/** `kv watch --key` selects an exact key, unless `--cert` shows that a private key is meant. */
+/** In `kv watch`, `--key` is the old name of `--exact`, unless `--cert` shows that a private key is meant. */
 function hasOwnKeyFlag(argv: readonly string[]): boolean {
   const words = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
-  return words.includes('kv') && words.includes('watch') && !words.some((word) => /^--cert(=|$)/.test(word));
+  return (
+    ['kv', 'watch', '--key'].every((word) => words.includes(word)) && !words.some((word) => /^--cert(=|$)/.test(word))
+  );
 }
 
 type GlobalFlags = { readonly endpoints: string; readonly json: boolean; readonly timeout: string };

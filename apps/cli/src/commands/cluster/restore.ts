@@ -44,7 +44,7 @@ export function addRestoreCommand(program: Command, output: Output): void {
     .addOption(new Option('--database-url <url>', 'postgres://… of an empty database').env('LATCHKEY_DATABASE_URL'))
     .option(
       '--data-dir <directory>',
-      'a new data directory for "latchkey up --data <directory>"; with --storage embedded and --node-id, the LATCHKEY_DATA_DIR of that node',
+      'a new data directory for "latchkey up --data-dir <directory>"; with --storage embedded and --node-id, the LATCHKEY_DATA_DIR of that node',
     )
     .addOption(
       new Option(

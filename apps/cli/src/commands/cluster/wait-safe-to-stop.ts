@@ -8,38 +8,38 @@ import { ServiceError } from '../../client/service-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
+import { addOldName } from '../arguments/old-name.js';
 
 const POLL_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** One lost response must not end the wait, and a node that does not run must not prolong it. */
 const MAX_FAILURES = 3;
 
-type Flags = { readonly id?: string; readonly shutdown?: true };
+type Flags = { readonly nodeId?: string; readonly shutdown?: true };
 type Verdict = { readonly nodeId: string; readonly safe: boolean; readonly reason: string };
 
 export function addWaitSafeToStopCommand(program: Command, output: Output): void {
-  program
+  const wait = program
     .command('wait-safe-to-stop')
     .summary('wait until a node can stop without an outage')
     .description(
       'Returns when the other voters are caught up, connected to each other and a majority without this node, or when waiting ' +
         'cannot help. It does not stop the node: do that within a minute. It waits without limit unless --timeout is given.',
     )
-    .addOption(new Option('--id <id>', 'the node; needed with several endpoints').env('LATCHKEY_NODE_ID'))
-    .option('--shutdown', 'the whole cluster may be stopping: do not wait if all other voters are waiting too')
-    .action(async (flags: Flags, command: Command) => {
-      const options = globalOptions(command);
-      if (!flags.id && options.endpoints.length > 1)
-        throw usageError('name the node with --id, or give only its URL in --endpoints');
-      const isLimited = command.getOptionValueSourceWithGlobals('timeout') === 'cli';
-      const verdict = await waitUntilSafe(options, flags, isLimited ? options.timeoutMs : Infinity, output);
-      if (options.json) output.json(verdict);
-      else output.line(`${verdict.nodeId} may stop: ${verdict.reason}`);
-      if (!options.json && !/have a majority|not a voter/.test(verdict.reason))
-        output.note(
-          `warning: the cluster may have no majority until ${verdict.nodeId} is back; do not erase its store`,
-        );
-    });
+    .addOption(new Option('--node-id <id>', 'the node; needed with several endpoints').env('LATCHKEY_NODE_ID'))
+    .option('--shutdown', 'the whole cluster may be stopping: do not wait if all other voters are waiting too');
+  addOldName(wait, '--id <id>', '--node-id');
+  wait.action(async (flags: Flags, command: Command) => {
+    const options = globalOptions(command);
+    if (!flags.nodeId && options.endpoints.length > 1)
+      throw usageError('name the node with --node-id, or give only its URL in --endpoints');
+    const isLimited = command.getOptionValueSourceWithGlobals('timeout') === 'cli';
+    const verdict = await waitUntilSafe(options, flags, isLimited ? options.timeoutMs : Infinity, output);
+    if (options.json) output.json(verdict);
+    else output.line(`${verdict.nodeId} may stop: ${verdict.reason}`);
+    if (!options.json && !/have a majority|not a voter/.test(verdict.reason))
+      output.note(`warning: the cluster may have no majority until ${verdict.nodeId} is back; do not erase its store`);
+  });
 }
 
 async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: number, output: Output): Promise<Verdict> {
@@ -52,7 +52,7 @@ async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: numb
     try {
       const { endpoint, verdict } = await askNode({ ...options, endpoints }, asked);
       if (verdict.safe) return verdict;
-      [endpoints, asked, failures] = [[endpoint], { ...flags, id: verdict.nodeId }, 0];
+      [endpoints, asked, failures] = [[endpoint], { ...flags, nodeId: verdict.nodeId }, 0];
       const { nodeId, reason } = verdict;
       if (performance.now() >= deadlineMs)
         throw new CliError(EXIT_CODE.failure, `${nodeId} is still needed: ${reason}`, 'NOT_SAFE_TO_STOP', { nodeId });
@@ -70,7 +70,7 @@ async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: numb
 
 /** Only the node itself gives a verdict; the others respond with NOT_FOUND and their own id. */
 async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint: string; verdict: Verdict }> {
-  const body = { id: flags.id || undefined, shutdown: flags.shutdown };
+  const body = { id: flags.nodeId || undefined, shutdown: flags.shutdown };
   const request = { method: 'POST', path: '/v1/safe-to-stop', body, headers: stopKeyHeader() } as const;
   const timeoutMs = Math.min(options.timeoutMs, REQUEST_TIMEOUT_MS);
   const errors: ServiceError[] = [];
@@ -86,7 +86,7 @@ async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint
       errors.push(error);
     }
   }
-  throw whyNoVerdict(flags.id || 'the node', errors);
+  throw whyNoVerdict(flags.nodeId || 'the node', errors);
 }
 
 function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {

@@ -16,7 +16,7 @@ import {
 import { globalOptions } from '../arguments/global-options.js';
 import { parseValue, showValue } from '../arguments/json-value.js';
 import { parseRevision } from '../arguments/revision.js';
-import { withChangeFlags } from './change-flags.js';
+import { SAFEGUARDS_HEADING, withChangeFlags } from './change-flags.js';
 import { deliver, planOrRollOut } from './deliver.js';
 import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { addFileCommands } from './files.js';
@@ -57,10 +57,9 @@ export function addConfigCommands(program: Command, output: Output): void {
 }
 
 function ifRevisionOption(): Option {
-  return new Option(
-    '--if-revision <revision>',
-    'only if the key is at this revision (0: only if it does not exist)',
-  ).argParser(parseRevision);
+  return new Option('--if-revision <revision>', 'only if the key is at this revision (0: only if it does not exist)')
+    .argParser(parseRevision)
+    .helpGroup(SAFEGUARDS_HEADING);
 }
 
 function addGet(config: Command, output: Output): void {
@@ -88,7 +87,8 @@ function addGet(config: Command, output: Output): void {
 }
 
 function addSet(parent: Command, output: Output): void {
-  withChangeFlags(parent.command('set'))
+  const set = parent
+    .command('set')
     .description('Sets a value. Valid JSON (100, true, {"a":1}) is stored as JSON, anything else as a string.')
     .argument('<key>', KEY_HELP)
     .argument('[value]', 'with --secret, omit it or give - to read standard input')
@@ -96,8 +96,9 @@ function addSet(parent: Command, output: Output): void {
     .option('--no-secret', 'replace a secret with plain text')
     .option('--replace', 'also delete the keys below it, in the same revision')
     .option('--string', 'store the value as text even if it is valid JSON', false)
-    .addOption(ifRevisionOption())
-    .action(async (path: string, text: string | undefined, { string, ...given }: SetFlags, command: Command) => {
+    .addOption(ifRevisionOption());
+  withChangeFlags(set).action(
+    async (path: string, text: string | undefined, { string, ...given }: SetFlags, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
       const { delivery, flags } = splitDelivery(given);
@@ -135,33 +136,35 @@ function addSet(parent: Command, output: Output): void {
         const made = await config.set(key, value, flags);
         return { result: { key, ...made }, warnings: made.warnings, text: describe(made) };
       });
-    });
+    },
+  );
 }
 
 function addDelete(parent: Command, output: Output): void {
-  withChangeFlags(parent.command('delete'))
+  const remove = parent
+    .command('delete')
     .description('Deletes a key. Its history is retained.')
     .argument('<key>', KEY_HELP)
-    .addOption(ifRevisionOption())
-    .action(async (path: string, given: ConfigWriteOptions & DeliveryFlags, command: Command) => {
-      const { namespace, key } = parseConfigKey(path);
-      const { delivery, flags } = splitDelivery(given);
-      const options = globalOptions(command);
-      const text = (note: string): string => `deleted ${path} (${note})`;
-      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
-        if (delivery.type === 'rollout' || delivery.type === 'dryRun') {
-          if ((await config.get(key)) === null) throw keyNotFound(path);
-          const { ifRevision, ...context } = flags;
-          const write = { key, delete: true, ...revisionField(ifRevision) } as const;
-          return planOrRollOut(config, [write], { ...context, ...planned }, { fields: { key }, text });
-        }
-        const { deleted, revision, warnings = [] } = await config.delete(key, flags);
-        if (deleted) return { result: { key, revision, ...warned(warnings) }, warnings, text };
-        // It may have aborted a roll-out that was adding the key.
-        if (!options.json) for (const warning of warnings) output.note(warningText(warning));
-        throw keyNotFound(path);
-      });
+    .addOption(ifRevisionOption());
+  withChangeFlags(remove).action(async (path: string, given: ConfigWriteOptions & DeliveryFlags, command: Command) => {
+    const { namespace, key } = parseConfigKey(path);
+    const { delivery, flags } = splitDelivery(given);
+    const options = globalOptions(command);
+    const text = (note: string): string => `deleted ${path} (${note})`;
+    await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+      if (delivery.type === 'rollout' || delivery.type === 'dryRun') {
+        if ((await config.get(key)) === null) throw keyNotFound(path);
+        const { ifRevision, ...context } = flags;
+        const write = { key, delete: true, ...revisionField(ifRevision) } as const;
+        return planOrRollOut(config, [write], { ...context, ...planned }, { fields: { key }, text });
+      }
+      const { deleted, revision, warnings = [] } = await config.delete(key, flags);
+      if (deleted) return { result: { key, revision, ...warned(warnings) }, warnings, text };
+      // It may have aborted a roll-out that was adding the key.
+      if (!options.json) for (const warning of warnings) output.note(warningText(warning));
+      throw keyNotFound(path);
     });
+  });
 }
 
 const revisionField = (ifRevision: number | undefined): { readonly ifRevision?: number } =>

@@ -132,7 +132,7 @@ function advise(error: unknown, namespace: string, plan: RolloutPlan | undefined
     (field, name: string) => FLAGS.get(name) ?? field,
   );
   if (error.code === 'NO_INSTANCES' && plan?.labels === undefined)
-    error.message += '. To write it unchecked, add --if-running or omit --check or --rollout';
+    error.message += '. To write it unchecked, add --if-running or omit --if-accepted or --rollout';
   if (typeof id === 'number') error.message += `. To see it: ${rolloutCommand('status', { namespace, id })}`;
   throw error;
 }

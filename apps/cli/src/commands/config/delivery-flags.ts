@@ -2,6 +2,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { ReviewOptions, RolloutPlan, RolloutStage } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
+import { addOldName } from '../arguments/old-name.js';
 
 /** How a change reaches the running instances. */
 export type Delivery =
@@ -12,7 +13,7 @@ export type Delivery =
 
 export type DeliveryFlags = {
   readonly wait?: true;
-  readonly check?: true;
+  readonly ifAccepted?: true;
   readonly dryRun?: true;
   readonly ifRunning?: true;
   readonly rollout?: readonly RolloutStage[];
@@ -22,50 +23,68 @@ export type DeliveryFlags = {
   readonly instanceTimeout?: string;
 };
 
+/** Commander looks for conflicts before the old name is replaced. */
+const IF_ACCEPTED = ['ifAccepted', 'check'];
+
 const modeOption = (flags: string, description: string, conflicts: readonly string[]): Option =>
   new Option(flags, description).conflicts([...conflicts]);
 
-export const withDeliveryFlags = (command: Command): Command =>
+export const INSTANCES_HEADING = 'Running instances:';
+
+export function withDeliveryFlags(command: Command): Command {
   command
+    .optionsGroup(INSTANCES_HEADING)
     .addOption(
       modeOption('--wait', 'write, then fail unless every running instance accepts the change', [
-        'check',
+        ...IF_ACCEPTED,
         'rollout',
         'dryRun',
       ]),
     )
     .addOption(
-      modeOption('--check', 'write only if every running instance would accept the change', ['wait', 'rollout']),
-    )
+      modeOption('--if-accepted', 'write only if every running instance would accept the change', ['wait', 'rollout']),
+    );
+  addOldName(command, '--check', '--if-accepted').conflicts(['wait', 'rollout']);
+  command
     .addOption(
       modeOption('--rollout <stages>', 'check, then try it on more and more instances: 1,25%,100%', [
         'wait',
-        'check',
+        ...IF_ACCEPTED,
         'dryRun',
       ]).argParser(parseStages),
     )
+    .addOption(instanceTimeoutOption())
+    .optionsGroup('With --if-accepted or --rollout:')
+    .option('--if-running', 'write at once if no instance reads the keys')
+    .addOption(modeOption('--detach', 'start the check or roll-out, and do not follow it', ['dryRun']));
+  return withStageFlags(command);
+}
+
+export const instanceTimeoutOption = (): Option =>
+  new Option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)');
+
+export const withStageFlags = (command: Command): Command =>
+  command
+    .optionsGroup('With --rollout:')
     .option('--bake <duration>', 'how long each stage must stay healthy (default: 1m)')
-    .option('--label <name=value>', 'the first stage takes only instances with this label; repeatable', parseLabel)
-    .addOption(modeOption('--detach', 'start the check or roll-out, and do not follow it', ['dryRun']))
-    .option('--if-running', 'with --check or --rollout: write at once if no instance reads the keys')
-    .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)');
+    .option('--label <name=value>', 'the first stage takes only instances with this label; repeatable', parseLabel);
 
 /** Separates a command's delivery from its other flags. @throws CliError (usage) for a flag that would have no effect */
 export function splitDelivery<Flags extends DeliveryFlags>(
   all: Flags,
 ): { readonly delivery: Delivery; readonly flags: Omit<Flags, keyof DeliveryFlags> } {
-  const { wait, check, dryRun, ifRunning, rollout, bake, label, detach, instanceTimeout, ...flags } = all;
-  const stages = check === true ? [] : rollout;
+  const { wait, ifAccepted, dryRun, ifRunning, rollout, bake, label, detach, instanceTimeout, ...flags } = all;
+  const stages = ifAccepted === true ? [] : rollout;
   if (rollout === undefined && (bake ?? label) !== undefined)
     throw usageError(`${bake === undefined ? '--label' : '--bake'} needs --rollout`);
-  if (stages === undefined && detach === true) throw usageError('--detach needs --check or --rollout');
-  if (stages === undefined && ifRunning === true) throw usageError('--if-running needs --check or --rollout');
+  if (stages === undefined && detach === true) throw usageError('--detach needs --if-accepted or --rollout');
+  if (stages === undefined && ifRunning === true) throw usageError('--if-running needs --if-accepted or --rollout');
   if ((stages ?? wait) === undefined && instanceTimeout !== undefined)
-    throw usageError('--instance-timeout needs --wait, --check or --rollout');
+    throw usageError('--instance-timeout needs --wait, --if-accepted or --rollout');
   const timeoutMs = instanceTimeout === undefined ? undefined : parseDurationMs(instanceTimeout);
   const timeout = timeoutMs === undefined ? {} : { timeoutMs };
   if (dryRun === true)
-    return { flags, delivery: { type: 'dryRun', options: { dryRun, ...(check && { check }), ...timeout } } };
+    return { flags, delivery: { type: 'dryRun', options: { dryRun, ...(ifAccepted && { check: true }), ...timeout } } };
   if (stages === undefined) return { flags, delivery: wait === true ? { type: 'wait', timeoutMs } : { type: 'write' } };
   const plan: RolloutPlan = {
     stages,
@@ -86,10 +105,7 @@ export function parseStages(text: string): readonly RolloutStage[] {
   });
 }
 
-export function parseLabel(
-  text: string,
-  earlier: Readonly<Record<string, string>> = {},
-): Readonly<Record<string, string>> {
+function parseLabel(text: string, earlier: Readonly<Record<string, string>> = {}): Readonly<Record<string, string>> {
   const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
   if (name === undefined || value === undefined) throw new InvalidArgumentError('Expected name=value, such as zone=a.');
   if (Object.hasOwn(earlier, name)) throw new InvalidArgumentError(`An instance has only one value of ${name}.`);

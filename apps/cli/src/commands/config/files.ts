@@ -8,7 +8,7 @@ import { globalOptions, type GlobalOptions } from '../arguments/global-options.j
 import { withChangeFlags } from './change-flags.js';
 import { parseConfigPrefix } from './config-path.js';
 import { deliver, planOrRollOut } from './deliver.js';
-import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import { instanceTimeoutOption, splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { failureMarkdown } from './plan-text.js';
@@ -45,7 +45,7 @@ const withFileFlags = (command: Command): Command =>
     .option('--prune', 'delete the settings that the file lacks');
 
 function addImport(parent: Command, output: Output): void {
-  withFileFlags(withChangeFlags(parent.command('import')))
+  withChangeFlags(withFileFlags(parent.command('import')))
     .argument('<namespace>', NAMESPACE_HELP)
     .argument('<file>', FILE_HELP)
     .description('Imports a file as one atomic change. Nested maps become a/b/c keys.')
@@ -65,7 +65,7 @@ function addPlan(parent: Command, output: Output): void {
     .argument('[file]', FILE_HELP)
     .option('--exit-code', 'exit with 12 if the stored settings differ from the files')
     .option('--markdown', 'print a comment for a pull request')
-    .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)');
+    .addOption(instanceTimeoutOption());
   withFolderFlags(plan.optionsGroup('For a folder:'));
   withFileFlags(plan.optionsGroup('For one file:'))
     .option('--strict', 'exit with 10 if there is a warning')
@@ -84,7 +84,7 @@ function addPlan(parent: Command, output: Output): void {
       await (
         fileName === undefined
           ? planOfFolder({ path, flags: rest, format: { ...format, json: options.json } }, options, output)
-          : importFile({ path, fileName, flags: { ...rest, dryRun: true, check: true }, format }, options, output)
+          : importFile({ path, fileName, flags: { ...rest, dryRun: true, ifAccepted: true }, format }, options, output)
       ).catch((error: unknown) => {
         if (markdown) output.line(failureMarkdown(path, messageOf(error)));
         throw error;

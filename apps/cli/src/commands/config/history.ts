@@ -66,12 +66,14 @@ function historyTable(versions: readonly ConfigVersion[]): string {
 }
 
 function addRollback(parent: Command, output: Output): void {
-  withChangeFlags(parent.command('rollback'))
+  const rollback = parent
+    .command('rollback')
     .description('Restores a key or a whole namespace to an earlier revision, as one new revision.')
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
     .requiredOption('--to <revision>', 'a revision from "config history"', parseRevision)
-    .option('--prefix', 'restore every key that starts with <key>')
-    .action(async (path: string, { to, prefix: isPrefix, ...given }: RollbackFlags, command: Command) => {
+    .option('--prefix', 'restore every key that starts with <key>');
+  withChangeFlags(rollback).action(
+    async (path: string, { to, prefix: isPrefix, ...given }: RollbackFlags, command: Command) => {
       const options = globalOptions(command);
       // `payments/$KEY` with an empty variable must not restore the whole namespace.
       const { namespace, ...scope } =
@@ -89,7 +91,8 @@ function addRollback(parent: Command, output: Output): void {
             : `${path} is as it was at revision ${to} (now ${note})`;
         return { result, warnings: result.warnings, text };
       });
-    });
+    },
+  );
 }
 
 function addPurge(config: Command, output: Output): void {

@@ -11,7 +11,15 @@ import { showFolderPlan, syncFolder } from '../../sync/sync-folder.js';
 import type { SyncJob } from '../../sync/sync-job.js';
 import { TURN_LABEL, turnOf } from '../../sync/turn.js';
 import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
-import { parseLabel, parseStages, splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import { withHistoryFlags } from './change-flags.js';
+import {
+  INSTANCES_HEADING,
+  instanceTimeoutOption,
+  parseStages,
+  splitDelivery,
+  withStageFlags,
+  type DeliveryFlags,
+} from './delivery-flags.js';
 import type { PlanFormat } from './show-plan.js';
 
 export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'instanceTimeout'> & {
@@ -27,35 +35,32 @@ export const withFolderFlags = (command: Command): Command =>
     .option('--allow-empty', 'let a file without settings delete those that it had');
 
 export function addSync(parent: Command, output: Output): void {
-  withFolderFlags(parent.command('sync'))
+  const sync = withFolderFlags(parent.command('sync'))
     .summary('Writes what the files of a folder have changed, and keeps changes made by hand.')
     .description(
       'Writes what the files of a folder have changed since the last sync, if the running instances accept it, and waits until they use it. A value that was set by hand stays.',
     )
     .argument('<folder>', 'one file for each namespace, such as orders.yaml')
+    .optionsGroup(INSTANCES_HEADING)
     .addOption(new Option('--rollout <stages>', 'try it on more and more instances: 1,25%,100%').argParser(parseStages))
-    .option('--bake <duration>', 'how long each stage must stay healthy (default: 1m)')
-    .option('--label <name=value>', 'the first stage takes only instances with this label; repeatable', parseLabel)
-    .option('--instance-timeout <duration>', 'how long an instance may take to answer (default: 10s)')
-    .option('--author <name>', 'who makes the change, kept in the history')
-    .option('-m, --comment <text>', 'why, kept in the history')
-    .action(async (path: string, flags: FolderFlags, command: Command) => {
-      const options = globalOptions(command);
-      const folder = await readSettingsFolder(path, output);
-      const jobOf = jobsOf(folder, flags);
-      const turn = turnOf(
-        folder.files.map(({ namespace }) => namespace),
-        Date.now(),
+    .addOption(instanceTimeoutOption());
+  withHistoryFlags(withStageFlags(sync)).action(async (path: string, flags: FolderFlags, command: Command) => {
+    const options = globalOptions(command);
+    const folder = await readSettingsFolder(path, output);
+    const jobOf = jobsOf(folder, flags);
+    const turn = turnOf(
+      folder.files.map(({ namespace }) => namespace),
+      Date.now(),
+    );
+    const work = async (latchkey: Latchkey): Promise<void> => {
+      const interrupt = listenForInterrupt();
+      const sleep = (durationMs: number): Promise<void> => delay(durationMs, undefined, { signal: interrupt.signal });
+      await syncFolder(jobOf(latchkey), { json: options.json, output, interrupt }, { turn, sleep }).finally(
+        interrupt.stopListening,
       );
-      const work = async (latchkey: Latchkey): Promise<void> => {
-        const interrupt = listenForInterrupt();
-        const sleep = (durationMs: number): Promise<void> => delay(durationMs, undefined, { signal: interrupt.signal });
-        await syncFolder(jobOf(latchkey), { json: options.json, output, interrupt }, { turn, sleep }).finally(
-          interrupt.stopListening,
-        );
-      };
-      await withClient(options, work, { labels: { [TURN_LABEL]: turn } });
-    });
+    };
+    await withClient(options, work, { labels: { [TURN_LABEL]: turn } });
+  });
 }
 
 export async function planOfFolder(
@@ -69,7 +74,10 @@ export async function planOfFolder(
 
 /** Checks the flags before there is a client. @throws CliError (usage) */
 function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey) => SyncJob {
-  const { delivery, flags } = splitDelivery({ ...given, ...(given.rollout === undefined && { check: true as const }) });
+  const { delivery, flags } = splitDelivery({
+    ...given,
+    ...(given.rollout === undefined && { ifAccepted: true as const }),
+  });
   const { overwrite = [], allowEmpty = false, author, comment } = flags;
   const namespaces = folder.files.map(({ namespace }) => namespace);
   const byNamespace = new Map<string, true | readonly string[]>();

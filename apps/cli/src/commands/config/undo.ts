@@ -11,22 +11,23 @@ import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
 
 export function addUndoCommand(parent: Command, output: Output): void {
-  withChangeFlags(parent.command('undo'))
+  const undo = parent
+    .command('undo')
     .description('Reverts the last change of a key or a namespace. A second undo reverts the first.')
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
-    .option('--revision <revision>', 'revert this change, unless its keys have changed since', parseRevision)
-    .action(
-      async (path: string, given: Omit<ConfigUndoOptions, keyof DeliveryFlags> & DeliveryFlags, command: Command) => {
-        const options = globalOptions(command);
-        const { namespace, ...scope } = path.includes('/') ? parseConfigKey(path) : { namespace: path };
-        const { delivery, flags } = splitDelivery(given);
-        await deliver(options, output, { namespace, delivery }, async (config, planned) => {
-          const result = await config.undo({ ...flags, ...scope, ...planned });
-          const written = writtenDiff(result);
-          return { ...written, text: (note) => `undo of ${describe(result.undone)}\n${written.text(note)}` };
-        });
-      },
-    );
+    .option('--revision <revision>', 'revert this change, unless its keys have changed since', parseRevision);
+  withChangeFlags(undo).action(
+    async (path: string, given: Omit<ConfigUndoOptions, keyof DeliveryFlags> & DeliveryFlags, command: Command) => {
+      const options = globalOptions(command);
+      const { namespace, ...scope } = path.includes('/') ? parseConfigKey(path) : { namespace: path };
+      const { delivery, flags } = splitDelivery(given);
+      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
+        const result = await config.undo({ ...flags, ...scope, ...planned });
+        const written = writtenDiff(result);
+        return { ...written, text: (note) => `undo of ${describe(result.undone)}\n${written.text(note)}` };
+      });
+    },
+  );
 }
 
 function describe({ revision, updatedAtMs, author, comment }: RecordedChange): string {

@@ -7,32 +7,34 @@ import { printable } from '../../output/printable.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
 import { parseRevision } from '../arguments/revision.js';
+import { addOldName } from '../arguments/old-name.js';
 
-type WatchFlags = { readonly fromRevision?: number; readonly key: boolean; readonly exact: boolean };
+type WatchFlags = { readonly fromRevision?: number; readonly exact: boolean };
 
 export function addKvWatchCommand(kv: Command, output: Output): void {
-  kv.command('watch')
+  const watch = kv
+    .command('watch')
     .description('Prints every change under a key prefix until Ctrl-C.')
     .argument('<prefix>')
     .option('--exact', 'watch one exact key instead of a prefix', false)
-    .option('--key', 'the same as --exact; together with --cert it names the private key instead', false)
-    .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision))
-    .action(async (prefix: string, flags: WatchFlags, command: Command) => {
-      const options = globalOptions(command);
-      const { signal, stopListening } = listenForInterrupt();
-      const since = flags.fromRevision === undefined ? {} : { fromRevision: flags.fromRevision };
-      try {
-        await withClient(options, async (latchkey) => {
-          const range = flags.exact || flags.key ? { key: prefix } : { prefix };
-          for await (const event of latchkey.kv.watch(range, { ...since, signal })) {
-            if (options.json) output.json(eventJson(event));
-            else output.line(eventLine(event));
-          }
-        });
-      } finally {
-        stopListening();
-      }
-    });
+    .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision));
+  addOldName(watch, '--key', '--exact');
+  watch.action(async (prefix: string, flags: WatchFlags, command: Command) => {
+    const options = globalOptions(command);
+    const { signal, stopListening } = listenForInterrupt();
+    const since = flags.fromRevision === undefined ? {} : { fromRevision: flags.fromRevision };
+    try {
+      await withClient(options, async (latchkey) => {
+        const range = flags.exact ? { key: prefix } : { prefix };
+        for await (const event of latchkey.kv.watch(range, { ...since, signal })) {
+          if (options.json) output.json(eventJson(event));
+          else output.line(eventLine(event));
+        }
+      });
+    } finally {
+      stopListening();
+    }
+  });
 }
 
 function eventLine({ type, key, revision, entry }: KvEvent): string {

@@ -11,49 +11,51 @@ import type { Output } from '../../output/output.js';
 import { aborted } from '../../supervisor/stop-signals.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { parseValue } from '../arguments/json-value.js';
+import { addOldName } from '../arguments/old-name.js';
 
-type ElectFlags = { readonly ttl: string; readonly wait?: string; readonly string: boolean };
+type ElectFlags = { readonly ttl: string; readonly waitTimeout?: string; readonly string: boolean };
 
 export function addElectCommand(program: Command, output: Output): void {
-  program
+  const elect = program
     .command('elect')
     .argument('<name>', 'election name')
     .argument('<value>', 'value to publish to observers: JSON or text')
     .option('--string', 'publish the value as text even if it is valid JSON', false)
     .option('--ttl <duration>', 'lease TTL: leadership expires this long after the last renewal', '10s')
-    .option('--wait <duration>', 'maximum time to campaign (default: no limit)')
+    .option('--wait-timeout <duration>', 'maximum time to campaign (default: no limit)')
     .summary('campaign in an election and lead until Ctrl-C')
-    .description('Campaigns in an election and leads until Ctrl-C. Exits with 6 when leadership is lost.')
-    .action(async (name: string, text: string, flags: ElectFlags, command: Command) => {
-      const options = globalOptions(command);
-      const value = parseValue(text, flags.string, output.note);
-      const sessionTtlMs = parseDurationMs(flags.ttl);
-      const wait = flags.wait === undefined ? {} : { waitMs: parseDurationMs(flags.wait) };
-      const interrupt = listenForInterrupt();
-      try {
-        await withClient(
-          options,
-          async (latchkey) => {
-            if (!options.json) output.note(`campaigning in election ${name}`);
-            const leadership = await latchkey.election(name).campaign(value, { ...wait, signal: interrupt.signal });
-            const { fencingToken } = leadership;
-            if (options.json) output.json({ event: 'elected', name, value, fencingToken });
-            else output.line(`elected leader of ${name}, fencing token ${fencingToken}; Ctrl-C resigns`);
-            await leadUntil(leadership, interrupt.signal);
-            if (options.json) output.json({ event: 'resigned', name });
-            else output.line(`resigned from ${name}`);
-          },
-          { sessionTtlMs, signal: interrupt.signal },
-        );
-      } catch (error) {
-        if (error instanceof LockHeldError) throw notElected(name, error);
-        const exitCode = interrupt.exitCode();
-        if (exitCode === null || error instanceof CliError) throw error;
-        output.exitWith(exitCode);
-      } finally {
-        interrupt.stopListening();
-      }
-    });
+    .description('Campaigns in an election and leads until Ctrl-C. Exits with 6 when leadership is lost.');
+  addOldName(elect, '--wait <duration>', '--wait-timeout');
+  elect.action(async (name: string, text: string, flags: ElectFlags, command: Command) => {
+    const options = globalOptions(command);
+    const value = parseValue(text, flags.string, output.note);
+    const sessionTtlMs = parseDurationMs(flags.ttl);
+    const wait = flags.waitTimeout === undefined ? {} : { waitMs: parseDurationMs(flags.waitTimeout) };
+    const interrupt = listenForInterrupt();
+    try {
+      await withClient(
+        options,
+        async (latchkey) => {
+          if (!options.json) output.note(`campaigning in election ${name}`);
+          const leadership = await latchkey.election(name).campaign(value, { ...wait, signal: interrupt.signal });
+          const { fencingToken } = leadership;
+          if (options.json) output.json({ event: 'elected', name, value, fencingToken });
+          else output.line(`elected leader of ${name}, fencing token ${fencingToken}; Ctrl-C resigns`);
+          await leadUntil(leadership, interrupt.signal);
+          if (options.json) output.json({ event: 'resigned', name });
+          else output.line(`resigned from ${name}`);
+        },
+        { sessionTtlMs, signal: interrupt.signal },
+      );
+    } catch (error) {
+      if (error instanceof LockHeldError) throw notElected(name, error);
+      const exitCode = interrupt.exitCode();
+      if (exitCode === null || error instanceof CliError) throw error;
+      output.exitWith(exitCode);
+    } finally {
+      interrupt.stopListening();
+    }
+  });
 }
 
 /** @throws CliError (lost) when leadership ends before the interrupt */

@@ -12,10 +12,11 @@ import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { lockEnd } from './lock-end.js';
+import { addOldName } from '../arguments/old-name.js';
 
 type RunnerFlags = {
   readonly ttl: string;
-  readonly wait?: string;
+  readonly waitTimeout?: string;
   readonly killAfter: string;
   readonly waitChildren: boolean;
 };
@@ -30,13 +31,15 @@ export type LockedWork = (
 ) => Promise<number>;
 
 export function addRunnerArguments(command: Command): Command {
-  return command
+  command
     .argument('<command...>', 'command to run, after "--"')
     .option('--ttl <duration>', 'lease TTL: the lock expires this long after the last renewal', '10s')
-    .option('--wait <duration>', 'maximum wait for the lock; 0s fails at once (default: no limit)')
+    .option('--wait-timeout <duration>', 'maximum wait for the lock; 0s fails at once (default: no limit)')
     .option('--kill-after <duration>', 'grace period between SIGTERM and SIGKILL when the lock is lost', '1s')
     .option('--no-wait-children', 'release when the command exits, even if it leaves background processes')
     .usage('<name> [options] -- <command...>');
+  addOldName(command, '--wait <duration>', '--wait-timeout');
+  return command;
 }
 
 export async function runLockedCommand(
@@ -48,7 +51,7 @@ export async function runLockedCommand(
   const flags = command.opts<RunnerFlags>();
   const options = globalOptions(command);
   const sessionTtlMs = parseDurationMs(flags.ttl);
-  const wait = flags.wait === undefined ? {} : { waitMs: parseDurationMs(flags.wait) };
+  const wait = flags.waitTimeout === undefined ? {} : { waitMs: parseDurationMs(flags.waitTimeout) };
   const killAfterMs = parseDurationMs(flags.killAfter);
   const onWaiting = (pids: readonly number[]): void =>
     output.note(`latchkey: holding ${name} until the command's remaining processes exit (pid ${pids.join(', ')})`);

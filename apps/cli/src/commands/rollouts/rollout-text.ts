@@ -30,7 +30,7 @@ export const rolloutCommand = (action: string, { namespace, id }: Address): stri
   `latchkey rollout ${action} ${printable(shellWord(namespace))} ${id}`;
 
 export const followAdvice = (address: Address): string =>
-  `  follow it: ${rolloutCommand('status', address)} --follow\n  abort it:  ${rolloutCommand('abort', address)}`;
+  `  follow it: ${rolloutCommand('status', address)} --watch\n  abort it:  ${rolloutCommand('abort', address)}`;
 
 export const titleOf = ({ id, namespace, stages }: RolloutSummary): string =>
   `${stages.length === 0 ? 'check' : 'roll-out'} ${id} of ${namespace}`;

@@ -58,7 +58,7 @@ function nextSteps(result: InitResult, { storage, days }: InitFlags): string {
     storage === 'postgres'
       ? '2. Start each node on its machine, with its own database in LATCHKEY_DATABASE_URL:'
       : '2. Start each node on its machine. Its data goes to data/ beside the cluster file:',
-    ...nodes.map(({ id }) => `     latchkey node --config ${shellPath(clusterFile)} --id ${id}`),
+    ...nodes.map(({ id }) => `     latchkey node --config ${shellPath(clusterFile)} --node-id ${id}`),
     '',
     '3. Connect as the administrator:',
     `     export LATCHKEY_ENDPOINTS=${endpoints}`,

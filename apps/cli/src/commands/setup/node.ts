@@ -9,37 +9,39 @@ import type { Output } from '../../output/output.js';
 import { watchOverOrphan } from '../../postgres/orphan-watch.js';
 import { ALLOCATOR_SETTINGS } from '../../supervisor/allocator-settings.js';
 import { serverEntry } from '../../supervisor/server-process.js';
+import { addOldName } from '../arguments/old-name.js';
 
 const PASSED_ON: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'];
 
 type NodeFlags = {
   readonly config: string;
-  readonly id: string;
+  readonly nodeId: string;
   readonly join: boolean;
   readonly serverEntry?: string;
 };
 
 export function addNodeCommand(program: Command, output: Output): void {
-  program
+  const command = program
     .command('node')
     .summary('run one node of a cluster file')
     .description(
       'Runs one node in the foreground. One file describes all nodes; a LATCHKEY_* variable in the environment overrides it.',
     )
     .requiredOption('--config <file>', 'the cluster file (see docs/reference/node-settings.md)')
-    .requiredOption('--id <node>', 'id of the node to run')
+    .requiredOption('--node-id <id>', 'id of the node to run')
     .option('--join', 'join an existing cluster; waits for "latchkey member add"', false)
-    .addOption(new Option('--server-entry <file>').hideHelp())
-    .action(async (flags: NodeFlags) => {
-      const { readClusterFile } = await import('../../cluster/cluster-file.js');
-      const description = readClusterFile(flags.config, (warning) => output.note(`latchkey: warning: ${warning}`));
-      const node = findNode(description, flags.id);
-      const joining = flags.join ? { ...node, join: true } : node;
-      const environment = environmentOfOneNode(description, joining, process.env);
-      const { LATCHKEY_STORAGE: storage, LATCHKEY_DATA_DIR: dataDir } = environment;
-      if (storage === 'embedded' && dataDir) ignoreEmbeddedStore(dataDir);
-      output.exitWith(await runInForeground(serverEntry(flags.serverEntry), environment));
-    });
+    .addOption(new Option('--server-entry <file>').hideHelp());
+  addOldName(command, '--id <node>', '--node-id');
+  command.action(async (flags: NodeFlags) => {
+    const { readClusterFile } = await import('../../cluster/cluster-file.js');
+    const description = readClusterFile(flags.config, (warning) => output.note(`latchkey: warning: ${warning}`));
+    const node = findNode(description, flags.nodeId);
+    const joining = flags.join ? { ...node, join: true } : node;
+    const environment = environmentOfOneNode(description, joining, process.env);
+    const { LATCHKEY_STORAGE: storage, LATCHKEY_DATA_DIR: dataDir } = environment;
+    if (storage === 'embedded' && dataDir) ignoreEmbeddedStore(dataDir);
+    output.exitWith(await runInForeground(serverEntry(flags.serverEntry), environment));
+  });
 }
 
 /**

@@ -5,6 +5,7 @@ import { startEmbeddedPostgres } from '../../postgres/embedded-postgres.js';
 import { stopWithStdin } from '../../supervisor/stop-signals.js';
 import { serverEntry } from '../../supervisor/server-process.js';
 import { globalOptions } from '../arguments/global-options.js';
+import { addOldName } from '../arguments/old-name.js';
 
 export const DEFAULT_NODES = 3;
 const DEFAULT_DATA = '.latchkey';
@@ -14,7 +15,7 @@ const PORT_MAX = 65_535;
 
 type UpFlags = {
   readonly nodes: number;
-  readonly data: string;
+  readonly dataDir: string;
   readonly storage: StorageKind;
   readonly clientPort: number;
   readonly peerPort: number;
@@ -25,7 +26,7 @@ type UpFlags = {
 };
 
 export function addUpCommand(program: Command, output: Output): void {
-  program
+  const up = program
     .command('up')
     .summary('run a cluster on this machine')
     .description(
@@ -34,11 +35,11 @@ export function addUpCommand(program: Command, output: Output): void {
     .addOption(
       new Option('--nodes <count>', 'number of nodes').default(DEFAULT_NODES).argParser(integerBetween(1, MAX_NODES)),
     )
-    .option('--data <directory>', 'directory for data, logs and cluster.json', DEFAULT_DATA)
+    .option('--data-dir <directory>', 'directory for data, logs and cluster.json', DEFAULT_DATA)
     .addOption(
       new Option('--storage <kind>', 'postgres and embedded are durable; memory keeps nothing')
         .choices(STORAGE_KINDS)
-        .default('postgres', 'what --data holds, else postgres if installed, else embedded'),
+        .default('postgres', 'what --data-dir holds, else postgres if installed, else embedded'),
     )
     .addOption(
       portOption(
@@ -53,33 +54,34 @@ export function addUpCommand(program: Command, output: Output): void {
     .option('--secure', 'turn on TLS and authentication; later starts on this data keep them')
     .option('--fresh', 'delete the existing cluster data first')
     .addOption(new Option('--server-entry <file>').hideHelp())
-    .addOption(new Option('--stop-with-stdin', 'for programs that start it: stop when stdin closes').hideHelp())
-    .action(async (flags: UpFlags, command: Command) => {
-      const { runUp } = await import('../../supervisor/run-up.js');
-      const { humanReport, jsonReport } = await import('../../supervisor/up-report.js');
-      if (flags.stopWithStdin === true) stopWithStdin();
-      warnOfStoragePlugin(output);
-      const report = globalOptions(command).json ? jsonReport(output.line) : humanReport(output.line);
-      const exitCode = await runUp(
-        {
-          dataPath: flags.data,
-          nodeCount: flags.nodes,
-          storage: command.getOptionValueSource('storage') === 'default' ? null : flags.storage,
-          clientPort: flags.clientPort,
-          peerPort: flags.peerPort,
-          secure: flags.secure ?? false,
-          fresh: flags.fresh ?? false,
-          onDefaultPorts: flags.clientPort === DEFAULT_CLIENT_PORT && flags.nodes === DEFAULT_NODES,
-        },
-        {
-          startDatabase: (options) => startEmbeddedPostgres({ ...options, onInstall: output.note }),
-          serverEntry: serverEntry(flags.serverEntry),
-          environment: process.env,
-          report,
-        },
-      );
-      output.exitWith(exitCode);
-    });
+    .addOption(new Option('--stop-with-stdin', 'for programs that start it: stop when stdin closes').hideHelp());
+  addOldName(up, '--data <directory>', '--data-dir');
+  up.action(async (flags: UpFlags, command: Command) => {
+    const { runUp } = await import('../../supervisor/run-up.js');
+    const { humanReport, jsonReport } = await import('../../supervisor/up-report.js');
+    if (flags.stopWithStdin === true) stopWithStdin();
+    warnOfStoragePlugin(output);
+    const report = globalOptions(command).json ? jsonReport(output.line) : humanReport(output.line);
+    const exitCode = await runUp(
+      {
+        dataPath: flags.dataDir,
+        nodeCount: flags.nodes,
+        storage: command.getOptionValueSource('storage') === 'default' ? null : flags.storage,
+        clientPort: flags.clientPort,
+        peerPort: flags.peerPort,
+        secure: flags.secure ?? false,
+        fresh: flags.fresh ?? false,
+        onDefaultPorts: flags.clientPort === DEFAULT_CLIENT_PORT && flags.nodes === DEFAULT_NODES,
+      },
+      {
+        startDatabase: (options) => startEmbeddedPostgres({ ...options, onInstall: output.note }),
+        serverEntry: serverEntry(flags.serverEntry),
+        environment: process.env,
+        report,
+      },
+    );
+    output.exitWith(exitCode);
+  });
 }
 
 function warnOfStoragePlugin(output: Output): void {
