@@ -73,6 +73,7 @@ export type { StateRestore } from './checkpoint/state-restore.js';
 export { recordOfRow, versionKey } from './rows/version-rows.js';
 export { ROW_FORMAT, SECTIONS, type StateChanges, type StateRow, type StateRowChange } from './rows/state-rows.js';
 export { CONFIG_PREFIX, type ConfigChangeCommand, type SchemaVerdict } from './config/command-types.js';
+export { DEFAULT_KEPT_VERSIONS } from './config/config-history.js';
 export { MAX_SCHEMAS, type StoredSchema } from './config/config-schemas.js';
 export { settingValuesOf, type SettingValue } from './config/schema-guard.js';
 export { valueOfHold } from './locks/hold.js';

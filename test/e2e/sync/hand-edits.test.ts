@@ -112,7 +112,10 @@ it('keeps a flag that is off, whole or by one field, and shows only the parts th
   team.commit({ 'app.flagd.json': flags('DISABLED', 90) });
   await team.sync();
   team.commit({ 'app.flagd.json': flags('ENABLED', 90) });
-  expect([(await team.sync()).code, (await team.stored())['banner/state']]).toEqual([0, 'ENABLED']);
+  expect((await team.sync()).code).toBe(0);
+  expect(Object.entries(await team.stored()).filter(([key]) => key.startsWith('banner'))).toEqual([
+    ['banner', expect.objectContaining({ state: 'ENABLED' })],
+  ]);
 });
 
 it('reads an unchanged file as unchanged, whatever type or shape a hand edit has', async () => {

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SettingEdit } from '@latchkey/sdk-core';
 import { overlap } from '../effects/effects.js';
-import { reads, viewOf, type Changes, type Fleet, type Stack } from '../effects/fleet.js';
+import { isWithin, reads, viewOf, type Changes, type Fleet, type Stack } from '../effects/fleet.js';
 import { differingParts } from '../effects/value-parts.js';
 import type { ComparedFile, SyncJob } from './sync-job.js';
 import { changesOf, type Step } from './write-order.js';
@@ -14,6 +14,13 @@ export type HiddenEdit = {
   readonly services: readonly string[];
   /** As `namespace/key`: the changes that would begin to hide it, and that `--overwrite` does not allow. */
   readonly conflicts: readonly string[];
+};
+
+/** A secret that a change in a later layer would override. The keys are `namespace/key`. */
+export type HiddenSecret = {
+  readonly secret: string;
+  readonly by: readonly string[];
+  readonly services: readonly string[];
 };
 
 export type MixedMap = { readonly path: string; readonly services: readonly string[] };
@@ -31,7 +38,7 @@ export function hiddenEdits(
 ): HiddenEdit[] {
   const isAllowed = (namespace: string, key: string): boolean => {
     const allowed = job.overwrite.get(namespace) ?? [];
-    return allowed === true || allowed.includes(key);
+    return allowed === true || allowed.some((path) => isWithin(key, path));
   };
   return fleet.stacks.flatMap((stack) =>
     files.flatMap(({ file: { namespace }, edits }) => {
@@ -60,6 +67,30 @@ export function hiddenEdits(
       });
     }),
   );
+}
+
+/** Secrets are in no file, so they are found in the layers. Only an `--overwrite` that names the later key allows it. */
+export function hiddenSecrets({ overwrite }: SyncJob, fleet: Fleet, changes: Changes): readonly HiddenSecret[] {
+  const isNamed = (namespace: string, key: string): boolean => {
+    const named = overwrite.get(namespace) ?? [];
+    return named !== true && named.includes(key);
+  };
+  return fleet.stacks.flatMap((stack) => {
+    const { namespaces } = stack;
+    const later = (namespace: string): readonly string[] => namespaces.slice(namespaces.indexOf(namespace) + 1);
+    if (!namespaces.slice(0, -1).some((layer) => fleet.layers.get(layer)?.some(({ secret }) => secret))) return [];
+    const remaining = new Set(viewOf(fleet, namespaces, changes).standing);
+    const lost = viewOf(fleet, namespaces, new Map()).standing.filter((each) => each.secret && !remaining.has(each));
+    return lost.flatMap(({ namespace, key: secret }) => {
+      const by = later(namespace).flatMap((layer) =>
+        (changes.get(layer) ?? [])
+          .filter(({ key, type }) => type !== 'removed' && isWithin(secret, key) && !isNamed(layer, key))
+          .map(({ key }) => `${layer}/${key}`),
+      );
+      const services = servicesAt(stack, secret);
+      return by.length === 0 || services.length === 0 ? [] : { secret: `${namespace}/${secret}`, by, services };
+    });
+  });
 }
 
 /** The maps that move and change at once. Each key changes once at most, but no order of writes makes all change together. */

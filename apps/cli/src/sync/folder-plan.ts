@@ -3,7 +3,14 @@ import { keysAbove, type LayerSetting } from '@latchkey/config/rules';
 import { LatchkeyError, type InstanceVerdict, type ReaderStatus } from '@latchkey/sdk';
 import { effectsOf, type Effects } from '../effects/effects.js';
 import { isWithin, readFleet, reads, settingsOf, type Changes, type Fleet } from '../effects/fleet.js';
-import { hiddenEdits, mixedMaps, type HiddenEdit, type MixedMap } from './across-layers.js';
+import {
+  hiddenEdits,
+  hiddenSecrets,
+  mixedMaps,
+  type HiddenEdit,
+  type HiddenSecret,
+  type MixedMap,
+} from './across-layers.js';
 import { checkedSteps, hasFailed, mergedVerdicts, type CheckedStep } from './checked-steps.js';
 import { misspellingsOf, placesOf, type Misspelling, type Place } from './misspellings.js';
 import { allowedFallbacks } from './settings-folder.js';
@@ -13,6 +20,8 @@ import type { Step } from './write-order.js';
 export type FolderPlan = Effects & {
   readonly files: readonly ComparedFile[];
   readonly ignored: readonly string[];
+  /** The layers of each kind of live object, earliest first. */
+  readonly stacks: readonly (readonly string[])[];
   readonly steps: readonly CheckedStep[];
   readonly instances: readonly InstanceVerdict[];
   /** Namespaces with changes and without a live object. */
@@ -22,6 +31,9 @@ export type FolderPlan = Effects & {
   /** As `namespace/key`: keys that are in no file, and override a file's value. */
   readonly overriding: readonly string[];
   readonly hiddenEdits: readonly HiddenEdit[];
+  readonly hiddenSecrets: readonly HiddenSecret[];
+  /** As `namespace/key`: what `--overwrite` names in vain. */
+  readonly notOverwritten: readonly string[];
   readonly mixed: readonly MixedMap[];
   /** The live objects that reject what is stored now. */
   readonly rejecting: readonly ReaderStatus[];
@@ -60,23 +72,34 @@ export async function planFolder(
   const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
   for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
   const hidden = hiddenEdits(job, fleet, files, changes);
-  const isInConflict = files.some(hasConflict) || hidden.some(({ conflicts }) => conflicts.length > 0);
+  const secrets = hiddenSecrets(job, fleet, changes);
+  const isInConflict =
+    files.some(hasConflict) || secrets.length > 0 || hidden.some(({ conflicts }) => conflicts.length > 0);
   return {
     ...effects,
     files,
     ignored: job.ignored,
+    stacks: fleet.stacks.map(({ namespaces }) => namespaces),
     steps,
     instances,
     unchecked: [...new Set(steps.map(({ namespace }) => namespace))].filter((each) => !isRead(fleet, each)),
     unused: [...new Set(unused.map(({ namespace, path }) => `${namespace}/${path}`))],
     overriding: await overridingKeys(job, fleet, files),
     hiddenEdits: hidden,
+    hiddenSecrets: secrets,
+    notOverwritten: files.flatMap((file) => notOverwritten(job, file)),
     mixed: mixedMaps(fleet, steps),
     rejecting: fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected')),
     misspellings,
     emptied: emptied.map(({ file }) => file.fileName),
     isAccepted: !isInConflict && !instances.some(hasFailed) && misspellings.length + emptied.length === 0,
   };
+}
+
+function notOverwritten({ overwrite }: SyncJob, { file: { namespace }, changes }: ComparedFile): readonly string[] {
+  const named = overwrite.get(namespace) ?? [];
+  const unmatched = named === true ? [] : named.filter((path) => !changes.some(({ key }) => isWithin(key, path)));
+  return unmatched.map((path) => `${namespace}/${path}`);
 }
 
 export const hasConflict = ({ edits }: ComparedFile): boolean => edits.some(({ state }) => state === 'conflict');

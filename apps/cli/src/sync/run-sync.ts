@@ -6,10 +6,9 @@ import { phaseText } from '../commands/rollouts/rollout-text.js';
 import { EXIT_CODE } from '../exit-code.js';
 import { printable } from '../output/printable.js';
 import type { CheckedStep } from './checked-steps.js';
+import { EditsMeanwhile, type WrittenStep } from './edits-meanwhile.js';
 import { fileOf, hasConflict, keysOf, type FolderPlan } from './folder-plan.js';
 import { callSync, type ComparedFile, type SyncJob } from './sync-job.js';
-
-export type WrittenStep = { readonly namespace: string; readonly revision: number; readonly keys: readonly string[] };
 
 type Run = { readonly job: SyncJob; readonly following: Following };
 
@@ -25,11 +24,14 @@ export async function runSync(run: Run, plan: FolderPlan, written: WrittenStep[]
   for (const step of plan.steps) {
     const { namespace } = step;
     if (run.following.interrupt.signal.aborted) return false;
-    const revision = await write(run, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
+    const edits = new EditsMeanwhile(run.job.latchkey, plan, step, written);
+    await refuseHidden(edits);
+    const revision = await write({ ...run, edits }, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
     if (revision === null) return false;
     if (revision === 0) continue;
     syncRevisions.set(namespace, revision);
     written.push({ namespace, revision, keys: step.changes.map(({ key }) => key) });
+    await refuseHidden(edits);
     if (!(await isApplied(run, namespace, revision))) return false;
   }
   for (const { file, changes, syncRevision, keyCount } of files) {
@@ -41,6 +43,11 @@ export async function runSync(run: Run, plan: FolderPlan, written: WrittenStep[]
   return true;
 }
 
+async function refuseHidden(edits: EditsMeanwhile): Promise<void> {
+  const reason = await edits.find();
+  if (reason !== null) throw new CliError(EXIT_CODE.conditionFailed, reason, 'REVISION_MISMATCH');
+}
+
 async function adopt(job: SyncJob, planned: ComparedFile): Promise<ComparedFile> {
   if (planned.adoptionCount === 0) return planned;
   const adopted = await callSync(job, planned.file, { adopt: true });
@@ -50,7 +57,7 @@ async function adopt(job: SyncJob, planned: ComparedFile): Promise<ComparedFile>
 
 /** Returns the revision; 0 if the values are stored already; null after Ctrl-C. */
 async function write(
-  { job, following }: Run,
+  { job, following, edits }: Run & { readonly edits: EditsMeanwhile },
   planned: ComparedFile,
   step: CheckedStep,
   ifSyncRevision: number,
@@ -69,7 +76,9 @@ async function write(
   const { rollout = null } = result;
   if (rollout === null && (result.syncRevision !== ifSyncRevision || hasConflict(result))) throw overtaken(planned);
   if (rollout === null) return 0;
-  const status = await followRollout(rollout, { ...following, hidesWarnings: true });
+  const ended = new AbortController();
+  void edits.guard(rollout, ended.signal);
+  const status = await followRollout(rollout, { ...following, hidesWarnings: true }).finally(() => ended.abort());
   if (status === null) return null;
   if (!following.json) following.output.note(printable(`${step.namespace}: `) + phaseText({ ...status, warnings: [] }));
   return status.revision;

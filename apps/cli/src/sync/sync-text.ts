@@ -46,13 +46,14 @@ const otherSections = (plan: FolderPlan): readonly (readonly Line[])[] => [
 ];
 
 const fileLines = ({ files, overriding }: FolderPlan): readonly Line[] =>
-  files.flatMap(({ file, changes, edits }) => {
+  files.flatMap(({ file, changes, edits, adoptionCount }) => {
     const shown = edits.filter(
       ({ key, state }) => state !== 'extra' || overriding.includes(`${file.namespace}/${key}`),
     );
     const title = `${printable(file.fileName)}: ${changes.length === 0 ? 'no changes' : counted(changes.length, 'change')}`;
     const editLines = shown.flatMap(linesOfEdit).map((text) => ({ text: printable(text), isVital: true }));
-    return [{ text: title, isVital: true }, ...changeLines(changes, 'parts'), ...editLines];
+    const adopted = adoptionCount === 0 ? '' : `; it adopts ${counted(adoptionCount, 'stored value')}`;
+    return [{ text: title + adopted, isVital: true }, ...changeLines(changes, 'parts'), ...editLines];
   });
 
 function whoText({ state, stored, author, updatedAtMs, comment }: SettingEdit): string {
@@ -68,9 +69,11 @@ function linesOfEdit(edit: SettingEdit): readonly string[] {
   const text = (value: unknown): string => (value === undefined ? 'absent' : shortJson(value));
   const partsOf = (from: unknown, to: unknown): string => {
     const parts = differingParts(key, from, to);
-    return parts[0]?.path === key ? text(to) : listed(parts.map(partText), MAX_PARTS, '; ');
+    return parts.length === 0 || parts[0]?.path === key ? text(to) : listed(parts.map(partText), MAX_PARTS, '; ');
   };
   const isWhole = differingParts(key, file, stored)[0]?.path === key;
+  if (state === 'kept' && edit.secret)
+    return [`! ${key} stays, because it is a secret; take it out of the file; ${who}`];
   if (state === 'kept')
     return isWhole
       ? [`! ${key} stays ${text(stored)}, although the file has ${text(file)}; ${who}`]
@@ -80,7 +83,7 @@ function linesOfEdit(edit: SettingEdit): readonly string[] {
   return [
     `! ${key} is in conflict${edit.updatedAtMs === null ? '' : `; ${who}`}`,
     `    last synced: ${base === undefined ? unknown : text(base)}`,
-    `    stored:      ${base === undefined ? partsOf(file, stored) : partsOf(base, stored)}`,
+    `    stored:      ${base === undefined ? text(stored) : partsOf(base, stored)}`,
     `    file:        ${partsOf(base, file)}`,
   ];
 }
@@ -90,12 +93,10 @@ const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\
 const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separator: string = ', '): string =>
   names.slice(0, limit).join(separator) + (names.length > limit ? ` and ${names.length - limit} more` : '');
 
-const keysIn = (files: readonly ComparedFile[], wanted: SettingEdit['state']): readonly string[] =>
-  files.flatMap(({ file, edits }) =>
-    edits.flatMap(({ key, state }) => (state === wanted ? `${file.namespace}/${key}` : [])),
-  );
+const keysIn = (files: readonly ComparedFile[], isWanted: (edit: SettingEdit) => boolean): readonly string[] =>
+  files.flatMap(({ file, edits }) => edits.filter(isWanted).map(({ key }) => `${file.namespace}/${key}`));
 
-const warningLines = ({ rejecting, hiddenEdits, mixed }: FolderPlan): readonly string[] =>
+const warningLines = ({ rejecting, hiddenEdits, mixed, notOverwritten }: FolderPlan): readonly string[] =>
   [
     ...reasonLines(rejecting).map((line) => `the stored settings are ${line}`),
     ...hiddenEdits
@@ -104,6 +105,7 @@ const warningLines = ({ rejecting, hiddenEdits, mixed }: FolderPlan): readonly s
         ({ namespace, edit, services }) =>
           `${listed(services)} does not see the hand edit of ${namespace}/${edit.key}, because a later layer overrides it`,
       ),
+    ...notOverwritten.map((key) => `--overwrite ${key} changes nothing: no hand edit has that key`),
     ...mixed.map(
       ({ path, services }) =>
         `between two writes, ${listed(services)} sees a mix of the old and the new ${path}; to avoid that, move it in one commit and change it in another`,
@@ -113,14 +115,21 @@ const warningLines = ({ rejecting, hiddenEdits, mixed }: FolderPlan): readonly s
 function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan): readonly string[] {
   const about = (names: readonly string[], text: (named: string) => string): readonly string[] =>
     names.length === 0 ? [] : [text(listed(names))];
-  const [kept, hidden] = [keysIn(files, 'kept'), new Set(overriding)];
-  const extra = keysIn(files, 'extra').filter((key) => !hidden.has(key));
+  const hidden = new Set(overriding);
+  const kept = keysIn(files, ({ state, secret }) => state === 'kept' && !secret);
+  const extra = keysIn(files, ({ state }) => state === 'extra').filter((key) => !hidden.has(key));
+  const vanished = files.flatMap((each) => each.vanished);
   return [
     ...about(ignored, (named) => `not read: ${named}; a file of settings is named as in orders.yaml`),
     ...about(
-      files.flatMap(({ vanished }) => vanished.map(({ fileName }) => fileName)),
+      vanished.flatMap(({ fileName, hasSettings }) => (hasSettings ? fileName : [])),
       (named) =>
         `synced before, but not in this folder: ${named}. The settings stay; to delete them, sync an empty file of that name with --allow-empty`,
+    ),
+    ...vanished.flatMap(({ namespace, fileName, rolloutId }) =>
+      rolloutId === null
+        ? []
+        : `${fileName} is not in this folder, so a sync would abort roll-out ${rolloutId} of ${namespace}, unless a sync of another folder is following it`,
     ),
     ...files.flatMap(({ remarks }) => remarks.map(({ message }) => message)),
     ...files.flatMap(({ file, changes, running }) => {
@@ -138,17 +147,19 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
     ),
     ...about(extra, (named) => `stored, but in no file: ${named}`),
     ...about(kept, () => `to end a hand edit, put its value in the file, or sync with ${overwriteFlag(kept)}`),
+    ...about(overriding, () => `to end an override, delete its key, or sync with ${overwriteFlag(overriding)}`),
   ].map((text) => `note: ${text}`);
 }
 
 const overwriteFlag = (keys: readonly string[]): string =>
   ['--overwrite', ...keys.slice(0, MAX_NAMED_KEYS).map(shellWord)].join(' ');
 
-function refusalLines({ files, instances, hiddenEdits, misspellings, emptied }: FolderPlan): readonly string[] {
-  const secrets = files.flatMap(({ file, edits }) =>
-    edits.flatMap(({ key, state, secret }) => (state === 'conflict' && secret ? `${file.namespace}/${key}` : [])),
-  );
-  const conflicts = keysIn(files, 'conflict').filter((key) => !secrets.includes(key));
+function refusalLines(plan: FolderPlan): readonly string[] {
+  const { files, instances, hiddenEdits, hiddenSecrets, misspellings, emptied } = plan;
+  const mayBeDeleted = ({ stored, isBaseKnown }: SettingEdit): boolean => stored === undefined && !isBaseKnown;
+  const secrets = keysIn(files, ({ state, secret }) => state === 'conflict' && secret === true);
+  const unknown = keysIn(files, (each) => each.state === 'conflict' && !each.secret && mayBeDeleted(each));
+  const conflicts = keysIn(files, (each) => each.state === 'conflict' && !each.secret && !mayBeDeleted(each));
   return [
     ...(secrets.length === 0 ? [] : [`${listed(secrets)}: stored as a secret. Take it out of the file`]),
     ...(conflicts.length === 0
@@ -156,6 +167,15 @@ function refusalLines({ files, instances, hiddenEdits, misspellings, emptied }: 
       : [
           `${listed(conflicts)}: changed by hand and in the file. Put the stored value in the file, or sync with ${overwriteFlag(conflicts)}`,
         ]),
+    ...(unknown.length === 0
+      ? []
+      : [
+          `${listed(unknown)}: either new or deleted by hand, which a purge has made unknown. To write the file's value, sync with ${overwriteFlag(unknown)}`,
+        ]),
+    ...hiddenSecrets.map(
+      ({ secret, by, services }) =>
+        `${listed(by)} would hide the secret ${secret} from ${listed(services)}. Take it out of the file, or if that is meant, sync with ${overwriteFlag(by)}`,
+    ),
     ...hiddenEdits
       .filter((each) => each.conflicts.length > 0)
       .map(

@@ -9,6 +9,10 @@ import { compareFiles, type ComparedFile, type SyncJob } from './sync-job.js';
 export const TURN_LABEL = 'latchkey/sync';
 const POLL_MS = 250;
 const TIME_DIGITS = 15;
+/** No namespace has this name. */
+const ANY_NAMESPACE = '';
+
+type Reverted = { readonly id: number; readonly namespace: string; readonly by: string };
 
 export type Waiting = {
   /** The value of this session's `TURN_LABEL`. */
@@ -36,7 +40,7 @@ export async function compareInTurn(
   for (let told = ''; ;) {
     const before = await obstacles(job, waiting.turn);
     const { compared, errors } = await compareFiles(job);
-    const reverted = compared.filter(({ running }) => running?.isReverted);
+    const reverted = revertedIn(compared, before.foreign);
     for (const each of reverted) aborted.push(...(await abortReverted(job, each, waiting)));
     if (errors.length > 0) throw errors[0];
     if (reverted.length > 0) continue;
@@ -55,41 +59,54 @@ export async function compareInTurn(
   }
 }
 
+/** The revert of a commit that added a file takes that file away. Its roll-out is reverted too. */
+function revertedIn(compared: readonly ComparedFile[], foreign: readonly string[]): readonly Reverted[] {
+  return compared.flatMap(({ file, running, vanished }) => [
+    ...(running?.isReverted === true ? [{ id: running.id, namespace: file.namespace, by: file.fileName }] : []),
+    ...vanished.flatMap(({ namespace, fileName, rolloutId: id }) =>
+      id === null || foreign.includes(namespace) || foreign.includes(ANY_NAMESPACE)
+        ? []
+        : { id, namespace, by: `the removal of ${fileName}` },
+    ),
+  ]);
+}
+
+/** `foreign` has the namespaces that running syncs of other folders may write. */
 async function obstacles(
   { latchkey, files }: SyncJob,
   turn: string,
-): Promise<{ syncs: string[]; rollouts: unknown[] }> {
+): Promise<{ syncs: string[]; foreign: string[]; rollouts: unknown[] }> {
   const namespaces = files.map(({ namespace }) => namespace);
   const [instances, rollouts] = await Promise.all([latchkey.instances(), latchkey.rollouts()]);
-  const earlier = instances.filter(({ labels }) => {
-    const other = labels[TURN_LABEL];
-    const others = other?.split('/').slice(1) ?? [];
-    return (
-      other !== undefined && other < turn && (others.length === 0 || others.some((each) => namespaces.includes(each)))
-    );
+  const others = instances.flatMap((instance) => {
+    const label = instance.labels[TURN_LABEL];
+    if (label === undefined || label === turn) return [];
+    const names = label.includes('/') ? label.split('/').slice(1) : [ANY_NAMESPACE];
+    return { instance, names, isEarlier: label < turn, isOfFolder: names.some((each) => namespaces.includes(each)) };
   });
   return {
-    syncs: earlier.map((each) => `an earlier sync, by ${instanceText(each)}`),
-    rollouts: rollouts
-      .filter(({ namespace }) => namespaces.includes(namespace))
-      .map(({ id, phase }) => [id, phase === 'promoted' || phase === 'aborted']),
+    syncs: others
+      .filter(({ names, isEarlier, isOfFolder }) => isEarlier && (isOfFolder || names.includes(ANY_NAMESPACE)))
+      .map(({ instance }) => `an earlier sync, by ${instanceText(instance)}`),
+    foreign: others.flatMap(({ names, isOfFolder }) => (isOfFolder ? [] : names)),
+    rollouts: rollouts.map(({ id, phase }) => [id, phase === 'promoted' || phase === 'aborted']),
   };
 }
 
 /** None if it has ended meanwhile. The next comparison then takes back what it has stored. */
 async function abortReverted(
   job: SyncJob,
-  { file, running }: ComparedFile,
+  { id, namespace, by }: Reverted,
   { note }: Waiting,
 ): Promise<readonly number[]> {
-  const rollout = await job.latchkey.config(file.namespace).getRollout(running?.id);
+  const rollout = await job.latchkey.config(namespace).getRollout(id);
   try {
-    await rollout?.abort(`reverted by ${file.fileName}`);
+    await rollout?.abort(`reverted by ${by}`);
   } catch (error) {
     if (Object(error).code === 'CONFLICT') return [];
     throw error;
   }
   if (rollout === null) return [];
-  note(printable(`aborted roll-out ${rollout.id} of ${file.namespace}, which ${file.fileName} reverts`));
+  note(printable(`aborted roll-out ${rollout.id} of ${namespace}, which ${by} reverts`));
   return [rollout.id];
 }

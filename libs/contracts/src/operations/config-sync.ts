@@ -53,7 +53,7 @@ type SyncRequest = Omit<ReviewOptions, 'strict'> &
     readonly schema?: Uint8Array;
     /** The namespaces of all files of the folder. Asks for `vanished`. */
     readonly folder?: readonly string[];
-    /** The hand edits that give way to the file: all, or those of these keys. */
+    /** The hand edits that give way to the file: all, or those at and below these keys. A secret must be named itself. */
     readonly overwrite?: true | readonly string[];
     /** Changes only these keys. */
     readonly onlyKeys?: readonly string[];
@@ -67,7 +67,14 @@ type SyncRequest = Omit<ReviewOptions, 'strict'> &
 type SyncResult = ConfigDiffResult & {
   readonly edits: readonly HandEdit<Uint8Array>[];
   /** With `folder`: the files that it lacks, as far as the caller may read their namespaces. */
-  readonly vanished: readonly { readonly namespace: string; readonly fileName: string }[];
+  readonly vanished: readonly {
+    readonly namespace: string;
+    readonly fileName: string;
+    /** Whether settings of that file are stored. */
+    readonly hasSettings: boolean;
+    /** The running roll-out of that file. */
+    readonly rolloutId: number | null;
+  }[];
   /** How many settings the file has. */
   readonly keyCount: number;
   /** How much a request with `adopt` has yet to record. */

@@ -31,7 +31,7 @@ export function* listSynced(reader: StateReader, namespace: string, prefix: stri
     yield 1;
   }
   const plainAt = (key: string): Uint8Array | null => file.get(key) ?? null;
-  const { edits, equal } = yield* compareThreeWays({ file, plainAt, stored, bases, overwrites: () => false });
+  const { edits, equal } = yield* compareThreeWays({ file, plainAt, stored, bases, overwrite: new Set() });
   const fileNameOf = (key: string): string =>
     bases.known.get([...keysAbove(key), key].findLast((each) => file.has(each)) ?? key)?.fileName ?? '';
   const edited = edits.filter(({ key, file: value }) => value !== null && key.startsWith(prefix));

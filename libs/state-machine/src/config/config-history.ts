@@ -17,7 +17,8 @@ export const NO_NOTE: ChangeNote = { author: '', comment: '' };
 /** A namespace's history limit. `sinceRevision` is the revision of its last purge or change of retention. */
 type Retention = { readonly keptVersions: number; readonly sinceRevision: number };
 
-const DEFAULT_RETENTION: Retention = { keptVersions: 100, sinceRevision: 0 };
+export const DEFAULT_KEPT_VERSIONS = 100;
+const DEFAULT_RETENTION: Retention = { keptVersions: DEFAULT_KEPT_VERSIONS, sinceRevision: 0 };
 /** A pseudo-namespace whose `sinceRevision` is the revision at which the cluster began to keep this history. */
 const WHOLE_CLUSTER = '*';
 

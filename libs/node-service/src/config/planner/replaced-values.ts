@@ -12,14 +12,20 @@ const MAX_NOTES = 20;
 /** `revision` is the one that the changes were computed from. */
 type Replacement = { readonly changes: readonly WireDifference[]; readonly call: RunCall; readonly revision: number };
 
+/** The author that the history would record for this request. */
+export function authorOf({ reader, clock }: ConfigParts, request: ChangeContext, { origin }: RunCall): string {
+  const actor = reader.auth.isEnabled ? reader.auth.actor(origin.credential ?? '', clock.wallTimeMs()) : null;
+  return actor === null ? (request.author ?? '') : textOfBytes(actor.identity);
+}
+
 /** Names the authors and comments of the values that an import replaces, unless they are the caller's own. */
 export function* replacedNotes(
-  { reader, clock }: ConfigParts,
+  parts: ConfigParts,
   request: ChangeContext & { readonly namespace: string },
   { changes, call, revision }: Replacement,
 ): Steps<readonly ConfigNote[]> {
-  const actor = reader.auth.isEnabled ? reader.auth.actor(call.origin.credential ?? '', clock.wallTimeMs()) : null;
-  const own = actor === null ? (request.author ?? '') : textOfBytes(actor.identity);
+  const { reader } = parts;
+  const own = authorOf(parts, request, call);
   const byOrigin = new Map<string, string[]>();
   for (const { key } of changes) {
     yield;

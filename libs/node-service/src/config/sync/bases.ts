@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { MAX_COMMENT_BYTES } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import type { StateReader } from '@latchkey/state-machine';
+import { DEFAULT_KEPT_VERSIONS, type StateReader } from '@latchkey/state-machine';
 import { keysWithHistory } from '../../kv/pages.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
@@ -39,6 +39,9 @@ export type Bases = {
 
 export const isSyncComment = (comment: string): boolean => comment.startsWith(MARK);
 
+export const fileNameIn = (comment: string): string =>
+  textOfBytes(comment.slice(MARK.length).replace(/\]( .*)?$/s, ''));
+
 /** The end of the text makes room for the mark. */
 export function syncComment(fileName: string, text: string = ''): string {
   const bytes = Buffer.from(`${MARK}${fileName}] ${text}`.trimEnd());
@@ -63,7 +66,7 @@ export function* basesOf(reader: StateReader, namespace: string): Steps<Bases> {
       ({ modRevision: syncRevision, author: syncAuthor } = last);
     if (last === undefined && versions[0]?.isFirst === false) unknown.add(withinNamespace(key));
     if (last !== undefined && last.value !== null) {
-      const fileName = textOfBytes(last.comment.slice(MARK.length).replace(/\]( .*)?$/s, ''));
+      const fileName = fileNameIn(last.comment);
       const [previous, current] = [versions.at(-2)?.value, versions.at(-1)?.value];
       const isPinned =
         versions.at(-1) !== last &&
@@ -78,8 +81,10 @@ export function* basesOf(reader: StateReader, namespace: string): Steps<Bases> {
     if ((droppedAt.get(hashOf(key)) ?? 0) > revision) known.delete(key);
     yield;
   }
-  const { sinceRevision } = reader.configHistory.retentionOf(settingKey(namespace));
-  return { known, unknown, syncRevision, syncAuthor, isPurged: syncRevision > 0 && sinceRevision >= syncRevision };
+  const { sinceRevision, keptVersions } = reader.configHistory.retentionOf(settingKey(namespace));
+  // A purge may have removed every trace of a sync. But a change of retention leaves the same mark, and often comes first.
+  const mayHaveSynced = syncRevision > 0 || (sinceRevision > 0 && keptVersions === DEFAULT_KEPT_VERSIONS);
+  return { known, unknown, syncRevision, syncAuthor, isPurged: mayHaveSynced && sinceRevision >= syncRevision };
 }
 
 const hashOf = (key: string): string => createHash('sha256').update(key).digest('base64url').slice(0, HASH_CHARACTERS);

@@ -20,6 +20,7 @@ import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, type ConfigParts } from '../config-parts.js';
 import { importTarget, notesOf, parseFile, schemasOf } from '../import-export.js';
 import { applyPlan } from '../planner/planned-change.js';
+import { authorOf } from '../planner/replaced-values.js';
 import { snapshotAt, type Snapshot } from '../snapshots.js';
 import { adoptionComment, basesOf, isSyncComment, MAX_DROPPED_PER_COMMENT, syncComment, type Bases } from './bases.js';
 import { compareThreeWays, isSame, shapeOf, type Comparison, type Edit } from './three-way.js';
@@ -32,7 +33,7 @@ type Compared = Comparison & { readonly stored: Snapshot; readonly bases: Bases;
 /** Writes what a file has changed since the last sync, and keeps the hand edits. @throws WireError */
 export async function syncFile(parts: ConfigParts, request: Request, call: RunCall): Promise<Result> {
   const run = <Value>(steps: Steps<Value>): Value | Promise<Value> => schedulerOf(parts.clock).run(steps);
-  const { namespace, fileName, ifSyncRevision } = request;
+  const { namespace, fileName, folder, ifSyncRevision } = request;
   const present = (): Promise<Snapshot> => snapshotAt(parts, { namespace }, parts.reader.revision);
   const shape = await run(shapeOf(await present(), await run(basesOf(parts.reader, namespace))));
   // With `prune`, the target holds the file's keys and no others. `strict` sets harmless spellings apart.
@@ -43,13 +44,11 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
   const { target: file, kept, secrets } = await run(importTarget(parts, parsed, shape));
   const plainAt = (key: string): Uint8Array | null =>
     imported.keys.includes(key) ? valueAt(imported.values, imported.keys.indexOf(key)) : null;
-  const overwritten = new Set(request.overwrite === true ? [] : request.overwrite);
-  const overwrites = (key: string, { isInFile }: { readonly isInFile: boolean }): boolean =>
-    (isInFile && request.overwrite === true) || overwritten.has(key);
+  const overwrite = request.overwrite === true || new Set(request.overwrite);
   const isText = request.format === 'env' || request.format === 'properties';
   const compare = async (stored: Snapshot, revision: number): Promise<Compared> => {
     const bases = await run(basesOf(parts.reader, namespace));
-    const sides = { file, plainAt, stored, bases, overwrites, isText };
+    const sides = { file, plainAt, stored, bases, overwrite, isText };
     return { ...(await run(compareThreeWays(sides))), stored, bases, revision };
   };
   const compareNow = async (): Promise<Compared> => {
@@ -85,7 +84,9 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
     ...result,
     changes,
     ...warned([], [...(result.notes ?? []), ...notes, ...notesOf(imported, kept), ...ofSchema]),
-    vanished: request.folder ? await run(vanishedFiles(parts.reader, request.folder, call.guard.may)) : [],
+    vanished: folder
+      ? await run(vanishedFiles(parts.reader, { folder, author: authorOf(parts, request, call) }, call.guard.may))
+      : [],
     edits: await run(describedEdits(parts, namespace, edits)),
     keyCount: imported.settingCount,
     adoptionCount: adoptionsOf(parts, namespace, compared).reduce((sum, { keys }) => sum + keys.length, 0),
@@ -101,7 +102,7 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
 async function schemaNotes(
   parts: ConfigParts,
   { namespace, fileName, schema, dryRun }: Request,
-  { edits, stored }: Compared,
+  { edits, stored, bases }: Compared,
   parse: (edits: KeptEdits) => Promise<unknown>,
 ): Promise<readonly ConfigNote[]> {
   if (schema === undefined || dryRun !== true) return [];
@@ -119,7 +120,9 @@ async function schemaNotes(
     ];
   }
   const message = `the schema of ${fileName} does not stop a hand edit, but a plan names one that breaks it; to stop them, use "config schema set"`;
-  return schemasOf(parts, namespace).length > 0 ? [] : [{ code: 'SCHEMA_NOT_STORED', keys: [], message }];
+  // Not in every pull request: only at first, and while there are hand edits.
+  const isNews = bases.syncRevision === 0 || staying.length > 0;
+  return !isNews || schemasOf(parts, namespace).length > 0 ? [] : [{ code: 'SCHEMA_NOT_STORED', keys: [], message }];
 }
 
 function withChanges(stored: Snapshot, { changes }: Compared, { onlyKeys }: Request): Snapshot {

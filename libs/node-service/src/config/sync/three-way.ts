@@ -17,8 +17,8 @@ type Sides = {
   readonly plainAt: (key: string) => Value;
   readonly stored: Snapshot;
   readonly bases: Bases;
-  /** `isInFile`: the file has this key, or one above or below it. */
-  readonly overwrites: (key: string, place: { readonly isInFile: boolean }) => boolean;
+  /** See the request's field. */
+  readonly overwrite: true | ReadonlySet<string>;
   /** The file's format has no types, so its `80` equals both the text and the number. */
   readonly isText?: boolean;
 };
@@ -28,9 +28,9 @@ export type Comparison = {
   readonly changes: Map<string, Value>;
   readonly edits: Edit[];
   /** The keys whose stored value is the file's. */
-  readonly equal: string[];
+  equal: string[];
   /** Those of them whose base is another value. */
-  readonly adopted: string[];
+  adopted: string[];
   /** Keys of the base that are neither stored nor in the file. */
   readonly dropped: string[];
 };
@@ -42,7 +42,36 @@ export function* compareThreeWays(sides: Sides): Steps<Comparison> {
     compareKey(sides, key, comparison);
     yield;
   }
+  yield* deleteRepeatedFields(sides, comparison);
   return comparison;
+}
+
+/** A field that was set by hand loses its key once its object says the same. Otherwise it would defeat the object's next hand edit. */
+function* deleteRepeatedFields({ file, stored }: Sides, comparison: Comparison): Steps {
+  const finalOf = (key: string): Value =>
+    (comparison.changes.has(key) ? comparison.changes.get(key) : stored.get(key)) ?? null;
+  const deleted = new Set<string>();
+  for (const key of new Set([...comparison.equal, ...comparison.changes.keys()])) {
+    const above = file.has(key) ? undefined : keysAbove(key).findLast((each) => finalOf(each) !== null);
+    const field =
+      above === undefined ? null : fieldAt(finalOf(above) ?? undefined, key.slice(above.length + 1).split('/'));
+    if (field !== null && isSame(field, finalOf(key))) deleted.add(key);
+    yield;
+  }
+  for (const key of deleted) comparison.changes.set(key, null);
+  for (const list of ['equal', 'adopted'] as const)
+    comparison[list] = comparison[list].filter((key) => !deleted.has(key));
+}
+
+function isOverwritten(
+  sides: Sides,
+  key: string,
+  { isSecret, isExtra }: Record<'isSecret' | 'isExtra', boolean>,
+): boolean {
+  const { overwrite } = sides;
+  if (overwrite !== true && overwrite.has(key)) return true;
+  const isCovered = overwrite === true || keysAbove(key).some((above) => overwrite.has(above));
+  return isCovered && !isSecret && (!isExtra || overlapsFile(sides, key));
 }
 
 function compareKey(sides: Sides, key: string, comparison: Comparison): void {
@@ -57,7 +86,8 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
   const isBaseKnown = base !== null || !(sides.bases.unknown.has(key) || (stored === null && sides.bases.isPurged));
   const isPinned = sides.bases.known.get(key)?.isPinned === true;
   const isExtra = file === null && base === null && !isFieldOfDroppedFlag(sides, key);
-  if (isExtra && !sides.overwrites(key, { isInFile: overlapsFile(sides, key) }))
+  const givesWay = isOverwritten(sides, key, { isSecret, isExtra });
+  if (isExtra && !givesWay)
     return void comparison.edits.push({ key, state: 'extra', file, stored: null, base, isBaseKnown });
   if (isSame(file, stored)) {
     // The field gets its own key back, which can have a base.
@@ -68,8 +98,7 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
   }
   if (isBaseKnown && !isSecret && !isPinned && isSame(stored, base)) return void comparison.changes.set(key, file);
   const isFileUnchanged = base !== null && isSame(isSecret ? sides.plainAt(key) : file, base);
-  const state =
-    isExtra || sides.overwrites(key, { isInFile: true }) ? 'overwritten' : isFileUnchanged ? 'kept' : 'conflict';
+  const state = givesWay ? 'overwritten' : isFileUnchanged ? 'kept' : 'conflict';
   comparison.edits.push({ key, state, file, stored, base, isBaseKnown });
   if (state === 'overwritten') comparison.changes.set(key, file);
 }
