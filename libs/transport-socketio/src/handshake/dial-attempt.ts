@@ -8,6 +8,7 @@ import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { HandshakeIdentity, PeerHello } from './peer-handshake.js';
 import { createHello, peerPath, welcomedVersion } from './peer-handshake.js';
+import { receiveDirectly } from '../socket/direct-frames.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { dialOptions, explainDialError, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -100,6 +101,7 @@ export class DialAttempt {
     clearTimeout(this.#timer);
     const connection = this.#options.onConnected(wireOf(this.#socket, version));
     this.#link = { connection, sinceMs: performance.now() };
+    receiveDirectly(this.#socket.io.engine, (frame) => connection.receive(frame));
   }
 
   #onFrame(frame: Buffer): void {
@@ -166,7 +168,7 @@ function wireOf(socket: Socket, version: number): PeerWire {
   return {
     tcp,
     version,
-    emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
+    emitFrame: (frame) => engine.write(frame),
     waitingPacketCount: () => engine.writeBuffer.length,
     onDrain: (listener) => engine.on('drain', listener),
     emitBulkWanted: () => socket.emit(parser.bulkWantedEvent),

@@ -11,6 +11,7 @@ import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import type { HandshakeIdentity, HelloVerdict } from './peer-handshake.js';
 import { checkHello, createChallenge, crossedAnswer, peerPath } from './peer-handshake.js';
+import { receiveDirectly } from '../socket/direct-frames.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { refusalStatus, whyNotDialler, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -148,7 +149,7 @@ export class PeerListener {
       wire.tcp.destroy();
       return;
     }
-    socket.on(parser.frameEvent, (frame: Buffer) => connection.receive(frame));
+    receiveDirectly(socket.conn, (frame) => connection.receive(frame));
     socket.on('error', (error) => this.#warnBroken(from, error));
     socket.on('disconnect', (reason, description: unknown) => {
       if (reason === 'transport error' || reason === 'parse error') this.#warnBroken(from, description);
@@ -226,7 +227,7 @@ function wireOf(socket: Socket, version: number): PeerWire {
   return {
     tcp: socket.request.socket,
     version,
-    emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
+    emitFrame: (frame) => conn.write(frame),
     waitingPacketCount: () => waitingPacketCount,
     onDrain: (listener) => conn.on('drain', listener),
     emitBulkWanted: () => socket.emit(parser.bulkWantedEvent),
