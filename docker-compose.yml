@@ -15,7 +15,12 @@ x-node: &node
     network: ${BUILD_NETWORK:-default}
   restart: unless-stopped
   # A node removed from the cluster (exit code 5) idles as "unhealthy" instead of restarting for ever.
-  command: ['sh', 'tools/idle-if-removed.sh', 'node', '--enable-source-maps', 'dist/server/bundle/main.js']
+  command:
+    - sh
+    - tools/idle-if-removed.sh
+    - sh
+    - -c
+    - NODE_OPTIONS="--max-semi-space-size=8 $$NODE_OPTIONS" exec node --enable-source-maps dist/server/bundle/main.js
   read_only: true
   tmpfs:
     - /tmp

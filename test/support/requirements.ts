@@ -45,6 +45,11 @@ export async function checkRequirements(): Promise<Requirement[]> {
       'needs to create a process namespace',
       spawnSync('unshare', ['--pid', '--fork', 'true']).status === 0,
     ),
+    requirement(
+      'jemalloc',
+      'needs libjemalloc.so.2',
+      spawnSync('true', { env: { ...process.env, LD_PRELOAD: 'libjemalloc.so.2' } }).stderr?.length === 0,
+    ),
     requirement('linux', 'needs Linux', process.platform === 'linux'),
     requirement(
       'pyyaml',

@@ -34,7 +34,7 @@ export async function startTuned(start: () => Promise<StartedNode>): Promise<voi
   // A collection that finds no tick object frees their hidden class, and `nextTick` is several times slower from then on.
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
   const node = await startInSmallHeap(start);
-  restrainLargeHeap();
+  restrainHeap();
   compileEarly(node);
 }
 
@@ -71,10 +71,12 @@ function startInSmallHeap(start: () => Promise<StartedNode>): Promise<StartedNod
 }
 
 /**
- * V8 lets garbage fill the heap up to its limit, which leaves a full node no memory for its child processes. A small heap keeps
- * the default, under which it is collected less often.
+ * V8 lets garbage grow to three times the live heap, or up to its limit, which leaves a full node no memory for its child processes.
+ * A small heap may grow more than a large one, because it would otherwise be collected all the time.
  */
-function restrainLargeHeap(): void {
+function restrainHeap(): void {
+  if (process.execArgv.some((flag) => /^--heap.growing.percent\b/.test(flag))) return;
+  setFlag('heap-growing-percent', 50);
   const timer = setInterval(() => {
     if (!isHeapLarge()) return;
     setFlag('heap-growing-percent', 25);

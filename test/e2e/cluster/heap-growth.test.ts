@@ -78,6 +78,16 @@ for (const { name, node, tags } of NODES) {
       expect(Number(await outputOf(node, script, ['--expose-gc']))).toBeGreaterThan(250);
     });
 
+    it.each([
+      { by: 'half', flags: [], factor: 1.5 },
+      { by: 'what the user chooses', flags: ['--heap-growing-percent=100'], factor: 2 },
+    ])('lets a small heap grow by $by', async ({ flags, factor }) => {
+      const tracing = ['--expose-gc', '--trace-gc', '--trace-gc-verbose', '--max-semi-space-size=1'];
+      const trace = await outputOf(node, 'await start(); globalThis.data = blocks(100); gc()', [...tracing, ...flags]);
+      const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(trace) ?? [];
+      expect(Number(limit) / Number(size)).toBeCloseTo(factor, 1);
+    });
+
     it('lets a large heap grow by a quarter, and does not compact it during a rest', async () => {
       const script = `
         await start();

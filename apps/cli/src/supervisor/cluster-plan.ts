@@ -41,7 +41,9 @@ export function planCluster(data: DataDirectory, options: PlanOptions): ClusterD
   if (options.storage !== 'memory') refuseOtherSize(data, existing, options.nodeCount);
   const credentials = credentialDirectory(data);
   if (existing?.tls !== undefined && existing.tls.caFile !== credentials.authority.certFile)
-    throw failure(`${data.clusterFile} was not written by "up": run it with "latchkey node", or use another --data`);
+    throw failure(
+      `${data.clusterFile} was not written by "up": run it with "latchkey node", or use another --data-dir`,
+    );
   ensurePeerSecret(data);
   const plain: ClusterDescription = {
     clusterId: existing?.clusterId ?? `local-${randomBytes(CLUSTER_ID_BYTES).toString('hex')}`,
@@ -96,7 +98,7 @@ function refuseOtherSize(data: DataDirectory, existing: ClusterDescription | nul
   const size = existing.storage === 'memory' ? databases : Math.max(existing.nodes.length, databases);
   if (size === nodeCount) return;
   throw failure(
-    `${data.root} holds a cluster of ${size} nodes, not ${nodeCount}: start it with --nodes ${size}, or use another --data`,
+    `${data.root} holds a cluster of ${size} nodes, not ${nodeCount}: start it with --nodes ${size}, or use another --data-dir`,
   );
 }
 

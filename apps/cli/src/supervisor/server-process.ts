@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { failure } from '../cli-error.js';
 import { watchOverOrphan } from '../postgres/orphan-watch.js';
-import { ALLOCATOR_SETTINGS } from './allocator-settings.js';
+import { withRuntimeSettings } from './node-runtime.js';
 import { identityOf, signalProcess, type ProcessIdentity } from './process-identity.js';
 
 /** Relative to this file in the build: dist/cli/apps/cli/src/supervisor → dist/server/bundle. */
@@ -53,7 +53,7 @@ export class ServerProcess {
   ): ServerProcess {
     // A group of its own: Ctrl-C in the terminal reaches only `up`, which stops everything in order.
     const child = spawn(process.execPath, ['--enable-source-maps', entry], {
-      env: { ...ALLOCATOR_SETTINGS, ...environment },
+      env: withRuntimeSettings(environment),
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     });

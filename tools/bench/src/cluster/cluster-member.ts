@@ -5,6 +5,7 @@ import { launchNode, type NodePlace } from '../../../../test/support/launcher/no
 import type { Program } from '../../../../test/support/launcher/program.js';
 import { waitFor } from '../../../../test/support/wait-for.js';
 import { startEmbeddedPostgres, type EmbeddedPostgres } from '../../../../apps/cli/src/postgres/embedded-postgres.js';
+import { withRuntimeSettings } from '../../../../apps/cli/src/supervisor/node-runtime.js';
 import { builtFile } from '../../../../test/support/launcher/built-file.js';
 import type { ProbeQuestion, ProbeReport } from './node-probe-messages.js';
 import { killTree } from './process-tree.js';
@@ -87,14 +88,11 @@ export class ClusterMember {
     const store = this.isEmbedded
       ? { LATCHKEY_DATA_DIR: this.storeDirectory }
       : { LATCHKEY_DATABASE_URL: this.databaseUrl };
-    const node = launchNode(
-      { ...this.place.settings, ...this.settings, ...store },
-      {
-        nodeFlags: ['--enable-source-maps', '--import', builtFile(PROBE), ...this.nodeFlags],
-        logFile: join(this.directory, 'node.log'),
-        ipc: true,
-      },
-    );
+    const node = launchNode(withRuntimeSettings({ ...this.place.settings, ...this.settings, ...store }), {
+      nodeFlags: ['--enable-source-maps', '--import', builtFile(PROBE), ...this.nodeFlags],
+      logFile: join(this.directory, 'node.log'),
+      ipc: true,
+    });
     this.node = node;
     node.child.on('exit', (code, signal) => {
       if (this.node === node) this.node = null;

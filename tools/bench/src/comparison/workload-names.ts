@@ -16,6 +16,7 @@ export const WORKLOAD_NAMES = {
   restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
   memory: 'after load',
+  loaded: 'right after 15 puts on each key',
   rested: 'at rest, after 15 puts on each key',
 } as const;
 

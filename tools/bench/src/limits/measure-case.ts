@@ -1,14 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { TestAuthority, tlsVariables } from '../../../../test/support/certificates.js';
-import { ALLOCATOR_SETTINGS } from '../../../../apps/cli/src/supervisor/allocator-settings.js';
 import { ProcessCluster, type StorageKind } from '../cluster/process-cluster.js';
 import { Caller } from './caller.js';
 import type { LimitCase } from './limit-case.js';
 
-/** The image's allocator settings, the chart's heap limit and the default quota. */
+/** The chart's heap limit and the default quota. */
 const SETTINGS = {
-  ...ALLOCATOR_SETTINGS,
   NODE_OPTIONS: '--max-old-space-size=768',
   LATCHKEY_QUOTA_BYTES: String(256 * 2 ** 20),
   BENCH_MEASURE_BLOCKS: '1',

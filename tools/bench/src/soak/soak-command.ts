@@ -2,7 +2,6 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { ALLOCATOR_SETTINGS } from '../../../../apps/cli/src/supervisor/allocator-settings.js';
 import { ProcessCluster } from '../cluster/process-cluster.js';
 import { positiveNumber } from '../option-parsers.js';
 import { probeFlags } from './readings.js';
@@ -11,7 +10,7 @@ import { SoakRun, type SoakPlan } from './soak-run.js';
 type SoakOptions = { readonly minutes: number; readonly out?: string };
 
 /** Limits that the run reaches in its first minutes: a buffer that still fills would look like a leak. */
-const SETTINGS = { ...ALLOCATOR_SETTINGS, LATCHKEY_HISTORY_REVISIONS: '3000', LATCHKEY_SNAPSHOT_ENTRIES: '1000' };
+const SETTINGS = { LATCHKEY_HISTORY_REVISIONS: '3000', LATCHKEY_SNAPSHOT_ENTRIES: '1000' };
 
 export function soakCommand(): Command {
   return new Command('soak')

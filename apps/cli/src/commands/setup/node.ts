@@ -7,7 +7,7 @@ import { SIGNAL_EXIT_BASE } from '../../exit-code.js';
 import { ignoreEmbeddedStore } from '../../files/git-ignore.js';
 import type { Output } from '../../output/output.js';
 import { watchOverOrphan } from '../../postgres/orphan-watch.js';
-import { ALLOCATOR_SETTINGS } from '../../supervisor/allocator-settings.js';
+import { withRuntimeSettings } from '../../supervisor/node-runtime.js';
 import { serverEntry } from '../../supervisor/server-process.js';
 import { addOldName } from '../arguments/old-name.js';
 
@@ -50,7 +50,7 @@ export function addNodeCommand(program: Command, output: Output): void {
  */
 function runInForeground(entry: string, environment: Readonly<Record<string, string>>): Promise<number> {
   return new Promise((resolve, reject) => {
-    const env = { ...ALLOCATOR_SETTINGS, ...environment };
+    const env = withRuntimeSettings(environment);
     const child = spawn(process.execPath, ['--enable-source-maps', entry], { env, stdio: 'inherit' });
     const passOn = (signal: NodeJS.Signals): void => {
       child.kill(signal);

@@ -8,7 +8,7 @@ const PUTS_PER_KEY = 15;
 const IN_FLIGHT = 512;
 const REST_MS = 75_000;
 
-/** What new servers hold a while after a fixed number of puts. The systems do this at the same time, each by its own clock. */
+/** What new servers hold right after, and a while after, a fixed number of puts. The systems do this at the same time, each by its own clock. */
 export const restedMemory: Workload = {
   name: 'rest',
   title: WORKLOAD_NAMES.rested,
@@ -24,8 +24,9 @@ export const restedMemory: Workload = {
       while (count < PUTS_PER_KEY * keys.count) await put(count++);
     };
     await Promise.all(Array.from({ length: IN_FLIGHT }, putRest));
+    const loaded = await measureMemory(cluster, WORKLOAD_NAMES.loaded);
     await sleep(REST_MS * settings.timeScale);
-    const samples = await measureMemory(cluster, WORKLOAD_NAMES.rested);
+    const samples = [...loaded, ...(await measureMemory(cluster, WORKLOAD_NAMES.rested))];
     return { turn: async () => samples };
   },
 };
