@@ -10,18 +10,43 @@ const FLAG = { state: 'ENABLED', variants: { on: true, off: false }, defaultVari
 const rollOut = (team: Awaited<ReturnType<typeof teamOf>>) =>
   start(['config', 'sync', team.folder, '--rollout', '100%', '--bake', '1h'], team.deployVariables);
 
-it('aborts its roll-out when a person edits the same key in an earlier layer', async () => {
-  const team = await teamOf('during');
+it.each([false, true])('aborts a roll-out that would hide a new edit (job cancelled: %s)', async (isCancelled) => {
+  const team = await teamOf(`during${isCancelled}`);
   team.commit({ 'base.yaml': 'limits: {max: 100}', 'app.yaml': 'a: 1' });
   await team.sync();
   const { live } = await team.serve();
   team.commit({ 'app.yaml': 'a: 1\nlimits: {max: 200}' });
   const job = rollOut(team);
   await expect.poll(() => live.value).toMatchObject({ max: 200 });
+  if (isCancelled) await job.stop('SIGTERM');
+  await team.person.config(team.base).set('limits/min', 2);
+  expect(await team.config.rollouts()).toContainEqual(
+    expect.objectContaining({ phase: expect.stringMatching(/stage|bake/) }),
+  );
   await team.person.config(team.base).set('limits/max', 5);
-  expect(await job.ended).toMatchObject({ code: 10, stderr: expect.stringContaining('was changed during this sync') });
   await expect.poll(() => live.value).toMatchObject({ max: 5 });
+  const told = expect.stringContaining(isCancelled ? 'goes on' : 'limits/max was changed by hand');
+  expect(await job.ended).toMatchObject({ code: isCancelled ? 143 : 10, stderr: told });
   expect(await team.sync()).toMatchObject({ code: 10, text: expect.stringContaining('would hide') });
+});
+
+it.each([
+  ['base', 'app'],
+  ['app', 'base'],
+] as const)('refuses to bring back a deleted key by moving it from %s to %s', async (from, to) => {
+  const team = await teamOf(`from${from}`);
+  team.commit({ [`${from}.yaml`]: 'a: 1\nlimits: {max: 500}', [`${to}.yaml`]: 'b: 1' });
+  await team.sync();
+  const { live } = await team.serve();
+  await team.person.config(team[from]).delete('limits/max', { comment: 'incident 7' });
+  team.commit({ [`${from}.yaml`]: 'a: 1', [`${to}.yaml`]: 'b: 1\nlimits: {max: 500}' });
+  const refused = { code: 10, text: expect.stringMatching(/would undo the deletion of.*incident 7/) };
+  expect([await team.plan(), await team.sync(), live.value]).toMatchObject([refused, refused, { max: 10 }]);
+  expect([(await team.sync('--overwrite', `${team[to]}/limits/max`)).code, live.value]).toMatchObject([
+    0,
+    { max: 500 },
+  ]);
+  expect((await team.plan('--exit-code')).code).toBe(0);
 });
 
 it('stops before a step that would hide an edit made during an earlier step', async () => {
@@ -81,7 +106,7 @@ it.each([
   const team = await teamOf(name);
   team.commit({ 'app.yaml': 'a: 1' });
   await team.person.config(team.base).set('limits/password', 'hunter2-real', { secret: true });
-  await team.serve({ validate: (value) => Object(value) });
+  await team.serve();
   team.commit({ 'app.yaml': `a: 1\n${app}` });
   const refused = { code: 10, text: expect.stringContaining(`app/${key} would hide the secret base/limits/password`) };
   expect([await team.plan(), await team.sync(), await team.sync('--overwrite')]).toMatchObject([refused, refused, refused]); // prettier-ignore
@@ -114,7 +139,7 @@ it('does not take a namespace for new after a purge has removed every trace of i
   await team.sync();
   await team.config.delete('checkout');
   await team.config.purgeHistory();
-  const refused = { code: 10, text: expect.stringContaining('either new or deleted by hand') };
+  const refused = { code: 10, text: expect.stringContaining('no longer tells whether that is a hand edit') };
   expect([await team.sync(), await team.stored()]).toEqual([expect.objectContaining(refused), {}]);
   expect((await team.sync('--overwrite', `${team.app}/checkout`)).code).toBe(0);
 

@@ -86,6 +86,7 @@ it('names a file that has vanished, until its settings are deleted', async () =>
   rmSync(join(team.folder, `${team.base}.yaml`));
   const told = { code: 0, text: expect.stringMatching(/not in this folder: base\.yaml.*--allow-empty/) };
   expect([await team.plan(), await team.sync('--author', 'a committer')]).toMatchObject([told, told]);
+  expect((await team.plan('--exit-code')).code).toBe(12);
   team.commit({ 'base.yaml': '' });
   await team.sync('--allow-empty');
   rmSync(join(team.folder, `${team.base}.yaml`));

@@ -36,10 +36,6 @@ export function hiddenEdits(
   files: readonly ComparedFile[],
   changes: Changes,
 ): HiddenEdit[] {
-  const isAllowed = (namespace: string, key: string): boolean => {
-    const allowed = job.overwrite.get(namespace) ?? [];
-    return allowed === true || allowed.some((path) => isWithin(key, path));
-  };
   return fleet.stacks.flatMap((stack) =>
     files.flatMap(({ file: { namespace }, edits }) => {
       const end = stack.namespaces.indexOf(namespace) + 1;
@@ -58,15 +54,49 @@ export function hiddenEdits(
       return staying.flatMap((edit) => {
         const services = isSeen(edit) ? [] : servicesAt(stack, edit.key);
         if (services.length === 0) return [];
-        const conflicts = (wasSeen(edit) ? later : []).flatMap((layer) =>
-          (changes.get(layer) ?? [])
-            .filter(({ key }) => overlap(key, edit.key) && !isAllowed(layer, key))
-            .map(({ key }) => `${layer}/${key}`),
-        );
+        const conflicts = wasSeen(edit) ? conflictsIn(job, later, changes, edit) : [];
         return edit.state === 'kept' || conflicts.length > 0 ? { namespace, edit, services, conflicts } : [];
       });
     }),
   );
+}
+
+/** The hand deletions whose value a change in another layer would bring back, as when a commit moves the key. */
+export function undoneDeletions(
+  job: SyncJob,
+  fleet: Fleet,
+  files: readonly ComparedFile[],
+  changes: Changes,
+): HiddenEdit[] {
+  return fleet.stacks.flatMap((stack) =>
+    files.flatMap(({ file: { namespace }, edits }) => {
+      const deleted = edits.filter(
+        ({ state, stored }) => state === 'dropped' || (state === 'kept' && stored === undefined),
+      );
+      const position = stack.namespaces.indexOf(namespace);
+      if (deleted.length === 0 || position < 0) return [];
+      const views = [new Map(), changes].map((written) => viewOf(fleet, stack.namespaces, written));
+      return deleted.flatMap((edit) => {
+        const [hadValue, hasValue] = views.map((view) => isDeepStrictEqual(view.get(edit.key)[0]?.value, edit.base));
+        // `hiddenEdits` has the later layers of an edit that is kept.
+        const layers = stack.namespaces.slice(0, edit.state === 'kept' ? position : undefined);
+        const conflicts = hasValue === true && hadValue === false ? conflictsIn(job, layers, changes, edit) : [];
+        const services = servicesAt(stack, edit.key);
+        return conflicts.length === 0 || services.length === 0 ? [] : { namespace, edit, services, conflicts };
+      });
+    }),
+  );
+}
+
+/** The changes of these layers that concern the edit, and that `--overwrite` does not allow. */
+function conflictsIn({ overwrite }: SyncJob, layers: readonly string[], changes: Changes, edit: SettingEdit): string[] {
+  return layers.flatMap((layer) => {
+    const allowed = overwrite.get(layer) ?? [];
+    if (allowed === true) return [];
+    return (changes.get(layer) ?? [])
+      .filter(({ key }) => overlap(key, edit.key) && !allowed.some((path) => isWithin(key, path)))
+      .map(({ key }) => `${layer}/${key}`);
+  });
 }
 
 /** Secrets are in no file, so they are found in the layers. Only an `--overwrite` that names the later key allows it. */

@@ -1,6 +1,6 @@
-// A sync with roll-outs takes minutes. The node refuses to overwrite a hand edit that is made meanwhile, but it does
-// not know that a step would hide one in an earlier layer.
-import type { Latchkey, Rollout } from '@latchkey/sdk';
+// A sync with roll-outs takes minutes. The cluster protects a hand edit from the step that is running, but it does not
+// know that a later step would hide the edit.
+import type { Latchkey } from '@latchkey/sdk';
 import { overlap } from '../effects/effects.js';
 import type { FolderPlan } from './folder-plan.js';
 import type { Step } from './write-order.js';
@@ -39,17 +39,5 @@ export class EditsMeanwhile {
       }
     }
     return null;
-  }
-
-  /** Aborts the step's roll-out as soon as there is such a write, until `signal` aborts. */
-  async guard(rollout: Rollout, signal: AbortSignal): Promise<void> {
-    const watch = async ([namespace, plannedAt]: readonly [string, number]): Promise<void> => {
-      for await (const { key } of this.latchkey.config(namespace).watch('', { fromRevision: plannedAt + 1, signal })) {
-        const reason = this.#keys.some((each) => overlap(each, key)) ? await this.find() : null;
-        if (reason !== null) return void (await rollout.abort(reason));
-      }
-    };
-    // The roll-out may have ended first, or the cluster be away. The caller asks `find` again after a promotion.
-    await Promise.allSettled(Array.from(this.#layers, watch));
   }
 }

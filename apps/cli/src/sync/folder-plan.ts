@@ -7,6 +7,7 @@ import {
   hiddenEdits,
   hiddenSecrets,
   mixedMaps,
+  undoneDeletions,
   type HiddenEdit,
   type HiddenSecret,
   type MixedMap,
@@ -71,7 +72,7 @@ export async function planFolder(
   );
   const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
   for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
-  const hidden = hiddenEdits(job, fleet, files, changes);
+  const hidden = [...hiddenEdits(job, fleet, files, changes), ...undoneDeletions(job, fleet, files, changes)];
   const secrets = hiddenSecrets(job, fleet, changes);
   const isInConflict =
     files.some(hasConflict) || secrets.length > 0 || hidden.some(({ conflicts }) => conflicts.length > 0);
@@ -116,8 +117,11 @@ export function fileOf(files: readonly ComparedFile[], { namespace }: Step): Com
 /** Whether anything stored differs from the files. */
 export const hasDrift = ({ files, overriding }: FolderPlan): boolean =>
   overriding.length > 0 ||
+  files.some(({ vanished }) => vanished.some(({ hasSettings }) => hasSettings)) ||
   files.some(({ remarks }) => remarks.some(({ code }) => code === 'EDIT_BREAKS_SCHEMA')) ||
-  files.some(({ changes, edits }) => changes.length > 0 || edits.some(({ state }) => state !== 'extra'));
+  files.some(
+    ({ changes, edits }) => changes.length > 0 || edits.some(({ state }) => state !== 'extra' && state !== 'dropped'),
+  );
 
 const isRead = ({ stacks }: Fleet, namespace: string): boolean =>
   stacks.some(({ namespaces }) => namespaces.includes(namespace));

@@ -26,7 +26,7 @@ export async function runSync(run: Run, plan: FolderPlan, written: WrittenStep[]
     if (run.following.interrupt.signal.aborted) return false;
     const edits = new EditsMeanwhile(run.job.latchkey, plan, step, written);
     await refuseHidden(edits);
-    const revision = await write({ ...run, edits }, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
+    const revision = await write(run, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
     if (revision === null) return false;
     if (revision === 0) continue;
     syncRevisions.set(namespace, revision);
@@ -57,7 +57,7 @@ async function adopt(job: SyncJob, planned: ComparedFile): Promise<ComparedFile>
 
 /** Returns the revision; 0 if the values are stored already; null after Ctrl-C. */
 async function write(
-  { job, following, edits }: Run & { readonly edits: EditsMeanwhile },
+  { job, following }: Run,
   planned: ComparedFile,
   step: CheckedStep,
   ifSyncRevision: number,
@@ -76,9 +76,7 @@ async function write(
   const { rollout = null } = result;
   if (rollout === null && (result.syncRevision !== ifSyncRevision || hasConflict(result))) throw overtaken(planned);
   if (rollout === null) return 0;
-  const ended = new AbortController();
-  void edits.guard(rollout, ended.signal);
-  const status = await followRollout(rollout, { ...following, hidesWarnings: true }).finally(() => ended.abort());
+  const status = await followRollout(rollout, { ...following, hidesWarnings: true });
   if (status === null) return null;
   if (!following.json) following.output.note(printable(`${step.namespace}: `) + phaseText({ ...status, warnings: [] }));
   return status.revision;

@@ -65,6 +65,7 @@ function linesOfEdit(edit: SettingEdit): readonly string[] {
   const { key, state, file, stored, base, isBaseKnown } = edit;
   const who = whoText(edit);
   if (state === 'extra') return [`! ${key} is in no file, and overrides a file's value; ${who}`];
+  if (state === 'dropped') return [`! ${key} has left the file; it was ${who}`];
   if (state === 'overwritten') return [`! ${key} is overwritten; it was ${who}`];
   const text = (value: unknown): string => (value === undefined ? 'absent' : shortJson(value));
   const partsOf = (from: unknown, to: unknown): string => {
@@ -96,7 +97,7 @@ const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separa
 const keysIn = (files: readonly ComparedFile[], isWanted: (edit: SettingEdit) => boolean): readonly string[] =>
   files.flatMap(({ file, edits }) => edits.filter(isWanted).map(({ key }) => `${file.namespace}/${key}`));
 
-const warningLines = ({ rejecting, hiddenEdits, mixed, notOverwritten }: FolderPlan): readonly string[] =>
+const warningLines = ({ files, rejecting, hiddenEdits, mixed, notOverwritten }: FolderPlan): readonly string[] =>
   [
     ...reasonLines(rejecting).map((line) => `the stored settings are ${line}`),
     ...hiddenEdits
@@ -104,6 +105,12 @@ const warningLines = ({ rejecting, hiddenEdits, mixed, notOverwritten }: FolderP
       .map(
         ({ namespace, edit, services }) =>
           `${listed(services)} does not see the hand edit of ${namespace}/${edit.key}, because a later layer overrides it`,
+      ),
+    ...files
+      .flatMap(({ vanished }) => vanished.filter(({ hasSettings }) => hasSettings))
+      .map(
+        ({ fileName }) =>
+          `synced before, but not in this folder: ${fileName}. Its settings stay in effect; to delete them, sync an empty file of that name with --allow-empty`,
       ),
     ...notOverwritten.map((key) => `--overwrite ${key} changes nothing: no hand edit has that key`),
     ...mixed.map(
@@ -121,11 +128,6 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
   const vanished = files.flatMap((each) => each.vanished);
   return [
     ...about(ignored, (named) => `not read: ${named}; a file of settings is named as in orders.yaml`),
-    ...about(
-      vanished.flatMap(({ fileName, hasSettings }) => (hasSettings ? fileName : [])),
-      (named) =>
-        `synced before, but not in this folder: ${named}. The settings stay; to delete them, sync an empty file of that name with --allow-empty`,
-    ),
     ...vanished.flatMap(({ namespace, fileName, rolloutId }) =>
       rolloutId === null
         ? []
@@ -156,10 +158,9 @@ const overwriteFlag = (keys: readonly string[]): string =>
 
 function refusalLines(plan: FolderPlan): readonly string[] {
   const { files, instances, hiddenEdits, hiddenSecrets, misspellings, emptied } = plan;
-  const mayBeDeleted = ({ stored, isBaseKnown }: SettingEdit): boolean => stored === undefined && !isBaseKnown;
   const secrets = keysIn(files, ({ state, secret }) => state === 'conflict' && secret === true);
-  const unknown = keysIn(files, (each) => each.state === 'conflict' && !each.secret && mayBeDeleted(each));
-  const conflicts = keysIn(files, (each) => each.state === 'conflict' && !each.secret && !mayBeDeleted(each));
+  const unknown = keysIn(files, (each) => each.state === 'conflict' && !each.secret && !each.isBaseKnown);
+  const conflicts = keysIn(files, (each) => each.state === 'conflict' && !each.secret && each.isBaseKnown);
   return [
     ...(secrets.length === 0 ? [] : [`${listed(secrets)}: stored as a secret. Take it out of the file`]),
     ...(conflicts.length === 0
@@ -170,7 +171,7 @@ function refusalLines(plan: FolderPlan): readonly string[] {
     ...(unknown.length === 0
       ? []
       : [
-          `${listed(unknown)}: either new or deleted by hand, which a purge has made unknown. To write the file's value, sync with ${overwriteFlag(unknown)}`,
+          `${listed(unknown)}: differs from the file, and its history no longer tells whether that is a hand edit. Make the file agree, or sync with ${overwriteFlag(unknown)}`,
         ]),
     ...hiddenSecrets.map(
       ({ secret, by, services }) =>
@@ -180,7 +181,7 @@ function refusalLines(plan: FolderPlan): readonly string[] {
       .filter((each) => each.conflicts.length > 0)
       .map(
         ({ namespace, edit, services, conflicts: keys }) =>
-          `${listed(keys)} would hide ${namespace}/${edit.key} from ${listed(services)}; it was ${whoText(edit)}. If that is meant, sync with ${overwriteFlag(keys)}`,
+          `${listed(keys)} would ${edit.state !== 'extra' && edit.stored === undefined ? `undo the deletion of ${namespace}/${edit.key} for` : `hide ${namespace}/${edit.key} from`} ${listed(services)}; it was ${whoText(edit)}. If that is meant, sync with ${overwriteFlag(keys)}`,
       ),
     ...(instances.some(hasFailed) ? ['not every instance accepts the change'] : []),
     ...misspellings.map(

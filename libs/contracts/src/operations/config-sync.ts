@@ -28,9 +28,10 @@ export type HandEdit<Value> = {
    * - `kept`: the file has not changed this key since the last sync.
    * - `conflict`: the file has changed it too, or its base is unknown.
    * - `overwritten`: the request takes the file's value.
+   * - `dropped`: a person has deleted it, and now the file drops it too.
    * - `extra`: no file has had this key. Its values are left out.
    */
-  readonly state: 'kept' | 'conflict' | 'overwritten' | 'extra';
+  readonly state: 'kept' | 'conflict' | 'overwritten' | 'dropped' | 'extra';
   readonly file: Value | null;
   readonly stored: Value | null;
   /** What the last sync wrote or adopted. */

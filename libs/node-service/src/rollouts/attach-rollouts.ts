@@ -1,9 +1,10 @@
 import type { Clock } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
-import { leaseId, type LeaseId } from '@latchkey/state-machine';
+import { CLUSTER_IDENTITY, leaseId, type LeaseId } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import type { Proposer } from '../cluster/proposer.js';
+import { HidingRollouts } from '../config/sync/hiding-rollouts.js';
 import type { Lessor } from '../lessor/index.js';
 import { PlanWaits } from './plan-waits.js';
 import { RolloutDriver } from './rollout-driver.js';
@@ -21,9 +22,21 @@ export const healthReport = (id: number, canary: LeaseId): Uint8Array => Buffer.
 
 export function attachRollouts({ node, events, clock, proposer }: Parts, lessor: Lessor): RolloutWatches {
   const { reader } = node.state;
-  const driver = new RolloutDriver({ clock, reader, lessor, propose: (commands) => proposer.propose(commands) });
+  const hiding = new HidingRollouts(reader);
+  const driver = new RolloutDriver({
+    clock,
+    reader,
+    lessor,
+    objectionTo: (id) => hiding.reasonOf(id),
+    propose: (command) =>
+      proposer.propose(
+        [command],
+        command.type === 'rolloutEnd' ? { type: 'none', credential: CLUSTER_IDENTITY } : undefined,
+      ),
+  });
   const watches = new RolloutWatches(reader, schedulerOf(clock));
   node.state.onApply((result) => {
+    hiding.applied(result);
     driver.applied();
     watches.applied(result);
   });

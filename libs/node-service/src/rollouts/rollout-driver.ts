@@ -19,7 +19,9 @@ type DriverParts = {
   readonly clock: Clock;
   readonly reader: Pick<StateReader, 'rollouts'>;
   readonly lessor: Pick<Lessor, 'isRenewedSince'>;
-  readonly propose: (commands: readonly Command[]) => Promise<unknown>;
+  /** Why a roll-out must be aborted, if it must. */
+  readonly objectionTo: (id: number) => string | undefined;
+  readonly propose: (command: Command) => Promise<unknown>;
 };
 
 /** One phase of one roll-out, timed from when this leader first saw it. */
@@ -66,7 +68,8 @@ export class RolloutDriver {
     for (const each of running.values()) {
       const phase = this.phaseOf(each);
       const isComplete = hasAllAnswers(each.rollout) && each.rollout.vacancies.length === 0;
-      if (each.rollout.phase === 'bake' ? phase.isInherited : isComplete) this.end(each, phase, null);
+      const isOver = each.rollout.phase === 'bake' ? phase.isInherited : isComplete;
+      if (isOver || this.parts.objectionTo(each.rollout.id) !== undefined) this.end(each, phase, null);
     }
     this.timer ??= this.parts.clock.setTimer(TICK_MS, () => this.tick());
   }
@@ -142,20 +145,20 @@ export class RolloutDriver {
     const { step, isInherited: restartsBake } = phase;
     // Not from within the apply of an entry.
     this.parts.clock.defer(() => {
-      void this.propose(phase, {
-        type: 'rolloutAdvance',
-        id: rollout.id,
-        step,
-        leaderTerm,
-        silentLeaseId,
-        restartsBake,
-      });
+      const { id, prefix } = rollout;
+      const comment = this.parts.objectionTo(id);
+      void this.propose(
+        phase,
+        comment === undefined
+          ? { type: 'rolloutAdvance', id, step, leaderTerm, silentLeaseId, restartsBake }
+          : { type: 'rolloutEnd', prefix, id, promotes: false, comment },
+      );
     });
   }
 
   private async propose(phase: Phase, command: Command): Promise<void> {
     try {
-      await this.parts.propose([command]);
+      await this.parts.propose(command);
     } catch (error) {
       if (!(error instanceof ReplicaError)) throw error;
     }

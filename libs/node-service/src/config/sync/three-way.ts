@@ -93,6 +93,7 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
     // The field gets its own key back, which can have a base.
     if (own !== stored) return void comparison.changes.set(key, file);
     if (file !== null) comparison.equal.push(key);
+    else if (base !== null) comparison.edits.push({ key, state: 'dropped', file, stored, base, isBaseKnown });
     if (isPinned || !isSame(file, base)) comparison[file === null ? 'dropped' : 'adopted'].push(key);
     return;
   }
