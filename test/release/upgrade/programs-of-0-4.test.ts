@@ -10,7 +10,8 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as currentSdk from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
-import { CLI_ENTRY, runCli } from '../../support/cli.js';
+import { CLI_ENTRY, runCli, start } from '../../support/cli.js';
+import { freePorts } from '../../support/launcher/free-ports.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_4 } from './released-build.js';
 
@@ -130,5 +131,27 @@ describe.each(BUILDS)('a program of 0.4.0, on $version', ({ sdk, cli, node }) =>
       expect(await runCli(cluster.endpoints, ['member', 'add', id, url], cli)).toMatchObject({ code: 0 });
     }
     expect(await runCli(cluster.endpoints, ['wait-safe-to-stop', '--timeout', '20s'], cli)).toMatchObject({ code: 0 });
+  });
+});
+
+// A tool that enters a namespace, such as `unshare --user`, fails in a process with a second thread.
+const PLUGIN_WITH_A_TOOL = `
+  import { execFileSync } from 'node:child_process';
+  export function createTransport() {
+    console.log(execFileSync('grep', ['Threads', '/proc/self/status'], { encoding: 'utf8' }));
+    process.exit(0);
+  }`;
+
+describe.each(BUILDS)('a plug-in of 0.4.0, on $version', { tags: ['linux', 'jemalloc'] }, ({ cli }) => {
+  it('starts a tool that must have only one thread', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'latchkey-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const [port, peerPort] = await freePorts(2);
+    const nodes = [{ id: 'n1', peerUrl: `http://127.0.0.1:${peerPort}`, client: { port } }];
+    const cluster = { clusterId: 'tools', secret: randomUUID(), storage: 'memory', transport: './plugin.mjs', nodes };
+    writeFileSync(join(folder, 'plugin.mjs'), PLUGIN_WITH_A_TOOL);
+    writeFileSync(join(folder, 'cluster.json'), JSON.stringify(cluster));
+    const ended = await start(['node', '--config', join(folder, 'cluster.json'), '--id', 'n1'], {}, cli).ended;
+    expect(ended).toMatchObject({ code: 0, stdout: expect.stringContaining('Threads:\t1\n') });
   });
 });
