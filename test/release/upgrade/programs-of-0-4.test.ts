@@ -107,6 +107,13 @@ describe.each(BUILDS)('a program of 0.4.0, on $version', ({ sdk, cli, node }) =>
     expect(await valuesOf(config)).toEqual({ db: DB });
   });
 
+  it('plans a key that would be too long in another layer of its reader', async () => {
+    await using reader = await sdk.connect({ endpoints: cluster.endpoints });
+    await reader.layers(['defaults-of-all-services', 'shop']).live('');
+    const command = ['config', 'set', `shop/${'k'.repeat(490)}`, '1', '--check', '--dry-run'];
+    expect(await runCli(cluster.endpoints, command, cli)).toMatchObject({ code: 0, stderr: '' });
+  });
+
   it('logs an object that holds its client as JSON', async () => {
     await using latchkey = await sdk.connect({ endpoints: cluster.endpoints });
     expect(JSON.parse(JSON.stringify({ order: 7, latchkey }))).toMatchObject({ order: 7 });

@@ -60,7 +60,11 @@ export async function settingsOf(
   const lists = await Promise.all([
     ...topmost.map((path) => config.getAll(path)),
     ...Array.from(above, async (key) => (await config.get(key)) ?? []),
-  ]);
+  ]).catch(async (error: unknown) => {
+    // The limit on a key includes its namespace, so a key of one layer may be too long to ask another for.
+    if (error instanceof LatchkeyError && error.code === 'INVALID_ARGUMENT') return [await config.getAll()];
+    throw error;
+  });
   return [...new Map(lists.flat().map((entry) => [entry.key, { ...entry, namespace }])).values()];
 }
 
