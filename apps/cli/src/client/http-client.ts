@@ -115,7 +115,7 @@ async function requestOne(
 const unavailable = (endpoint: string, reason: unknown): ServiceError =>
   new ServiceError(errorBody('UNAVAILABLE', `request to ${endpoint} failed: ${describeFailure(endpoint, reason)}`));
 
-/** Without hints on TLS, because the endpoint has responded to its probe. */
+/** The message gets no hint about TLS: the endpoint has just responded to a probe, so its TLS settings work. */
 const outcomeUnknown = (endpoint: string, reason: unknown): ServiceError =>
   new ServiceError(
     errorBody(

@@ -103,7 +103,8 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
     onError: onOutdated,
   });
   const hasSecrets = edits.some(({ secret, input }) => secret && input !== null);
-  // A draft gets its plan in the review.
+  // Only an import with secrets is checked here, because it is saved directly. Any other goes into the draft, which the
+  // review checks.
   const verdicts = usePlan(edits, () => askAboutImport(namespace, plan), hasSecrets);
   const retypedCount = hasSecrets ? edits.filter((edit) => typeChangesOf(edit).length > 0).length : 0;
   const replacedCount = edits.filter(({ key }) => draft.edits.has(key)).length;

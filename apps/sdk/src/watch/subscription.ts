@@ -125,8 +125,8 @@ export class Subscription {
     if (delayMs !== null) return this.host.openLater(this, delayMs);
     // A node that we have just moved to may be behind what we have seen already.
     const behind = error.code === 'FUTURE_REVISION' && this.#resumed;
-    // The connection is at its watch limit. A watch that has run before is within that limit, so it retries: the node
-    // has not yet heard of another's end.
+    // The connection has reached its watch limit, so a new watch fails. One that has run before fitted within the
+    // limit, so it retries: the node is still counting a watch that the client has closed.
     if (error.code === 'TOO_MANY' && !this.#resumed) this.end(error);
     else if (behind || error.retry === 'safe' || error.retry === 'onlyIfIdempotent') this.host.openLater(this);
     else this.end(error);

@@ -33,9 +33,9 @@ type Result<Item> = IteratorResult<Item, undefined>;
 const NO_PARTS: readonly never[] = [];
 
 /**
- * A stream whose calls of `next` settle in order. Objects that wait for an event live long enough for V8 to copy them,
- * and there may be a thousand watches. So a waiting call holds little more than the promise of its pull, and parts are
- * released with the last item made from them.
+ * A stream whose calls of `next` settle in order. Whatever a pending call refers to survives garbage collections, which
+ * have to copy it, and there may be a thousand watches. So a pending call holds little more than the promise of its
+ * pull, and a batch is released once its last part has been read.
  */
 class PartStream<Part, Item> implements WatchStream<Item> {
   #parts: readonly Part[] = NO_PARTS;

@@ -49,7 +49,7 @@ export function answerBytes(result: ClientResult): number {
   return 0;
 }
 
-/** True of the results of most writes, which would otherwise fail every test for a field. */
+/** A fast path: the results of most writes hold no text or object, so their fields need not be checked one by one. */
 function hasOnlyNumbers(result: Readonly<Record<string, unknown>>): boolean {
   for (const name in result) if (typeof result[name] === 'object' || typeof result[name] === 'string') return false;
   return true;

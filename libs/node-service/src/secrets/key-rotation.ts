@@ -47,7 +47,10 @@ function* countUses({ reader, sealer }: ConfigParts): Steps<ResultOf<'secretKeys
   return { nodeId: sealer.nodeId, activeKeyId: sealer.keyIds[0] ?? null, encryptionKeys: [...uses.values()] };
 }
 
-/** Writes one batch of secrets again under the active key. A repeat finds other secrets or none, so it needs no origin. @throws WireError */
+/**
+ * Encrypts one batch of secrets with the active key. A repeated call is safe: it takes the next batch, if there is one.
+ * @throws WireError
+ */
 export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<ResultOf<'secretReencrypt'>> {
   const keyId = parts.sealer.activeKeyId();
   const note = { author: '', comment: REENCRYPTION_COMMENT + keyId };

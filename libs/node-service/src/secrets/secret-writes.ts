@@ -46,7 +46,8 @@ export class SecretWrites {
     origin: CommandOrigin,
   ): readonly (Command | WireError)[] | Promise<readonly (Command | WireError)[]> {
     const prepareAll = () => this.scheduler.share(this.prepareAll(commands, origin));
-    // This node may not have applied the deletion of the secret yet.
+    // A refusal may rest on stale state, such as a secret whose deletion this node has not applied. So catch up and try
+    // again.
     return andThen(prepareAll(), (prepared) =>
       prepared.some((each) => each instanceof WireError) ? this.readBarrier().then(prepareAll) : prepared,
     );
@@ -74,8 +75,8 @@ export class SecretWrites {
   }
 
   /**
-   * Rewrites a command that gives a secret's value in plain text, under a key above or below it. Returns any other
-   * command unchanged.
+   * Rewrites a command that would store a secret in plain text, as a field of an object or as a key below a secret
+   * object. Returns any other command unchanged.
    */
   private *withSecretsKept(command: Command, origin: CommandOrigin): Steps<Command> {
     const parts = { reader: this.reader, sealer: this.sealer };

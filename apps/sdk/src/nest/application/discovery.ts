@@ -49,7 +49,8 @@ export function declarationsOf(instances: ReadonlyMap<object, Wrapper>, scanner:
       if (isCalledByModule(trigger) && (wrapper.isTransient || !wrapper.isDependencyTreeStatic())) {
         const message = `${describeMethod(method)} needs a singleton, not a request-scoped or transient provider`;
         if (wrapper.instance) throw new Error(message);
-        // An application with such a factory has always been able to start.
+        // The provider comes from a factory that has not run yet. Earlier releases let such an application start, so
+        // this logs an error instead of throwing.
         reportUnused(trigger, message);
         continue;
       }

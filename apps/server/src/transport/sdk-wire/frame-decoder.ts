@@ -33,9 +33,9 @@ const MAX_RESERVED_ITEMS = 16;
 /** The longest text that is cached. No field of the wire has a longer name. */
 const MAX_REPEATED_LENGTH = 16;
 /**
- * Caches the last short text for each length, first character and last character (`lease` and `locks` alternate). Most
- * are names of fields and operations, which every request has, and comparing one takes a tenth of the time of making a
- * string.
+ * A cache of short texts, with one slot for each length, first character and last character. The last character keeps
+ * `lease` and `locks`, which arrive in turn, from evicting each other. Most texts are names of fields and operations,
+ * and comparing one takes a tenth of the time of making a string.
  */
 const repeatedTexts: (string | undefined)[] = Array.from({ length: (MAX_REPEATED_LENGTH + 1) << 8 });
 

@@ -25,8 +25,8 @@ const NODE_TAG = tagOf(NODE_EVENT);
 const RESPONSES_TAG = tagOf(RESPONSES_EVENT);
 const WATCH_TAG = tagOf(WATCH_EVENT);
 
-// Both are copied into the message, although msgpackr could leave room before them: its buffers are large, and a client that reads slowly
-// would keep them.
+// The packed bytes are copied into the message. msgpackr could avoid that by reserving room for the header, but a
+// message that waits for a slow client would then keep msgpackr's large buffer in memory.
 export const encodeAnnouncement = (announcement: NodeAnnouncement): SocketMessage =>
   SocketMessage.of([NODE_TAG, packr.pack(announcement)]);
 
@@ -72,8 +72,8 @@ export const encodeLargeWatchFrame = (watchId: number, message: SharedMessage): 
 /**
  * Builds a `WatchFrame` from messages that are already packed, because many watchers get the same one. A frame with a
  * single message is shared by all connections on which the watch has this id, as is usual when many clients run the
- * same program. Large buffers make V8 collect the whole heap, and with one for each connection that cost more than
- * sending them.
+ * same program. A large buffer for each connection would trigger full garbage collections, which cost more than sending
+ * the data.
  */
 export function encodeWatchFrame(
   entries: readonly (readonly [watchId: number, message: SharedMessage])[],
