@@ -45,7 +45,7 @@ import { attachPlans, attachRollouts } from './rollouts/attach-rollouts.js';
 import { excuseNewcomers } from './rollouts/departed-newcomers.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
-const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
+export const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
 
 export type NodeServiceParts = {
   readonly options: NodeOptions;

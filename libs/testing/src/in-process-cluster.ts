@@ -10,7 +10,7 @@ import type { TestCluster, TestClusterOptions, TestTokenOptions } from './test-c
 import { endpointOf, TestNode } from './test-node.js';
 
 /** Every heartbeat of the skipped time is executed. */
-const MAX_ADVANCE_MS = 86_400_000;
+export const MAX_ADVANCE_MS = 86_400_000;
 const SKIP_STEP_MS = 10;
 const MAX_SKIP_MS = 60_000;
 

@@ -9,7 +9,7 @@ import { MissedRuns, timeOf } from './missed-runs.js';
 import { latestOrNext, wasDue } from './schedule.js';
 
 /** How long a fire time waits for the cluster or for the previous run. With `catchUp`, it waits until the next one. */
-const MAX_DELAY_MS = 60_000;
+export const MAX_DELAY_MS = 60_000;
 /** The longest single sleep. Timers do not follow a step of the wall clock, so long sleeps are split. */
 const MAX_SLEEP_MS = 10_000;
 const SKEW_WARNING_MS = 60_000;

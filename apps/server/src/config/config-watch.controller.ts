@@ -22,7 +22,7 @@ import { currentRecords, revealStored, storedEntries, type RevealedRecords } fro
 import { RevealingSink } from './secrets/revealing-sink.js';
 
 /** The size limit of the keys and values in a reset, which is sent as one event. */
-const MAX_RESET_BYTES = 64 * 1024 * 1024;
+export const MAX_RESET_BYTES = 64 * 1024 * 1024;
 
 type Watched = {
   readonly prefix: string;

@@ -4,12 +4,12 @@ import type { PartLogger } from '@latchkey/node-service';
 import { ForkedProcess, processFailure, WORKER_FILE, type JobProcess, type ProcessReply } from './job-process.js';
 
 const MIB = 1024 * 1024;
-const LIMITS = {
+export const LIMITS = {
   quick: { limitMs: 300, heapMib: 64, idleMs: 60_000 },
   slow: { limitMs: 30_000, heapMib: 128, idleMs: 10_000 },
 } as const;
 /** The slow process gets more than its own heap while the node leaves room, up to this. */
-const MAX_HEAP_MIB = 512;
+export const MAX_HEAP_MIB = 512;
 /** A process is replaced, and loses its compiled schemas, only if the room has changed by more than this. */
 const HEAP_TOLERANCE_MIB = 32;
 /** The memory that a process needs besides its heap. */

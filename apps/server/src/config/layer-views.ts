@@ -9,11 +9,11 @@ import { configEntry, configPrefix } from './config-key.js';
 import { revealIfAsked, type Executor } from './secrets/reveal.js';
 import type { LayersQuery } from './config.dto.js';
 
-const MAX_VIEW_RECORDS = 10_000;
-const MAX_VIEW_BYTES = 3 * 1024 * 1024;
+export const MAX_VIEW_RECORDS = 10_000;
+export const MAX_VIEW_BYTES = 3 * 1024 * 1024;
 /** A setting is repeated in each one above it, so a merged view can be a hundred times the size of its layers. */
-const MAX_MERGED_FIELDS = 2_000_000;
-const MAX_MERGED_CHARACTERS = 64 * 1024 * 1024;
+export const MAX_MERGED_FIELDS = 2_000_000;
+export const MAX_MERGED_CHARACTERS = 64 * 1024 * 1024;
 /** Views above this size are merged one at a time, because each merge may take 200 MiB. */
 const MAX_SMALL_BYTES = 32 * 1024;
 

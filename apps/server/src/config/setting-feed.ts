@@ -16,7 +16,7 @@ import type { WatchSettingsMessage } from './config.dto.js';
 import { currentRecords, revealStored, storedEntries, type CurrentRecords } from './current-records.js';
 import { RevealingSink } from './secrets/revealing-sink.js';
 
-const MAX_RESET_BYTES = 16 * 1024 * 1024;
+export const MAX_RESET_BYTES = 16 * 1024 * 1024;
 /** The JSON of an entry's revisions, version, lease and time. */
 const ENTRY_OVERHEAD_BYTES = 160;
 const CHANGES = Symbol('changes of settings');

@@ -20,7 +20,7 @@ import type { MemberOptions } from './member-options.js';
 import { settingsOfOptions } from './settings-of-options.js';
 
 /** Well below the largest message of the built-in transport. */
-const MAX_COMMAND_BYTES = 1024 * 1024;
+export const MAX_COMMAND_BYTES = 1024 * 1024;
 
 export type ReplicaOptions<Outcome> = MemberOptions & {
   readonly stateMachine: CheckpointedStateMachine<Outcome>;

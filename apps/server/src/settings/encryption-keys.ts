@@ -2,7 +2,7 @@ import { createSecretKey, type KeyObject } from 'node:crypto';
 import { SettingsError } from './settings-error.js';
 import type { NodeSettings } from './settings.js';
 
-const MAX_KEYS = 32;
+export const MAX_KEYS = 32;
 const ENTRY = /^([\w.-]{1,32})\s*:\s*(\S+)$/;
 /** 32 bytes, in either base64 alphabet. */
 const KEY = /^[\w+/-]{43}=?$/;

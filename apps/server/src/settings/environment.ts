@@ -3,8 +3,12 @@ import { MAX_VALUE_BYTES } from '@latchkey/contracts';
 import { DEFAULT_IDENTITY_LIMITS, DEFAULT_QUOTA_BYTES } from '@latchkey/node-service';
 import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 
-const TOKEN = /^$|^[\x21-\x7e]{32,256}$/;
-const TOKEN_RULE = 'must be 32 to 256 random visible ASCII characters, such as the output of `openssl rand -hex 32`';
+export const MIN_TOKEN_CHARACTERS = 32;
+export const MAX_TOKEN_CHARACTERS = 256;
+const TOKEN = new RegExp(`^$|^[\\x21-\\x7e]{${MIN_TOKEN_CHARACTERS},${MAX_TOKEN_CHARACTERS}}$`);
+const TOKEN_RULE =
+  `must be ${MIN_TOKEN_CHARACTERS} to ${MAX_TOKEN_CHARACTERS} random visible ASCII characters, ` +
+  'such as the output of `openssl rand -hex 32`';
 
 const MAX_PORT = 65_535;
 /** The lowest value of `LATCHKEY_HISTORY_REVISIONS`, which keeps all history. */

@@ -7,7 +7,7 @@ import type { Environment } from './environment.js';
 import { SettingsError } from './settings-error.js';
 import { STORAGE_KINDS, type NodeSettings } from './settings.js';
 
-const MAX_OPTIONS_BYTES = 65_536;
+export const MAX_OPTIONS_BYTES = 65_536;
 
 /** Which store and transport the node uses. Modules are located, but not loaded. @throws SettingsError */
 export function readAdapters(

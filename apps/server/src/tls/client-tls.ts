@@ -5,7 +5,7 @@ import { eventLoopScheduler } from '@latchkey/scheduler';
 import { acceptTls } from '@latchkey/tls';
 import type { ListenerTls } from '../settings/tls-settings.js';
 
-const HANDSHAKE_TIMEOUT_MS = 5_000;
+export const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** The estimated cost of a handshake. It is too low, but a higher estimate would queue handshakes behind long jobs. */
 const HANDSHAKE_COST_MS = 0.9;
 

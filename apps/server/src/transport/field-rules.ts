@@ -18,7 +18,7 @@ import { MAX_IDEMPOTENCY_KEY_CHARACTERS, MAX_KEY_BYTES } from '@latchkey/contrac
 import type { SchemaName } from '../docs/api-schemas.js';
 import { BASE64 } from './http/base64-text.js';
 
-const MAX_WATCH_ID_CHARACTERS = 1_024;
+export const MAX_WATCH_ID_CHARACTERS = 1_024;
 const TEXT = { message: 'must be text' };
 const INTEGER = { message: 'must be an integer' };
 /** The schema of an integer. Without a format, generators for typed languages choose 32 bits. */

@@ -20,7 +20,7 @@ import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
 import { ValidatorCache } from './validator-cache.js';
 
-const MAX_EXPORT_BYTES = 32 * 1024 * 1024;
+export const MAX_EXPORT_BYTES = 32 * 1024 * 1024;
 /** Below this the node applies the exact limit, and can name a value that is too large. */
 const MAX_DIFFERING_BYTES = 2 * MAX_CHANGE_BYTES;
 const MAX_NAMED_PLACEHOLDERS = 20;

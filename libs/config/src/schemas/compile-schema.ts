@@ -12,8 +12,8 @@ export type SchemaValidator = (value: unknown, budget: WorkBudget) => SchemaProb
 
 type RegExpEngine = NonNullable<NonNullable<Options['code']>['regExp']>;
 
-const MAX_PATTERN_CHARACTERS = 512;
-const MAX_PATTERN_INSTRUCTIONS = 20_000;
+export const MAX_PATTERN_CHARACTERS = 512;
+export const MAX_PATTERN_INSTRUCTIONS = 20_000;
 const MAX_DETAIL_CHARACTERS = 200;
 const MAX_MESSAGE_CHARACTERS = 1_000;
 const STEPS_PER_MATCH = 10;

@@ -14,8 +14,8 @@ export const DEPENDENT_NAMES_KEYWORD = 'latchkeyDependentNames';
 
 type Schema = Record<string, unknown>;
 
-const MAX_SUBSCHEMAS = 500;
-const MAX_DEPTH = 32;
+export const MAX_SUBSCHEMAS = 500;
+export const MAX_DEPTH = 32;
 const STEPS_PER_SUBSCHEMA = 5;
 /** Ajv collects the errors of every alternative that fails. */
 const STEPS_PER_CHOICE = 100;

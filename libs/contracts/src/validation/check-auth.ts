@@ -10,12 +10,13 @@ import { MAX_GRANTS_PER_ROLE, MAX_QUEUE_NAME_BYTES, MAX_TOKEN_TTL_MS } from '../
 import { checkInteger, checkNoOthers, checkObject, checkOneOf, checkPositive, checkText } from './field-checks.js';
 import { refuse } from './invalid-request.js';
 
-const MAX_IDENTITY_BYTES = 128;
-const MAX_SUBJECT_BYTES = 256;
-const MAX_ROLES_PER_CREDENTIAL = 16;
-const TOKEN_TTLS_MS = { min: 100, max: MAX_TOKEN_TTL_MS };
-const AUDIT_PAGE_SIZES = { min: 1, max: 1_000 };
-const ROLE_NAME = /^\w[\w.:@-]{0,63}$/;
+export const MAX_IDENTITY_BYTES = 128;
+export const MAX_SUBJECT_BYTES = 256;
+export const MAX_ROLES_PER_CREDENTIAL = 16;
+export const TOKEN_TTLS_MS = { min: 100, max: MAX_TOKEN_TTL_MS };
+export const AUDIT_PAGE_SIZES = { min: 1, max: 1_000 };
+export const MAX_ROLE_NAME_CHARACTERS = 64;
+const ROLE_NAME = new RegExp(`^\\w[\\w.:@-]{0,${MAX_ROLE_NAME_CHARACTERS - 1}}$`);
 const GRANT_FIELDS = new Set(['permission', 'resource', 'name']);
 const PERMISSIONS_BY_RESOURCE: Readonly<Record<string, readonly string[]>> = {
   key: ['read', 'write'],
@@ -65,7 +66,10 @@ function checkLabel(value: unknown, field: string, maxBytes: number): void {
 
 function checkRoleName(value: unknown, field: string): void {
   if (typeof value !== 'string' || !ROLE_NAME.test(value))
-    refuse(field, 'must be 1 to 64 letters, digits or _ . : @ -, starting with a letter, digit or _');
+    refuse(
+      field,
+      `must be 1 to ${MAX_ROLE_NAME_CHARACTERS} letters, digits or _ . : @ -, starting with a letter, digit or _`,
+    );
 }
 
 function checkGrant(value: unknown, field: string): void {

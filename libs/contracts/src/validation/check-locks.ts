@@ -42,10 +42,11 @@ const ACQUIRE_FIELDS = new Set([
   ...LOCK_KIND_FIELDS,
 ]);
 const RELEASE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'caller']);
-const CALLER = /^[\w-]{1,64}$/;
+export const MAX_CALLER_CHARACTERS = 64;
+const CALLER = new RegExp(`^[\\w-]{1,${MAX_CALLER_CHARACTERS}}$`);
 const TRACEPARENT = /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
 /** What a queue key has room for. */
-const MAX_NAME_AND_CALLER_BYTES = MAX_QUEUE_NAME_BYTES + 8;
+export const MAX_NAME_AND_CALLER_BYTES = MAX_QUEUE_NAME_BYTES + 8;
 
 export const checkSpace = (value: unknown, field: string): void => checkOneOf(value, field, SPACES);
 
@@ -116,7 +117,7 @@ function checkCaller({ caller, space }: Fields, name: unknown): void {
   if (caller === undefined) return;
   if (space !== 'locks') refuse('caller', 'is for locks only');
   if (typeof caller !== 'string' || !CALLER.test(caller))
-    refuse('caller', 'must be 1 to 64 letters, digits, "_" or "-"');
+    refuse('caller', `must be 1 to ${MAX_CALLER_CHARACTERS} letters, digits, "_" or "-"`);
   const maxBytes = MAX_NAME_AND_CALLER_BYTES - caller.length;
   if (Buffer.byteLength(String(name)) > maxBytes)
     refuse('name', `must not be longer than ${maxBytes} bytes in UTF-8 (${MAX_NAME_AND_CALLER_BYTES} with the caller)`);

@@ -31,7 +31,7 @@ import { rolloutAuthors } from './rollout-authors.js';
 import { storedGrant, wireGrant, wireMapping, wireToken } from './wire-shapes.js';
 
 const TOKEN_BYTES = 32;
-const DEFAULT_AUDIT_LIMIT = 100;
+export const DEFAULT_AUDIT_LIMIT = 100;
 
 /** `force` allows a change that removes the last administrator. */
 type ChangeOptions = { readonly force?: boolean | undefined };

@@ -12,7 +12,7 @@ const FAST_ELECTION_RETRY_MS = 30;
 const MAX_IN_FLIGHT_APPENDS = 256;
 const MAX_IN_FLIGHT_BYTES = 8 * 1024 * 1024;
 const MAX_APPEND_BYTES = 512 * 1024;
-const MAX_UNCOMMITTED_BYTES = 64 * 1024 * 1024;
+export const MAX_UNCOMMITTED_BYTES = 64 * 1024 * 1024;
 /**
  * How many entries are kept for a peer that was away briefly, such as for a restart. One that has missed more gets a
  * snapshot.

@@ -31,7 +31,7 @@ import { undoChange } from './undo-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
 
 /** How many large requests may run at once. Each may hold a whole namespace in memory. */
-const MAX_RUNNING_REQUESTS = 16;
+export const MAX_RUNNING_REQUESTS = 16;
 
 type Work<Name extends OperationName> = (
   parts: ConfigParts,

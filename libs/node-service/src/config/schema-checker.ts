@@ -17,12 +17,12 @@ const MAX_LIGHT_STEPS = 50_000;
 const EXPANDING_SYNTAX = /\(\?[^:]|\\[pP]|\{\d/;
 
 const MAX_JOB_VALUES = 1_000;
-const MAX_JOB_BYTES = 128 * 1024;
+export const MAX_JOB_BYTES = 128 * 1024;
 /**
  * The size limit of the values that wait for a job. Large writes get only half, so that they cannot crowd out small
  * ones.
  */
-const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+export const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 const BYTES_PER_WAITING_CHECK = 2_048;
 const BYTES_PER_WAITING_SETTING = 128;
 const BYTES_PER_WAITING_PAIR = 8;

@@ -17,8 +17,8 @@ import type { ConfigParts } from './config-parts.js';
 import { withinNamespace } from './schema-checker.js';
 
 /** The limits on the settings that one diff, rollback, import or export reads. */
-const MAX_SNAPSHOT_KEYS = 50_000;
-const MAX_SNAPSHOT_BYTES = 8 * 1024 * 1024;
+export const MAX_SNAPSHOT_KEYS = 50_000;
+export const MAX_SNAPSHOT_BYTES = 8 * 1024 * 1024;
 
 /** The listed keys, those under a prefix, or the whole namespace. */
 export type Scope = { readonly namespace: string; readonly prefix?: string; readonly keys?: readonly string[] };

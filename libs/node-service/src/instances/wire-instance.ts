@@ -3,7 +3,7 @@ import { compareText } from '@latchkey/scheduler';
 import type { LeaseId, StateReader, StoredInstance } from '@latchkey/state-machine';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 
-const MAX_LISTED_INSTANCE_BYTES = 4 * 1024 * 1024;
+export const MAX_LISTED_INSTANCE_BYTES = 4 * 1024 * 1024;
 const INSTANCE_OVERHEAD_BYTES = 64;
 
 /** Caches conversions, because a listing may name one instance in thousands of entries. */

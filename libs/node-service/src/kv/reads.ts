@@ -11,8 +11,8 @@ import { wireRecord } from '../wire/wire-record.js';
  * The limits of a range or history response, which has to fit in a frame. It stops here with `more`, whatever limit was
  * requested.
  */
-const MAX_RANGE_RECORDS = 10_000;
-const MAX_RANGE_BYTES = 3 * 1024 * 1024;
+export const MAX_RANGE_RECORDS = 10_000;
+export const MAX_RANGE_BYTES = 3 * 1024 * 1024;
 const RECORD_OVERHEAD_BYTES = 128;
 
 /** Reads a key. Returns a promise if an old value has to be read from the store first. */

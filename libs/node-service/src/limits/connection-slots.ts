@@ -5,7 +5,7 @@ import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import { limitReached, type IdentityLimitOptions } from './limit-options.js';
 import { RequestRates } from './request-rates.js';
 
-const UNAUTHENTICATED_TIMEOUT_MS = 10_000;
+export const UNAUTHENTICATED_TIMEOUT_MS = 10_000;
 const MIN_RESERVE = 16;
 const MAX_RESERVE = 1_000;
 

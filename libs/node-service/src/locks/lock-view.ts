@@ -26,9 +26,9 @@ import type { QueueTimes } from './queue-times.js';
 import { blockersBehind } from './trace-context.js';
 
 /** The most locks in one listing. */
-const MAX_LISTED_LOCKS = 10_000;
+export const MAX_LISTED_LOCKS = 10_000;
 /** The size limit of the holders' and waiters' owners in one response. Further waiters and locks are left out. */
-const MAX_LISTED_BYTES = 3 * 1024 * 1024;
+export const MAX_LISTED_BYTES = 3 * 1024 * 1024;
 const ENTRY_OVERHEAD_BYTES = 128;
 /** One more entry than can fit in a response. */
 const MAX_LISTED_ENTRIES = MAX_LISTED_BYTES / ENTRY_OVERHEAD_BYTES + 1;

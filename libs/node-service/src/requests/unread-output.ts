@@ -3,7 +3,7 @@ import { wireError, type WireError } from '../wire/wire-error.js';
 
 /** As the unread output of a socket grows, first its watches wait, then its reads are refused, and then it is closed. */
 export const PAUSE_WATCHES_BYTES = 1024 * 1024;
-const REFUSE_READS_BYTES = 16 * 1024 * 1024;
+export const REFUSE_READS_BYTES = 16 * 1024 * 1024;
 export const DISCONNECT_BYTES = 32 * 1024 * 1024;
 
 /** Counts the responses that take memory until a client reads them (FAILURE-MODES 48). Every front uses it. */

@@ -7,7 +7,7 @@ import { textOfBytes } from '../wire/key-text.js';
  * The size limit of the values in a diff. A candidate fits in one log entry, but the values that it replaces can be far
  * larger.
  */
-const MAX_DIFF_VALUE_BYTES = 2 * 1024 * 1024;
+export const MAX_DIFF_VALUE_BYTES = 2 * 1024 * 1024;
 
 /** The diff of a running roll-out. Secrets stay encrypted, as in any other read. */
 export function* candidateDiff(reader: StateReader, { rollout, candidate }: RunningRollout): Steps<CandidateDiff> {

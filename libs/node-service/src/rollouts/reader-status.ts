@@ -19,7 +19,7 @@ import { wireError } from '../wire/wire-error.js';
 import { shownReason } from './shown-reason.js';
 import { describedSession, namespaceOfPrefix } from './wire-rollout.js';
 
-const MAX_LISTED_READERS = 10_000;
+export const MAX_LISTED_READERS = 10_000;
 
 /** Compares each reader's report with the last write to its settings. Nothing is kept for this, so that writes pay nothing. @throws WireError */
 export function* configStatus(

@@ -13,7 +13,7 @@ import { instanceOf } from '../instances/wire-instance.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { shownReason } from './shown-reason.js';
 
-const MAX_LISTED_PARTICIPANTS = 200;
+export const MAX_LISTED_PARTICIPANTS = 200;
 /** The order in which participants are listed: those that the roll-out waits for come first. */
 const LISTED_STATES: readonly Participant['state'][] = ['asked', 'applying', 'canary', 'accepted'];
 /** Stands in for the instance of a client that reports without having registered. */

@@ -4,7 +4,7 @@ import type { WatchSink } from './watch.js';
 
 export const MAX_LARGE_SEND_BYTES = 64 * 1024 * 1024;
 /** An unread message stops counting against the limit after this long, so that a slow client cannot block others. */
-const MAX_HOLD_MS = 5_000;
+export const MAX_HOLD_MS = 5_000;
 
 type Hold = { readonly sink: WatchSink; readonly message: SharedMessage; readonly untilMs: number };
 

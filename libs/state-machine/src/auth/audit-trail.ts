@@ -8,9 +8,9 @@ import type { Outcome } from '../outcomes.js';
 import type { AuditKind } from './audit-log.js';
 import { CLUSTER_IDENTITY, tokenIdOf, type AuditNote } from './command-types.js';
 
-const MAX_DETAIL_BYTES = 900;
+export const MAX_DETAIL_BYTES = 900;
 /** One range deletion must not flush the audit log. */
-const MAX_ENTRIES_PER_COMMAND = 32;
+export const MAX_ENTRIES_PER_COMMAND = 32;
 /** Keys whose puts are audited. A put of any other key changes no audited key either, so it is skipped. */
 const AUDITED_KEY = /^(?:config|locks|elections)\//;
 /** Captures the namespace and the name. */

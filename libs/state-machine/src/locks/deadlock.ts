@@ -4,8 +4,8 @@ import { termsOf, type QueueEntry, type LockRequest } from './queue.js';
 import type { Queues } from './queues.js';
 
 /** Bounds the time of one command. A search that needs more reports nothing. */
-const MAX_SEARCH_STEPS = 50_000;
-const MAX_REPORTED_NAMES = 16;
+export const MAX_SEARCH_STEPS = 50_000;
+export const MAX_REPORTED_NAMES = 16;
 
 type Waiter = { readonly terms: LockTerms; readonly names: readonly string[]; isServed: boolean };
 /** A holder that does not release before these requests of its call chain are served. */

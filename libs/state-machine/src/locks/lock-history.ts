@@ -6,7 +6,7 @@ import { decodeHold, encodeHold, type Hold } from './hold.js';
 /** So that one busy lock does not displace the history of the others. */
 export const MAX_HOLDS_PER_LOCK = 100;
 export const MAX_HOLDS = 10_000;
-const MAX_OWNER_BYTES = 8 * 1024 * 1024;
+export const MAX_OWNER_BYTES = 8 * 1024 * 1024;
 
 type Link = { readonly number: number; readonly hold: Hold; older: Link | null; newer: Link | null };
 

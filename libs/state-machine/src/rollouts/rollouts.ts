@@ -18,8 +18,8 @@ export const MAX_ROLLOUT_PARTS = 20_000;
  */
 export const MAX_RUNNING_PLANS = 64;
 export const MAX_PLANS_PER_NAMESPACE = 8;
-const KEPT_ROLLOUTS = 1_000;
-const KEPT_ROLLOUTS_PER_NAMESPACE = 20;
+export const KEPT_ROLLOUTS = 1_000;
+export const KEPT_ROLLOUTS_PER_NAMESPACE = 20;
 
 /** The proposed values, by key relative to the roll-out's prefix, in the order of the change. Null deletes the key. */
 export type Candidate = ReadonlyMap<string, Uint8Array | null>;

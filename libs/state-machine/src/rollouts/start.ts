@@ -22,7 +22,7 @@ import {
 import { abort, asCluster, auditRollout, inBatches, formatWrites, promote } from './transitions.js';
 import { takesPart } from './trust.js';
 
-const KEPT_KEYS = 20;
+export const KEPT_KEYS = 20;
 const KEPT_VALUE_BYTES = 8_192;
 const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
 const NO_OPTIONS = { isPlan: false, isStrict: false, ifRunning: false };

@@ -16,7 +16,7 @@ import { revealOption } from './secret-flags.js';
 const LOADER_VARIABLE =
   /^(PATH|NODE_OPTIONS|NODE_PATH|BASH_ENV|PYTHONPATH|JAVA_TOOL_OPTIONS|LD_(PRELOAD|LIBRARY_PATH|AUDIT)|DYLD_\w+)$/;
 /** Linux takes no longer `NAME=value`. */
-const MAX_VARIABLE_BYTES = 128 * 1024 - 1;
+export const MAX_VARIABLE_BYTES = 128 * 1024 - 1;
 const KILL_AFTER_MS = 10_000;
 
 type ExecFlags = LayersFlag & RevealOptions & { readonly envPrefix?: string; readonly keepCase?: true };

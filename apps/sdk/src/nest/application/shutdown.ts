@@ -4,7 +4,7 @@ import { TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
 
-const DEFAULT_SHUTDOWN_TIMEOUT_MS = 20_000;
+export const DEFAULT_SHUTDOWN_TIMEOUT_MS = 20_000;
 
 /** Ends the decorated methods and then the client, in four steps around the shutdown hooks of the application's providers. */
 @Injectable()

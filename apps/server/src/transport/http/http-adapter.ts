@@ -11,7 +11,7 @@ import { decodeEscapes } from './name-routing.js';
 import { readBody } from './request-body.js';
 
 /** Longer than the 60 s after which common proxies drop an idle connection, so that the proxy closes it first. */
-const KEEP_ALIVE_TIMEOUT_MS = 65_000;
+export const KEEP_ALIVE_TIMEOUT_MS = 65_000;
 /**
  * The delay before TCP probes. A wait for a lock sends nothing, so probes keep it in the tables of load balancers and
  * NAT, and find a client that is gone.

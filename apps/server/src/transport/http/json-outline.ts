@@ -2,12 +2,12 @@
 export const MAX_REQUEST_FIELDS = 64;
 const MAX_PART_FIELDS = 8;
 /** The most fields in one object: more than fit in the largest value, 512 KiB. */
-const MAX_OBJECT_FIELDS = 100_000;
+export const MAX_OBJECT_FIELDS = 100_000;
 /**
  * The most JSON values in a request: more than fit in the largest change of settings, 1.25 MiB, with the fields around
  * its 10,000 values.
  */
-const MAX_PARTS = 750_000;
+export const MAX_PARTS = 750_000;
 /** A shorter text parses quickly whatever it holds. */
 export const MIN_SCANNED_CHARACTERS = 64 * 1024;
 

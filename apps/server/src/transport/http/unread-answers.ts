@@ -3,9 +3,9 @@ import { UnreadOutput } from '@latchkey/node-service';
 import { destroyWhenStalled } from './limits/stalled-response.js';
 
 /** No HTTP read begins while clients have this many bytes left to read. */
-const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
+export const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
 /** A client that reads nothing of a response for this long is disconnected. */
-const MAX_SILENCE_MS = 30_000;
+export const MAX_SILENCE_MS = 30_000;
 
 export type UnreadAnswersOptions = {
   readonly maxUnreadBytes?: number;

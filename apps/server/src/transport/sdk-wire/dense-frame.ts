@@ -12,7 +12,7 @@ import { FrameReader, MalformedFrame, MAX_DEPTH } from './frame-decoder.js';
 /** A frame with more elements and fields than this is read request by request. A full frame of puts has a third as many. */
 export const MAX_PARTS_AT_ONCE = 20_000;
 /** More than any valid request has: a change of 10,000 settings has 50,000. */
-const MAX_REQUEST_PARTS = 60_000;
+export const MAX_REQUEST_PARTS = 60_000;
 /**
  * How many top-level fields of a request with too many parts are still read, so that its refusal can name the cause.
  */

@@ -17,7 +17,7 @@ const CHARACTERS_PER_MS = 16 * 1024;
  * The most packets in one polling request, whose body Engine.IO splits in one go. It is twice what a connection may
  * have pending.
  */
-const MAX_POLLED_PACKETS = 32_768;
+export const MAX_POLLED_PACKETS = 32_768;
 const PACKET_SEPARATOR = '\x1e';
 
 /** Puts an `Inbox` between Engine.IO and Socket.IO, whose decoder has to finish each packet in the turn in which it arrives. */

@@ -6,6 +6,8 @@ import { UploadPool } from './upload-pool.js';
 
 /** A body or message of up to this size needs no reservation, so large ones cannot delay it. */
 export const SMALL_UPLOAD_BYTES = 32 * 1024;
+/** All large uploads that are in flight on one node. */
+export const MAX_UPLOADING_BYTES = 32 * 1024 * 1024;
 /**
  * No upload starts while the log's backlog is this large. Large writes are parsed faster than they are written and
  * applied, and the log keeps the difference in memory.
@@ -16,7 +18,7 @@ const MAX_BACKLOG_BYTES = 16 * 1024 * 1024;
 @Injectable()
 export class UploadLimit {
   private readonly authenticated: UploadPool = new UploadPool(
-    { maxBytes: 32 * 1024 * 1024, maxWaiting: 1_024, bytesPerTurn: SOCKET_BYTES_PER_TURN },
+    { maxBytes: MAX_UPLOADING_BYTES, maxWaiting: 1_024, bytesPerTurn: SOCKET_BYTES_PER_TURN },
     () => this.node.replica.backlogBytes() >= MAX_BACKLOG_BYTES,
   );
   /**

@@ -9,8 +9,8 @@ import {
 import type { Duplex } from 'node:stream';
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
 
-const MAX_STALL_MS = 10_000;
-const MAX_REQUEST_MS = 30_000;
+export const MAX_STALL_MS = 10_000;
+export const MAX_REQUEST_MS = 30_000;
 const CHECKS_PER_STALL = 20;
 /** Time for a refused client to finish sending, and to read why. */
 const LINGER_MS = 5_000;

@@ -3,7 +3,7 @@ import type { Precondition } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import { ABSENT, allows } from '../../write-options.js';
 
-const MAX_TAGS = 32;
+export const MAX_TAGS = 32;
 /** One list member: an entity tag, or a bare revision. */
 const TAG = /[ \t,]*(?:(W\/)?"([^"]*)"|(\d{1,15}))[ \t]*(?:,[ \t,]*|$)/gy;
 const REVISION = /^\d{1,15}$/;
