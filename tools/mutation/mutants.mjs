@@ -1224,7 +1224,7 @@ export const MUTANTS = [
     id: 'limit-differs-from-the-manual',
     breaks: 'the history is half as large as documented',
     file: 'libs/node-service/src/create-node-service.ts',
-    tests: ['test/contracts/limits/coverage.test.ts'],
+    tests: ['test/repo/docs/generated.test.ts'],
     find: 'MAX_HISTORY_BYTES = 256',
     replace: 'MAX_HISTORY_BYTES = 128',
   },

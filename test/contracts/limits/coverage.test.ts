@@ -1,9 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { Environment } from '../../../apps/server/src/settings/environment.js';
-import { DAY_MS, KIB, MIB } from './limit-case.js';
+import { LIMITS } from '../../repo/docs/generated/limits.js';
+import { LOAD_LIMITS } from '../../repo/docs/generated/overload.js';
 import { LOAD_CASES } from './load-cases.js';
-import { PRODUCT_FIGURES } from './product-figures.js';
 import { REQUEST_CASES } from './request-cases.js';
 import { SETTING_CASES } from './setting-cases.js';
 import { STATE_CASES } from './state-cases.js';
@@ -14,19 +13,9 @@ import { UPLOAD_CASES } from './upload-cases.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 
-const BLOCKS = ['docs/reference/limits.md', 'docs/reference/overload.md'].flatMap((page) =>
-  readFileSync(new URL(page, ROOT), 'utf8').split('\n\n'),
-);
-
-/** The cells of each row, from the tables whose first column has this heading. */
-const cellsUnder = (heading: string): string[][] =>
-  BLOCKS.filter((block) => block.startsWith(`| ${heading} `))
-    .flatMap((table) => table.trim().split('\n').slice(2))
-    .map((line) => line.split(/ *\| */).slice(1));
-
-const ROWS = cellsUnder('Scope').map(([scope, limit, value = '', refusal = '']) => ({
+const ROWS = [...Object.values(LIMITS).flat(), ...LOAD_LIMITS].map(({ cells: [scope, limit, , refusal], figures }) => ({
   name: `${scope}: ${limit}`,
-  value,
+  figures,
   refusal,
 }));
 
@@ -40,21 +29,6 @@ const COVERED = [
 
 const rowsOf = (start: string) => ROWS.filter(({ name }) => name.startsWith(start));
 
-const UNITS: Record<string, number> = {
-  KiB: KIB,
-  MiB: MIB,
-  s: 1_000,
-  h: DAY_MS / 24,
-  hours: DAY_MS / 24,
-  days: DAY_MS,
-};
-
-/** The numbers of a cell, with sizes in bytes and times in milliseconds. */
-const figuresOf = (cell: string): number[] =>
-  [...cell.matchAll(/(?<![\w-])(\d+(?:[,.]\d+)*) ?([a-z]*)/gi)].map(
-    ([, digits = '', unit = '']) => Number(digits.replaceAll(',', '')) * (UNITS[unit] ?? 1),
-  );
-
 it('every row of limits.md and overload.md has a case here, or a test in tested-elsewhere.ts', () => {
   expect(ROWS.filter(({ name }) => !COVERED.some((start) => name.startsWith(start))).map(({ name }) => name)).toEqual(
     [],
@@ -62,32 +36,15 @@ it('every row of limits.md and overload.md has a case here, or a test in tested-
 });
 
 it('every case belongs to one row', () => {
-  expect([...COVERED, ...Object.keys(PRODUCT_FIGURES)].filter((start) => rowsOf(start).length !== 1)).toEqual([]);
+  expect(COVERED.filter((start) => rowsOf(start).length !== 1)).toEqual([]);
 });
 
 it('every case expects the value and the code of its row', () => {
   for (const { row, limit, code } of CASES) {
-    const [{ value, refusal } = { value: '', refusal: '' }] = rowsOf(row);
-    expect.soft(figuresOf(value), row).toContain(limit);
-    expect.soft(refusal, row).toContain(`\`${code}\``);
+    const [found] = rowsOf(row);
+    expect.soft(found?.figures, row).toContain(limit);
+    expect.soft(found?.refusal, row).toContain(`\`${code}\``);
   }
-});
-
-it('every other figure is the one that the product has', () => {
-  for (const { name, value } of ROWS) {
-    const sent = CASES.filter(({ row }) => name.startsWith(row)).map(({ limit }) => limit);
-    const [, actual = []] = Object.entries(PRODUCT_FIGURES).find(([row]) => name.startsWith(row)) ?? [];
-    expect.soft(actual.flat(), name).toEqual(figuresOf(value).filter((figure) => !sent.includes(figure)));
-  }
-});
-
-it('the limits per identity have the documented defaults', () => {
-  const documented = cellsUnder('`details.limit`').map(([, , value = '', name = '']) => [
-    name.replaceAll('`', ''),
-    ...figuresOf(value),
-  ]);
-  const actual = Object.entries(new Environment()).filter(([name]) => name.startsWith('LATCHKEY_IDENTITY_'));
-  expect(new Set(actual)).toEqual(new Set(documented));
 });
 
 it('every file in tested-elsewhere.ts exists', () => {

@@ -8,7 +8,7 @@ const FLEET = 'test/contracts/limits/fleet';
 /**
  * Rows that no single node reaches in seconds, or that are the same on every front because they refuse no request. Each names a test
  * file, without `.test.ts`, and words from the title of the test that exceeds the limit. That file's run fails unless it has such
- * a test; see `assertLimitsTested`. The figures are compared in `product-figures.ts`.
+ * a test; see `assertLimitsTested`.
  */
 export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, title: string])[] = [
   ['History: Revisions', COMPACTOR, 'is cut when a tenth too much'],

@@ -1,0 +1,46 @@
+// Compares the generated parts of the reference with the code. `npm run docs:reference` rewrites them.
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { readSource, ROOT } from '../rules/source-files.js';
+import { withoutCodeBlocks } from './documents.js';
+import { commandReference } from './generated/commands.js';
+import { limitTable } from './generated/figures.js';
+import { FIRST_LIMITS } from './generated/first-limits.js';
+import { LIMITS } from './generated/limits.js';
+import { withSections } from './generated/markdown.js';
+import { settingsReference } from './generated/node-settings.js';
+import { identityTable, LOAD_LIMITS } from './generated/overload.js';
+
+/** The sections of each page, by the name in their marker. */
+const PAGES: Readonly<Record<string, () => Record<string, string>>> = {
+  'docs/reference/commands.md': () => ({ commands: commandReference() }),
+  'docs/reference/node-settings.md': () => ({ settings: settingsReference() }),
+  'docs/reference/limits.md': () => ({
+    first: limitTable(FIRST_LIMITS, ['Question', 'Limit', 'Beyond it']),
+    ...Object.fromEntries(Object.entries(LIMITS).map(([name, limits]) => [name, limitTable(limits)])),
+  }),
+  'docs/reference/overload.md': () => ({ load: limitTable(LOAD_LIMITS), identity: identityTable() }),
+};
+
+describe.each(Object.entries(PAGES))('%s', (page, sections) => {
+  it('agrees with the code; if not, run `npm run docs:reference`', async () => {
+    const path = join(ROOT, page);
+    await expect(await withSections(path, readSource(page), sections())).toMatchFileSnapshot(path);
+  });
+
+  it('generates nothing that a site would read as a tag or a template', () => {
+    const text = withoutCodeBlocks(Object.values(sections()).join('\n'));
+    expect(text.replace(/`[^`\n]*`/g, '').match(/.*[<{].*/g)).toBeNull();
+    expect(text).not.toContain('{{');
+  });
+});
+
+describe('the generator', () => {
+  it('refuses a node setting without a description', () => {
+    expect(() => settingsReference(['LATCHKEY_NODE_ID', 'LATCHKEY_NEW'])).toThrow('describe LATCHKEY_NEW in');
+  });
+
+  it('refuses a page that has lost a marker', async () => {
+    await expect(withSections('page.md', '# Limits\n', { first: '' })).rejects.toThrow('needs them for [first]');
+  });
+});
