@@ -14,6 +14,11 @@ const POLL_MS = 20;
 /** How long to wait for versions. Members of a new cluster have announced theirs by then. */
 const ANNOUNCEMENT_WAIT_MS = 1_000;
 const RAISE_WAIT_MS = 5_000;
+/** The highest cluster version of each release that lacks a later one. */
+const NEWEST_VERSIONS = { '0.2.': BEHAVIOURS.clusterVersion, '0.3.': BEHAVIOURS.fleet };
+
+export const isTooOld = (build: string, clusterVersion: number): boolean =>
+  Object.entries(NEWEST_VERSIONS).some(([release, newest]) => build.startsWith(release) && clusterVersion > newest);
 
 export type ClusterVersionParts = {
   readonly replica: Pick<Replica<unknown>, 'status' | 'readBarrier'>;
@@ -89,8 +94,8 @@ export class ClusterVersion {
   private whyLagging(member: NodeId, requiredVersion: number): string {
     const build = this.buildOf(member);
     // An announcement gives the lower of the setting and of what the build supports.
-    const isTooOld = requiredVersion > BEHAVIOURS.clusterVersion && build?.version.startsWith('0.2.') === true;
-    if (build !== null && !isTooOld) return 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
+    if (build !== null && !isTooOld(build.version, requiredVersion))
+      return 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
     return this.parts.replica.status().connectedPeers.includes(member) ? 'must be upgraded' : 'is not connected';
   }
 }
