@@ -81,7 +81,7 @@ export class KeyHistory {
     let end = Math.min(firstVisible, this.#dropped + limit);
     if (end < firstVisible && isTombstone(at(this.#versions, end))) end += 1;
     const dropped = this.#versions.slice(this.#dropped, end);
-    this.#versions.fill(RELEASED, this.#dropped, end);
+    for (let index = this.#dropped; index < end; index += 1) this.#versions[index] = RELEASED;
     this.#dropped = end;
     if (this.#dropped * 2 < this.#versions.length) return dropped;
     this.#versions = this.#versions.slice(this.#dropped);

@@ -1,6 +1,5 @@
 // Compares three values for each key, as `kubectl apply` does: the file's, the stored one, and the base.
-import { isSameJson, keysAbove, settingJson } from '@latchkey/config/jobs';
-import { FLAG_FIELDS } from '@latchkey/config/rules';
+import { FLAG_FIELDS, isSameJson, keysAbove, settingJson } from '@latchkey/config/jobs';
 import type { HandEdit } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue } from '@latchkey/state-machine';
