@@ -11,6 +11,7 @@ function report(seconds: readonly number[]): string[] {
   const lines: string[] = [];
   const log = vi.spyOn(console, 'log').mockImplementation((text: string) => lines.push(...text.trimEnd().split('\n')));
   // The reporter reads only these two members.
+  // Only Vitest can make a TestModule, so these have just the members that the reporter reads.
   new SlowestFilesReporter().onTestRunEnd(modules as unknown as TestModule[]);
   log.mockRestore();
   return lines;

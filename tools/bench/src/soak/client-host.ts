@@ -8,6 +8,7 @@ export type ClientRole = 'resident' | 'closed visitor' | 'killed visitor';
 const REPORT_MS = 1_000;
 const VISIT_ROUNDS = 6;
 
+// Only `SoakRun` starts this program, always with a role.
 const [role, ...endpoints] = process.argv.slice(2) as [ClientRole, ...string[]];
 const tally = new Tally();
 const report = (): Promise<unknown> => new Promise((resolve) => process.send?.(tally.take(), resolve));
