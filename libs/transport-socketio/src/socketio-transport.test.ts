@@ -1,9 +1,8 @@
 import { nodeId } from '@latchkey/raft';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
-import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../test/support/eventually.js';
-import { Decoder } from './socket/peer-packet-parser.js';
 import { createSocketIoTransport } from './socketio-transport.js';
 import type { TestNode } from './test-support/transport-harness.js';
 import { LinkProxy, numbered, numbersOf, startNode, testSecret } from './test-support/transport-harness.js';
@@ -64,18 +63,6 @@ describe('a cluster of three over Socket.IO', () => {
     expect(first.received).toContainEqual({ from: nodeId('n3'), message: numbered(3) });
     expect(first.events.toSorted()).toEqual(['up n2', 'up n3']);
     expect([...first.warnings, ...second.warnings, ...third.warnings]).toEqual([]);
-  });
-
-  it("passes frames in both directions without Socket.IO's decoder, once the peer is authenticated", async () => {
-    const decode = vi.spyOn(Decoder.prototype, 'add');
-    onTestFinished(() => decode.mockRestore());
-    const { first, second } = await startPair();
-    expect(decode).toHaveBeenCalled();
-    decode.mockClear();
-    first.transport.send(n2, numbered(1));
-    second.transport.send(n1, numbered(2));
-    await eventually(() => expect([numbersOf(second), numbersOf(first)]).toEqual([[1], [2]]));
-    expect(decode.mock.calls.filter(([data]) => Buffer.isBuffer(data))).toEqual([]);
   });
 
   it('finds a peer that starts later', async () => {

@@ -8,7 +8,6 @@ import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { HandshakeIdentity, PeerHello } from './peer-handshake.js';
 import { createHello, peerPath, welcomedVersion } from './peer-handshake.js';
-import { receiveDirectly } from '../socket/direct-frames.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { dialOptions, explainDialError, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -101,7 +100,6 @@ export class DialAttempt {
     clearTimeout(this.#timer);
     const connection = this.#options.onConnected(wireOf(this.#socket, version));
     this.#link = { connection, sinceMs: performance.now() };
-    receiveDirectly(this.#socket.io.engine, (frame) => connection.receive(frame));
   }
 
   #onFrame(frame: Buffer): void {
@@ -168,7 +166,7 @@ function wireOf(socket: Socket, version: number): PeerWire {
   return {
     tcp,
     version,
-    emitFrame: (frame) => engine.write(frame),
+    emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
     waitingPacketCount: () => engine.writeBuffer.length,
     onDrain: (listener) => engine.on('drain', listener),
     emitBulkWanted: () => socket.emit(parser.bulkWantedEvent),

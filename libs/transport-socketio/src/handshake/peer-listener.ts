@@ -11,7 +11,6 @@ import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import type { HandshakeIdentity, HelloVerdict } from './peer-handshake.js';
 import { checkHello, createChallenge, crossedAnswer, peerPath } from './peer-handshake.js';
-import { receiveDirectly } from '../socket/direct-frames.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { refusalStatus, whyNotDialler, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -149,7 +148,7 @@ export class PeerListener {
       wire.tcp.destroy();
       return;
     }
-    receiveDirectly(socket.conn, (frame) => connection.receive(frame));
+    socket.on(parser.frameEvent, (frame: Buffer) => connection.receive(frame));
     socket.on('error', (error) => this.#warnBroken(from, error));
     socket.on('disconnect', (reason, description: unknown) => {
       if (reason === 'transport error' || reason === 'parse error') this.#warnBroken(from, description);
@@ -227,7 +226,7 @@ function wireOf(socket: Socket, version: number): PeerWire {
   return {
     tcp: socket.request.socket,
     version,
-    emitFrame: (frame) => conn.write(frame),
+    emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
     waitingPacketCount: () => waitingPacketCount,
     onDrain: (listener) => conn.on('drain', listener),
     emitBulkWanted: () => socket.emit(parser.bulkWantedEvent),
