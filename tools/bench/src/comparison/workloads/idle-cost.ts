@@ -16,7 +16,6 @@ export const idleCost: Workload = {
   title: WORKLOAD_NAMES.idle,
   stage: 'load',
   needs: [],
-  isOptional: true,
   turnMs: 4_000,
   start: async ({ cluster, settings }) => {
     await sleep(SETTLE_MS * settings.timeScale);
