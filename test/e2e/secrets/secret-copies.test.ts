@@ -1,8 +1,11 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect, SECRET_MASK, type ConfigClient, type ConfigFileFormat, type Latchkey } from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { runCli } from '../../support/cli.js';
+import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 
 const PASSWORD = 'hunter2';
@@ -31,19 +34,26 @@ async function namespaceWith(plain: object, secrets: object = SECRETS): Promise<
 const stored = async (config: ConfigClient, reveal = false): Promise<string> =>
   JSON.stringify(await config.getAll('', { reveal }));
 
-async function printed(args: readonly string[], input?: string): Promise<string> {
-  const { code, stdout, stderr } = await runCli(cluster.endpoints, ['config', ...args], undefined, input);
+/** A command that reads standard input would need a process of its own. */
+function fileWith(text: string): string {
+  const path = join(scratchDirectory(), 'settings');
+  writeFileSync(path, text);
+  return path;
+}
+
+async function printed(args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCli(cluster.endpoints, ['config', ...args]);
   expect({ code, stderr }).toMatchObject({ code: 0 });
   return stdout + stderr;
 }
 
 /** What a dry run and the import print. Neither they nor a later diff may show the password. */
 async function imported(config: ConfigClient, format: ConfigFileFormat, text: string): Promise<readonly string[]> {
-  const file = [config.namespace, '-', '--format', format];
+  const file = [config.namespace, fileWith(text), '--format', format];
   const { revision } = await config.plan([], { check: false });
   const shown: string[] = [];
   for (const command of [['import', '--dry-run'], ['import', '--dry-run', '--json'], ['import']])
-    shown.push(await printed([...command, ...file], text));
+    shown.push(await printed([...command, ...file]));
   expect(await printed(['diff', config.namespace, '--from', String(revision)])).not.toContain(PASSWORD);
   expect(shown.join()).not.toContain(PASSWORD);
   return shown;
@@ -134,7 +144,7 @@ describe('a copy of a secret that its readers need in plain text', () => {
 it.each([[[]], [['--json']], [['--markdown']]])('a plan shows notes in place of the copies: %j', async (flags) => {
   const { namespace } = await namespaceWith({});
   const file = `db.password: ${PASSWORD}\ndbs: [{password: ${PASSWORD}}]`;
-  const shown = await printed(['plan', namespace, '-', '--format', 'yaml', ...flags], file);
+  const shown = await printed(['plan', namespace, fileWith(file), '--format', 'yaml', ...flags]);
   expect(shown).toMatch(/db.password: kept secret.*dbs: holds in plain text/s);
   expect(shown).not.toContain(PASSWORD);
 });
@@ -238,10 +248,8 @@ describe('a program of 0.4.0', () => {
     await config.apply(
       Array.from({ length: 1_500 }, (_, index) => ({ key: `tenants/${index}`, value: 'x'.repeat(50) })),
     );
-    const comment = await printed(
-      ['plan', config.namespace, '-', '--format', 'json', '--prune', '--markdown'],
-      '{"a":1}',
-    );
+    const file = fileWith('{"a":1}');
+    const comment = await printed(['plan', config.namespace, file, '--format', 'json', '--prune', '--markdown']);
     expect([comment.length < 65_536, comment.match(/^- tenants/gm)?.length]).toEqual([true, 1_500]);
   });
 });
