@@ -2,10 +2,12 @@ import { configureGlobal } from 'fast-check';
 import { aroundAll, beforeAll, vi } from 'vitest';
 import { assertLimitsTested } from '../contracts/limits/tested-elsewhere.js';
 import { environmentNumber } from './environment-number.js';
+import { compareBytesNatively } from './equal-bytes.js';
 import { fileCleanups } from './file-cleanups.js';
 
 // Runs before every test file. Without a seed, fast-check picks a new one in each run.
 configureGlobal({ seed: environmentNumber('PROPERTY_SEED', 1) });
+compareBytesNatively();
 
 // oxlint-disable-next-line no-empty-pattern -- Vitest requires the first parameter to be destructured.
 beforeAll(({}, file) => assertLimitsTested(file));
