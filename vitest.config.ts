@@ -4,6 +4,7 @@ import { defineConfig, type TestUserConfig, type ViteUserConfig } from 'vitest/c
 import { plainExports } from './test/support/plain-exports.js';
 import { checkRequirements } from './test/support/requirements.js';
 import { SkipReporter } from './test/support/skip-reporter.js';
+import { SlowFirstSequencer } from './test/support/slow-first-sequencer.js';
 import { SlowestFilesReporter } from './test/support/slowest-files-reporter.js';
 import { findTestFiles, type Suite } from './test/support/suites.js';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
@@ -73,6 +74,8 @@ export default defineConfig({
     ].flat(),
     globalSetup: 'test/support/run-postgres.ts',
     reporters: ['default', new SlowestFilesReporter(), new SkipReporter()],
+    // Vitest shuffles only with a sequencer of its own.
+    sequence: isNamed('--sequence.shuffle') ? {} : { sequencer: SlowFirstSequencer },
     // For two cores. The third worker uses the time in which a cluster waits for an election or a lease. free-ports.ts allows no more.
     maxWorkers: 3,
     coverage: {

@@ -1,0 +1,23 @@
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+
+/** Files below `test/` that can take minutes, by the start of their path, in the order in which they start. */
+const SLOW_FILES = [
+  'release/packages/latchkey.',
+  'repo/docs/examples/',
+  'raft/simulation/fleet.',
+  'raft/simulation/partitions.',
+  'raft/mutation/sample.',
+  'release/packages/older-peers.',
+];
+
+/** In a clean checkout Vitest knows no times and starts the largest files first, so a short, slow one would run last. */
+export class SlowFirstSequencer extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    return (await super.sort(files)).toSorted((first, second) => rankOf(first) - rankOf(second));
+  }
+}
+
+function rankOf({ moduleId }: TestSpecification): number {
+  const rank = SLOW_FILES.findIndex((part) => moduleId.includes(`/test/${part}`));
+  return rank === -1 ? SLOW_FILES.length : rank;
+}
