@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -31,11 +31,14 @@ export function importReleasedSdk({ sdk }: Release = RELEASE_0_1): Promise<typeo
 }
 
 /** Vitest's global setup: builds each released commit with its own lock file, unless that build is cached. */
-export function setup(): void {
-  for (const release of RELEASES) build(release);
+export async function setup(): Promise<void> {
+  const builds = RELEASES.map(build);
+  // If one fails, the others must still get to remove their drafts.
+  await Promise.allSettled(builds);
+  await Promise.all(builds);
 }
 
-function build({ commit, variable, root, server, cli, sdk }: Release): void {
+async function build({ commit, variable, root, server, cli, sdk }: Release): Promise<void> {
   const missing = [server, cli, sdk].find((entry) => !existsSync(entry));
   if (missing === undefined) return;
   if (process.env[variable]) throw new Error(`${variable} must name a built checkout, but ${missing} is missing`);
@@ -47,10 +50,10 @@ function build({ commit, variable, root, server, cli, sdk }: Release): void {
   // Renamed when complete, so that an interrupted build is never taken for a cached one.
   const draft = mkdtempSync(`${root}.partial-`);
   try {
-    run(draft, 'git', ['clone', '--shared', '--no-checkout', REPOSITORY, '.']);
-    run(draft, 'git', ['checkout', '--detach', commit]);
-    run(draft, 'npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline']);
-    run(draft, process.execPath, ['tools/build.mjs', 'server', 'cli', 'sdk']);
+    await run(draft, 'git', ['clone', '--shared', '--no-checkout', REPOSITORY, '.']);
+    await run(draft, 'git', ['checkout', '--detach', commit]);
+    await run(draft, 'npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--no-audit']);
+    await run(draft, process.execPath, ['tools/build.mjs', 'server', 'cli', 'sdk']);
     rmSync(root, { recursive: true, force: true });
     renameSync(draft, root);
   } finally {
@@ -58,7 +61,11 @@ function build({ commit, variable, root, server, cli, sdk }: Release): void {
   }
 }
 
-function run(cwd: string, command: string, args: readonly string[]): void {
-  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, encoding: 'utf8' });
-  if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed:\n${stdout}${stderr}`, { cause: error });
+function run(cwd: string, command: string, args: readonly string[]): Promise<void> {
+  return new Promise((succeed, fail) => {
+    execFile(command, args, { cwd }, (error, stdout) => {
+      if (error === null) succeed();
+      else fail(new Error(error.message + stdout, { cause: error }));
+    });
+  });
 }
