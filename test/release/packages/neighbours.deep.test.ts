@@ -61,7 +61,7 @@ let admin: Latchkey;
 let databaseUrl: string;
 
 beforeAll(async () => {
-  const guide = await readFile(join(ROOT, 'docs/guide/feature-flags.md'), 'utf8');
+  const guide = await readFile(join(ROOT, 'docs/guide/configuration/feature-flags.md'), 'utf8');
   const files = {
     ...APPLICATION,
     'src/flags.module.ts': /## In Nest.*?```ts\n(.*?)```/s.exec(guide)?.[1] ?? '',

@@ -31,12 +31,19 @@ function compilerOptions(): ts.CompilerOptions {
 
 /** Type-checks each sample as a module of one program. Returns the errors as `page:line: message`. */
 export function compileSamples(samples: readonly CodeBlock[]): string[] {
-  const files = new Map(samples.map((sample, index) => [join(ROOT, `docs/sample-${index}.mts`), sample]));
+  const files = new Map<string, CodeBlock>();
+  for (const sample of samples) {
+    // Each page is a folder, so that its samples can import the files of that page. A later version of a file gets another name.
+    const named = join(ROOT, 'docs/samples', sample.path, /file=(\S+)/.exec(sample.info ?? '')?.[1] ?? `${sample.line}.ts`);
+    files.set(files.has(named) ? named.replace(/ts$/, `${sample.line}.ts`) : named, sample);
+  }
   files.set(join(ROOT, 'docs/prelude.d.ts'), { path: 'prelude', line: 0, text: PRELUDE });
   const options = compilerOptions();
   const host = ts.createCompilerHost(options);
   host.jsDocParsingMode = ts.JSDocParsingMode.ParseNone;
   host.readFile = (name): string | undefined => files.get(name)?.text ?? ts.sys.readFile(name);
+  host.fileExists = (name): boolean => files.has(name) || ts.sys.fileExists(name);
+  host.directoryExists = (name): boolean => name.startsWith(join(ROOT, 'docs/samples')) || ts.sys.directoryExists(name);
   const program = ts.createProgram([...files.keys()], options, host);
 
   return [...files].flatMap(([name, sample]) => {

@@ -23,11 +23,11 @@ describe('the documentation', () => {
     expect(problems(TEXTS, danglingCitations)).toEqual([]);
   });
 
-  it('has every page in one of its four parts, and linked from its index', () => {
+  it('has every page in one of its parts, and linked from its index', () => {
     const index = readSource('docs/README.md');
     const pages = FILES.flatMap((path) => /^docs\/(?!README|internals\/decisions\/)(.*\.md)$/.exec(path)?.[1] ?? []);
-    expect(pages).toContain('guide/tutorial.md');
-    expect(pages.filter((page) => !/^(guide|operate|reference|internals)\//.test(page))).toEqual([]);
+    expect(pages).toContain('start/tutorial.md');
+    expect(pages.filter((page) => !/^(start|guide|recipes|operate|reference|internals)\//.test(page))).toEqual([]);
     expect(pages.filter((page) => !index.includes(`(${page})`))).toEqual([]);
   });
 
