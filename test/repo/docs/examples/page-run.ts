@@ -88,8 +88,8 @@ export class PageRun {
       NO_COLOR: '1',
     });
     copyFileSync(join(import.meta.dirname, 'launch.mjs'), join(this.folder, 'node_modules/launch.mjs'));
-    // `up` would otherwise choose the default ports.
-    const withFlags = page.replace(/\blatchkey up\b(?!.*--client-port)(?!`)/g, '$& --client-port 7301 --peer-port 7401');
+    // `up` and `init` would otherwise choose the default ports.
+    const withFlags = page.replace(/\blatchkey (up|init)\b(?!.*--client-port)(?!`)/g, '$& --client-port 7301 --peer-port 7401');
     return read(withPorts(withFlags));
   }
 
