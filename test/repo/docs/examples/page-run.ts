@@ -42,7 +42,8 @@ export class PageRun {
 
   /** Variables that one script exports are set for the next, as in the reader's shell. */
   shell(script: string): Terminal {
-    return open(`[ ! -f ../exports ] || . ../exports\n${script}`, this.folder, this.variables);
+    // One stream keeps errors and results in the order that a terminal shows.
+    return open(`exec 2>&1\n[ ! -f ../exports ] || . ../exports\n${script}`, this.folder, this.variables);
   }
 
   terminal(name: string): Terminal {
