@@ -9,7 +9,11 @@ import { readSource, ROOT } from '../../rules/source-files.js';
 
 export type Terminal = ReturnType<typeof open>;
 
-const SDK_SOURCES: Record<string, string> = JSON.parse(readSource('apps/sdk/package.json')).exports;
+const SDK_SOURCES: Record<string, string> = {
+  ...JSON.parse(readSource('apps/sdk/package.json')).exports,
+  // The SDK's build has only the files that it imports, and so lacks this library's index.
+  './testing': '../../libs/testing/src/in-process-cluster.ts',
+};
 
 /**
  * A project in which `latchkey` and `@latchkey/sdk` resolve to the build, and other packages to those of the repository.
