@@ -4,7 +4,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ROOT } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 
-const EXAMPLE = /```ts\n(.*?)```/s.exec(await readFile(join(ROOT, 'docs/guide/testing.md'), 'utf8'))?.[1] ?? '';
+const EXAMPLE =
+  /```ts tested=\S+\n(.*?)```/s.exec(await readFile(join(ROOT, 'docs/guide/testing.md'), 'utf8'))?.[1] ?? '';
 
 /** Jest runs tests in another realm, where checks of byte arrays and plain objects can go wrong. */
 const JEST_SPEC = `${EXAMPLE.replace("'vitest'", "'@jest/globals'")}

@@ -28,9 +28,9 @@ it('exports every error class that the SDK declares, creates or throws', () => {
   expect(new Set(used)).toEqual(new Set([...EXPORTED, ...FOREIGN, ...INTERNAL]));
 });
 
-it('lists exactly those classes in the reference, and its own in the README', () => {
+it('lists exactly those classes in the reference, and its own in the guide', () => {
   expect(new Set(namesIn(SECTION, /`(\w*Error)`/g))).toEqual(new Set([...EXPORTED, ...FOREIGN]));
-  expect(namesIn(readSource('apps/sdk/README.md'), /`(\w+Error)`/g)).toEqual(expect.arrayContaining(EXPORTED));
+  expect(namesIn(readSource('docs/guide/errors.md'), /`(\w+Error)`/g)).toEqual(expect.arrayContaining(EXPORTED));
 });
 
 it("lists each of a node's codes in the row of the class that it becomes", () => {
