@@ -28,7 +28,10 @@ export function linkedProject(): string {
   writeFileSync(join(folder, 'package.json'), '{"type": "module"}');
   const exports = Object.entries(SDK_SOURCES).map(([subpath, source], index) => {
     const built = pathToFileURL(join(ROOT, 'dist/sdk/apps/sdk', source.replace(/ts$/, 'js')));
-    writeFileSync(join(sdk, `${index}.js`), `export * from '${built.href}';`);
+    // That build also drops `createTestCluster`, which is this one call.
+    const testing = `import { startCluster } from '${built.href}';
+      export const createTestCluster = (options = {}) => startCluster(options, { time: 'real', random: Math.random });`;
+    writeFileSync(join(sdk, `${index}.js`), subpath === './testing' ? testing : `export * from '${built.href}';`);
     return [subpath, `./${index}.js`];
   });
   writeFileSync(join(sdk, 'package.json'), JSON.stringify({ type: 'module', exports: Object.fromEntries(exports) }));
