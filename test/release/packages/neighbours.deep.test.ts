@@ -64,7 +64,7 @@ beforeAll(async () => {
   const guide = await readFile(join(ROOT, 'docs/guide/configuration/feature-flags.md'), 'utf8');
   const files = {
     ...APPLICATION,
-    'src/flags.module.ts': /## In Nest.*?```ts\n(.*?)```/s.exec(guide)?.[1] ?? '',
+    'src/flags.module.ts': /## In Nest.*?```ts tested=\S+\n(.*?)```/s.exec(guide)?.[1] ?? '',
     'tsconfig.json': await readFile(join(ROOT, 'examples/nest-orders/tsconfig.json'), 'utf8'),
   };
   project = await PackageProject.create({ files, dependencies: DEPENDENCIES });
