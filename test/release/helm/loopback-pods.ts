@@ -1,12 +1,13 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { CLI_ENTRY } from '../../support/cli.js';
 import { Program } from '../../support/launcher/program.js';
 import { waitFor } from '../../support/wait-for.js';
 import { find, type Manifest, NAMESPACE, podOf, secretValue } from './chart.js';
@@ -29,7 +30,10 @@ export class LoopbackPods implements AsyncDisposable {
   private log = '';
 
   /** @param manifests including the Secrets that the user provides */
-  constructor(public manifests: readonly Manifest[]) {}
+  constructor(public manifests: readonly Manifest[]) {
+    // The image has the CLI on its PATH.
+    symlinkSync(CLI_ENTRY, join(this.directory, 'latchkey'));
+  }
 
   start(ordinal: number): void {
     this.mountVolumes(ordinal);
@@ -88,6 +92,20 @@ export class LoopbackPods implements AsyncDisposable {
     return (await promisify(execFile)(process.execPath, args, options)).stdout;
   }
 
+  /** `kubectl exec -i <pod> -- sh -c <script>`. Returns the standard output. */
+  async shell(ordinal: number, script: string, input?: Buffer): Promise<Buffer> {
+    const options = { cwd: this.directory, env: this.environment(ordinal), encoding: 'buffer' } as const;
+    const running = promisify(execFile)('sh', ['-c', script], options);
+    running.child.stdin?.end(input);
+    return (await running).stdout;
+  }
+
+  /** Deletes a pod's claim. */
+  deleteVolume(ordinal: number, name: string): void {
+    const { mountPath } = this.container.volumeMounts.find((mount: Manifest) => mount.name === name);
+    rmSync(this.pathIn(ordinal, mountPath), { recursive: true });
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.running.keys()].map((ordinal) => this.stop(ordinal, 'SIGKILL')));
     rmSync(this.directory, { recursive: true, force: true });
@@ -123,7 +141,7 @@ export class LoopbackPods implements AsyncDisposable {
     }
     return {
       ...env,
-      PATH: `${dirname(process.execPath)}:${process.env['PATH']}`,
+      PATH: `${this.directory}:${dirname(process.execPath)}:${process.env['PATH']}`,
       NODE_OPTIONS: `${env['NODE_OPTIONS']} --import ${CLUSTER_DNS}`,
       TEST_HOSTS: JSON.stringify(this.hosts()),
     };
