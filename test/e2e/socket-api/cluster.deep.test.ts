@@ -23,7 +23,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** A page that runs the samples of the manual as they are printed. */
 async function serveSamples(nodeUrl: string): Promise<void> {
-  const samples = [...read('docs/reference/socket-io.md').matchAll(/```js\n(.*?)```/gs)]
+  const samples = [...read('docs/reference/socket-io.md').matchAll(/```js [^\n]*\n(.*?)```/gs)]
     .map(([, code]) => code)
     .join('\n');
   const page = `<script type="importmap">{"imports": {"socket.io-client": "/client.js"}}</script>

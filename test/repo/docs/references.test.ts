@@ -34,9 +34,9 @@ describe('the documentation', () => {
   it('lists exactly the metrics that a node defines', () => {
     const sources = readDocuments(/^apps\/server\/src\/metrics\/.*(?<!\.test)\.ts$/);
     const defined = sources.flatMap(({ text }) => text.match(/(?<=')(latchkey|process)_\w+/g) ?? []);
-    const section = readSource('docs/operate/monitoring.md').split('## Metrics')[1] ?? '';
+    const page = readSource('docs/reference/metrics.md');
     expect(defined).toContain('latchkey_term');
-    expect(new Set(section.match(/(?<=`)(latchkey|process)_\w+/g))).toEqual(new Set(defined));
+    expect(new Set(page.match(/(?<=`)(latchkey|process)_\w+/g))).toEqual(new Set(defined));
   });
 });
 

@@ -130,6 +130,17 @@ describe('the troubleshooting pages', () => {
   const pages = readDocuments(new RegExp(`^${FOLDER}/`));
 
   it('quote only messages that are in the sources', () => {
+    // These pages leave their `text` blocks to this test.
+    expect(pages.map(({ path }) => path)).toEqual(
+      expect.arrayContaining([
+        'docs/operate/troubleshooting/doctor.md',
+        'docs/operate/troubleshooting/errors.md',
+        'docs/operate/troubleshooting/exit-codes.md',
+        'docs/operate/troubleshooting/node-warnings.md',
+        'docs/operate/troubleshooting/sdk-warnings.md',
+        'docs/operate/troubleshooting/setting-warnings.md',
+      ]),
+    );
     const source = sourcesIn('').replaceAll("\\'", "'").replaceAll('\\`', '`');
     // A message is often joined from several strings, so its clauses are looked up one by one.
     const clauses = pages

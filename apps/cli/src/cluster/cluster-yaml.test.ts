@@ -35,7 +35,7 @@ describe('a cluster file as people save it', () => {
   });
 
   it('accepts the example of the manual', () => {
-    const example = /```yaml\n([^`]+)/.exec(readFileSync('docs/reference/node-settings.md', 'utf8'))?.[1] ?? '';
+    const example = /```yaml.*\n([^`]+)/.exec(readFileSync('docs/reference/node-settings.md', 'utf8'))?.[1] ?? '';
     expect(read(example).nodes).toHaveLength(3);
   });
 

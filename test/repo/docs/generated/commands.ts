@@ -74,7 +74,10 @@ function examplesOf(command: Command): string {
   return printed.replace(command.helpInformation(), '').trim();
 }
 
-const block = (text: string): string => (text === '' ? '' : `\`\`\`text\n${text}\n\`\`\``);
+/** These blocks are help text and not output, so the test that runs the manual's examples leaves them to the generator's test. */
+const OPENING_FENCE = '```text tested=test/repo/docs/generated.test.ts';
+
+const block = (text: string): string => (text === '' ? '' : [OPENING_FENCE, text, '```'].join('\n'));
 
 function commandSections(command: Command): string[] {
   const name = pathOf(command).join(' ');

@@ -137,7 +137,7 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
     limit`Config | Imported file | ${size(contracts.MAX_CONFIG_FILE_BYTES)} | TOO_LARGE`,
     limit`Config | Nesting of a file; its size with aliases or \`$evaluators\` expanded | ${MAX_FILE_DEPTH} levels; ${size(MAX_EXPANDED_CHARACTERS)} | INVALID_ARGUMENT`,
     limit`Config | Exported file | ${size(MAX_EXPORT_BYTES)} | INVALID_ARGUMENT`,
-    limit`Config | Reading or writing a file; compiling a schema | ${time(JOB_LIMITS.slow.limitMs)} and [${JOB_LIMITS.slow.heapMib} to ${size(MAX_HEAP_MIB * 2 ** 20)}](../operate/quota.md) | INVALID_ARGUMENT`,
+    limit`Config | Reading or writing a file; compiling a schema | ${time(JOB_LIMITS.slow.limitMs)} and [${JOB_LIMITS.slow.heapMib} to ${size(MAX_HEAP_MIB * 2 ** 20)}](memory.md#child-processes) | INVALID_ARGUMENT`,
     limit`Config | Schemas; size of one | ${MAX_SCHEMAS}; ${size(contracts.MAX_SCHEMA_BYTES)} | TOO_LARGE`,
     limit`Config | Parts of one schema | ${MAX_SUBSCHEMAS} subschemas, ${MAX_SCHEMA_DEPTH} levels | INVALID_ARGUMENT`,
     limit`Config | One pattern; all patterns of a schema | ${MAX_PATTERN_CHARACTERS} characters; ${MAX_PATTERN_INSTRUCTIONS} instructions | INVALID_ARGUMENT`,

@@ -9,7 +9,7 @@ import { code, table } from './markdown.js';
 /** `field` is the setting's own field in the cluster file. A setting without one goes under `settings`. */
 type Setting = readonly [meaning: string, field?: string];
 
-const TLS = '[TLS](../operate/security.md#tls-settings)';
+const TLS = '[TLS](security.md#tls-settings)';
 
 const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> = {
   'Identity and addresses': {
@@ -19,12 +19,9 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
       `Up to ${MAX_VOTERS} initial members, including this node: \`n1=http://10.0.0.1:7401,n2=…\``,
       'nodes[].peerUrl',
     ],
-    LATCHKEY_JOIN: [
-      'This node [joins an existing cluster](../operate/operations.md#a-node-that-joins)',
-      'nodes[].join',
-    ],
+    LATCHKEY_JOIN: ['This node [joins an existing cluster](membership.md#a-node-that-joins)', 'nodes[].join'],
     LATCHKEY_JOINING_PEERS: [
-      'On an initial member: the nodes that [join later](../operate/operations.md#a-node-that-joins)',
+      'On an initial member: the nodes that [join later](membership.md#a-node-that-joins)',
       'nodes[].join',
     ],
     LATCHKEY_CLIENT_HOST: ['Address on which the node listens for clients', 'nodes[].client.host'],
@@ -35,7 +32,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
   'Storage and transport': {
     LATCHKEY_STORAGE: ['`postgres`, `embedded`, `memory` or a [plug-in](../guide/plugins.md)', 'storage'],
     LATCHKEY_DATABASE_URL: [
-      "The node's own [database](../operate/storage.md#addresses); required for `postgres`",
+      "The node's own [database](stores.md#addresses); required for `postgres`",
       'nodes[].databaseUrl',
     ],
     LATCHKEY_DATA_DIR: ['Directory of the store; required for `embedded`', 'nodes[].dataDir'],
@@ -49,7 +46,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
       'secret or secretFile',
     ],
     LATCHKEY_PREVIOUS_PEER_SECRET: [
-      'Also accepted during a [rotation](../operate/security.md#the-peer-secret)',
+      'Also accepted during a [rotation](../operate/rotate-peer-secret.md)',
       'previousSecretFile',
     ],
     LATCHKEY_BOOTSTRAP_TOKEN: [
