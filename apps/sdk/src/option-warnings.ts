@@ -1,13 +1,14 @@
 import { InvalidArgumentError } from './errors/latchkey-error.js';
 
-/** Bounds memory and noise when a caller passes data in place of options. */
+/** Bounds memory and noise when a caller passes data in place of options. It counts each code, so that one cannot silence the others. */
 const MAX_WARNINGS = 100;
-const warned = new Set<string>();
+const warnedByCode = new Map<string, Set<string>>();
 
 /** Emits a `LatchkeyWarning`, once per process and message. */
 export function warnOnce(code: string, message: string): void {
+  const warned = warnedByCode.get(code) ?? new Set<string>();
   if (warned.has(message) || warned.size >= MAX_WARNINGS) return;
-  warned.add(message);
+  warnedByCode.set(code, warned.add(message));
   process.emitWarning(message, { type: 'LatchkeyWarning', code });
 }
 
