@@ -3,7 +3,7 @@ import type { Cluster } from '../../peers/system.js';
 import { CpuMeter, measureMemory } from '../cpu-meter.js';
 import { samplesOf, type Sample } from '../quantity.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
-import type { Workload } from '../workload.js';
+import { LATCHKEY_SYSTEMS, type Workload } from '../workload.js';
 import { openMany } from './crowd.js';
 
 const SETTLE_MS = 20_000;
@@ -16,6 +16,7 @@ export const idleCost: Workload = {
   title: WORKLOAD_NAMES.idle,
   stage: 'load',
   needs: [],
+  systems: [...LATCHKEY_SYSTEMS, 'etcd', 'zookeeper', 'redlock'],
   turnMs: 4_000,
   start: async ({ cluster, settings }) => {
     await sleep(SETTLE_MS * settings.timeScale);
