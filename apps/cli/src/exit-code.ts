@@ -45,4 +45,5 @@ Exit codes:
   4  not found, or lock held      9  permission denied
   10 not accepted, nothing stored 11 stored, but not accepted by every instance
   12 "config plan --exit-code": the file differs from the stored settings
+     (with a folder, 11 if nothing differs but an instance rejects the settings)
   "lock" and "once" exit with the status of their command (128+n after signal n, 126/127 when it cannot be run).`;

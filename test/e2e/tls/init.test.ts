@@ -53,6 +53,15 @@ describe('latchkey init', () => {
     }
   });
 
+  it.each([
+    [[], true],
+    [['--storage', 'postgres'], false],
+  ])('recommends Postgres for production unless it was chosen: %j', async (flags, recommends) => {
+    const { text } = await latchkey(awkwardDirectory(), 'init', '--hosts', 'localhost', ...flags);
+    expect(text).toContain('Wrote cluster');
+    expect(text.includes('For production, Postgres is recommended')).toBe(recommends);
+  });
+
   it('lets only the owner read anything but certificates', { tags: ['linux'] }, async () => {
     const directory = await init('--hosts', 'localhost');
     const isPrivate = (name: string): boolean => (statSync(join(directory, name)).mode & 0o777) === 0o600;

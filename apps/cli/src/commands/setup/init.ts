@@ -40,6 +40,9 @@ export function addInitCommand(program: Command, output: Output): void {
     });
 }
 
+const EMBEDDED_ADVICE =
+  'These nodes use the embedded store. For production, Postgres is recommended: pass --storage postgres (docs/operate/storage.md).';
+
 function nextSteps(result: InitResult, { storage, days }: InitFlags): string {
   const { clusterId, directory, clusterFile, caFile, caKeyFile, tokenFile, sharedFiles, nodes } = result;
   const rows = [
@@ -66,5 +69,6 @@ function nextSteps(result: InitResult, { storage, days }: InitFlags): string {
     '     latchkey status',
     '',
     `The node certificates expire in ${days} days. Renew each with: latchkey cert node <id> --renew --dir ${shellPath(directory)}`,
+    ...(storage === 'embedded' ? [EMBEDDED_ADVICE] : []),
   ].join('\n');
 }
