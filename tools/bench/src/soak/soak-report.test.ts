@@ -31,7 +31,7 @@ describe('the soak report', () => {
       ['n2 (pid 1)', 10, 60],
       ['n2 (pid 2)', 32, 60],
     ]);
-    expect(describeSamples(samples, 10)).toMatch(/n2 \(pid 2\) +heap +32-59 +2\.00 +29\.00 +15\.00 +60\.00/);
+    expect(describeSamples(samples, 10)).toMatch(/n2 \(pid 2\) +heap +32\.0-59\.0 +2\.00 +29\.00 +15\.00 +60\.00/);
   });
 
   it('names work that never succeeded or has stopped', () => {

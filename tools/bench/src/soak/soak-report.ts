@@ -71,6 +71,7 @@ export function describeSamples(samples: readonly Sample[], warmUpMinutes: numbe
   };
   return [
     `Levels after a warm-up of ${warmUpMinutes.toFixed(1)} minutes`,
+    'A slope from less than half an hour says little. A process that ended during its warm-up has no rows.',
     row('', '', ['minutes', 'first', 'last', 'median', 'per hour']),
     ...trendsOf(samples, warmUpMinutes).map(trendRow),
     '\nSuccesses',
@@ -85,9 +86,9 @@ export function describeSamples(samples: readonly Sample[], warmUpMinutes: numbe
 function trendRow({ subject, level, points }: Trend): string {
   const [first, last] = [points[0], points.at(-1)];
   const figures = [first?.value, last?.value, summarize(points.map(({ value }) => value)).p50, slopePerHour(points)];
-  const span = `${first?.minute.toFixed(0)}-${last?.minute.toFixed(0)}`;
+  const span = `${first?.minute.toFixed(1)}-${last?.minute.toFixed(1)}`;
   return row(subject, level, [span, ...figures.map((figure) => figure?.toFixed(2) ?? '-')]);
 }
 
 const row = (subject: string, level: string, cells: readonly string[]): string =>
-  subject.padEnd(22) + level.padEnd(24) + cells.map((cell) => cell.padStart(10)).join('');
+  subject.padEnd(22) + level.padEnd(24) + cells.map((cell) => cell.padStart(11)).join(' ');
