@@ -37,7 +37,8 @@ export type Bases = {
   readonly isPurged: boolean;
 };
 
-export const isSyncComment = (comment: string): boolean => comment.startsWith(MARK);
+/** The mark names a file, so that a person's own comment, such as "[sync 4f2a1c] deploy", is not taken for it. */
+export const isSyncComment = (comment: string): boolean => /^\[sync .+?\.[a-z]+\]( |$)/is.test(comment);
 
 export const fileNameIn = (comment: string): string =>
   textOfBytes(comment.slice(MARK.length).replace(/\]( .*)?$/s, ''));

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { adoptionComment, isSyncComment, syncComment } from './bases.js';
+
+it.each([
+  syncComment('orders.yaml'),
+  syncComment('a [b].flagd.JSON', 'two\nlines'),
+  adoptionComment('orders.env', ['a']),
+])('recognises the comment of a sync: %j', (comment) => expect(isSyncComment(comment)).toBe(true));
+
+it.each(['[sync 4f2a1c] deploy', '[sync v1.2]', '[sync with staging'])(
+  "leaves a person's comment alone: %j",
+  (comment) => expect(isSyncComment(comment)).toBe(false),
+);
