@@ -11,17 +11,15 @@ RUN node tools/build.mjs server cli \
 
 FROM node:24-bookworm-slim
 ENV NODE_ENV=production
-# jemalloc returns freed memory to the system. With `LD_PRELOAD=`, glibc's allocator and its settings apply (docs/operate/quota.md).
+# jemalloc returns freed memory to the system. Only a node loads it, through tools/with-runtime-settings.sh.
 RUN apt-get update && apt-get install -y --no-install-recommends libjemalloc2 && rm -rf /var/lib/apt/lists/*
-ENV LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=background_thread:true,narenas:1,dirty_decay_ms:1000
-ENV MALLOC_MMAP_THRESHOLD_=131072 MALLOC_TRIM_THRESHOLD_=8388608
 WORKDIR /app
 # Owned by root and read by `node`: a node cannot change its own program.
 COPY --from=build /app/package.json ./
 COPY --from=build /app/node_modules ./node_modules
 COPY --from=build /app/dist/server ./dist/server
 COPY --from=build /app/dist/cli ./dist/cli
-COPY --from=build /app/tools/idle-if-removed.sh /app/tools/probe.mjs ./tools/
+COPY --from=build /app/tools/idle-if-removed.sh /app/tools/probe.mjs /app/tools/with-runtime-settings.sh ./tools/
 RUN printf '#!/bin/sh\nexec node /app/dist/cli/apps/cli/src/main.js "$@"\n' > /usr/local/bin/latchkey && chmod 755 /usr/local/bin/latchkey
 # A new volume takes the owner of its mount point, so the embedded store can write to it.
 RUN install -d -o node -g node /var/lib/latchkey
@@ -31,4 +29,4 @@ STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=6 \
   CMD ["node", "tools/probe.mjs", "/readyz"]
 # A container has its own 127.0.0.1: who can reach the port is decided where it is published.
-CMD ["sh", "-c", "LATCHKEY_CLIENT_HOST=${LATCHKEY_CLIENT_HOST:-0.0.0.0} NODE_OPTIONS=\"--max-semi-space-size=8 $NODE_OPTIONS\" exec node --enable-source-maps dist/server/bundle/main.js"]
+CMD ["sh", "-c", "LATCHKEY_CLIENT_HOST=${LATCHKEY_CLIENT_HOST:-0.0.0.0} exec sh tools/with-runtime-settings.sh node --enable-source-maps dist/server/bundle/main.js"]

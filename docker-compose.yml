@@ -20,7 +20,8 @@ x-node: &node
     - tools/idle-if-removed.sh
     - sh
     - -c
-    - NODE_OPTIONS="--max-semi-space-size=8 $$NODE_OPTIONS" exec node --enable-source-maps dist/server/bundle/main.js
+    # An image that was built from an older release lacks the script.
+    - '[ ! -f tools/with-runtime-settings.sh ] || tuned="sh tools/with-runtime-settings.sh"; exec $$tuned node --enable-source-maps dist/server/bundle/main.js'
   read_only: true
   tmpfs:
     - /tmp

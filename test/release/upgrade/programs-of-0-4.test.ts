@@ -12,6 +12,7 @@ import * as currentSdk from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { CLI_ENTRY, runCli, start } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
+import { Program } from '../../support/launcher/program.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleasedSdk, RELEASE_0_4 } from './released-build.js';
 
@@ -141,24 +142,49 @@ describe.each(BUILDS)('a program of 0.4.0, on $version', ({ sdk, cli, node }) =>
   });
 });
 
-// A tool that enters a namespace, such as `unshare --user`, fails in a process with a second thread.
-const PLUGIN_WITH_A_TOOL = `
+/** Runs the statements as a node's transport, and exits. */
+const pluginThatRuns = (statements: string): string => `
   import { execFileSync } from 'node:child_process';
   export function createTransport() {
-    console.log(execFileSync('grep', ['Threads', '/proc/self/status'], { encoding: 'utf8' }));
+    const run = (command, ...args) => console.log(execFileSync(command, args, { encoding: 'utf8' }));
+    ${statements}
     process.exit(0);
   }`;
 
-describe.each(BUILDS)('a plug-in of 0.4.0, on $version', { tags: ['linux', 'jemalloc'] }, ({ cli }) => {
-  it('starts a tool that must have only one thread', async () => {
+describe.each(BUILDS)('a node of 0.4.0, on $version', { tags: ['linux', 'jemalloc'] }, ({ cli }) => {
+  async function clusterFile(settings: object, plugin = ''): Promise<string> {
     const folder = mkdtempSync(join(tmpdir(), 'latchkey-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const [port, peerPort] = await freePorts(2);
     const nodes = [{ id: 'n1', peerUrl: `http://127.0.0.1:${peerPort}`, client: { port } }];
-    const cluster = { clusterId: 'tools', secret: randomUUID(), storage: 'memory', transport: './plugin.mjs', nodes };
-    writeFileSync(join(folder, 'plugin.mjs'), PLUGIN_WITH_A_TOOL);
+    const cluster = { clusterId: 'tools', secret: randomUUID(), storage: 'memory', nodes, ...settings };
+    writeFileSync(join(folder, 'plugin.mjs'), plugin);
     writeFileSync(join(folder, 'cluster.json'), JSON.stringify(cluster));
-    const ended = await start(['node', '--config', join(folder, 'cluster.json'), '--id', 'n1'], {}, cli).ended;
-    expect(ended).toMatchObject({ code: 0, stdout: expect.stringContaining('Threads:\t1\n') });
+    return join(folder, 'cluster.json');
+  }
+
+  it.each([
+    // A tool that enters a namespace, such as `unshare --user`, fails in a process with a second thread.
+    ['starts a tool that must have only one thread', `run('grep', 'Threads', '/proc/self/status');`, 'Threads:\t1\n'],
+    ['starts a tool with default options', `run('sh', '-c', 'echo "\${NODE_OPTIONS:-defaults}"');`, 'defaults\n'],
+    ['starts a tool with a small heap', `run(process.execPath, '--max-heap-size=24', '-p', '"fits"');`, 'fits\n'],
+    // An addon that is loaded with RTLD_DEEPBIND would free jemalloc's blocks with glibc.
+    [
+      "needs the system's allocator",
+      `run('sh', '-c', 'grep -c jemalloc /proc/$PPID/maps | sed s/^/maps:/');`,
+      'maps:0\n',
+    ],
+  ])('has a plug-in that %s', async (_, statements, expected) => {
+    const file = await clusterFile({ transport: './plugin.mjs' }, pluginThatRuns(statements));
+    const env = { MALLOC_CONF: 'background_thread:true', NODE_OPTIONS: '' };
+    const ended = await start(['node', '--config', file, '--id', 'n1'], env, cli).ended;
+    expect(ended).toMatchObject({ code: 0, stdout: expect.stringContaining(expected) });
+  });
+
+  it('starts with limits for the whole heap and its old generation', { tags: ['node24'] }, async () => {
+    const env = { ...process.env, NODE_OPTIONS: '--max-heap-size=512 --max-old-space-size=400' };
+    const node = new Program('node24', [cli, 'node', '--config', await clusterFile({}), '--id', 'n1'], { env });
+    onTestFinished(async () => void (await node.stop()));
+    await expect(node.printed(/"started"/)).resolves.not.toBeNull();
   });
 });

@@ -1,8 +1,10 @@
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { GLIBC_SETTINGS, JEMALLOC_SETTINGS, NODE_OPTIONS } from './node-runtime.js';
+import { GLIBC_SETTINGS, JEMALLOC_SETTINGS } from './node-runtime.js';
 import { ServerProcess } from './server-process.js';
 
 const PROGRAM = `
@@ -20,20 +22,40 @@ function temporaryFolder() {
   return folder;
 }
 
-/** What a node that starts with this environment finds. It must print no warning. */
-async function runtimeOf(environment: Record<string, string>) {
-  const entry = join(temporaryFolder(), 'main.mjs');
-  writeFileSync(entry, PROGRAM);
+type Variables = Record<string, string>;
+
+const pathOf = (path: string) => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
+
+async function startWithCli(entry: string, environment: Variables) {
   const printed = { stdout: '', stderr: '' };
   const keep = (stream: keyof typeof printed) => (chunk: Uint8Array) =>
     void (printed[stream] += Buffer.from(chunk).toString());
   await ServerProcess.start(entry, environment, { stdout: keep('stdout'), stderr: keep('stderr') }).exited;
   await expect.poll(() => printed.stdout).toContain('\n');
-  expect(printed.stderr).toBe('');
-  return JSON.parse(printed.stdout);
+  return printed;
 }
 
-describe('the runtime of a node', { tags: ['linux'] }, () => {
+async function startInImage(entry: string, environment: Variables) {
+  const env = { PATH: process.env['PATH'], ...environment };
+  return spawnSync('sh', [pathOf('tools/with-runtime-settings.sh'), process.execPath, entry], {
+    env,
+    encoding: 'utf8',
+  });
+}
+
+describe.each([
+  ['the CLI', startWithCli],
+  ['the image', startInImage],
+])('the runtime of a node from %s', { tags: ['linux'] }, (_, start) => {
+  /** What a node that starts with this environment finds. It must print no warning. */
+  async function runtimeOf(environment: Variables) {
+    const entry = join(temporaryFolder(), 'main.mjs');
+    writeFileSync(entry, PROGRAM);
+    const { stdout, stderr } = await start(entry, environment);
+    expect(stderr).toBe('');
+    return JSON.parse(stdout);
+  }
+
   // V8's limit is the old generation and three semi-spaces.
   it.each([
     ['--max-old-space-size=100', 100 + 3 * 8],
@@ -55,6 +77,13 @@ describe('the runtime of a node', { tags: ['linux'] }, () => {
     },
   );
 
+  it('lets jemalloc report a mistake in its options', { tags: ['jemalloc'] }, async () => {
+    const entry = join(temporaryFolder(), 'main.mjs');
+    writeFileSync(entry, PROGRAM);
+    const printed = await start(entry, { MALLOC_CONF: 'narena:2' });
+    await expect.poll(() => printed.stderr).toContain('Invalid conf pair: narena:2');
+  });
+
   it('does without a jemalloc that cannot be loaded, silently', async () => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, 'libjemalloc.so.2'), 'not a library');
@@ -62,20 +91,30 @@ describe('the runtime of a node', { tags: ['linux'] }, () => {
     expect([hasJemalloc, env.LD_PRELOAD]).toEqual([false, undefined]);
     expect(env).toMatchObject(GLIBC_SETTINGS);
   });
-});
 
-describe('containers', () => {
-  const read = (path: string) => readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8');
-
-  it.each([JEMALLOC_SETTINGS, GLIBC_SETTINGS])('get %j from the image', (settings) => {
-    const assignments = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-    expect(read('Dockerfile')).toContain(`ENV ${assignments.join(' ')}\n`);
+  it.each<Variables>([
+    { LATCHKEY_STORAGE: './store.js' },
+    { LATCHKEY_STORAGE: 'memory', LATCHKEY_TRANSPORT: 'my-transport' },
+  ])('is left alone for a plug-in: %j', async (plugin) => {
+    const { env } = await runtimeOf(plugin);
+    expect(Object.keys(env).filter((name) => /^(NODE_OPTIONS|LD_PRELOAD|MALLOC_)/.test(name))).toEqual([]);
   });
 
-  it.each(['Dockerfile', 'docker-compose.yml', 'deploy/helm/latchkey/templates/statefulset.yaml'])(
-    "put the same options before the user's in %s",
-    (path) => {
-      expect(read(path)).toMatch(new RegExp(`NODE_OPTIONS=\\\\?"${NODE_OPTIONS} \\$+NODE_OPTIONS\\\\?" (exec )?node `));
-    },
-  );
+  it.each(['postgres', 'embedded', 'memory', ''])('is set for the built-in store "%s"', async (storage) => {
+    const { env } = await runtimeOf({ LATCHKEY_STORAGE: storage, LATCHKEY_TRANSPORT: 'socketio' });
+    expect(env).toMatchObject({ ...GLIBC_SETTINGS, NODE_OPTIONS: '--max-semi-space-size=8' });
+  });
+
+  // Only Node 24 takes that option in NODE_OPTIONS, so it stands in a title here.
+  it('leaves the young generation to a user who sizes the whole heap', async () => {
+    const env = { NODE_OPTIONS: '--title=--max-heap-size=512' };
+    expect(await runtimeOf(env)).toMatchObject({ env });
+  });
 });
+
+it.each(['Dockerfile', 'docker-compose.yml', 'deploy/helm/latchkey/templates/statefulset.yaml'])(
+  'starts a node through the script in %s',
+  (path) => {
+    expect(readFileSync(pathOf(path), 'utf8')).toContain('sh tools/with-runtime-settings.sh');
+  },
+);

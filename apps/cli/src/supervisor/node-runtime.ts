@@ -1,10 +1,12 @@
-// The settings of Node and of the allocator that only take effect at the start of a process. The Dockerfile, the Compose file and
-// the chart set the same ones. Reasons: docs/internals/decisions/0037-runtime-settings.md.
+// The settings of Node and of the allocator that only take effect at the start of a process. In the image,
+// tools/with-runtime-settings.sh sets the same ones. Reasons: docs/internals/decisions/0037-runtime-settings.md.
 import { spawnSync } from 'node:child_process';
 
 type Variables = Readonly<Record<string, string>>;
 
-export const NODE_OPTIONS = '--max-semi-space-size=8';
+const YOUNG_GENERATION = '--max-semi-space-size=8';
+/** With this option, V8 sizes the young generation itself, and may refuse to start if it is given a size too. */
+const CHOOSES_HEAP_SIZE = /max[-_]heap[-_]size/;
 
 export const JEMALLOC_SETTINGS: Variables = {
   LD_PRELOAD: 'libjemalloc.so.2',
@@ -23,14 +25,24 @@ const PROBE_TIMEOUT_MS = 5_000;
 
 /** Adds the runtime settings to the environment of a node. What the environment already sets wins. */
 export function withRuntimeSettings(environment: Variables): Variables {
+  if (loadsPlugin(environment)) return environment;
+  const { NODE_OPTIONS = '' } = environment;
   const preloaded = { ...JEMALLOC_SETTINGS, ...environment };
-  const usesJemalloc = !Object.keys(environment).some((name) => CHOOSES_ALLOCATOR.test(name)) && canRun(preloaded);
+  // The probe leaves out the user's MALLOC_CONF, so that jemalloc reports a mistake in it when the node starts.
+  const usesJemalloc =
+    !Object.keys(environment).some((name) => CHOOSES_ALLOCATOR.test(name)) &&
+    canRun({ ...environment, ...JEMALLOC_SETTINGS });
   return {
     ...GLIBC_SETTINGS,
     ...(usesJemalloc ? preloaded : environment),
     // Node takes the last value of an option.
-    NODE_OPTIONS: `${NODE_OPTIONS} ${environment['NODE_OPTIONS'] ?? ''}`.trim(),
+    NODE_OPTIONS: CHOOSES_HEAP_SIZE.test(NODE_OPTIONS) ? NODE_OPTIONS : `${YOUNG_GENERATION} ${NODE_OPTIONS}`.trim(),
   };
+}
+
+/** A plug-in's native libraries may not work with another allocator, and its workers and child processes would inherit the settings. */
+function loadsPlugin({ LATCHKEY_STORAGE = '', LATCHKEY_TRANSPORT = '' }: Variables): boolean {
+  return !/^(postgres|embedded|memory|)$/.test(LATCHKEY_STORAGE) || !/^(socketio|)$/.test(LATCHKEY_TRANSPORT);
 }
 
 /** The library may be missing, or built for another C library or page size. The loader and jemalloc say so on standard error. */

@@ -87,7 +87,9 @@ spec:
               fi
               # As process 1, a node that is still starting would miss SIGTERM. Like one that hangs, it would use up the long grace period.
               trap 'kill -TERM $node || exit; (sleep 30; kill -KILL $node) &' TERM INT
-              NODE_OPTIONS="--max-semi-space-size=8 $NODE_OPTIONS" node --enable-source-maps dist/server/bundle/main.js &
+              # The image of an older release lacks the script.
+              [ ! -f tools/with-runtime-settings.sh ] || tuned='sh tools/with-runtime-settings.sh'
+              $tuned node --enable-source-maps dist/server/bundle/main.js &
               node=$!
               # A trapped signal interrupts `wait`.
               while wait $node; status=$?; kill -0 $node 2> /dev/null; do :; done
