@@ -135,3 +135,42 @@ jobs:
         env:
           TARBALL: ${{ matrix.tarball }}
           TOKEN: ${{ secrets.NPM_TOKEN }}
+
+  # After npm, so that the site never describes a version that cannot be installed.
+  site:
+    needs: npm
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      pages: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: actions/configure-pages@v5
+        id: pages
+      - run: npm ci
+      - run: npm run docs:build
+        env:
+          # Without a domain of its own, a site is served below /<repository>/.
+          DOCS_BASE: ${{ steps.pages.outputs.base_path }}/
+          DOCS_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: dist/site
+
+  deploy-site:
+    needs: site
+    runs-on: ubuntu-24.04
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - uses: actions/deploy-pages@v4
+        id: deployment
