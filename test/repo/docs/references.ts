@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { anchorOf } from '../../../tools/site/pages.js';
 import { readSource } from '../rules/source-files.js';
 import { type Document, FILES, withoutCodeBlocks } from './documents.js';
 
@@ -15,12 +16,7 @@ function exists(path: string): boolean {
 
 /** The anchors that GitHub gives to the headings of a page. */
 function anchorsOf(text: string): string[] {
-  const slugs = matches(withoutCodeBlocks(text), /(?<=^#+ ).+/gm).map((heading) =>
-    heading
-      .toLowerCase()
-      .replace(/[^\p{L}\d _-]/gu, '')
-      .replaceAll(' ', '-'),
-  );
+  const slugs = matches(withoutCodeBlocks(text), /(?<=^#+ ).+/gm).map(anchorOf);
   return slugs.map((slug, index) => {
     const repeats = slugs.slice(0, index).filter((earlier) => earlier === slug).length;
     return repeats === 0 ? slug : `${slug}-${repeats}`;
