@@ -24,7 +24,7 @@ export function parseIndex(markdown: string): Entry[] {
     if (line.startsWith('## ')) [part, group] = [line.slice('## '.length), undefined];
     if (line.startsWith('### ')) group = line.slice('### '.length);
     if (part === undefined || !line.startsWith('- ')) continue;
-    const [, title, link, summary = ''] = /^- \[(.+?)\]\(([^)#]+\.md)\)(?:: (.*))?$/.exec(line) ?? [];
+    const [, title, link, summary = ''] = /^- \[([^\]]+)\]\(([^)#]+\.md)\)(?:: (.*))?$/.exec(line) ?? [];
     if (title === undefined || link === undefined) throw new Error(`${INDEX}: "${line}" must have the form ${FORM}`);
     entries.push({ part, group, title, path: posix.join(posix.dirname(INDEX), link), summary });
   }

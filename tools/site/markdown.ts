@@ -14,8 +14,7 @@ const WITHOUT_OUTPUT = /^docs\/(reference\/commands\.md|internals\/)/;
 /** A table with a longer cell holds prose, which is unreadable in the narrow columns of a phone. */
 const SHORT_CELL_LENGTH_MAX = 40;
 
-export const sourceOf = (env: PageEnv): string =>
-  relative(ROOT, env.realPath ?? env.path).replaceAll(sep, '/');
+export const sourceOf = (env: PageEnv): string => relative(ROOT, env.realPath ?? env.path).replaceAll(sep, '/');
 
 export const listsMessages = (path: string): boolean => path.includes('/troubleshooting/');
 

@@ -80,10 +80,12 @@ function processTerm(term: string): string[] {
 }
 
 /** Ranks pages for users above those for contributors, and the top of a page above its sections. */
-function boostDocument(url: string, _term: string, section?: Record<string, unknown>): number {
-  const parents = section?.['titles'];
-  const ofSection = Array.isArray(parents) && parents.length === 0 ? 1.5 : 1;
+function boostDocument(url: string, term: string, section?: Record<string, unknown>): number {
   if (/\/(internals\/|CHANGELOG|CONTRIBUTING)/.test(url)) return 0.25;
   if (/\/(reference\/sdk|examples)\/|\/upgrading/.test(url)) return 0.6;
-  return ofSection * (/\/(guide|troubleshooting)\//.test(url) ? 1.5 : 1);
+  const partBoost = /\/(guide|troubleshooting)\//.test(url) ? 1.5 : 1;
+  const parents = section?.['titles'];
+  if (Array.isArray(parents) && parents.length > 0) return partBoost;
+  // A file's name often has the word that its title avoids: cron.md is "Run a job on a schedule".
+  return partBoost * (url.includes(`/${term}.html`) || url.includes(`/${term}s.html`) ? 4 : 1.5);
 }

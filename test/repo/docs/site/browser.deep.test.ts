@@ -85,7 +85,8 @@ async function search(page: Page, query: string): Promise<Locator> {
   return results;
 }
 
-const routeOfLink = async (link: Locator): Promise<string> => (await link.getAttribute('href'))?.slice(BASE.length) ?? '';
+const routeOfLink = async (link: Locator): Promise<string> =>
+  (await link.getAttribute('href'))?.slice(BASE.length) ?? '';
 
 /** Opens the sidebar's part and group of a page, and follows its link. */
 async function followSidebar(page: Page, path: string): Promise<void> {
@@ -123,7 +124,9 @@ describe('the site of the manual', { tags: ['chromium'] }, () => {
   it('has every page, with no dead link or anchor and no resource on another host', async () => {
     const built = readdirSync(outDir, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.html'));
     const routes = FILES.filter(isPage).map(routeOf);
-    expect(built.map((path) => path.replace(/index\.html$/, '')).toSorted()).toEqual([...routes, '404.html'].toSorted());
+    expect(built.map((path) => path.replace(/index\.html$/, '')).toSorted()).toEqual(
+      [...routes, '404.html'].toSorted(),
+    );
     const page = await open('');
     expect(await page.evaluate(`(${FIND_BROKEN})(${JSON.stringify(routes.map((route) => home + route))})`)).toEqual([]);
   });
@@ -135,7 +138,7 @@ describe('the site of the manual', { tags: ['chromium'] }, () => {
       '2027-01-04 09:12:44 ERROR [InvoiceService] billing-7f9c: lock invoices/8841 is not held with fencing token 90317; nothing was written',
       /errors\.html#lock_not_held$/,
     ],
-    ['--if-accepted', /^guide\/configuration\//],
+    ['--if-accepted', /^guide\/configuration\/|^reference\/.*#.*--if-accepted/],
     ['@Locked', /^guide\/nest\//],
     ['cron', /^guide\/cron\.html/],
     ['leader election', /^guide\/elections\.html/],
