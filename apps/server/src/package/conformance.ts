@@ -1,4 +1,4 @@
-// The public entry point `latchkey/conformance` (docs/guide/plugins.md).
+// The public entry point `latchkey/conformance` (docs/reference/plugins.md).
 export {
   checkpointStoreChecks,
   damagedIdentityStoreChecks,

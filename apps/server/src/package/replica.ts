@@ -1,4 +1,4 @@
-// The public entry point `latchkey/replica` (docs/guide/plugins.md).
+// The public entry point `latchkey/replica` (docs/reference/plugins.md).
 export { startReplica, type Replica, type ReplicaOptions, type ReplicaStatus } from '../embedding/custom-replica.js';
 export { fromSnapshots, type SnapshotStateMachine } from '../embedding/snapshot-state-machine.js';
 export type { StorageContext, StorageFactory, TransportContext, TransportFactory } from '../plugins/plugin.js';
