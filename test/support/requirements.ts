@@ -13,6 +13,7 @@ declare module 'vitest' {
 /** Programs that some test runs from the PATH. Each name is a tag. `.ci/run` must install them. */
 const PROGRAMS = [
   'chromium',
+  'curl',
   'git',
   'gunicorn',
   'haproxy',
@@ -24,6 +25,7 @@ const PROGRAMS = [
   'prlimit',
   'promtool',
   'ps',
+  'psql',
   'python3',
   'script',
   'bash',

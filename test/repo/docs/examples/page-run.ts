@@ -17,7 +17,7 @@ const STARTS_CLUSTER = /\blatchkey (up|node)\b/;
 const STARTED = '[example started]';
 /** What the SDK, Node, Nest and Python print when something is wrong. */
 const COMPLAINT = /^.*(LatchkeyWarning|Unhandled| WARN | ERROR |Traceback).*$/gm;
-const WAIT = { timeout: 60_000, interval: 50 };
+const WAIT = { timeout: 120_000, interval: 50 };
 const COMPILER_OPTIONS = {
   module: ts.ModuleKind.ESNext,
   target: ts.ScriptTarget.ES2022,
@@ -84,26 +84,33 @@ export class PageRun {
     const endpoints = ['7301', '7302', '7303'].map((port) => `http://127.0.0.1:${ports.get(port)}`);
     Object.assign(this.variables, {
       LATCHKEY_ENDPOINTS: [...new Set(endpoints)].join(),
-      PATH: [...[this.folder, ROOT].map((root) => join(root, 'node_modules/.bin')), process.env['PATH']].join(delimiter),
+      PATH: [...[this.folder, ROOT].map((root) => join(root, 'node_modules/.bin')), process.env['PATH']].join(
+        delimiter,
+      ),
       PORT: withPorts('3000'),
       NO_COLOR: '1',
     });
     copyFileSync(join(import.meta.dirname, 'launch.mjs'), join(this.folder, 'node_modules/launch.mjs'));
     // `up` and `init` would otherwise choose the default ports.
-    const withFlags = page.replace(/\blatchkey (up|init)\b(?!.*--client-port)(?!`)/g, '$& --client-port 7301 --peer-port 7401');
+    const withFlags = page.replace(
+      /\blatchkey (up|init)\b(?!.*--client-port)(?!`)/g,
+      '$& --client-port 7301 --peer-port 7401',
+    );
     return read(withPorts(withFlags));
   }
 
   private async step(block: Block): Promise<void> {
     const { language, place, text, file, terminal, tested, needs } = block;
     if (needs !== undefined) return;
-    if (tested !== undefined) return expect(readSource(tested), `${place}: ${tested} must read this page`).toContain(block.path);
+    if (tested !== undefined)
+      return expect(readSource(tested), `${place}: ${tested} must read this page`).toContain(block.path);
     if (language === 'text' && file === undefined) return this.compareOutput(block);
     const isCode = language === 'ts' || language === 'js';
     const name = file ?? (isCode ? `example-${block.line}.${language}` : undefined);
     const written = name === undefined ? null : this.write(name, text);
     if (file !== undefined && terminal === undefined) return;
-    if (isCode) return this.run(block, `exec node node_modules/launch.mjs ${written} ${terminal === undefined ? '' : '--stay'}`);
+    if (isCode)
+      return this.run(block, `exec node node_modules/launch.mjs ${written} ${terminal === undefined ? '' : '--stay'}`);
     if (language === 'sql') return void (await queryOnce(String(this.variables['DATABASE_URL']), text));
     if (language !== 'sh') throw new Error(`${place}: a block in "${language}" needs file=, tested= or needs=`);
     // The reader copies the process number from what `up` has printed.
@@ -117,7 +124,10 @@ export class PageRun {
     const terminal = this.shell(script);
     this.outputs.push([place, terminal.output]);
     if (name === undefined) {
-      const hasEnded = Promise.race([terminal.exitCode, timeout(`${place} does not end; is terminal= missing?`, terminal)]);
+      const hasEnded = Promise.race([
+        terminal.exitCode,
+        timeout(`${place} does not end; is terminal= missing?`, terminal),
+      ]);
       const exitCode = await hasEnded;
       this.lastOutput = terminal.output();
       return expect(exitCode, `${place}: ${this.lastOutput}`).toBe(Number(exit));

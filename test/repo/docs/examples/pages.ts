@@ -13,14 +13,25 @@ const GROUPS = {
   reference: /^docs\/reference\/(?!sdk\/).*\.md$/,
 };
 
+const NEEDED = ['linux', 'postgres', 'bash', 'curl', 'git', 'openssl', 'psql', 'python3'];
+/** Some pages start several nodes and services, beside the other test files. */
+const PAGE_TIMEOUT_MS = 300_000;
+
 /** Declares a test for each page that has examples. @param checks what to check on a page after its last block */
-export function testPages(group: keyof typeof GROUPS, checks: Record<string, (run: PageRun) => Promise<void>> = {}): void {
+export function testPages(
+  group: keyof typeof GROUPS,
+  checks: Record<string, (run: PageRun) => Promise<void>> = {},
+): void {
   const pages = readDocuments(GROUPS[group]).filter((page) => codeBlocks(page, /.*/).length > 0);
   const missing = Object.keys(checks).filter((path) => !pages.some((page) => page.path === path));
   if (missing.length > 0) throw new Error(`no such page with examples: ${missing.join(', ')}`);
-  it.each(pages.map(({ path }) => path))('%s works as it is printed', { tags: ['linux', 'postgres', 'git'] }, async (path) => {
-    const run = await PageRun.start(path);
-    await checks[path]?.(run);
-    await run.finish();
-  });
+  it.each(pages.map(({ path }) => path))(
+    '%s works as it is printed',
+    { tags: NEEDED, timeout: PAGE_TIMEOUT_MS },
+    async (path) => {
+      const run = await PageRun.start(path);
+      await checks[path]?.(run);
+      await run.finish();
+    },
+  );
 }
