@@ -18,7 +18,7 @@ import { StoreConnection } from './connection/store-connection.js';
 import { raiseStoreFormat } from './identity/store-format.js';
 
 export type PostgresLogStoreOptions = {
-  /** A URL or `keyword=value` pairs. docs/operate/storage.md says what the role and the server must offer. */
+  /** A URL or `keyword=value` pairs. docs/operate/postgres.md says what the role and the server must offer. */
   readonly url: string;
   readonly nodeId: NodeId;
   readonly clusterId: string;

@@ -16,7 +16,7 @@ const WRITERS = 4;
 const WRITES_BEFORE_BACKUP = 400;
 const SESSION_TTL_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 20_000;
-/** How far a restore raises every revision; see docs/operate/backup.md. */
+/** How far a restore raises every revision; see docs/reference/backups.md. */
 const STEP = 2 ** 40;
 /** Bits of the file that are flipped in the test with real processes; every one is tried in libs/backup. */
 const FLIPPED_PLACES = [0, 0.1, 0.5, 0.999];

@@ -34,7 +34,12 @@ export function compileSamples(samples: readonly CodeBlock[]): string[] {
   const files = new Map<string, CodeBlock>();
   for (const sample of samples) {
     // Each page is a folder, so that its samples can import the files of that page. A later version of a file gets another name.
-    const named = join(ROOT, 'docs/samples', sample.path, /file=(\S+)/.exec(sample.info ?? '')?.[1] ?? `${sample.line}.ts`);
+    const named = join(
+      ROOT,
+      'docs/samples',
+      sample.path,
+      /file=(\S+)/.exec(sample.info ?? '')?.[1] ?? `${sample.line}.ts`,
+    );
     files.set(files.has(named) ? named.replace(/ts$/, `${sample.line}.ts`) : named, sample);
   }
   files.set(join(ROOT, 'docs/prelude.d.ts'), { path: 'prelude', line: 0, text: PRELUDE });

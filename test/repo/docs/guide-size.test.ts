@@ -11,7 +11,10 @@ const wordCount = (text: string): number =>
     .filter((word) => /\w/.test(word)).length;
 
 it('keeps each guide and recipe short enough for one task', () => {
-  const pages = readDocuments(/^docs\/(guide|recipes)\/.*\.md$/).map(({ path, text }) => ({ path, words: wordCount(text) }));
+  const pages = readDocuments(/^docs\/(guide|recipes)\/.*\.md$/).map(({ path, text }) => ({
+    path,
+    words: wordCount(text),
+  }));
   expect(pages.length).toBeGreaterThan(40);
   expect(pages.filter(({ words }) => words > WORDS_MAX)).toEqual([]);
 });

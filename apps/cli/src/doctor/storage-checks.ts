@@ -52,7 +52,8 @@ export function checkQuota({ nodes, newest }: Evidence): Finding[] {
   if (quota === undefined || quota.state === 'ok') return [];
   const { dataBytes, quotaBytes } = quota;
   const used = `${Math.floor((100 * dataBytes) / quotaBytes)}% of the quota is used (${sizeText(dataBytes)} of ${sizeText(quotaBytes)})`;
-  const action = 'Delete keys, run "latchkey config purge" on a namespace, or raise LATCHKEY_QUOTA_BYTES on every node.';
+  const action =
+    'Delete keys, run "latchkey config purge" on a namespace, or raise LATCHKEY_QUOTA_BYTES on every node.';
   return [
     quota.state === 'exceeded'
       ? error([], `${used}, so new data and locks are refused`, action)

@@ -11,7 +11,7 @@ import { Backups } from './backups.js';
 import { sendBackup } from './send-backup.js';
 import { StreamedReply } from '../transport/http/route-parameters.js';
 
-/** The whole state as one file; see docs/operate/backup.md. */
+/** The whole state as one file; see docs/reference/backups.md. */
 @ApiTags('Cluster')
 @Controller('v1')
 export class BackupController {

@@ -33,7 +33,7 @@ type Options = {
 };
 
 /**
- * Runs jobs in two child processes, within the memory that docs/operate/quota.md allows the node. The quick one passes on any job that
+ * Runs jobs in two child processes, within the memory that docs/reference/memory.md allows the node. The quick one passes on any job that
  * exceeds its limits, so a slow job delays a quick one only briefly.
  */
 export class ForkedConfigJobs implements ConfigJobs {

@@ -10,7 +10,7 @@ const META: StateMeta = {
   readableFrom: revision(120),
   hash: { even: 1, odd: 2 },
 };
-/** What docs/operate/backup.md promises. */
+/** What docs/reference/backups.md promises. */
 const RESTORES_THAT_FIT = 8_190;
 
 describe('the numbers of a restored state', () => {

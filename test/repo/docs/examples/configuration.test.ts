@@ -10,8 +10,9 @@ testPages('configuration', { 'docs/guide/configuration/git.md': runsTheWorkflow 
 /** Runs the `latchkey` command of each job in the page's workflow, with the job's token. */
 async function runsTheWorkflow(run: PageRun): Promise<void> {
   writeFileSync(join(run.folder, 'settings/base.yaml'), 'limits: { max: 50 }');
-  await run.shell('git init -q && git -c user.name=test -c user.email=test commit -q --allow-empty -m "Lower the limit"')
-    .exitCode;
+  await run.shell(
+    'git init -q && git -c user.name=test -c user.email=test commit -q --allow-empty -m "Lower the limit"',
+  ).exitCode;
   const workflow = parse(readFileSync(join(run.folder, '.github/workflows/settings.yml'), 'utf8'));
   const runJob = (job: string): Promise<unknown> => {
     const steps: { run?: string; env: { LATCHKEY_TOKEN: string } }[] = workflow.jobs[job].steps;
