@@ -12,7 +12,7 @@ const SLACK_MS = 2_000;
  */
 export class RolloutEnds {
   /** By roll-out: for how long one leader has been committing during its present phase. */
-  private phases = new Map<number, { readonly phase: string; readonly activeMs: number }>();
+  private phases = new Map<number, { readonly phase: string; readonly joinCount: number; readonly activeMs: number }>();
   private lastCommitMs = 0;
 
   constructor(private readonly report: Report) {}
@@ -29,9 +29,11 @@ export class RolloutEnds {
     for (const { proposal, rollout } of [...entries, ...ofPlans]) {
       const phase = `${rollout.phase} (step ${rollout.step}) in term ${term}`;
       const known = before.get(rollout.id);
-      const activeMs = known?.phase === phase ? known.activeMs + gapMs : 0;
-      this.phases.set(rollout.id, { phase, activeMs });
       const { bakeMs = 0, timeoutMs } = proposal.plan;
+      let activeMs = known?.phase === phase ? known.activeMs + gapMs : 0;
+      // An instance that starts during the phase must be asked too, and has the whole timeout to answer.
+      if (known?.joinCount !== rollout.joinCount) activeMs = Math.min(activeMs, bakeMs);
+      this.phases.set(rollout.id, { phase, joinCount: rollout.joinCount, activeMs });
       if (activeMs > bakeMs + timeoutMs + SLACK_MS)
         this.report(`${proposal.token} has been in its ${phase} for ${Math.round(activeMs)} ms`);
     }
