@@ -30,7 +30,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
     LATCHKEY_PEER_PORT: ['Port for peers', 'nodes[].peerListen.port'],
   },
   'Storage and transport': {
-    LATCHKEY_STORAGE: ['`postgres`, `embedded`, `memory` or a [plug-in](../guide/plugins.md)', 'storage'],
+    LATCHKEY_STORAGE: ['`postgres`, `embedded`, `memory` or a [plug-in](plugins.md)', 'storage'],
     LATCHKEY_DATABASE_URL: [
       "The node's own [database](stores.md#addresses); required for `postgres`",
       'nodes[].databaseUrl',
