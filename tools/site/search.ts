@@ -1,10 +1,13 @@
 // The search, which runs in the browser on an index that MiniSearch builds with the site.
 // VitePress sends the functions in `miniSearch` to the browser as text, so they can use nothing outside their own body.
 import { posix } from 'node:path';
-import type { DefaultTheme, MarkdownRenderer, Plugin } from 'vitepress';
+import type { DefaultTheme, Plugin } from 'vitepress';
 import type { Entry } from './contents.js';
 import { listsMessages, type PageEnv, sourceOf } from './markdown.js';
 import { INDEX } from './pages.js';
+
+/** VitePress declares it differently here than in its `MarkdownRenderer`. */
+type Renderer = Parameters<NonNullable<DefaultTheme.LocalSearchOptions['_render']>>[2];
 
 export function searchOptions(entries: readonly Entry[]): DefaultTheme.LocalSearchOptions {
   return {
@@ -33,7 +36,7 @@ export function longQueries(): Plugin {
 }
 
 function searchableHtml(
-  md: MarkdownRenderer,
+  md: Renderer,
   markdown: string,
   { env, entries }: { readonly env: PageEnv; readonly entries: readonly Entry[] },
 ): string {

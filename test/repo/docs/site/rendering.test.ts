@@ -25,7 +25,7 @@ const render = (markdown: string): string => md.render(markdown, { ...PAGE });
 describe('a page of the site', () => {
   it('leaves a hidden block out of the page and the search index, and keeps a comment in an example', async () => {
     const markdown = `# Title\n\n<!--\n${fenced('sh', 'hidden\n\nhidden')}-->\n\n${fenced('text', '<!-- shown -->')}`;
-    for (const html of [render(markdown), await searchOptions([])._render?.(markdown, { ...PAGE }, md)]) {
+    for (const html of [render(markdown), await searchOptions([])._render?.(markdown, { ...PAGE }, md as never)]) {
       expect(html).not.toContain('hidden');
       expect(html).toContain('shown');
     }
