@@ -96,8 +96,11 @@ async function restoreFrom(source: 'a backup' | 'a surviving store', type: 'embe
   expect(String(await pods.shell(2, 'latchkey member list')).match(/voter|leader/g)).toHaveLength(3);
 }
 
-it('restores a backup into the volumes of the embedded store', () => restoreFrom('a backup', 'embedded'));
+/** Each starts two clusters, beside the other test files. */
+const timeout = 300_000;
 
-it('restores a surviving store into new databases', { tags: ['postgres'] }, () =>
+it('restores a backup into the volumes of the embedded store', { timeout }, () => restoreFrom('a backup', 'embedded'));
+
+it('restores a surviving store into new databases', { tags: ['postgres'], timeout }, () =>
   restoreFrom('a surviving store', 'postgres'),
 );
