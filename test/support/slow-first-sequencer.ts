@@ -4,6 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const SLOW_FILES = [
   'release/packages/latchkey.',
   'repo/docs/examples/',
+  'repo/docs/site/browser.',
   'raft/simulation/fleet.',
   'raft/simulation/partitions.',
   'raft/mutation/sample.',

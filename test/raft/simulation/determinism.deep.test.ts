@@ -18,7 +18,7 @@ async function runsInAnotherProcess(): Promise<readonly string[]> {
 
 describe('determinism of the simulator', () => {
   it('gives the same trace for the same seed in two processes', async () => {
-    const [first, second] = [await runsInAnotherProcess(), await runsInAnotherProcess()];
+    const [first, second] = await Promise.all([runsInAnotherProcess(), runsInAnotherProcess()]);
     expect(first).toHaveLength(SEED_COUNT);
     expect(second).toEqual(first);
     expect(new Set(first).size).toBe(SEED_COUNT);

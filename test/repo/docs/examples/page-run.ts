@@ -73,7 +73,9 @@ export class PageRun {
     const withPorts = (text: string): string =>
       text.replace(/(?<![\w.-])\d{4}\b/g, (port) => String(ports.get(port) ?? port));
 
-    if (!running.some(({ language, text }) => language === 'sh' && STARTS_CLUSTER.test(text))) {
+    const startsCluster = running.some(({ language, text }) => language === 'sh' && STARTS_CLUSTER.test(text));
+    const onlySavesFiles = running.every(({ file, terminal }) => file !== undefined && terminal === undefined);
+    if (!startsCluster && !onlySavesFiles) {
       const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 1).toString('base64')}` };
       const cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
       onTestFinished(() => cluster[Symbol.asyncDispose]());
