@@ -24,6 +24,7 @@ export function links(md: MarkdownRenderer, options: LinkOptions): void {
       const tokens = inline.children ?? [];
       for (const [index, token] of tokens.entries()) {
         if (token.type !== 'link_open') continue;
+        // The Markdown library does not type the page's environment.
         const sourcePath = rewrite(token, sourceOf(state.env as PageEnv), options);
         if (sourcePath !== undefined) replaceWithPath(md, tokens.slice(index), sourcePath);
       }
@@ -56,6 +57,7 @@ function rewrite(link: Token, page: string, { base, sourceUrl, downloads }: Link
 
 /** Keeps the link's text, and adds the path unless the text is that path. @param tokens from the link's opening on */
 function replaceWithPath(md: MarkdownRenderer, tokens: readonly Token[], path: string): void {
+  // The parser closes every link, so these tokens exist.
   const [open, text] = tokens as [Token, Token];
   const close = tokens.find(({ type }) => type === 'link_close') as Token;
   const isPath = text.content.replace(/\/$/, '') === path.replace(/\/$/, '');

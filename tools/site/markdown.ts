@@ -34,6 +34,7 @@ export function codeBlocks(md: MarkdownRenderer): void {
   if (fence === undefined) throw new Error('the Markdown renderer has no rule for code blocks');
   md.renderer.rules.fence = (...args) => {
     const [tokens, index, , env] = args;
+    // A rule gets the index of its own token, and the page's environment without a type.
     const token = tokens[index] as Token;
     const page = sourceOf(env as PageEnv);
     const [language = '', ...words] = token.info.trim().split(/ +/);

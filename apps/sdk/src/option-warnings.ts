@@ -1,6 +1,9 @@
 import { InvalidArgumentError } from './errors/latchkey-error.js';
 
-/** Bounds memory and noise when a caller passes data in place of options. It counts each code, so that one cannot silence the others. */
+/**
+ * Bounds memory and noise when a caller passes data in place of options. Each code has its own count, so that one
+ * cannot silence the others.
+ */
 const MAX_WARNINGS = 100;
 const warnedByCode = new Map<string, Set<string>>();
 

@@ -71,7 +71,7 @@ function world() {
           recentlyActive: true,
           ...cluster.progress,
         })),
-      }) as unknown as ReplicaStatus,
+      }) as unknown as ReplicaStatus, // Only the members that the code under test reads.
     changeMembership: async (change: MembershipChange) => {
       cluster.changes.push(change);
       const failure = cluster.failures.shift();

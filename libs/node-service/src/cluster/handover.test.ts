@@ -24,7 +24,7 @@ function leader(connectedPeers: readonly NodeId[], role: ReplicaStatus['role'] =
         role,
         connectedPeers: state.connectedPeers,
         membership: { voters: [N1, N2, N3], votersOutgoing: [], learners: [] },
-      }) as unknown as ReplicaStatus,
+      }) as unknown as ReplicaStatus, // Only the members that the code under test reads.
     transferLeadership: () => {
       state.transfers += 1;
       return new Promise<NodeId>((resolve, reject) => (settle = { resolve, reject }));

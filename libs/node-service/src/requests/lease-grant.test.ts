@@ -44,7 +44,7 @@ function world() {
     leases,
     clock,
     reader: log.machine,
-  } as unknown as ExecutorParts);
+  } as unknown as ExecutorParts); // Only the members that the code under test reads.
   const grant = async () => {
     const answers: (ClientResult | ErrorBody)[] = [];
     executor.execute(

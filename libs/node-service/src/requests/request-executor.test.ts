@@ -33,7 +33,7 @@ function reader() {
     access: OPEN_ACCESS,
     readBarrier: async () => 1,
     reader: { lastApplied: 1, revision: 1, get: () => null },
-  } as unknown as ExecutorParts;
+  } as unknown as ExecutorParts; // Only the members that the code under test reads.
   const sink = { succeed: (id: number) => answered.push(id), fail: () => undefined, waits: () => undefined };
   const ids = (count: number) => Array.from({ length: count }, (_, id) => id);
   return {
@@ -88,7 +88,7 @@ function world() {
       waiters: new Waiters(),
       view: new LockView(log.machine, new QueueTimes(), clock),
     },
-  } as unknown as ExecutorParts;
+  } as unknown as ExecutorParts; // Only the members that the code under test reads.
   const executor = new RequestExecutor(parts);
   const sink = { succeed: () => undefined, fail: () => undefined, waits: () => undefined };
   /** Whether the one proposal that became of them can wait now, whenever it is asked. */
