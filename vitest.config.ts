@@ -47,6 +47,8 @@ function project(options: TestUserConfig): ViteUserConfig {
       server: { deps: { external: [/\/dist\//] } },
       // Most objects of a test die young, if they get the time.
       execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
+      // Node parses these certificates at every start, which can double the time of a short process. Only npm needs them.
+      env: { NODE_EXTRA_CA_CERTS: '', NPM_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' },
       tags: requirements,
       provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
       // A test that starts nodes waits for them for up to a minute on a busy machine.

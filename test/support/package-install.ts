@@ -39,12 +39,14 @@ export const DEFAULT_DEPENDENCIES: Dependencies = {
 };
 
 /** The environment without what `npm run` and Vitest add to it, so that nothing resolves to the checkout. */
-export function userEnvironment(): NodeJS.ProcessEnv {
+export function userEnvironment(program: string): NodeJS.ProcessEnv {
   const added =
     /^(npm_(package|lifecycle|command|config_(local_prefix|call|package))|INIT_CWD$|VITEST|LATCHKEY_|NODE_(ENV|PATH)$|FORCE_COLOR$)/;
   const path = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
   const inherited = Object.entries(process.env).filter(([name]) => !added.test(name));
-  return { ...Object.fromEntries(inherited), PATH: path.join(delimiter), NO_COLOR: '1' };
+  // vitest.config.ts keeps these from every other program.
+  const certificates = program === 'npm' ? { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] } : {};
+  return { ...Object.fromEntries(inherited), ...certificates, PATH: path.join(delimiter), NO_COLOR: '1' };
 }
 
 /** The paths of the two tarballs. They are packed again only when a source file has changed. */
@@ -103,7 +105,7 @@ async function exclusively<Result>(name: string, work: () => Promise<Result>): P
 }
 
 async function run(program: string, args: readonly string[], cwd: string): Promise<string> {
-  return (await promisify(execFile)(program, args, { cwd, env: userEnvironment() })).stdout;
+  return (await promisify(execFile)(program, args, { cwd, env: userEnvironment(program) })).stdout;
 }
 
 const hashOf = (content: string | Buffer): string => createHash('sha256').update(content).digest('hex').slice(0, 12);

@@ -42,16 +42,21 @@ export class PackageProject implements AsyncDisposable {
   /** Runs `node` or an installed program (`tsc`, `jest`, `latchkey`). Rejects with its `code` and output if it fails. */
   run(program: string, args: readonly string[] = [], env: Variables = {}): Promise<{ stdout: string; stderr: string }> {
     return new Promise((resolve, reject) => {
-      execFile(program, args, { ...this.#options(env), timeout: INSTALL_TIMEOUT_MS }, (error, stdout, stderr) => {
-        if (error === null) resolve({ stdout, stderr });
-        else reject(Object.assign(new Error(error.message + stdout), { code: error.code, stdout, stderr }));
-      });
+      execFile(
+        program,
+        args,
+        { ...this.#options(program, env), timeout: INSTALL_TIMEOUT_MS },
+        (error, stdout, stderr) => {
+          if (error === null) resolve({ stdout, stderr });
+          else reject(Object.assign(new Error(error.message + stdout), { code: error.code, stdout, stderr }));
+        },
+      );
     });
   }
 
   /** Starts a program that runs until it is stopped or the project is disposed of. */
   start(program: string, args: readonly string[] = [], env: Variables = {}): Program {
-    const started = new Program(program, args, this.#options(env));
+    const started = new Program(program, args, this.#options(program, env));
     this.#started.push(started);
     return started;
   }
@@ -66,8 +71,8 @@ export class PackageProject implements AsyncDisposable {
     await rm(this.path, { recursive: true, force: true });
   }
 
-  #options(variables: Variables): { cwd: string; env: NodeJS.ProcessEnv } {
-    const env = userEnvironment();
+  #options(program: string, variables: Variables): { cwd: string; env: NodeJS.ProcessEnv } {
+    const env = userEnvironment(program);
     const bins = [this.path, dirname(this.path)].map((folder) => join(folder, 'node_modules/.bin'));
     return { cwd: this.path, env: { ...env, PATH: [...bins, env['PATH']].join(delimiter), ...variables } };
   }
