@@ -13,6 +13,8 @@ export type CommandEntry = {
   readonly commands: readonly Described[];
   /** Its own. Those of the first entry, the program, apply everywhere. */
   readonly options: readonly OptionEntry[];
+  /** Such as old names. They are not offered, but their values are completed. */
+  readonly hiddenOptions: readonly OptionEntry[];
   readonly arguments: Values;
 };
 
@@ -28,6 +30,7 @@ export function commandTable(command: Command, path: string = command.name()): r
     path,
     commands: children.map((child) => ({ name: child.name(), description: help.subcommandDescription(child) })),
     options: options.filter(({ hidden }) => !hidden).flatMap(optionEntries),
+    hiddenOptions: options.filter(({ hidden }) => hidden).flatMap(optionEntries),
     arguments: argumentValues(command.registeredArguments),
   };
   return [entry, ...children.flatMap((child) => commandTable(child, `${path} ${child.name()}`))];

@@ -3,8 +3,10 @@ import type { CommandEntry, OptionEntry, Values } from './command-table.js';
 const quoted = (text: string): string => `'${text.replaceAll(/['\\]/g, '\\$&')}'`;
 
 export function fishScript(table: readonly CommandEntry[]): string {
-  const valued = table.flatMap(({ path, options }, index) =>
-    options.flatMap(({ name, values }) => (values === null ? [] : [index === 0 ? name : `${path} ${name}`])),
+  const valued = table.flatMap(({ path, options, hiddenOptions }, index) =>
+    [...options, ...hiddenOptions].flatMap(({ name, values }) =>
+      values === null ? [] : [index === 0 ? name : `${path} ${name}`],
+    ),
   );
   return `set -g __latchkey_commands ${table.map(({ path }) => quoted(path)).join(' ')}
 set -g __latchkey_valued ${valued.map(quoted).join(' ')}
@@ -24,18 +26,30 @@ function __latchkey_at
   test "$at" = "$argv"
 end
 
+function __latchkey_in_value_of
+  commandline -pc | string match -qr -- " $argv"'( +|=)[^ ]*$'
+end
+
 complete -c latchkey -e
 complete -c latchkey -f
 ${table.flatMap(completionsOf).join('\n')}`;
 }
 
-function completionsOf({ path, commands, options, arguments: values }: CommandEntry, index: number): readonly string[] {
+function completionsOf(entry: CommandEntry, index: number): readonly string[] {
+  const { path, commands, options, hiddenOptions, arguments: values } = entry;
   const here = `complete -c latchkey -n ${quoted(`__latchkey_at ${path}`)}`;
   return [
     ...commands.map(({ name, description }) => `${here} -a ${name} -d ${quoted(description)}`),
     ...options.map((option) => `${index === 0 ? 'complete -c latchkey' : here} ${optionFlags(option)}`),
+    ...hiddenOptions.filter((option) => option.values !== null).map((option) => hiddenCompletion(path, option)),
     ...(values.length === 0 ? [] : [`${here} ${valueFlags(values)}`]),
   ];
+}
+
+/** Fish offers every option that it knows, so it learns of a hidden one only once that has been typed. */
+function hiddenCompletion(path: string, option: OptionEntry): string {
+  const condition = `__latchkey_in_value_of ${option.name}; and __latchkey_at ${path}`;
+  return `complete -c latchkey -n ${quoted(condition)} ${optionFlags(option)}`;
 }
 
 function optionFlags({ name, description, values }: OptionEntry): string {

@@ -18,8 +18,8 @@ export function lookupFunctions(table: readonly CommandEntry[], itemOf: (item: D
       `    ${shellWord(entry.path)}) commands=${list(entry.commands)} flags=${list(index === 0 ? [] : entry.options)} values=${valuesText(entry.arguments)} ;;`,
   );
   // A command's own option comes before a global one of the same name.
-  const options = table.toReversed().flatMap(({ path, options: own }) =>
-    own.flatMap(({ name, values }) => {
+  const options = table.toReversed().flatMap(({ path, options: own, hiddenOptions }) =>
+    [...own, ...hiddenOptions].flatMap(({ name, values }) => {
       const pattern = path.includes(' ') ? shellWord(`${path} ${name}`) : `*${shellWord(` ${name}`)}`;
       return values === null ? [] : [`    ${pattern}) values=${valuesText(values)} ;;`];
     }),

@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 
 /**
- * Keeps the released name of a renamed option working, hidden from help and completion. The action sees the value under
+ * Keeps the released name of a renamed option working, but out of help and suggestions. The action sees the value under
  * the present name only. The old name is an option of its own, so that Commander's errors quote what the user typed.
  * @param flags the old name as it was declared, such as `--data <directory>`
  * @param name the present name, such as `--data-dir`, which the command must already have
