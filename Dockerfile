@@ -13,6 +13,8 @@ FROM node:24-bookworm-slim
 ENV NODE_ENV=production
 # jemalloc returns freed memory to the system. Only a node loads it, through tools/with-runtime-settings.sh.
 RUN apt-get update && apt-get install -y --no-install-recommends libjemalloc2 && rm -rf /var/lib/apt/lists/*
+# Makes glibc return the memory of large buffers, also under a command that skips that script (docs/reference/memory.md).
+ENV MALLOC_MMAP_THRESHOLD_=131072 MALLOC_TRIM_THRESHOLD_=8388608
 WORKDIR /app
 # Owned by root and read by `node`: a node cannot change its own program.
 COPY --from=build /app/package.json ./

@@ -174,6 +174,11 @@ describe.each(BUILDS)('a node of 0.4.0, on $version', { tags: ['linux', 'jemallo
       `run('sh', '-c', 'grep -c jemalloc /proc/$PPID/maps | sed s/^/maps:/');`,
       'maps:0\n',
     ],
+    [
+      'frees large buffers, which glibc must return',
+      `run('printenv', 'MALLOC_MMAP_THRESHOLD_', 'MALLOC_TRIM_THRESHOLD_');`,
+      '131072\n8388608\n',
+    ],
   ])('has a plug-in that %s', async (_, statements, expected) => {
     const file = await clusterFile({ transport: './plugin.mjs' }, pluginThatRuns(statements));
     const env = { MALLOC_CONF: 'background_thread:true', NODE_OPTIONS: '' };

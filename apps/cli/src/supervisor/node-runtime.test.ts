@@ -70,6 +70,10 @@ describe.each([
     expect(await runtimeOf(env)).toMatchObject({ hasJemalloc: true, env });
   });
 
+  it("uses jemalloc with the image's own variables", { tags: ['jemalloc'] }, async () => {
+    expect(await runtimeOf(GLIBC_SETTINGS)).toMatchObject({ hasJemalloc: true });
+  });
+
   it.each<Record<string, string>>([{ LD_PRELOAD: '' }, { MALLOC_ARENA_MAX: '2' }, { MALLOC_TRIM_THRESHOLD_: '1' }])(
     "keeps glibc's allocator for a user who sets %j",
     async (env) => {
@@ -95,9 +99,10 @@ describe.each([
   it.each<Variables>([
     { LATCHKEY_STORAGE: './store.js' },
     { LATCHKEY_STORAGE: 'memory', LATCHKEY_TRANSPORT: 'my-transport' },
-  ])('is left alone for a plug-in: %j', async (plugin) => {
+  ])("has only glibc's thresholds for a plug-in: %j", async (plugin) => {
     const { env } = await runtimeOf(plugin);
-    expect(Object.keys(env).filter((name) => /^(NODE_OPTIONS|LD_PRELOAD|MALLOC_)/.test(name))).toEqual([]);
+    const settings = Object.entries(env).filter(([name]) => /^(NODE_OPTIONS|LD_PRELOAD|MALLOC_)/.test(name));
+    expect(Object.fromEntries(settings)).toEqual(GLIBC_SETTINGS);
   });
 
   it.each(['postgres', 'embedded', 'memory', ''])('is set for the built-in store "%s"', async (storage) => {
@@ -110,6 +115,12 @@ describe.each([
     const env = { NODE_OPTIONS: '--title=--max-heap-size=512' };
     expect(await runtimeOf(env)).toMatchObject({ env });
   });
+});
+
+// The charts and Compose files of earlier releases start the node without the script.
+it("gives glibc's thresholds to every command of the image", () => {
+  const settings = Object.entries(GLIBC_SETTINGS).map(([name, value]) => `${name}=${value}`);
+  expect(readFileSync(pathOf('Dockerfile'), 'utf8')).toContain(`\nENV ${settings.join(' ')}\n`);
 });
 
 it.each(['Dockerfile', 'docker-compose.yml', 'deploy/helm/latchkey/templates/statefulset.yaml'])(

@@ -25,19 +25,24 @@ const PROBE_TIMEOUT_MS = 5_000;
 
 /** Adds the runtime settings to the environment of a node. What the environment already sets wins. */
 export function withRuntimeSettings(environment: Variables): Variables {
-  if (loadsPlugin(environment)) return environment;
+  if (loadsPlugin(environment)) return { ...GLIBC_SETTINGS, ...environment };
   const { NODE_OPTIONS = '' } = environment;
   const preloaded = { ...JEMALLOC_SETTINGS, ...environment };
   // The probe leaves out the user's MALLOC_CONF, so that jemalloc reports a mistake in it when the node starts.
-  const usesJemalloc =
-    !Object.keys(environment).some((name) => CHOOSES_ALLOCATOR.test(name)) &&
-    canRun({ ...environment, ...JEMALLOC_SETTINGS });
+  const usesJemalloc = !choosesAllocator(environment) && canRun({ ...environment, ...JEMALLOC_SETTINGS });
   return {
     ...GLIBC_SETTINGS,
     ...(usesJemalloc ? preloaded : environment),
     // Node takes the last value of an option.
     NODE_OPTIONS: CHOOSES_HEAP_SIZE.test(NODE_OPTIONS) ? NODE_OPTIONS : `${YOUNG_GENERATION} ${NODE_OPTIONS}`.trim(),
   };
+}
+
+/** The image sets `GLIBC_SETTINGS` for every process, so those values are no choice. */
+function choosesAllocator(environment: Variables): boolean {
+  return Object.entries(environment).some(
+    ([name, value]) => CHOOSES_ALLOCATOR.test(name) && value !== GLIBC_SETTINGS[name],
+  );
 }
 
 /** A plug-in's native libraries may not work with another allocator, and its workers and child processes would inherit the settings. */
