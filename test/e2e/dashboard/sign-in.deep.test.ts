@@ -1,6 +1,7 @@
 // @module-tag chromium
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { scratchDirectory } from '../../support/scratch.js';
@@ -62,6 +63,8 @@ it('takes a token under any host name and prefix, audits its changes, and forget
   await ui.button('Older').click();
   await ui.expectRows('Audit log', [/set password/]);
 
+  // The old page stays until the new one arrives, here for longer than it polls. It must not ask without a token.
+  await ui.page.route('**/ui/', (route) => pause(2_500).then(() => route.continue()));
   await ui.button('Sign out').click();
   await ui.page.getByLabel('Token').waitFor();
   expect(await ui.page.evaluate('JSON.stringify([sessionStorage, localStorage, document.cookie])')).not.toContain(

@@ -1,4 +1,5 @@
 import { Button, Center, Paper, Stack, Text, TextInput, Title } from '@mantine/core';
+import { focusManager } from '@tanstack/react-query';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { storeToken } from '../api/request.js';
 import { allowReload } from '../namespace/drafts.js';
@@ -6,6 +7,8 @@ import { Brand } from './brand.js';
 
 /** Reloads, so that nothing that the previous token read stays in memory. */
 export function switchToken(token: string | null): void {
+  // Stops the polls, which would go out without a token until the new page arrives.
+  focusManager.setFocused(false);
   storeToken(token);
   allowReload();
   location.reload();
