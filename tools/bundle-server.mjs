@@ -12,6 +12,14 @@ const OPTIONAL = /^(@nestjs\/microservices|(bufferutil|utf-8-validate|pg-native)
 /** Nest and Fastify load these on demand, for features that the node does not use. */
 const UNUSED =
   /^(@nestjs\/platform-express|light-my-request|@fastify\/(static|view|multipart|cors|ajv-compiler|fast-json-stringify-compiler))$/;
+/** Nest would load all of these, but `DtoPipe` gives it the few functions that it needs. */
+const PASSED_TO_NEST = /^class-(validator|transformer)$/;
+/** Node would take their CommonJS builds, from which a bundler cannot drop what is unused. */
+const MODULE_BUILDS = {
+  'class-validator': 'node_modules/class-validator/esm2015/index.js',
+  'rxjs/operators': 'node_modules/rxjs/dist/esm/operators/index.js',
+  rxjs: 'node_modules/rxjs/dist/esm/index.js',
+};
 
 /** The programs, then the public entry points. They share chunks, so that a plug-in and its node use the same classes. */
 const ENTRIES = [
@@ -53,12 +61,14 @@ export async function bundleServer(root) {
   const sources = join(root, 'dist/server/apps/server/src');
   const folder = join(root, 'dist/server/bundle');
   rmSync(folder, { recursive: true, force: true });
+  const moduleBuilds = Object.entries(MODULE_BUILDS).map(([name, file]) => [name, join(root, file)]);
   const bundle = await rolldown({
     cwd: root,
     platform: 'node',
     input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(sources, `${entry}.js`)])),
-    resolve: { alias: LIBRARY_ALIASES },
-    external: (id) => OPTIONAL.test(id) || UNUSED.test(id) || isInstalled(id),
+    resolve: { alias: { ...LIBRARY_ALIASES, ...Object.fromEntries(moduleBuilds) } },
+    external: (id, importer = '') =>
+      OPTIONAL.test(id) || UNUSED.test(id) || isInstalled(id) || (PASSED_TO_NEST.test(id) && LIBRARY.test(importer)),
     plugins: [hostNest, sourcePositions],
     logLevel: 'warn',
   });

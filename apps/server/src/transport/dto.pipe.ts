@@ -1,5 +1,5 @@
 import { Injectable, ValidationPipe, type ArgumentMetadata, type Type, type ValidationError } from '@nestjs/common';
-import * as classValidator from 'class-validator';
+import { validate, validateSync, type ValidatorOptions } from 'class-validator';
 import { wireError } from '@latchkey/node-service';
 import { MAX_REQUEST_FIELDS } from './http/json-outline.js';
 
@@ -24,7 +24,7 @@ export class DtoPipe extends ValidationPipe {
       forbidNonWhitelisted: true,
       stopAtFirstError: true,
       exceptionFactory: ([problem]) => errorOf(problem),
-      validatorPackage: classValidator,
+      validatorPackage: { validate },
       // Nest keeps this for all its validation pipes. An embedding application is unaffected: the node has its own copy of Nest.
       transformerPackage: { plainToInstance: shallowInstance, classToPlain: Object },
     });
@@ -41,8 +41,8 @@ export class DtoPipe extends ValidationPipe {
     return dto;
   }
 
-  protected override validate(dto: object, options?: classValidator.ValidatorOptions): ValidationError[] {
-    return classValidator.validateSync(dto, options);
+  protected override validate(dto: object, options?: ValidatorOptions): ValidationError[] {
+    return validateSync(dto, options);
   }
 
   /** A parameter without a DTO class accepts no field, instead of all. */
