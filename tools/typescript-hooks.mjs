@@ -1,15 +1,12 @@
 // Lets Node import the TypeScript sources of this repository: aliases are those of tsconfig.json, and `.js` names a `.ts` file.
-// What a source was made into is kept on disk, as long as the source stays as it is: a process starts without the compiler.
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
+import { transformSync } from 'rolldown/utils';
 import { sourceUnderTest } from './mutation/apply-mutant.mjs';
 
 const { paths } = createRequire(import.meta.url)('../tsconfig.json').compilerOptions;
-const OPTIONS = { target: 'ES2023', module: 'ESNext', inlineSourceMap: true, experimentalDecorators: true };
-const CACHE = fileURLToPath(new URL('../node_modules/.cache/latchkey-typescript/', import.meta.url));
-const { version } = createRequire(import.meta.url)('typescript/package.json');
+const OPTIONS = { target: 'es2023', tsconfig: false, decorator: { legacy: true }, sourcemap: true };
 
 export async function resolve(specifier, context, nextResolve) {
   const path = paths[specifier]?.[0];
@@ -27,41 +24,21 @@ export async function load(url, context, nextLoad) {
   if (!url.endsWith('.ts')) return nextLoad(url, context);
   const fileName = fileURLToPath(url);
   const source = sourceUnderTest(fileName, readFileSync(fileName, 'utf8'));
-  return { format: 'module', source: await compiled(fileName, source), shortCircuit: true };
+  return { format: 'module', source: await compile(fileName, source), shortCircuit: true };
 }
 
-/** One file for each source: another version of it takes the place of the one before. */
-async function compiled(fileName, source) {
-  const path = `${CACHE}${digestOf(fileName)}.js`;
-  const wanted = `// ${digestOf(version, JSON.stringify(OPTIONS), fileName, source)}\n`;
-  const kept = existsSync(path) ? readFileSync(path, 'utf8') : '';
-  if (kept.startsWith(wanted)) return kept.slice(wanted.length);
+/**
+ * @param {string} fileName
+ * @param {string} source
+ * @returns {Promise<string>} JavaScript with an inline source map
+ */
+async function compile(fileName, source) {
+  const { code, map, errors, helpersUsed } = transformSync(fileName, source, OPTIONS);
+  if (errors.length > 0) throw errors[0];
+  if (Object.keys(helpersUsed).length === 0)
+    return `${code}//# sourceMappingURL=data:application/json;base64,${Buffer.from(JSON.stringify(map)).toString('base64')}`;
+  // For decorators and `using`, Oxc imports helpers from a package of its own. TypeScript is far slower, but inlines them.
   const { default: ts } = await import('typescript');
-  const { outputText } = ts.transpileModule(source, { fileName, compilerOptions: optionsFor(ts) });
-  keep(path, wanted + outputText);
-  return outputText;
-}
-
-/** Whole or not at all: several processes may start at once. Where nothing can be written it is compiled each time. */
-function keep(path, text) {
-  const draft = `${path}.${process.pid}`;
-  try {
-    mkdirSync(CACHE, { recursive: true });
-    writeFileSync(draft, text);
-    renameSync(draft, path);
-  } catch (error) {
-    if (!['EACCES', 'EROFS', 'ENOSPC', 'EPERM'].includes(error.code)) throw error;
-  }
-}
-
-const optionsFor = (ts) => ({
-  ...OPTIONS,
-  target: ts.ScriptTarget[OPTIONS.target],
-  module: ts.ModuleKind[OPTIONS.module],
-});
-
-function digestOf(...parts) {
-  const hash = createHash('sha256');
-  for (const part of parts) hash.update(part).update('\0');
-  return hash.digest('hex');
+  const compilerOptions = { target: 'ES2023', module: 'ESNext', inlineSourceMap: true, experimentalDecorators: true };
+  return ts.transpileModule(source, { fileName, compilerOptions }).outputText;
 }

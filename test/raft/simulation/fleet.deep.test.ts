@@ -1,10 +1,8 @@
-import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { Program } from '../../support/launcher/program.js';
+import { runSimulator } from './run-simulator.js';
 
-const SIMULATE = fileURLToPath(new URL('../../../tools/simulate.mjs', import.meta.url));
 /** It stops at the first violation, usually within three seeds. */
-const SWEEP = ['--profile', 'fleet', '--seeds', '2..40', '--seconds', '20', '--jobs', '1', '--stop'];
+const SWEEP = '--profile fleet --seeds 2..40 --seconds 20 --jobs 1 --stop';
 
 describe('the invariants of roll-outs', () => {
   it.for([
@@ -14,8 +12,7 @@ describe('the invariants of roll-outs', () => {
     ['rolloutEnds', 'new-leader-leaves-rollouts'],
     ['harmlessPlans', 'plan-aborts-a-rollout'],
   ] as const)('%s kills the mutant %s', async ([invariant, mutant], { signal }) => {
-    const env = { ...process.env, LATCHKEY_MUTANT: mutant };
-    const { stdout, stderr } = await Program.node([SIMULATE, ...SWEEP], { env, signal }).ended;
+    const { stdout, stderr } = await runSimulator(SWEEP, signal, mutant);
     expect(stdout + stderr).toContain(`${invariant} is broken`);
   });
 });

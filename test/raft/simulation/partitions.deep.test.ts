@@ -1,11 +1,9 @@
-import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { reportOf, simulate } from '../../simulator/index.js';
-import { Program } from '../../support/launcher/program.js';
+import { runSimulator } from './run-simulator.js';
 
-const SIMULATE = fileURLToPath(new URL('../../../tools/simulate.mjs', import.meta.url));
 /** It stops at the first violation. */
-const SWEEP = ['--profile', 'partitions', '--seeds', '2..40', '--seconds', '20', '--jobs', '1', '--stop'];
+const SWEEP = '--profile partitions --seeds 2..40 --seconds 20 --jobs 1 --stop';
 /** Together they reach every event. If a change of timing loses one, add a seed that reaches it. */
 const SEEDS = [1, 2, 3, 4, 5];
 const EVENTS = [
@@ -39,8 +37,7 @@ describe('simulated partitions', () => {
     ['retry-from-the-first-checkpoint', /freshCheckpoints is broken\n.*starts from/],
     ['shares-differ-by-two', /the partitions did not settle.*the shares/],
   ] as const)('kill the mutant %s', async ([mutant, violation], { signal }) => {
-    const env = { ...process.env, LATCHKEY_MUTANT: mutant };
-    const { stdout, stderr } = await Program.node([SIMULATE, ...SWEEP], { env, signal }).ended;
+    const { stdout, stderr } = await runSimulator(SWEEP, signal, mutant);
     expect(stdout + stderr).toMatch(violation);
   });
 });

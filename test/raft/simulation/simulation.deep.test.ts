@@ -1,6 +1,6 @@
-import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { reportOf, simulate } from '../../simulator/index.js';
+import { runSimulator } from './run-simulator.js';
 
 const SECONDS = 10;
 /** A checkpoint that was never written shows when the node begins again, for which it has to crash after one. */
@@ -39,16 +39,13 @@ describe('simulated clusters', () => {
 });
 
 // Each mutant reverts a fix, and also has a direct test. Drop a seed when a change of timing keeps it from reaching its bug.
-it.each([
+it.for([
   ['first-start-with-a-majority', '--seed 911208 --seconds 4 --profile stores'],
   ['first-start-across-a-partition', '--seed 911307 --seconds 4 --profile stores'],
-])('the seed that found %s fails with that mutant, and passes without', (mutant, options) => {
-  const replay = (id: string): string =>
-    spawnSync(process.execPath, ['tools/simulate.mjs', ...options.split(' ')], {
-      cwd: new URL('../../..', import.meta.url),
-      env: { ...process.env, LATCHKEY_MUTANT: id },
-      encoding: 'utf8',
-    }).stdout;
-  expect(replay('')).toContain('failed: none');
-  expect(replay(mutant)).toContain('is broken');
-});
+] as const)(
+  'the seed that found %s fails with that mutant, and passes without',
+  async ([mutant, options], { signal }) => {
+    expect((await runSimulator(options, signal)).stdout).toContain('failed: none');
+    expect((await runSimulator(options, signal, mutant)).stdout).toContain('is broken');
+  },
+);

@@ -1,9 +1,11 @@
 import { constants, setPriority } from 'node:os';
 import { parseArguments, USAGE, type SimulateArguments } from './arguments.js';
-import { runSeed, type SeedOutcome } from './seed-run.js';
-import { SeedWorkers, serveSeeds } from './seed-workers.js';
+import type { SeedOutcome } from './seed-run.js';
+import { SeedWorkers } from './seed-workers.js';
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
+/** This takes seconds, and the process that directs workers does not need it. */
+const loadSimulator = (): Promise<typeof import('./seed-run.js')> => import('./seed-run.js');
 
 /** Runs `npm run simulate`. Returns exit code 1 if an invariant was violated, and 2 for invalid arguments. */
 export async function main(words: readonly string[]): Promise<number> {
@@ -15,7 +17,7 @@ export async function main(words: readonly string[]): Promise<number> {
     return 2;
   }
   if (!wanted.isWorker) return run(wanted, words);
-  await serveSeeds(wanted);
+  await (await loadSimulator()).serveSeeds(wanted);
   return 0;
 }
 
@@ -35,7 +37,7 @@ async function run(wanted: SimulateArguments, words: readonly string[]): Promise
   const { firstSeed: first, lastSeed: last, jobs } = wanted;
   const [, script = ''] = process.argv;
   // A single seed runs in this process, so that its trace is printed live and its errors have stack traces.
-  if (first === last) onOutcome(await runSeed(wanted, first));
+  if (first === last) onOutcome(await (await loadSimulator()).runSeed(wanted, first));
   else await new SeedWorkers({ first, last }, { script, words, jobs, onOutcome }).run();
   const speed = virtualMs / cpuMs;
   print(

@@ -27,6 +27,16 @@ export async function runSeed(wanted: SimulateArguments, seed: number): Promise<
   return { seed, isBroken, virtualMs: result.virtualMs, cpuMs: (user + system) / 1_000, text: lines.join('\n') };
 }
 
+/** The worker's side: runs each seed that the parent sends, until the parent disconnects. */
+export function serveSeeds(wanted: SimulateArguments): Promise<void> {
+  return new Promise((resolve, reject) => {
+    process.on('message', (seed) => {
+      runSeed(wanted, Number(seed)).then((outcome) => process.send?.(outcome), reject);
+    });
+    process.on('disconnect', resolve);
+  });
+}
+
 function summaryOf(result: SimulationResult): unknown {
   const { plan, lastLines: _, ...rest } = result;
   return { seed: plan.seed, ...rest };

@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
-import { WORKER_FLAG, type SimulateArguments } from './arguments.js';
-import { runSeed, type SeedOutcome } from './seed-run.js';
+import { WORKER_FLAG } from './arguments.js';
+import type { SeedOutcome } from './seed-run.js';
 
 /**
  * Runs create much medium-lived garbage, so the young generation is large. With a worker on every core, GC threads
@@ -76,14 +76,4 @@ export class SeedWorkers {
       next = this.outcomes.get(this.nextToReport);
     }
   }
-}
-
-/** The worker's side: runs each seed that the parent sends, until the parent disconnects. */
-export function serveSeeds(wanted: SimulateArguments): Promise<void> {
-  return new Promise((resolve, reject) => {
-    process.on('message', (seed) => {
-      runSeed(wanted, Number(seed)).then((outcome) => process.send?.(outcome), reject);
-    });
-    process.on('disconnect', resolve);
-  });
 }
