@@ -1,5 +1,5 @@
 import { execFile, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -52,7 +52,7 @@ async function build({ commit, variable, root, server, cli, sdk }: Release): Pro
   try {
     await run(draft, 'git', ['clone', '--shared', '--no-checkout', REPOSITORY, '.']);
     await run(draft, 'git', ['checkout', '--detach', commit]);
-    await run(draft, 'npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--no-audit']);
+    await install(draft);
     await run(draft, process.execPath, ['tools/build.mjs', 'server', 'cli', 'sdk']);
     rmSync(root, { recursive: true, force: true });
     renameSync(draft, root);
@@ -61,9 +61,36 @@ async function build({ commit, variable, root, server, cli, sdk }: Release): Pro
   }
 }
 
+/**
+ * Installs what the release's lock file names. Nearly all of that is in this checkout too, so npm starts from hard links to it,
+ * and replaces or removes only the packages that differ.
+ */
+async function install(checkout: string): Promise<void> {
+  const [from, to] = [join(REPOSITORY, 'node_modules'), join(checkout, 'node_modules')];
+  // The other hidden entries are caches, and npm's index of the folder. Tools write to those in place.
+  const entries = readdirSync(from).filter((name) => name === '.bin' || !name.startsWith('.'));
+  mkdirSync(to);
+  try {
+    await run(from, 'cp', ['-al', ...entries, to]);
+    copyFileSync(join(from, '.package-lock.json'), join(to, '.package-lock.json'));
+  } catch {
+    // The cache is on another file system, or `cp` cannot link. npm then unpacks everything.
+    rmSync(to, { recursive: true });
+  }
+  await run(checkout, 'npm', [
+    'install',
+    '--no-save',
+    '--include=dev',
+    '--ignore-scripts',
+    '--prefer-offline',
+    '--no-audit',
+  ]);
+}
+
 function run(cwd: string, command: string, args: readonly string[]): Promise<void> {
   return new Promise((succeed, fail) => {
-    execFile(command, args, { cwd }, (error, stdout) => {
+    // No test opens the dashboard of a release.
+    execFile(command, args, { cwd, env: { ...process.env, SKIP_DASHBOARD: '1' } }, (error, stdout) => {
       if (error === null) succeed();
       else fail(new Error(error.message + stdout, { cause: error }));
     });
