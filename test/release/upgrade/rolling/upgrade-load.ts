@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Latchkey, connect } from '@latchkey/sdk';
 import { expect } from 'vitest';
-import { Load } from '../../support/load.js';
-import { waitFor } from '../../support/wait-for.js';
+import { Load } from '../../../support/load.js';
+import { waitFor } from '../../../support/wait-for.js';
 
 const PATIENCE_MS = 60_000;
 const PAUSE_MS = 50;
