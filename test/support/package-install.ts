@@ -49,6 +49,11 @@ export function userEnvironment(program: string): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(inherited), ...certificates, PATH: path.join(delimiter), NO_COLOR: '1' };
 }
 
+/** Builds dist/sdk-package, unless it is up to date. */
+export async function buildSdkPackage(): Promise<void> {
+  await exclusively('pack', () => run(process.execPath, ['tools/pack-sdk.mjs'], ROOT));
+}
+
 /** The paths of the two tarballs. They are packed again only when a source file has changed. */
 export function packedTarballs(): Promise<Record<'latchkey' | '@latchkey/sdk', string>> {
   return exclusively('pack', async () => {

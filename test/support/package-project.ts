@@ -8,7 +8,7 @@ import { ROOT, sharedInstall, userEnvironment, type Dependencies } from './packa
 export const INSTALL_TIMEOUT_MS = 600_000;
 
 export type ProjectOptions = {
-  /** A folder of the checkout to start from, such as `examples/nest-app`. */
+  /** A folder of the checkout to start from, such as `examples/nest-orders`. */
   readonly copy?: string;
   /** Contents by path. Without a package.json, the project is CommonJS. */
   readonly files?: Readonly<Record<string, string>>;

@@ -1,19 +1,12 @@
 // Runs the commands of a page as its reader would.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';
 import { Program, type Variables } from '../../../support/launcher/program.js';
 import { scratchDirectory } from '../../../support/scratch.js';
-import { readSource, ROOT } from '../../rules/source-files.js';
+import { ROOT } from '../../rules/source-files.js';
 
 export type Terminal = ReturnType<typeof open>;
-
-const SDK_SOURCES: Record<string, string> = {
-  ...JSON.parse(readSource('apps/sdk/package.json')).exports,
-  // The SDK's build has only the files that it imports, and so lacks this library's index.
-  './testing': '../../libs/testing/src/in-process-cluster.ts',
-};
 
 /**
  * A project in which `latchkey` and `@latchkey/sdk` resolve to the build, and other packages to those of the repository.
@@ -23,18 +16,9 @@ export function linkedProject(): string {
   const parent = scratchDirectory();
   symlinkSync(join(ROOT, 'node_modules'), join(parent, 'node_modules'));
   const folder = join(parent, 'project');
-  const sdk = join(folder, 'node_modules/@latchkey/sdk');
-  for (const path of [sdk, join(folder, 'node_modules/.bin')]) mkdirSync(path, { recursive: true });
+  for (const name of ['@latchkey', '.bin']) mkdirSync(join(folder, 'node_modules', name), { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{"type": "module"}');
-  const exports = Object.entries(SDK_SOURCES).map(([subpath, source], index) => {
-    const built = pathToFileURL(join(ROOT, 'dist/sdk/apps/sdk', source.replace(/ts$/, 'js')));
-    // That build also drops `createTestCluster`, which is this one call.
-    const testing = `import { startCluster } from '${built.href}';
-      export const createTestCluster = (options = {}) => startCluster(options, { time: 'real', random: Math.random });`;
-    writeFileSync(join(sdk, `${index}.js`), subpath === './testing' ? testing : `export * from '${built.href}';`);
-    return [subpath, `./${index}.js`];
-  });
-  writeFileSync(join(sdk, 'package.json'), JSON.stringify({ type: 'module', exports: Object.fromEntries(exports) }));
+  symlinkSync(join(ROOT, 'dist/sdk-package'), join(folder, 'node_modules/@latchkey/sdk'));
   symlinkSync(ROOT, join(folder, 'node_modules/latchkey'));
   symlinkSync(join(ROOT, 'apps/cli/bin/latchkey.mjs'), join(folder, 'node_modules/.bin/latchkey'));
   return folder;

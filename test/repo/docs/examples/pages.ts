@@ -1,4 +1,5 @@
-import { it } from 'vitest';
+import { beforeAll, it } from 'vitest';
+import { buildSdkPackage } from '../../../support/package-install.js';
 import { codeBlocks, readDocuments } from '../documents.js';
 import { PageRun } from './page-run.js';
 
@@ -25,6 +26,7 @@ export function testPages(
   const pages = readDocuments(GROUPS[group]).filter((page) => codeBlocks(page, /.*/).length > 0);
   const missing = Object.keys(checks).filter((path) => !pages.some((page) => page.path === path));
   if (missing.length > 0) throw new Error(`no such page with examples: ${missing.join(', ')}`);
+  beforeAll(buildSdkPackage, PAGE_TIMEOUT_MS);
   it.each(pages.map(({ path }) => path))(
     '%s works as it is printed',
     { tags: NEEDED, timeout: PAGE_TIMEOUT_MS },
