@@ -1,5 +1,5 @@
 import { chromium, type Browser } from 'playwright-core';
-import { requireProgram } from '../../tools/bench/src/peers/installed-program.js';
+import { findProgram, requireProgram } from '../../tools/bench/src/peers/installed-program.js';
 
 const LOOPBACK_ONLY = [
   '--disable-quic',
@@ -10,6 +10,8 @@ const LOOPBACK_ONLY = [
 
 /** Starts the installed Chromium, headless. Names under `.test` resolve to loopback, and no other name resolves. */
 export function launchChromium(): Promise<Browser> {
+  // The headless shell renders the same pages, but does not load the browser's own interface for each window.
+  const executablePath = findProgram('chromium-headless-shell') ?? requireProgram('chromium');
   // Without a GPU, Chromium would emulate one.
-  return chromium.launch({ executablePath: requireProgram('chromium'), args: [...LOOPBACK_ONLY, '--disable-gpu'] });
+  return chromium.launch({ executablePath, args: [...LOOPBACK_ONLY, '--disable-gpu'] });
 }

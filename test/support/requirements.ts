@@ -12,7 +12,6 @@ declare module 'vitest' {
 
 /** Programs that some test runs from the PATH. Each name is a tag. `.ci/run` must install them. */
 const PROGRAMS = [
-  'chromium',
   'curl',
   'git',
   'gunicorn',
@@ -57,6 +56,11 @@ export async function checkRequirements(): Promise<Requirement[]> {
       'pyyaml',
       'needs PyYAML for /usr/bin/python3',
       spawnSync('/usr/bin/python3', ['-c', 'import yaml']).status === 0,
+    ),
+    requirement(
+      'chromium',
+      'needs chromium-headless-shell or chromium on the PATH',
+      ['chromium-headless-shell', 'chromium'].some(isOnPath),
     ),
     ...PROGRAMS.map((name) => requirement(name, `needs ${name} on the PATH`, isOnPath(name))),
   ];
