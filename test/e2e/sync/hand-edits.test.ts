@@ -46,6 +46,7 @@ it('writes nothing for a conflict, shows its three values, and overwrites on req
   team.commit({ 'base.yaml': 'a: 2', 'app.yaml': 'max: 33' });
   for (const { code, text } of [await team.plan(), await team.sync()])
     expect([code, text]).toEqual([10, expect.stringMatching(/last synced: 11\n +stored: +22\n +file: +33/)]);
+  expect((await team.plan()).text).toMatch(/app\.yaml: 2 conflicts\n.*base\.yaml: 1 change\n/s);
   expect((await team.sync('--overwrite', `${team.app}/max`)).code).toBe(10);
   expect([await team.stored(team.base), await team.stored()]).toEqual([{ a: 1 }, { max: 22, gone: 2 }]);
   expect((await team.sync('--overwrite')).code).toBe(0);

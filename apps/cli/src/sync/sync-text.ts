@@ -50,7 +50,12 @@ const fileLines = ({ files, overriding }: FolderPlan): readonly Line[] =>
     const shown = edits.filter(
       ({ key, state }) => state !== 'extra' || overriding.includes(`${file.namespace}/${key}`),
     );
-    const title = `${printable(file.fileName)}: ${changes.length === 0 ? 'no changes' : counted(changes.length, 'change')}`;
+    const conflicts = edits.filter(({ state }) => state === 'conflict');
+    const counts = [
+      ...(changes.length === 0 ? [] : [counted(changes.length, 'change')]),
+      ...(conflicts.length === 0 ? [] : [counted(conflicts.length, 'conflict')]),
+    ];
+    const title = `${printable(file.fileName)}: ${counts.join(', ') || 'no changes'}`;
     const editLines = shown.flatMap(linesOfEdit).map((text) => ({ text: printable(text), isVital: true }));
     const adopted = adoptionCount === 0 ? '' : `; it adopts ${counted(adoptionCount, 'stored value')}`;
     return [{ text: title + adopted, isVital: true }, ...changeLines(changes, 'parts'), ...editLines];
