@@ -32,6 +32,8 @@ const NEEDS_OWN_PROCESS = [
   /support\/heap\.js|memoryUsage\(|getActiveResourcesInfo|\/proc\/self\/|process\.listenerCount/,
   // Changes the process, or a global registry or budget.
   /process\.(chdir|umask)\(|defineProperty\(process|support\/telemetry\.js|\bOpenFeature\.|overrideLogger|\/inbox\.js/,
+  // Limits the size of its own files. Once a library has listened for SIGXFSZ, that signal ends the process.
+  /--pid=\$\{process\.pid\}/,
   // The SDK warns once per process, and its Nest module keeps a register of hooks and of open applications.
   /= vi\.spyOn\(process, 'emitWarning'|\b(ApplyConfig|ConfigHealth|latchkeyConfigLoader)\b/,
 ];
