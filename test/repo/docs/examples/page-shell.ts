@@ -1,5 +1,5 @@
 // Runs the commands of a page as its reader would.
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { Program, type Variables } from '../../../support/launcher/program.js';
@@ -16,9 +16,10 @@ export function linkedProject(): string {
   const parent = scratchDirectory();
   symlinkSync(join(ROOT, 'node_modules'), join(parent, 'node_modules'));
   const folder = join(parent, 'project');
-  for (const name of ['@latchkey', '.bin']) mkdirSync(join(folder, 'node_modules', name), { recursive: true });
+  mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{"type": "module"}');
-  symlinkSync(join(ROOT, 'dist/sdk-package'), join(folder, 'node_modules/@latchkey/sdk'));
+  // A copy, because Vitest would take a linked package for source code, and load it twice.
+  cpSync(join(ROOT, 'dist/sdk-package'), join(folder, 'node_modules/@latchkey/sdk'), { recursive: true });
   symlinkSync(ROOT, join(folder, 'node_modules/latchkey'));
   symlinkSync(join(ROOT, 'apps/cli/bin/latchkey.mjs'), join(folder, 'node_modules/.bin/latchkey'));
   return folder;
