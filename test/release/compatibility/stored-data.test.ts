@@ -9,6 +9,8 @@ import { bearer, httpCall, type HttpAnswer } from './http-call.js';
 import { readViews, type ViewContents } from './sql-views.js';
 
 const NODES = ['n1', 'n2', 'n3'];
+/** No recorded call changes the data, and reads that arrive together share one round trip to the leader. */
+const CALLS_AT_ONCE = 16;
 
 async function startOn(fixtures: Fixtures): Promise<ServerCluster> {
   const storage = fixtures.has('n1.sql') ? 'postgres' : 'embedded';
@@ -47,9 +49,12 @@ function checkStores(fixtures: Fixtures): void {
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   async function expectReleasedAnswers(id: string): Promise<void> {
-    for (const call of calls) {
-      const answer = await httpCall(cluster.url(id), call, token);
-      expect(withSortedLeases(answer), call.path).toMatchObject(withSortedLeases(call.answer));
+    for (let first = 0; first < calls.length; first += CALLS_AT_ONCE) {
+      const checks = calls.slice(first, first + CALLS_AT_ONCE).map(async (call) => {
+        const answer = await httpCall(cluster.url(id), call, token);
+        expect(withSortedLeases(answer), call.path).toMatchObject(withSortedLeases(call.answer));
+      });
+      await Promise.all(checks);
     }
   }
 
