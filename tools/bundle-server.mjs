@@ -12,8 +12,6 @@ const OPTIONAL = /^(@nestjs\/microservices|(bufferutil|utf-8-validate|pg-native)
 /** Nest and Fastify load these on demand, for features that the node does not use. */
 const UNUSED =
   /^(@nestjs\/platform-express|light-my-request|@fastify\/(static|view|multipart|cors|ajv-compiler|fast-json-stringify-compiler))$/;
-/** Nest would load all of these, but `DtoPipe` gives it the few functions that it needs. */
-const PASSED_TO_NEST = /^class-(validator|transformer)$/;
 /** Node would take their CommonJS builds, from which a bundler cannot drop what is unused. */
 const MODULE_BUILDS = {
   'class-validator': 'node_modules/class-validator/esm2015/index.js',
@@ -42,6 +40,19 @@ const hostNest = {
   },
 };
 
+/**
+ * Nest would import these whole, but `DtoPipe` passes it the few functions that it needs. They are not left as external imports,
+ * which the bundler of an embedding application could fail to resolve.
+ */
+const passedToNest = {
+  name: 'passed-to-nest',
+  resolveId: {
+    filter: { id: /^class-(validator|transformer)$/ },
+    handler: (_id, importer) => (LIBRARY.test(importer) ? '\0not-bundled' : null),
+  },
+  load: (id) => (id === '\0not-bundled' ? "throw new Error('this library is not in the bundle');" : null),
+};
+
 /** Positions in the sources, where a stack should point; none in libraries, which would make the maps large. */
 const sourcePositions = {
   name: 'source-positions',
@@ -67,9 +78,8 @@ export async function bundleServer(root) {
     platform: 'node',
     input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(sources, `${entry}.js`)])),
     resolve: { alias: { ...LIBRARY_ALIASES, ...Object.fromEntries(moduleBuilds) } },
-    external: (id, importer = '') =>
-      OPTIONAL.test(id) || UNUSED.test(id) || isInstalled(id) || (PASSED_TO_NEST.test(id) && LIBRARY.test(importer)),
-    plugins: [hostNest, sourcePositions],
+    external: (id) => OPTIONAL.test(id) || UNUSED.test(id) || isInstalled(id),
+    plugins: [hostNest, passedToNest, sourcePositions],
     logLevel: 'warn',
   });
   const { output } = await bundle.write({
