@@ -28,12 +28,14 @@ const waiting = CHECKS.values();
 /** @returns {Promise<void>} */
 async function work() {
   for (const [name, command, args] of waiting) {
+    const startMs = performance.now();
     const failure = await new Promise((resolve) => {
       execFile(command, args, { cwd: ROOT, maxBuffer: Infinity }, (error, stdout) =>
         resolve(error && stdout + error.message),
       );
     });
-    console.log(failure === null ? `✓ ${name}` : `✗ ${name}\n${failure}`);
+    const title = `${name} (${Math.round((performance.now() - startMs) / 1000)} s)`;
+    console.log(failure === null ? `✓ ${title}` : `✗ ${title}\n${failure}`);
     if (failure !== null) failed.push(name);
   }
 }

@@ -11,6 +11,7 @@ function report(seconds: readonly number[]): string[] {
     diagnostic: () => ({ setupDuration: 100, collectDuration: 400, duration: each * 1000 }),
     meta: () => ({ cpuSeconds: each / 2 }),
   }));
+  vi.stubEnv('SLOWEST_FILES', undefined);
   const lines: string[] = [];
   const log = vi.spyOn(console, 'log').mockImplementation((text: string) => lines.push(...text.trimEnd().split('\n')));
   // Only Vitest can make a TestModule, so these have just the members that the reporter reads.
