@@ -41,8 +41,8 @@ const hostNest = {
 };
 
 /**
- * Nest would import these whole, but `DtoPipe` passes it the few functions that it needs. They are not left as external imports,
- * which the bundler of an embedding application could fail to resolve.
+ * Nest would import these whole, but `DtoPipe` passes it the few functions that it needs. It gets an empty module instead:
+ * the bundler of an embedding application could fail to resolve an external import, or evaluate a module that throws.
  */
 const passedToNest = {
   name: 'passed-to-nest',
@@ -50,7 +50,7 @@ const passedToNest = {
     filter: { id: /^class-(validator|transformer)$/ },
     handler: (_id, importer) => (LIBRARY.test(importer) ? '\0not-bundled' : null),
   },
-  load: (id) => (id === '\0not-bundled' ? "throw new Error('this library is not in the bundle');" : null),
+  load: (id) => (id === '\0not-bundled' ? 'export {};' : null),
 };
 
 /** Positions in the sources, where a stack should point; none in libraries, which would make the maps large. */
