@@ -8,7 +8,7 @@ const bin = (name) => fileURLToPath(new URL(`../node_modules/.bin/${name}`, impo
 /** @type {[name: string, command: string, args: string[]][]} */
 const CHECKS = [
   // The linter needs the types anyway, and has TypeScript's native compiler report their errors.
-  ['types and lint', bin('oxlint'), ['--type-aware', '--type-check', '--quiet', '--ignore-pattern', 'examples']],
+  ['types and lint', bin('oxlint'), ['--type-aware', '--type-check', '--quiet', '--ignore-pattern', '/examples']],
   // These import the packages by name, so test/release/packages compiles them after an install.
   ['lint of the examples', bin('oxlint'), ['--type-aware', '--quiet', 'examples']],
   [
