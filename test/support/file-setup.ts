@@ -17,7 +17,7 @@ const environment = { ...process.env };
 const cpuSecondsBefore = cpuSeconds();
 
 // The next file may run in the same process.
-// oxlint-disable-next-line no-empty-pattern -- As above.
+// oxlint-disable-next-line no-empty-pattern -- Vitest requires the context to be destructured.
 aroundAll(async (runFile, {}, file) => {
   await runFile();
   vi.useRealTimers().unstubAllEnvs().unstubAllGlobals().restoreAllMocks();

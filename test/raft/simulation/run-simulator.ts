@@ -3,7 +3,7 @@ import { findProgram } from '../../../tools/bench/src/peers/installed-program.js
 import { Program, type Ended } from '../../support/launcher/program.js';
 
 const SIMULATE = fileURLToPath(new URL('../../../tools/simulate.mjs', import.meta.url));
-/** Node 24 simulates about half as much again per second as Node 20. The tests that call `simulate` stay on the suite's version. */
+/** Node 24 simulates about 1.5 times as fast as Node 20. The tests that call `simulate` stay on the suite's version. */
 const NODE = findProgram('node24') ?? process.execPath;
 
 /** Runs `npm run simulate` to its end. @param options the command line, without quotes */

@@ -175,7 +175,7 @@ describe.each(BUILDS)('a node of 0.4.0, on $version', { tags: ['linux', 'jemallo
       'maps:0\n',
     ],
     [
-      'frees large buffers, which glibc must return',
+      'relies on the thresholds at which glibc returns memory',
       `run('printenv', 'MALLOC_MMAP_THRESHOLD_', 'MALLOC_TRIM_THRESHOLD_');`,
       '131072\n8388608\n',
     ],
