@@ -1,5 +1,5 @@
 import { Module, type DynamicModule } from '@nestjs/common';
-import type { Loggers } from '@latchkey/node-service';
+import type { Loggers, Stores } from '@latchkey/node-service';
 import { AuthModule } from './auth/auth.module.js';
 import { BackupModule } from './backup/backup.module.js';
 import { ClusterModule } from './cluster/cluster.module.js';
@@ -22,9 +22,9 @@ import { SocketApiModule } from './transport/socket-io/socket-api.module.js';
 
 @Module({})
 export class AppModule {
-  static async register(settings: NodeSettings, loggers: Loggers): Promise<DynamicModule> {
+  static async register(settings: NodeSettings, loggers: Loggers, ownStores?: Stores): Promise<DynamicModule> {
     // Outside a provider, because Nest would log a plug-in's wrong setting with a stack trace.
-    const stores = await createStores(settings, loggers.part('store'));
+    const stores = ownStores ?? (await createStores(settings, loggers.part('store')));
     const transport = await createPeerTransport(settings, loggers.part('peers'));
     return {
       module: AppModule,

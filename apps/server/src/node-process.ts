@@ -10,6 +10,7 @@ import {
   NodeStatus,
   type Loggers,
   type NodeService,
+  type Stores,
   type SystemClock,
 } from '@latchkey/node-service';
 import { AppModule } from './app.module.js';
@@ -41,6 +42,15 @@ export type RunningNode = {
   stop(): Promise<void>;
 };
 
+/** A node that neither listens nor has opened its store. */
+export type BuiltNode = {
+  readonly app: NestFastifyApplication;
+  readonly clusterNode: ClusterNode;
+  readonly start: () => Promise<void>;
+  /** Idempotent. Not while `start` runs. */
+  readonly stop: () => Promise<void>;
+};
+
 export type NodeEnd = {
   /** Called when the node has failed for good. The process should exit. */
   readonly onFailed: (error: unknown) => void;
@@ -52,13 +62,28 @@ export type NodeEnd = {
  * Starts one node in this process: listens to clients first, so that a taken port is found before the database is
  * claimed, then to its peers.
  */
-export async function startNode(
+export async function startNode(settings: NodeSettings, loggers: Loggers, end: NodeEnd): Promise<RunningNode> {
+  await settings.clientTls?.credentials.verify();
+  const { app, clusterNode, start, stop } = await buildNode(settings, loggers, end);
+  try {
+    await app.listen(settings.clientPort, settings.clientHost);
+    await start();
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  const url = (await app.getUrl()).replace(/^http/, settings.clientTls === null ? 'http' : 'https');
+  return { url, clusterNode, stop };
+}
+
+/** @param stores default: those that the settings name */
+export async function buildNode(
   settings: NodeSettings,
   loggers: Loggers,
   { onFailed, onRemoved }: NodeEnd,
-): Promise<RunningNode> {
-  await settings.clientTls?.credentials.verify();
-  const app = await createApp(settings, loggers);
+  stores?: Stores,
+): Promise<BuiltNode> {
+  const app = await createApp(settings, loggers, stores);
   if (settings.clientTls !== null) acceptClientTls(app.getHttpServer(), settings.clientTls, loggers.part('tls'));
   const sockets = followSockets(app.getHttpServer());
   app.get(ApiDocs).describe(app);
@@ -69,29 +94,36 @@ export async function startNode(
   });
   app.get(NodeEvents).onRemoved(onRemoved);
   const clock = app.get<SystemClock>(CLOCK);
-  try {
-    await app.listen(settings.clientPort, settings.clientHost);
-    await app.get<NodeService>(NODE_SERVICE).start();
-  } catch (error) {
-    app.get(Metrics).stop();
-    await closeApp(app, sockets);
-    // The store may be open already. The error of the start is the one to report.
-    await clusterNode.replica.stop().catch(() => undefined);
-    clock.close();
-    throw error;
-  }
-  app.getHttpServer().once('close', logWarnings(app.get(NodeStatus), loggers.part('node')));
+  let end = abandonNode;
   let stopped: Promise<void> | null = null;
   return {
-    url: (await app.getUrl()).replace(/^http/, settings.clientTls === null ? 'http' : 'https'),
+    app,
     clusterNode,
-    stop: () => (stopped ??= stopNode(app, clusterNode, sockets).finally(() => clock.close())),
+    start: async () => {
+      await app.get<NodeService>(NODE_SERVICE).start();
+      app.getHttpServer().once('close', logWarnings(app.get(NodeStatus), loggers.part('node')));
+      end = stopNode;
+    },
+    stop: () => (stopped ??= end(app, clusterNode, sockets).finally(() => clock.close())),
   };
 }
 
-async function createApp(settings: NodeSettings, loggers: Loggers): Promise<NestFastifyApplication> {
+/** Releases a node that has not started. */
+async function abandonNode(
+  app: NestFastifyApplication,
+  clusterNode: ClusterNode,
+  sockets: ReadonlySet<Socket>,
+): Promise<void> {
+  app.get(Metrics).stop();
+  await closeApp(app, sockets);
+  // The store may be open already. The error of the start is the one to report.
+  await clusterNode.replica.stop().catch(() => undefined);
+}
+
+async function createApp(settings: NodeSettings, loggers: Loggers, stores?: Stores): Promise<NestFastifyApplication> {
   const adapter = new HttpAdapter();
-  const app = await NestFactory.create<NestFastifyApplication>(await AppModule.register(settings, loggers), adapter, {
+  const module = await AppModule.register(settings, loggers, stores);
+  const app = await NestFactory.create<NestFastifyApplication>(module, adapter, {
     logger: new NestLogger(loggers.part('nest')),
     bodyParser: false,
     abortOnError: false,

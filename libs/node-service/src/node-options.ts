@@ -2,6 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import type { NodeId } from '@latchkey/raft';
 import type { IdentityLimitOptions } from './limits/limit-options.js';
 import type { RestOptions } from './cluster/rest.js';
+import type { Standbys } from './standby/standbys.js';
 
 /** Fits a node with 1 GiB of memory (docs/operate/quota.md). */
 export const DEFAULT_QUOTA_BYTES = 256 * 1024 * 1024;
@@ -56,4 +57,6 @@ export type NodeOptions = {
   readonly quotaBytes?: number;
   /** The cluster version is not raised above this while the node is a member. Default: the newest. */
   readonly maxClusterVersion?: number;
+  /** The processes that share this node's store. Set only with `LATCHKEY_STANDBY`. */
+  readonly standbys?: Standbys;
 };

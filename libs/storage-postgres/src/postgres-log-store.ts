@@ -33,6 +33,8 @@ export type PostgresLogStoreOptions = {
   readonly persistTimeoutMs?: number;
   /** How often a slow call checks which sessions block it. */
   readonly lockCheckIntervalMs?: number;
+  /** The id under which a standby has claimed the store. A load then fails as `fenced` if another process has it. */
+  readonly claimedAs?: string | undefined;
 };
 
 const PERSIST_TIMEOUT_MS = 6_000;
@@ -67,7 +69,7 @@ export function createPostgresLogStore(options: PostgresLogStoreOptions): Postgr
 /** Raft's durable state in a Postgres database of the node's own. See docs/internals/decisions/0005-log-rows.md. */
 export class PostgresLogStore implements LogStore {
   /** Names this object in the database. */
-  readonly owner = randomUUID();
+  readonly owner: string;
   readonly segments = new LogSegments();
   readonly confirmed: ConfirmedState;
   private owned: Owned | null = null;
@@ -82,6 +84,7 @@ export class PostgresLogStore implements LogStore {
   private readonly rowBytes = new RowBytes();
 
   constructor(readonly options: PostgresLogStoreOptions) {
+    this.owner = options.claimedAs ?? randomUUID();
     this.confirmed = new ConfirmedState(options, this.owner);
   }
 
@@ -124,7 +127,7 @@ export class PostgresLogStore implements LogStore {
   ): Promise<Result> {
     const wasLoaded = this.owned !== null;
     const watch = new LockWatch(this.options, {
-      owner: () => (this.lastClaim === null ? null : this.owner),
+      owner: () => (this.hasClaimed ? this.owner : null),
       delaysReload: () => isReload || (wasLoaded && this.owned === null),
     });
     return watch.during(connection, () => work(connection));
@@ -218,7 +221,7 @@ export class PostgresLogStore implements LogStore {
   async claimIfRolledBack(connection: StoreConnection): Promise<void> {
     if ((await this.confirmed.findLoss(connection.client)) === null) return;
     await migrate(connection);
-    this.confirmed.claim = await claimStore(connection, this.options, { owner: this.owner, isReclaim: false });
+    this.confirmed.claim = await claimStore(connection, this.options, { owner: this.owner });
   }
 
   /**
@@ -247,13 +250,17 @@ export class PostgresLogStore implements LogStore {
     await Promise.all([connection?.end(), ...this.companions.map((companion) => companion.close())]);
   }
 
+  private get hasClaimed(): boolean {
+    return this.lastClaim !== null || this.options.claimedAs !== undefined;
+  }
+
   private async loadFrom(connection: StoreConnection): Promise<DurableState> {
     // Check for a rollback first. Any other error could end this process, the only one that can detect it.
     await this.confirmed.assertNotRolledBack(connection.client);
     await checkServer(connection.client, this.options.url);
     await migrate(connection);
-    const isReclaim = this.confirmed.claim !== null;
-    const claim = await claimStore(connection, this.options, { owner: this.owner, isReclaim });
+    const previousOwner = this.hasClaimed ? this.owner : undefined;
+    const claim = await claimStore(connection, this.options, { owner: this.owner, previousOwner });
     this.confirmed.claim = claim;
     const { hardState, entries, tail, checkpoint } = await readState(connection.client, claim.epoch);
     const place = await locateStoreRow(connection.client, claim.epoch);

@@ -1,5 +1,6 @@
 import { readSettings } from '../settings/read-settings.js';
 import type { NodeSettings } from '../settings/settings.js';
+import { SettingsError } from '../settings/settings-error.js';
 import type { MemberOptions } from './member-options.js';
 
 /** Validates options given in code by the rules of the environment, which is not read. @throws SettingsError */
@@ -22,6 +23,8 @@ export function settingsOfOptions(options: MemberOptions): NodeSettings {
     if (value !== undefined)
       variables[`LATCHKEY_${name.replaceAll(/[A-Z]/g, '_$&').toUpperCase()}`] = String(value ?? '');
   }
+  if (variables['LATCHKEY_STANDBY'] === 'true')
+    throw new SettingsError('LATCHKEY_STANDBY', 'needs a process of its own; run `latchkey node`');
   return readSettings(variables, {
     storage: typeof storage === 'function' ? storage : undefined,
     transport: typeof transport === 'function' ? transport : undefined,

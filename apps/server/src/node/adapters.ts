@@ -15,7 +15,7 @@ const PERSIST_ELECTION_TIMEOUTS = 10;
 const MIN_PERSIST_TIMEOUT_MS = 5_000;
 
 /** The only place that chooses the stores and the transport. Those that are not chosen are not loaded. */
-export async function createStores(settings: NodeSettings, logger?: PartLogger): Promise<Stores> {
+export async function createStores(settings: NodeSettings, logger?: PartLogger, claimedAs?: string): Promise<Stores> {
   const { nodeId, clusterId, dataDir, databaseUrl } = settings;
   switch (settings.storage) {
     case 'memory':
@@ -25,7 +25,7 @@ export async function createStores(settings: NodeSettings, logger?: PartLogger):
     case 'postgres': {
       const { createPostgresStores } = await import('./postgres-log-store.js');
       const persistTimeoutMs = Math.max(MIN_PERSIST_TIMEOUT_MS, PERSIST_ELECTION_TIMEOUTS * settings.electionTimeoutMs);
-      return createPostgresStores({ url: databaseUrl, nodeId, clusterId, persistTimeoutMs });
+      return createPostgresStores({ url: databaseUrl, nodeId, clusterId, persistTimeoutMs, claimedAs });
     }
     default:
       return createPluginStores(settings.storage, settings, logger);
@@ -53,7 +53,7 @@ export async function createPeerTransport(settings: NodeSettings, logger: PartLo
   });
   if (settings.transport !== 'socketio') return createPluginTransport(settings.transport, settings, logger);
   // A peer secret means that other nodes may join, so with one even a single-node cluster listens.
-  if (peerSecret === '') return new SoloTransport();
+  if (peerSecret === '' || settings.standby === true) return new SoloTransport();
   const { createSocketIoTransport } = await import('./socketio-peer-transport.js');
   return createSocketIoTransport({
     nodeId,

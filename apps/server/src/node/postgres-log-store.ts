@@ -1,2 +1,2 @@
 // See memory-log-store.ts: loaded on demand.
-export { createPostgresStores, openStoppedPostgresStore } from '@latchkey/storage-postgres';
+export { createPostgresStores, openStoppedPostgresStore, PostgresRoster } from '@latchkey/storage-postgres';

@@ -43,6 +43,14 @@ export class Environment {
   @IsIn(['true', 'false'], { message: 'must be true or false' })
   LATCHKEY_JOIN = 'false';
 
+  /** True if the processes that share this node's database stand by for each other. */
+  @IsIn(['true', 'false'], { message: 'must be true or false' })
+  LATCHKEY_STANDBY = 'false';
+
+  /** Where standbys reach this process's client port. */
+  @IsString()
+  LATCHKEY_ADVERTISE_ADDRESS = '';
+
   @Matches(/^\S{1,255}$/, { message: 'must be a host name or an address' })
   LATCHKEY_CLIENT_HOST = '127.0.0.1';
 

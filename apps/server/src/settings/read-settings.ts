@@ -10,6 +10,7 @@ import { readAdapters } from './plugin-settings.js';
 import { SecretFiles } from './secret-files.js';
 import type { NodeSettings } from './settings.js';
 import { SettingsError } from './settings-error.js';
+import { readStandby } from './standby-settings.js';
 import { readTransportSecurity } from './tls-settings.js';
 import { readEncryptionKeys } from './encryption-keys.js';
 
@@ -44,6 +45,7 @@ export function readSettings(variables: Variables, factories: PluginFactories = 
   const keys = readEncryptionKeys(environment.LATCHKEY_ENCRYPTION_KEYS, variables['LATCHKEY_ENCRYPTION_KEYS_FILE']);
   return {
     ...settings,
+    ...readStandby(environment, settings),
     listensBeyondLoopback: !isLoopback(settings.clientHost),
     ...keys,
     secretFiles: new SecretFiles(variables, keys.encryptionKeys),

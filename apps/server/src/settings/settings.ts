@@ -30,4 +30,7 @@ export type NodeSettings = SharedSettings & {
   /** The directory of the `embedded` store. */
   readonly dataDir: string;
   readonly logLevels: LogLevels;
+  readonly standby?: boolean;
+  /** `host` or `host:port`, with IPv6 in brackets. Default: the addresses that the client port listens on. */
+  readonly advertiseAddress?: string;
 };

@@ -5,7 +5,18 @@ export const MIGRATION_LOCK = 0x6c617463;
 /** The first key of a session's mark. Locks with two keys never conflict with those that have one. */
 export const MARK_CLASS = 0x6c617463;
 
-const PURPOSES = ['log', 'checkpoints', 'view', 'history', 'vacuum', 'verify', 'identity', 'claim', 'locks'] as const;
+const PURPOSES = [
+  'log',
+  'checkpoints',
+  'view',
+  'history',
+  'vacuum',
+  'verify',
+  'identity',
+  'claim',
+  'locks',
+  'heartbeat',
+] as const;
 export type SessionPurpose = (typeof PURPOSES)[number];
 
 /** The `application_name` of a node's session. Every release uses these names, and is recognized by them. */

@@ -30,6 +30,12 @@ export function setupAdvice(error: unknown): string | null {
   return ADVICE.find(([pattern]) => pattern.test(text))?.[1] ?? null;
 }
 
+/** Whether a server has refused the connection or the role. A missing socket may only mean that it is down. */
+export function isSetupMistake(error: unknown): boolean {
+  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  return code.startsWith('28') || (code !== 'ENOENT' && setupAdvice(error) !== null);
+}
+
 export function isTlsUnsupported(error: unknown): boolean {
   return error instanceof Error && NO_TLS.test(error.message);
 }

@@ -59,20 +59,21 @@ export async function migrate({ client, dataSource, runner }: StoreConnection): 
  * No exclusive advisory lock is held. It would add nothing to the epoch check in every write, and would block a new
  * process until the server drops the connection of a dead machine.
  * @param owner the id of the claiming store object
- * @throws LogStoreError foreign; fenced when another object has claimed the store since this one did
+ * @param previousOwner makes the claim a compare-and-set; null stands for a store that was never claimed
+ * @throws LogStoreError foreign; fenced when `previousOwner` no longer has the store
  */
 export async function claimStore(
   connection: StoreConnection,
   ownership: StoreOwnership,
-  { owner, isReclaim }: { readonly owner: string; readonly isReclaim: boolean },
+  { owner, previousOwner }: { readonly owner: string; readonly previousOwner?: string | null | undefined },
 ): Promise<StoreClaim> {
-  if (!isReclaim) await createIfNew(connection, ownership);
+  if (typeof previousOwner !== 'string') await createIfNew(connection, ownership);
   await checkOwnership(connection, ownership);
   // All in one transaction and always in this order: each row fences the writes of one of the connections.
   await connection.client.query('BEGIN');
   const { rows } = await connection.client.query<{ readonly epoch: string; readonly store_id: string }>(
-    `UPDATE ${STORE_TABLE} SET epoch = epoch + 1, owner = $1 WHERE id = 1 AND (NOT $2 OR owner = $1) RETURNING epoch, store_id`,
-    [owner, isReclaim],
+    `UPDATE ${STORE_TABLE} SET epoch = epoch + 1, owner = $1 WHERE id = 1 AND ($2 OR owner IS NOT DISTINCT FROM $3) RETURNING epoch, store_id`,
+    [owner, previousOwner === undefined, previousOwner ?? null],
   );
   const claimed = rows[0];
   if (claimed === undefined) throw new LogStoreError('fenced', 'another process has claimed the database');
@@ -99,7 +100,11 @@ async function createIfNew({ client }: StoreConnection, { nodeId, clusterId }: S
   );
 }
 
-async function checkOwnership({ runner }: StoreConnection, { nodeId, clusterId }: StoreOwnership): Promise<void> {
+/** @throws LogStoreError foreign, corrupt */
+export async function checkOwnership(
+  { runner }: StoreConnection,
+  { nodeId, clusterId }: StoreOwnership,
+): Promise<void> {
   const store = await runner.manager.findOneBy(StoreEntity, { id: 1 });
   if (store === null) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
   if (store.nodeId !== nodeId || store.clusterId !== clusterId) {

@@ -24,6 +24,10 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
       'On an initial member: the nodes that [join later](membership.md#a-node-that-joins)',
       'nodes[].join',
     ],
+    LATCHKEY_STANDBY: ["Processes that share this node's database [stand by](standbys.md) for each other"],
+    LATCHKEY_ADVERTISE_ADDRESS: [
+      '`host` or `host:port` at which standbys reach this process, if not at its own addresses',
+    ],
     LATCHKEY_CLIENT_HOST: ['Address on which the node listens for clients', 'nodes[].client.host'],
     LATCHKEY_CLIENT_PORT: ['Port for clients', 'nodes[].client.port'],
     LATCHKEY_PEER_HOST: ['Address on which the node listens for peers', 'nodes[].peerListen.host'],

@@ -1,0 +1,29 @@
+import type { Contact } from '@latchkey/replica';
+
+/** Where a process sends its clients. */
+export type Route =
+  | { readonly type: 'serve' }
+  | { readonly type: 'forward'; readonly target: Contact }
+  /** A takeover is in progress. */
+  | { readonly type: 'hold' }
+  | { readonly type: 'refuse'; readonly reason: string; readonly hasNode: boolean };
+
+/** A node that is built ahead of a takeover. It runs at most once. */
+export interface CandidateNode {
+  /** Loads the store, which has been claimed under the candidate's id. */
+  start(): Promise<void>;
+  /** May be called at any time. Never rejects. */
+  stop(): Promise<void>;
+}
+
+/** What an `Election` needs from its process. */
+export interface ElectionHost {
+  /** @param onFailed call it when the started node has failed */
+  createNode(id: string, onFailed: (error: unknown) => void): CandidateNode;
+  /** Called after each heartbeat, whether or not the route has changed. */
+  route(route: Route): void;
+  /** Whether the link to the target of the last `forward` is up. */
+  reachesTarget(): boolean;
+  /** Waiting cannot cure this error, so the process should exit. */
+  fail(error: unknown): void;
+}

@@ -1,0 +1,20 @@
+/** The pause between two heartbeats. Each is one statement, which also reads the others' heartbeats. */
+export const BEAT_MS = 800;
+/** The pause after a failed heartbeat, and while the owner's is overdue. */
+export const QUICK_BEAT_MS = 200;
+/** The first pause after a hint of a change. It doubles up to `BEAT_MS`. */
+export const EAGER_BEAT_MS = 20;
+/** An owner whose heartbeat stands still for this long is replaced. */
+export const SILENCE_MS = 2_500;
+/** The same while it loads, which can block its thread. */
+export const LOADING_SILENCE_MS = 15_000;
+/** An owner that has had no response for this long sends its clients away, because it is about to be replaced. */
+export const CUT_OFF_MS = 2_000;
+/** A standby that has had no link to the owner for this long says so. */
+export const UNREACHABLE_MS = 3_000;
+/** An absent process stays listed for this long, and holds the cluster version back, because it may reconnect. */
+export const FORGET_MS = 30_000;
+/** A process whose claim or node has failed lets the others try first. */
+export const CLAIM_PAUSE_MS = 1_000;
+/** How long a stop waits for the node to stop, and then for a successor. */
+export const HANDOVER_MS = 1_500;

@@ -1,0 +1,258 @@
+import {
+  LogStoreError,
+  type Clock,
+  type ProcessEntry,
+  type ProcessState,
+  type Roster,
+  type RosterView,
+} from '@latchkey/replica';
+import type { PartLogger } from '../ports/loggers.js';
+import type { RandomSource } from '../ports/random.js';
+import type { CandidateNode, ElectionHost, Route } from './election-host.js';
+import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS, UNREACHABLE_MS } from './election-times.js';
+import { Heartbeat } from './heartbeat.js';
+import { RosterWatch } from './roster-watch.js';
+import type { KnownProcess, Standbys } from './standbys.js';
+
+export type ElectionParts = {
+  readonly self: Pick<ProcessEntry, 'name' | 'contact' | 'build'>;
+  readonly roster: Roster;
+  readonly host: ElectionHost;
+  readonly clock: Clock;
+  readonly random: Pick<RandomSource, 'uuid'>;
+  readonly logger: PartLogger;
+};
+
+/** The time from standing by to losing the claim. */
+type Candidacy = { readonly id: string; readonly node: CandidateNode; state: ProcessState };
+
+const REPEAT_WARNING_MS = 10_000;
+const UNLISTED_OWNER = 'a process without LATCHKEY_STANDBY has claimed the database';
+
+const isTransient = (error: unknown): error is LogStoreError =>
+  error instanceof LogStoreError && ['fenced', 'unavailable', 'outcomeUnknown'].includes(error.code);
+
+/**
+ * Decides whether this process serves or stands by. Heartbeats say when to take over, and only the store's claim says
+ * who serves, so a wrong guess costs a pause. See docs/internals/decisions/0041-standbys.md.
+ */
+export class Election implements Standbys {
+  private readonly watch = new RosterWatch();
+  private readonly heartbeat: Heartbeat;
+  private current: Candidacy | null = null;
+  private isClaiming = false;
+  private isStopping = false;
+  private nextClaimAtMs = -Infinity;
+  private unreachedMs = 0;
+  private hasHadClients = false;
+  private trouble: { readonly summary: string; readonly loggedAtMs: number } | null = null;
+  private loggedOwner: string | null = null;
+
+  constructor(private readonly parts: ElectionParts) {
+    this.heartbeat = new Heartbeat({
+      clock: parts.clock,
+      beat: () => parts.roster.beat(this.entry()),
+      onView: (view, pausedMs) => this.decide(view, pausedMs),
+      onError: (error) => this.rosterFailed(error),
+      onCutOff: () => this.updateRoute(),
+      isUrgent: () => this.watch.isOwnerOverdue,
+    });
+  }
+
+  get state(): ProcessState {
+    return this.current?.state ?? 'standby';
+  }
+
+  start(): void {
+    this.parts.roster.onChange(() => this.heartbeat.now());
+    this.heartbeat.now();
+  }
+
+  /** Call when the link to the active process comes up or goes down. */
+  linkChanged(): void {
+    this.heartbeat.hurry();
+  }
+
+  processes(): readonly KnownProcess[] {
+    const { watch, heartbeat } = this;
+    const own = this.entry();
+    const isCurrent = !heartbeat.isCutOff && this.trouble === null;
+    const others = watch.view.processes
+      .filter((listed) => listed.contact.publicKey !== own.contact.publicKey && !watch.isObsolete(listed))
+      .map((listed): KnownProcess => ({
+        ...listed,
+        liveness: isCurrent ? watch.liveness(listed) : 'silent',
+        isSelf: false,
+      }));
+    return [{ ...own, liveness: 'live', isSelf: true }, ...others];
+  }
+
+  refresh(): Promise<boolean> {
+    return this.heartbeat.next();
+  }
+
+  /** Stops the node and lets a standby take over. Clients are forwarded to that one until `close`. */
+  async resign(): Promise<void> {
+    const { candidacy, watch } = this;
+    this.isStopping = true;
+    this.updateRoute();
+    let isNodeStopped = false;
+    void candidacy.node.stop().then(() => (isNodeStopped = true));
+    await this.waitFor(() => isNodeStopped || !this.hasClaim);
+    candidacy.state = 'stopping';
+    if (!(await this.refresh())) return;
+    const hasSuccessor = (): boolean =>
+      this.processes().some(({ state, liveness }) => state !== 'stopping' && liveness === 'live');
+    await this.waitFor(() => watch.owner?.state === 'active' || !hasSuccessor());
+  }
+
+  close(): Promise<void> {
+    this.heartbeat.stop();
+    return this.parts.roster.close();
+  }
+
+  private get candidacy(): Candidacy {
+    if (this.current !== null) return this.current;
+    const id = this.parts.random.uuid();
+    const node = this.parts.host.createNode(id, (error) => this.nodeFailed(id, error));
+    return (this.current = { id, node, state: 'standby' });
+  }
+
+  private get hasClaim(): boolean {
+    return this.state === 'loading' || this.state === 'active';
+  }
+
+  private entry(): ProcessEntry {
+    const { id, state } = this.candidacy;
+    return { ...this.parts.self, id, state, reachesActive: this.unreachedMs < UNREACHABLE_MS };
+  }
+
+  private decide(view: RosterView, pausedMs: number | null): void {
+    const { watch, candidacy } = this;
+    if (this.trouble !== null) this.parts.logger.info('the database responds again');
+    this.trouble = null;
+    if (view.owner !== watch.view.owner) this.unreachedMs = 0;
+    watch.take(view, pausedMs);
+    if (this.isStopping) return this.updateRoute();
+    if (view.owner === candidacy.id) {
+      if (this.hasClaim) this.forgetObsolete();
+      else void this.serve(candidacy);
+    } else if (this.hasClaim) this.stepDown('another process has claimed the database');
+    else this.standBy(pausedMs ?? 0);
+    this.updateRoute();
+  }
+
+  private standBy(pausedMs: number): void {
+    const { host, logger } = this.parts;
+    const { owner, view } = this.watch;
+    const isLinked = host.reachesTarget();
+    this.hasHadClients ||= isLinked;
+    if (isLinked) this.unreachedMs = 0;
+    else if (owner?.state === 'active' && !this.watch.isOwnerOverdue) this.unreachedMs += pausedMs;
+    // A deploy would otherwise wait for ever. Each process does this once at most, so two cannot fight.
+    const blocksDeploy = !this.hasHadClients && this.unreachedMs >= UNREACHABLE_MS;
+    const reason = this.watch.vacancy() ?? (blocksDeploy ? `this new process cannot reach ${owner?.name}` : null);
+    if (reason !== null) return void this.claim(reason);
+    if (view.owner === this.loggedOwner) return;
+    this.loggedOwner = view.owner;
+    if (owner === null) logger.warn(`${UNLISTED_OWNER}; this one takes no clients while that one runs`);
+    else logger.info('standing by', { active: owner.name });
+  }
+
+  private async claim(reason: string): Promise<void> {
+    const { roster, clock, logger, host } = this.parts;
+    const { id } = this.candidacy;
+    const { owner, processes } = this.watch.view;
+    // The others would take an owner without an entry for a process without standbys.
+    if (this.isClaiming || clock.nowMs() < this.nextClaimAtMs || !processes.some((each) => each.id === id)) return;
+    this.isClaiming = true;
+    logger.info('claiming the store', { reason });
+    try {
+      await roster.claim(id, owner);
+    } catch (error) {
+      if (!isTransient(error)) return host.fail(error);
+      logger.warn('cannot claim the store yet', { error: error.message });
+      this.nextClaimAtMs = clock.nowMs() + CLAIM_PAUSE_MS;
+    }
+    await this.refresh();
+    this.isClaiming = false;
+  }
+
+  private async serve(candidacy: Candidacy): Promise<void> {
+    const { clock, logger } = this.parts;
+    const startedAtMs = clock.nowMs();
+    candidacy.state = 'loading';
+    this.hasHadClients = true;
+    this.heartbeat.now();
+    try {
+      await candidacy.node.start();
+    } catch (error) {
+      return this.nodeFailed(candidacy.id, error);
+    }
+    if (candidacy !== this.current || this.isStopping) return;
+    candidacy.state = 'active';
+    logger.info('this process is now active', { loadMs: Math.round(clock.nowMs() - startedAtMs) });
+    this.updateRoute();
+    this.heartbeat.now();
+  }
+
+  private nodeFailed(id: string, error: unknown): void {
+    if (id !== this.current?.id || this.isStopping) return;
+    if (!isTransient(error)) return this.parts.host.fail(error);
+    if (this.state === 'loading') this.nextClaimAtMs = this.parts.clock.nowMs() + CLAIM_PAUSE_MS;
+    this.stepDown(error.message);
+  }
+
+  private stepDown(reason: string): void {
+    const { node } = this.candidacy;
+    this.parts.logger.warn('this process is no longer active', { reason });
+    this.current = null;
+    this.updateRoute();
+    void node.stop();
+    this.heartbeat.now();
+  }
+
+  private forgetObsolete(): void {
+    const ids = this.watch.view.processes.filter((listed) => this.watch.isObsolete(listed)).map(({ id }) => id);
+    if (ids.length > 0) this.parts.roster.forget(ids);
+  }
+
+  private rosterFailed(error: unknown): void {
+    const { clock, logger, host } = this.parts;
+    if (!isTransient(error)) return host.fail(error);
+    const { trouble } = this;
+    if (trouble?.summary !== error.summary || clock.nowMs() - trouble.loggedAtMs >= REPEAT_WARNING_MS) {
+      this.trouble = { summary: error.summary, loggedAtMs: clock.nowMs() };
+      logger.warn('waiting for the database of LATCHKEY_DATABASE_URL', { error: error.message });
+    }
+    if (this.heartbeat.isCutOff) this.updateRoute();
+  }
+
+  private updateRoute(): void {
+    this.parts.host.route(this.route());
+  }
+
+  private route(): Route {
+    const { self, host } = this.parts;
+    const { owner, view } = this.watch;
+    const hasNode = this.state === 'active' && !this.isStopping;
+    // A standby needs no database to forward.
+    if (this.heartbeat.isCutOff && (this.hasClaim || !host.reachesTarget()))
+      return { type: 'refuse', reason: this.trouble?.summary ?? 'the database does not answer', hasNode };
+    if (hasNode) return { type: 'serve' };
+    if (view.owner === null || this.hasClaim) return { type: 'hold' };
+    if (owner === null) return this.isClaiming ? { type: 'hold' } : { type: 'refuse', reason: UNLISTED_OWNER, hasNode };
+    // An address without a heartbeat may have come with a copy of another cluster's database.
+    const isFollowed = owner.state !== 'stopping' && this.watch.liveness(owner) === 'live';
+    const isOther = owner.contact.publicKey !== self.contact.publicKey;
+    return isFollowed && isOther ? { type: 'forward', target: owner.contact } : { type: 'hold' };
+  }
+
+  /** Waits for at most `HANDOVER_MS`. */
+  private async waitFor(condition: () => boolean): Promise<void> {
+    const { clock } = this.parts;
+    const endMs = clock.nowMs() + HANDOVER_MS;
+    while (!condition() && clock.nowMs() < endMs)
+      await new Promise<void>((resolve) => void clock.setTimer(EAGER_BEAT_MS, resolve));
+  }
+}

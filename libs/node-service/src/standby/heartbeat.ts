@@ -1,0 +1,108 @@
+import type { Clock, RosterView, Timer } from '@latchkey/replica';
+import { BEAT_MS, CUT_OFF_MS, EAGER_BEAT_MS, QUICK_BEAT_MS } from './election-times.js';
+
+export type HeartbeatParts = {
+  readonly clock: Clock;
+  readonly beat: () => Promise<RosterView>;
+  /** @param pausedMs see `RosterWatch.take` */
+  readonly onView: (view: RosterView, pausedMs: number | null) => void;
+  readonly onError: (error: unknown) => void;
+  readonly onCutOff: () => void;
+  readonly isUrgent: () => boolean;
+};
+
+/** Runs one beat at a time, at a pace that depends on whether something is about to change. */
+export class Heartbeat {
+  /** No beat has succeeded for `CUT_OFF_MS`. */
+  isCutOff = false;
+  private timer: Timer | null = null;
+  private cutOffTimer: Timer | null = null;
+  private isRunning = false;
+  private isStopped = false;
+  private isWanted = false;
+  private hasFailed = false;
+  private pauseMs = BEAT_MS;
+  private endedAtMs: number | null = null;
+  private lastDurationMs = Infinity;
+  private waiting: ((isRead: boolean) => void)[] = [];
+
+  constructor(private readonly parts: HeartbeatParts) {}
+
+  /** Beats now, or right after the beat in flight. */
+  now(): void {
+    this.isWanted = true;
+    if (!this.isRunning && !this.isStopped) void this.run();
+  }
+
+  /** Beats now and a few times soon after, because the database may hear of a change later than this process. */
+  hurry(): void {
+    this.pauseMs = EAGER_BEAT_MS;
+    this.now();
+  }
+
+  /** Resolves with true after a beat that began later than this call. */
+  next(): Promise<boolean> {
+    if (this.isCutOff || this.isStopped) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const timer = this.parts.clock.setTimer(CUT_OFF_MS, () => resolve(false));
+      this.waiting.push((isRead) => {
+        timer.cancel();
+        resolve(isRead);
+      });
+      this.now();
+    });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.timer?.cancel();
+    this.cutOffTimer?.cancel();
+  }
+
+  private async run(): Promise<void> {
+    const { clock, beat, onError, onCutOff } = this.parts;
+    const waiting = this.waiting.splice(0);
+    const startedAtMs = clock.nowMs();
+    this.timer?.cancel();
+    this.isRunning = true;
+    this.isWanted = false;
+    this.cutOffTimer ??= clock.setTimer(CUT_OFF_MS + this.usualDurationMs, () => {
+      this.isCutOff = true;
+      onCutOff();
+    });
+    const view = await beat().catch((error: unknown) => {
+      if (!this.isStopped) onError(error);
+      return null;
+    });
+    if (view !== null && !this.isStopped) this.report(view, startedAtMs);
+    this.hasFailed = view === null;
+    this.endedAtMs = clock.nowMs();
+    this.isRunning = false;
+    for (const resolve of waiting) resolve(view !== null);
+    if (!this.isStopped) this.timer = clock.setTimer(this.takePauseMs(), () => this.now());
+  }
+
+  /** A steadily slow database is no reason to drop clients at each beat. */
+  private get usualDurationMs(): number {
+    return Math.min(this.lastDurationMs, CUT_OFF_MS);
+  }
+
+  private report(view: RosterView, startedAtMs: number): void {
+    const durationMs = this.parts.clock.nowMs() - startedAtMs;
+    // Compared with the last, so that a dead owner is still replaced on a database that is always slow.
+    const isLate = this.hasFailed || durationMs > this.lastDurationMs + BEAT_MS;
+    this.lastDurationMs = durationMs;
+    this.cutOffTimer?.cancel();
+    this.cutOffTimer = null;
+    this.isCutOff = false;
+    this.parts.onView(view, isLate ? null : Math.min(BEAT_MS, startedAtMs - (this.endedAtMs ?? startedAtMs)));
+  }
+
+  private takePauseMs(): number {
+    if (this.hasFailed) return QUICK_BEAT_MS;
+    if (this.isWanted) return 0;
+    const { pauseMs } = this;
+    this.pauseMs = Math.min(BEAT_MS, pauseMs * 2);
+    return this.parts.isUrgent() ? Math.min(pauseMs, QUICK_BEAT_MS) : pauseMs;
+  }
+}

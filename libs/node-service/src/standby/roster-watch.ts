@@ -1,0 +1,79 @@
+import type { ListedProcess, RosterView } from '@latchkey/replica';
+import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS } from './election-times.js';
+import type { Liveness } from './standbys.js';
+
+type Pulse = {
+  readonly heartbeat: string | null;
+  readonly silentMs: number;
+  readonly hasAdvanced: boolean;
+  /** The database was slow or away since the last advance, which may explain a missing session. */
+  readonly isExcused: boolean;
+};
+
+/**
+ * Judges heartbeats from successive views. Silence is counted only in the pauses between prompt responses, so a slow
+ * database, or a pause of this process, is never held against another.
+ */
+export class RosterWatch {
+  view: RosterView = { owner: null, unlistedHeartbeat: null, processes: [] };
+  private pulses = new Map<string, Pulse>();
+  private ownerAtStart: string | null | undefined;
+
+  /** @param pausedMs the pause before this view; null if the view was late, or the one before it failed */
+  take(view: RosterView, pausedMs: number | null): void {
+    if (this.ownerAtStart === undefined) this.ownerAtStart = view.owner;
+    const heartbeats = new Map(view.processes.map(({ id, heartbeat }) => [id, heartbeat]));
+    if (view.owner !== null && !heartbeats.has(view.owner)) heartbeats.set(view.owner, view.unlistedHeartbeat);
+    this.pulses = new Map([...heartbeats].map(([id, beat]) => [id, nextPulse(this.pulses.get(id), beat, pausedMs)]));
+    this.view = view;
+  }
+
+  get owner(): ListedProcess | null {
+    return this.view.processes.find(({ id }) => id === this.view.owner) ?? null;
+  }
+
+  get isOwnerOverdue(): boolean {
+    return (this.pulses.get(this.view.owner ?? '')?.silentMs ?? 0) > BEAT_MS;
+  }
+
+  /** Why the owner should be replaced now; null if it should not. */
+  vacancy(): string | null {
+    const pulse = this.pulses.get(this.view.owner ?? '');
+    if (pulse === undefined) return 'the store is new';
+    const { owner } = this;
+    if (owner === null) {
+      // Between processes with and without standbys, the one that started later wins.
+      if (this.view.owner === this.ownerAtStart) return 'the store was last used without standbys';
+      const limitMs = pulse.hasAdvanced && !pulse.isExcused ? SILENCE_MS : LOADING_SILENCE_MS;
+      return pulse.silentMs >= limitMs ? 'the process without standbys has stopped writing' : null;
+    }
+    if (owner.state === 'stopping') return `${owner.name} has stopped`;
+    if (owner.heartbeat === null)
+      return pulse.isExcused && pulse.silentMs < SILENCE_MS ? null : `the database session of ${owner.name} has ended`;
+    return this.liveness(owner) === 'silent' ? `the heartbeat of ${owner.name} has stopped` : null;
+  }
+
+  liveness({ id, heartbeat, state }: ListedProcess): Liveness {
+    if (heartbeat === null) return 'absent';
+    const limitMs = state === 'loading' ? LOADING_SILENCE_MS : SILENCE_MS;
+    return (this.pulses.get(id)?.silentMs ?? 0) >= limitMs ? 'silent' : 'live';
+  }
+
+  /** Whether the entry's process has left, or goes on under another id. */
+  isObsolete({ id, heartbeat, state, contact }: ListedProcess): boolean {
+    if (heartbeat !== null) return false;
+    if (state === 'stopping' || (this.pulses.get(id)?.silentMs ?? 0) >= FORGET_MS) return true;
+    return this.view.processes.some(
+      (other) => other.heartbeat !== null && other.contact.publicKey === contact.publicKey,
+    );
+  }
+}
+
+function nextPulse(before: Pulse | undefined, heartbeat: string | null, pausedMs: number | null): Pulse {
+  const isLate = pausedMs === null;
+  if (before === undefined) return { heartbeat, silentMs: 0, hasAdvanced: false, isExcused: isLate };
+  if (heartbeat !== null && heartbeat !== before.heartbeat)
+    return { heartbeat, silentMs: 0, hasAdvanced: true, isExcused: isLate };
+  const silentMs = isLate ? 0 : before.silentMs + pausedMs;
+  return { heartbeat, silentMs, hasAdvanced: before.hasAdvanced, isExcused: isLate || before.isExcused };
+}

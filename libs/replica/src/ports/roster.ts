@@ -1,0 +1,52 @@
+/** How another process reaches and recognizes this one. It holds no secret. */
+export type Contact = { readonly addresses: readonly string[]; readonly publicKey: string };
+
+/** `stopping`: the process serves no more, and will not take over. */
+export type ProcessState = 'standby' | 'loading' | 'active' | 'stopping';
+
+/** What a process publishes about itself. Other builds read it, so a field can be added but never changed. */
+export type ProcessEntry = {
+  /** The id under which it claims the store. A process that loses the claim takes a new one. */
+  readonly id: string;
+  /** For people: its host and port. */
+  readonly name: string;
+  readonly contact: Contact;
+  readonly build: {
+    readonly version: string;
+    readonly maxClusterVersion: number;
+    readonly keys?: readonly { readonly id: string; readonly check: string }[];
+  };
+  readonly state: ProcessState;
+  /** False once a standby has failed to reach the active process for a while. */
+  readonly reachesActive: boolean;
+};
+
+export type ListedProcess = ProcessEntry & {
+  /** Differs after each of its beats. Null if it has no session with this database, as in any copy of the database. */
+  readonly heartbeat: string | null;
+};
+
+export type RosterView = {
+  /** The id that has the store's claim; null if the store was never claimed. */
+  readonly owner: string | null;
+  /** Set if the owner is not listed, because it runs without standbys. Differs after each of its writes. */
+  readonly unlistedHeartbeat: string | null;
+  readonly processes: readonly ListedProcess[];
+};
+
+/**
+ * The list of the processes that share one node's store. It only suggests when to take over: exclusion rests on the
+ * store's claim. Calls reject with a `LogStoreError`.
+ */
+export interface Roster {
+  /** Publishes the entry, advances its heartbeat, and then reads. A new id ends the heartbeat of the one before. One call at a time. */
+  beat(own: ProcessEntry): Promise<RosterView>;
+  /** Claims the store for `id`, if `previousOwner` still has it. The next view tells whether it did. */
+  claim(id: string, previousOwner: string | null): Promise<void>;
+  /** Removes these entries, except the owner's, with the next beat. */
+  forget(ids: readonly string[]): void;
+  /** Registers the listener for hints that another process has changed its entry. A hint can be lost. */
+  onChange(listener: () => void): void;
+  /** Ends the heartbeat. Never rejects. */
+  close(): Promise<void>;
+}

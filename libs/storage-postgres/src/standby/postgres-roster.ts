@@ -1,0 +1,130 @@
+import { LogStoreError, type ProcessEntry, type Roster, type RosterView } from '@latchkey/replica';
+import { clientConfig } from '../connection/client-config.js';
+import { parseConnectionString } from '../connection/connection-string.js';
+import { shownAddress } from '../connection/database-address.js';
+import { LockWatch } from '../connection/lock-watch.js';
+import { storeFailure } from '../connection/postgres-failure.js';
+import { checkServer } from '../connection/server-check.js';
+import { sessionName } from '../connection/session-names.js';
+import { isSetupMistake } from '../connection/setup-advice.js';
+import { openWithSpares } from '../connection/spare-connections.js';
+import type { StoreConnection } from '../connection/store-connection.js';
+import { claimStore, migrate, type StoreOwnership } from '../identity/store-claim.js';
+import { RosterSession } from './roster-session.js';
+import { checkStore, createRosterTable } from './roster-table.js';
+
+export type PostgresRosterOptions = StoreOwnership & { readonly url: string };
+
+/** The owner has been silent for seconds by the time of a claim, so its sessions need little further proof. */
+const CLAIM_LOCK_CHECK_MS = 100;
+
+const storeIsGone = (cause?: unknown): LogStoreError =>
+  new LogStoreError(
+    'unavailable',
+    'the store is missing or incomplete; finish its restore, or restart this process to create an empty one',
+    { summary: 'the store is missing or incomplete', cause },
+  );
+
+/** The processes that share a node's database. See docs/internals/decisions/0041-standbys.md. */
+export class PostgresRoster implements Roster {
+  private session: RosterSession | null = null;
+  private listener: () => void = () => undefined;
+  private obsolete: readonly string[] = [];
+  /** From then on this process never creates a store, because an empty one would issue old tokens again. */
+  private hasSeenStore = false;
+  private isClosed = false;
+
+  constructor(private readonly options: PostgresRosterOptions) {}
+
+  /** Connects if the database is up. @throws LogStoreError for what waiting will not cure, such as a wrong password */
+  async checkSetup(): Promise<void> {
+    clientConfig(parseConnectionString(this.options.url));
+    try {
+      this.session = await this.connect();
+    } catch (error) {
+      const failure = this.failure(error);
+      if (isSetupMistake(error) || !(failure instanceof LogStoreError && failure.code === 'unavailable')) throw failure;
+    }
+  }
+
+  async beat(own: ProcessEntry): Promise<RosterView> {
+    try {
+      const session = (this.session ??= await this.connect());
+      const { obsolete } = this;
+      this.obsolete = [];
+      if (obsolete.length > 0) await session.forget(obsolete);
+      const view = await session.beat(own);
+      if (view === null || (view.owner === null && this.hasSeenStore)) throw storeIsGone();
+      this.hasSeenStore ||= view.owner !== null;
+      return view;
+    } catch (error) {
+      this.session?.connection.destroy();
+      this.session = null;
+      throw this.failure(error);
+    }
+  }
+
+  /** On a connection of its own, so that the heartbeat goes on while the claim waits for a lock. */
+  async claim(owner: string, previousOwner: string | null): Promise<void> {
+    const { options } = this;
+    try {
+      const connection = await openWithSpares(options.url, sessionName(options.nodeId, 'claim'));
+      const watch = new LockWatch(
+        { ...options, lockCheckIntervalMs: CLAIM_LOCK_CHECK_MS },
+        { owner: () => previousOwner, delaysReload: () => true },
+      );
+      await watch
+        .during(connection, async () => {
+          await checkStore(connection, options);
+          await claimStore(connection, options, { owner, previousOwner });
+        })
+        .finally(() => void connection.end());
+    } catch (error) {
+      if (!(error instanceof LogStoreError && error.code === 'fenced')) throw this.failure(error);
+    }
+  }
+
+  forget(ids: readonly string[]): void {
+    this.obsolete = ids;
+  }
+
+  onChange(listener: () => void): void {
+    this.listener = listener;
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await this.session?.connection.end();
+  }
+
+  private async connect(): Promise<RosterSession> {
+    const { options } = this;
+    const connection = await openWithSpares(options.url, sessionName(options.nodeId, 'heartbeat'));
+    try {
+      const session = new RosterSession(connection);
+      const watch = new LockWatch(options, { owner: () => null, delaysReload: () => this.hasSeenStore });
+      await watch.during(connection, async () => {
+        await this.prepareTables(connection);
+        await session.listen(() => this.listener());
+      });
+      if (this.isClosed) throw new LogStoreError('unavailable', 'the process is stopping');
+      return session;
+    } catch (error) {
+      connection.destroy();
+      throw error;
+    }
+  }
+
+  private async prepareTables(connection: StoreConnection): Promise<void> {
+    await checkServer(connection.client, this.options.url);
+    if (!this.hasSeenStore) await migrate(connection);
+    if (!(await checkStore(connection, this.options)) && this.hasSeenStore) throw storeIsGone();
+    await createRosterTable(connection);
+  }
+
+  private failure(error: unknown): Error {
+    const failure = storeFailure(error, { stage: 'reading', database: shownAddress(this.options.url) });
+    const isDamage = failure instanceof LogStoreError && failure.code === 'corrupt';
+    return isDamage && this.hasSeenStore ? storeIsGone(error) : failure;
+  }
+}

@@ -1,0 +1,29 @@
+import { LogStoreError } from '@latchkey/replica';
+import { MIGRATION_LOCK } from '../connection/session-names.js';
+import type { StoreConnection } from '../connection/store-connection.js';
+import { checkOwnership, type StoreOwnership } from '../identity/store-claim.js';
+import { PEER_TABLE, PROCESS_TABLE, STORE_ROW } from '../schema-names.js';
+
+/** Not a migration, so that the store of a node without standbys stays as it is. */
+export async function createRosterTable({ client }: StoreConnection): Promise<void> {
+  if ((await client.query(`SELECT WHERE to_regclass('${PROCESS_TABLE}') IS NOT NULL`)).rowCount === 1) return;
+  await client.query(`
+    SELECT pg_advisory_xact_lock(${MIGRATION_LOCK});
+    CREATE TABLE IF NOT EXISTS ${PROCESS_TABLE} (id uuid PRIMARY KEY, heartbeat_key integer NOT NULL, entry jsonb NOT NULL)`);
+}
+
+/**
+ * Refuses a store that this process could not take over. It runs before any claim, which would stop the store's node.
+ * @returns false if the store is empty
+ * @throws LogStoreError foreign
+ */
+export async function checkStore(connection: StoreConnection, ownership: StoreOwnership): Promise<boolean> {
+  const { client } = connection;
+  if ((await client.query(`SELECT FROM ${STORE_ROW}`)).rowCount === 0) return false;
+  await checkOwnership(connection, ownership);
+  const others = `SELECT node FROM ${PEER_TABLE} WHERE node <> $1 ORDER BY node`;
+  const { rows } = await client.query<{ readonly node: string }>(others, [ownership.nodeId]);
+  if (rows.length === 0) return true;
+  const names = rows.map(({ node }) => node).join(', ');
+  throw new LogStoreError('foreign', `LATCHKEY_STANDBY is for a cluster of one node, but this one also has ${names}`);
+}
