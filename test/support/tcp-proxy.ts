@@ -19,7 +19,7 @@ export class TcpProxy implements AsyncDisposable {
 
   protected constructor(
     private readonly server: Server,
-    private readonly targetPort: number,
+    private targetPort: number,
   ) {
     server.on('connection', (client) => this.join(client));
   }
@@ -41,6 +41,11 @@ export class TcpProxy implements AsyncDisposable {
 
   get url(): string {
     return `http://127.0.0.1:${this.port}`;
+  }
+
+  /** Sends new connections to another port, as a failover does. Open ones stay. */
+  moveTo(targetPort: number): void {
+    this.targetPort = targetPort;
   }
 
   blackhole(): void {
