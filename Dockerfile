@@ -25,7 +25,8 @@ COPY --from=dependencies /app/node_modules ./node_modules
 COPY --from=build /app/dist/server ./dist/server
 COPY --from=build /app/dist/cli ./dist/cli
 COPY --from=build /app/tools/idle-if-removed.sh /app/tools/probe.mjs /app/tools/with-runtime-settings.sh ./tools/
-RUN printf '#!/bin/sh\nexec node /app/dist/cli/apps/cli/src/main.js "$@"\n' > /usr/local/bin/latchkey && chmod 755 /usr/local/bin/latchkey
+COPY --from=build /app/tools/image-cli.sh /usr/local/bin/latchkey
+RUN chmod 755 /usr/local/bin/latchkey
 # A new volume takes the owner of its mount point, so the embedded store can write to it.
 RUN install -d -o node -g node /var/lib/latchkey
 USER node

@@ -1,17 +1,30 @@
 #!/usr/bin/env node
-import { messageOf, systemErrorCode } from './cli-error.js';
+import { CliError, messageOf, systemErrorCode } from './cli-error.js';
 import { EXIT_CODE } from './exit-code.js';
-import { runProgram } from './program.js';
 
 let isToldToEnd = false;
 
-process.stdout.on('error', (error) => {
-  if (systemErrorCode(error) === 'EPIPE') endWithoutReader();
-  else tellOfLostOutput(error);
-});
-process.stderr.on('error', () => undefined);
+// A node keeps whatever its process has loaded, so it starts without the other commands.
+await (process.argv.length === 3 && process.argv[2] === 'node' ? runNode() : runCommand());
 
-await runProgram(process.argv);
+async function runNode(): Promise<void> {
+  const { becomeNode } = await import('./supervisor/become-node.js');
+  await becomeNode().catch((error: unknown) => {
+    if (!(error instanceof CliError)) throw error;
+    process.stderr.write(`latchkey: ${error.message}\n`);
+    process.exitCode = error.exitCode;
+  });
+}
+
+async function runCommand(): Promise<void> {
+  process.stdout.on('error', (error) => {
+    if (systemErrorCode(error) === 'EPIPE') endWithoutReader();
+    else tellOfLostOutput(error);
+  });
+  process.stderr.on('error', () => undefined);
+  const { runProgram } = await import('./program.js');
+  await runProgram(process.argv);
+}
 
 /**
  * Exits quietly when the output pipe closes (`latchkey … | head`). A command that must clean up first, such as `up` or `lock`, gets

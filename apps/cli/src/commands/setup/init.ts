@@ -3,6 +3,8 @@ import { basename } from 'node:path';
 import { Option, type Command } from 'commander';
 import { parseHosts } from '../../certificates/hosts.js';
 import { DURABLE_STORAGE_KINDS } from '../../cluster/cluster-description.js';
+import { newEncryptionKey } from '../../cluster/encryption-keys.js';
+import { newSecret } from '../../init/secure-cluster.js';
 import type { InitOptions, InitResult } from '../../init/init-cluster.js';
 import type { Output } from '../../output/output.js';
 import { shellPath, shellWord } from '../../output/shell-word.js';
@@ -12,14 +14,20 @@ import { DEFAULT_CLIENT_PORT, DEFAULT_PEER_PORT, portOption } from './up.js';
 
 const PORT_HELP = 'nodes that share a host use consecutive ports';
 
-type InitFlags = Omit<InitOptions, 'clusterId'> & { readonly clusterId?: string };
+type InitFlags = Omit<InitOptions, 'clusterId'> & { readonly clusterId?: string; readonly env?: boolean };
 
 export function addInitCommand(program: Command, output: Output): void {
-  program
+  const hosts = new Option('--hosts <list>', 'comma-separated names or IP addresses, one for each node')
+    .argParser(parseHosts)
+    .makeOptionMandatory();
+  const init = program
     .command('init')
-    .summary('write the files of a new cluster with TLS and authentication')
-    .description('Writes a cluster file, secrets and certificates for a new cluster. It never overwrites a file.')
-    .requiredOption('--hosts <list>', 'comma-separated names or IP addresses, one for each node', parseHosts)
+    .summary('write the files of a new cluster, or print its secrets as variables')
+    .description(
+      'Writes a cluster file, secrets and certificates for a new cluster. It never overwrites a file. ' +
+        'With --env, it needs no --hosts, and prints the secrets of a node that runs without files.',
+    )
+    .addOption(hosts)
     .addOption(directoryOption())
     .option('--cluster-id <id>', 'name of the cluster (default: random)', parseName)
     .option(
@@ -30,14 +38,29 @@ export function addInitCommand(program: Command, output: Output): void {
     .addOption(new Option('--storage <kind>', "the nodes' store").choices(DURABLE_STORAGE_KINDS).default('embedded'))
     .addOption(portOption('--client-port <port>', PORT_HELP, DEFAULT_CLIENT_PORT))
     .addOption(portOption('--peer-port <port>', PORT_HELP, DEFAULT_PEER_PORT))
-    .addOption(daysOption())
+    .addOption(daysOption());
+  const env = new Option('--env', 'only print a new admin token and encryption key, as NAME=value lines');
+  init
+    .addOption(env.conflicts(init.options.map((option) => option.attributeName())))
+    .on('option:env', () => hosts.makeOptionMandatory(false))
     .action(async (flags: InitFlags, command: Command) => {
       const { json } = globalOptions(command);
+      if (flags.env === true) {
+        printSecrets(json, output);
+        return;
+      }
       const { initCluster } = await import('../../init/init-cluster.js');
       const result = await initCluster({ clusterId: `latchkey-${randomBytes(4).toString('hex')}`, ...flags });
       if (json) output.json(result);
       else output.line(nextSteps(result, flags));
     });
+}
+
+/** No quotes or comments: Docker and kubectl would keep quotes as part of a value, and these values need none in a shell. */
+function printSecrets(json: boolean, output: Output): void {
+  const variables = { LATCHKEY_BOOTSTRAP_TOKEN: newSecret().trim(), LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
+  if (json) output.json(variables);
+  else for (const [name, value] of Object.entries(variables)) output.line(`${name}=${value}`);
 }
 
 const EMBEDDED_ADVICE =

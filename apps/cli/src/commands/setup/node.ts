@@ -14,8 +14,8 @@ import { addOldName } from '../arguments/old-name.js';
 const PASSED_ON: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'];
 
 type NodeFlags = {
-  readonly config: string;
-  readonly nodeId: string;
+  readonly config?: string;
+  readonly nodeId?: string;
   readonly join: boolean;
   readonly serverEntry?: string;
 };
@@ -23,16 +23,22 @@ type NodeFlags = {
 export function addNodeCommand(program: Command, output: Output): void {
   const command = program
     .command('node')
-    .summary('run one node of a cluster file')
+    .summary('run one node, from variables or a cluster file')
     .description(
-      'Runs one node in the foreground. One file describes all nodes; a LATCHKEY_* variable in the environment overrides it.',
+      'Runs one node in the foreground. Without --config, it reads only LATCHKEY_* variables: set LATCHKEY_DATABASE_URL, and ' +
+        'LATCHKEY_STANDBY=true for failover between processes (docs/operate/one-postgres.md). With --config, variables override the file.',
     )
-    .requiredOption('--config <file>', 'the cluster file (see docs/reference/node-settings.md)')
-    .requiredOption('--node-id <id>', 'id of the node to run')
-    .option('--join', 'join an existing cluster; waits for "latchkey member add"', false)
+    .option('--config <file>', 'the cluster file (see docs/reference/node-settings.md)')
+    .option('--node-id <id>', 'with --config: id of the node to run')
+    .option('--join', 'with --config: join an existing cluster; waits for "latchkey member add"', false)
     .addOption(new Option('--server-entry <file>').hideHelp());
   addOldName(command, '--id <node>', '--node-id');
+  command.hook('preAction', () => checkFlags(command));
   command.action(async (flags: NodeFlags) => {
+    if (flags.config === undefined || flags.nodeId === undefined) {
+      const { becomeNode } = await import('../../supervisor/become-node.js');
+      return becomeNode(flags.serverEntry);
+    }
     const { readClusterFile } = await import('../../cluster/cluster-file.js');
     const description = readClusterFile(flags.config, (warning) => output.note(`latchkey: warning: ${warning}`));
     const node = findNode(description, flags.nodeId);
@@ -40,8 +46,19 @@ export function addNodeCommand(program: Command, output: Output): void {
     const environment = environmentOfOneNode(description, joining, process.env);
     const { LATCHKEY_STORAGE: storage, LATCHKEY_DATA_DIR: dataDir } = environment;
     if (storage === 'embedded' && dataDir) ignoreEmbeddedStore(dataDir);
-    output.exitWith(await runInForeground(serverEntry(flags.serverEntry), environment));
+    return output.exitWith(await runInForeground(serverEntry(flags.serverEntry), environment));
   });
+}
+
+/** A member whose --config was forgotten must not start: on an empty database, it would found a cluster of its own. */
+function checkFlags(command: Command): void {
+  const { config, nodeId, join } = command.opts<NodeFlags>();
+  if (config !== undefined) {
+    if (nodeId === undefined) command.error("error: required option '--node-id <id>' not specified");
+  } else if (nodeId !== undefined || join) {
+    const instead = join ? 'LATCHKEY_JOIN=true in place of --join' : 'LATCHKEY_NODE_ID in place of --node-id';
+    command.error(`error: required option '--config <file>' not specified; without a file, set ${instead}`);
+  }
 }
 
 /**
