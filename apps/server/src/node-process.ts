@@ -1,4 +1,5 @@
 import 'reflect-metadata';
+import type { EventEmitter } from 'node:events';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
@@ -100,6 +101,8 @@ export async function buildNode(
     app,
     clusterNode,
     start: async () => {
+      // Fastify finishes its routes when it listens, which it does not behind a `Front`.
+      await app.getHttpAdapter().getInstance().ready();
       await app.get<NodeService>(NODE_SERVICE).start();
       app.getHttpServer().once('close', logWarnings(app.get(NodeStatus), loggers.part('node')));
       end = stopNode;
@@ -175,6 +178,8 @@ async function closeApp(app: NestFastifyApplication, sockets: ReadonlySet<Socket
   }, DRAIN_MS);
   try {
     await app.close();
+    // A server that does not listen itself closes without waiting for its connections.
+    while (sockets.size > 0) await setTimeout(DRAIN_STEP_MS);
   } finally {
     clearInterval(cutOff);
   }
@@ -183,9 +188,11 @@ async function closeApp(app: NestFastifyApplication, sockets: ReadonlySet<Socket
 /** Tracks the open connections, including those that were upgraded. */
 function followSockets(server: Server): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();
-  server.on('connection', (socket: Socket) => {
+  const follow = (socket: Socket, use: EventEmitter = socket): void => {
     sockets.add(socket);
-    socket.once('close', () => sockets.delete(socket));
-  });
+    use.once('close', () => sockets.delete(socket));
+  };
+  // The second comes from `Front`.
+  server.on('connection', follow).on('lent', follow);
   return sockets;
 }

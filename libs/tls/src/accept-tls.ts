@@ -8,6 +8,8 @@ import type { ReloadLog, TlsCredentials } from './credentials.js';
 const HANDSHAKE_RECORD = 0x16;
 /** Time for a refused caller to read why. */
 const REFUSAL_LINGER_MS = 1_000;
+const NEEDS_TLS = { cause: 'plaintext', message: 'this port requires TLS; use https://' } as const;
+const NEEDS_CERTIFICATE = { cause: 'certificate', message: 'this port requires a client certificate' } as const;
 const UNTRUSTED = 'was not issued by a CA that this node trusts';
 const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has expired',
@@ -28,6 +30,8 @@ export type TlsRefusal = {
   readonly address: string;
 };
 
+type RelayedCaller = { readonly isEncrypted: boolean; readonly hasCertificate: boolean };
+
 export type AcceptTlsOptions = {
   readonly credentials: TlsCredentials;
   readonly mode: TlsMode;
@@ -36,6 +40,8 @@ export type AcceptTlsOptions = {
   readonly log: ReloadLog;
   /** Decides when a handshake starts, since each takes milliseconds. Default: at once. */
   readonly admit?: (start: () => void) => void;
+  /** For a socket from a trusted relay, which has done the handshake: how the caller reached the relay. The mode applies to that. */
+  readonly relayedCallerOf?: (socket: Socket) => RelayedCaller | undefined;
   /** Returns the HTTP response that tells the caller why. */
   readonly onRefused: (refusal: TlsRefusal) => { readonly status: number; readonly body: object };
 };
@@ -54,15 +60,20 @@ export function acceptTls(server: Server, options: AcceptTlsOptions): void {
   };
   const startHandshake = createHandshaker(options, serve);
   const { admit = (start) => start() } = options;
-  server.removeAllListeners('connection').on('connection', (socket: Socket) =>
+  server.removeAllListeners('connection').on('connection', (socket: Socket) => {
+    const relayed = options.relayedCallerOf?.(socket);
+    if (relayed !== undefined) {
+      if (!relayed.isEncrypted && options.mode !== 'optional') return refuse(socket, NEEDS_TLS, options);
+      if (!relayed.hasCertificate && options.mode === 'mutual') return refuse(socket, NEEDS_CERTIFICATE, options);
+      return serve(socket);
+    }
     peekFirstByte(socket, options.timeoutMs, (byte) => {
       if (byte === HANDSHAKE_RECORD) return admit(() => socket.destroyed || startHandshake(socket));
-      if (options.mode !== 'optional')
-        return refuse(socket, { cause: 'plaintext', message: 'this port requires TLS; use https://' }, options);
+      if (options.mode !== 'optional') return refuse(socket, NEEDS_TLS, options);
       serve(socket);
       socket.resume();
-    }),
-  );
+    });
+  });
   server.once('listening', () => server.once('close', options.credentials.watch(options.log)));
 }
 
@@ -114,8 +125,7 @@ function createHandshaker(options: AcceptTlsOptions, serve: (socket: TLSSocket) 
 }
 
 function certificateProblem(socket: TLSSocket, mode: TlsMode): string | null {
-  if (socket.getPeerX509Certificate() === undefined)
-    return mode === 'mutual' ? 'this port requires a client certificate' : null;
+  if (socket.getPeerX509Certificate() === undefined) return mode === 'mutual' ? NEEDS_CERTIFICATE.message : null;
   if (socket.authorized) return null;
   const code = String(socket.authorizationError);
   return `the client certificate ${CERTIFICATE_PROBLEMS[code] ?? 'is invalid'} (${code})`;

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Credentials } from '@latchkey/node-service';
+import { forwardedClientOf } from './forwarded-clients.js';
 
 const subjects = new WeakMap<Socket, string | undefined>();
 
@@ -25,8 +26,11 @@ export function credentialsOf({ headers, socket }: IncomingMessage): Credentials
  * The subject of a verified client certificate, in the form of RFC 4514, such as `CN=billing,O=Example`. Node has
  * already escaped commas and line ends within values.
  */
-function verifiedSubject(socket: Socket): string | undefined {
-  if (!(socket instanceof TLSSocket) || !socket.authorized || socket.destroyed) return undefined;
+export function verifiedSubject(socket: Socket): string | undefined {
+  if (!(socket instanceof TLSSocket) || socket.destroyed) return undefined;
+  const forwarded = forwardedClientOf(socket);
+  if (forwarded !== undefined) return forwarded.certificateSubject;
+  if (!socket.authorized) return undefined;
   if (!subjects.has(socket)) {
     // A resumed session without a certificate counts as authorized, and a certificate may have no subject.
     const { raw } = socket.getPeerCertificate();

@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import { Inject, Injectable } from '@nestjs/common';
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
 import { AccessControl, NodeStatus, WireError } from '@latchkey/node-service';
+import { forwardedClientOf } from '../auth/forwarded-clients.js';
 import { credentialsOf } from '../auth/request-credentials.js';
 import { isBrowserUnderName } from '../transport/sdk-wire/handshake.js';
 import { ANY_ORIGIN } from '../settings/allowed-origins.js';
@@ -29,24 +30,17 @@ export class OriginPolicy {
     @Inject(NodeStatus) private readonly status: NodeStatus,
     @Inject(AccessControl) private readonly access: AccessControl,
   ) {
-    const { allowedOrigins, clientHost, peerHost, peers } = settings;
+    const { allowedOrigins, peers } = settings;
     this.allowsAny = allowedOrigins.includes(ANY_ORIGIN);
     this.configuredNames = new Set([
-      ...['localhost', hostname(), clientHost, peerHost].map((name) => name.toLowerCase()),
+      ...machineNamesOf(settings),
       ...[...peers.values(), ...allowedOrigins].map(hostNameOf),
     ]);
   }
 
   /** The CORS options for both HTTP and Socket.IO, or undefined if no origin is listed. */
   get cors(): CorsOptions | undefined {
-    const { allowedOrigins } = this.settings;
-    if (allowedOrigins.length === 0) return undefined;
-    return {
-      origin: this.allowsAny ? ANY_ORIGIN : [...allowedOrigins],
-      credentials: !this.allowsAny,
-      exposedHeaders: ['ETag', 'Retry-After', 'Content-Disposition'],
-      maxAge: PREFLIGHT_MAX_AGE_SECONDS,
-    };
+    return corsOptionsOf(this.settings);
   }
 
   /** A read needs no check of `Origin`: without CORS headers, the browser withholds the response. @throws WireError */
@@ -80,13 +74,13 @@ export class OriginPolicy {
     const { origin } = request.headers;
     if (this.isListed(request)) return null;
     if (origin === undefined) return this.hostRefusal(request);
-    if (isSameOrigin(request) && this.isOwnName(hostNameOf(origin))) return null;
+    if (isSameOrigin(request) && this.isOwnName(hostNameOf(origin), request)) return null;
     return refusalOf('Origin', `the origin ${JSON.stringify(origin)} is not allowed`);
   }
 
   private hostRefusal(request: IncomingMessage): ErrorBody | null {
     const { host = '' } = request.headers;
-    if (!isBrowserUnderName(request) || this.isOwnName(hostNameOf(`http://${host}`))) return null;
+    if (!isBrowserUnderName(request) || this.isOwnName(hostNameOf(`http://${host}`), request)) return null;
     return refusalOf(
       'Host',
       `browser requests for the unknown host ${JSON.stringify(host)} are refused to prevent DNS rebinding`,
@@ -97,12 +91,27 @@ export class OriginPolicy {
     return this.allowsAny || this.settings.allowedOrigins.includes(origin);
   }
 
-  private isOwnName(name: string): boolean {
+  private isOwnName(name: string, { socket }: IncomingMessage): boolean {
     if (name === '') return false;
     if (isIP(name) !== 0 || this.configuredNames.has(name)) return true;
+    if (forwardedClientOf(socket)?.hostNames.includes(name) === true) return true;
     return this.status.members().some(({ peerUrl }) => hostNameOf(peerUrl) === name);
   }
 }
+
+export function corsOptionsOf({ allowedOrigins }: NodeSettings): CorsOptions | undefined {
+  const allowsAny = allowedOrigins.includes(ANY_ORIGIN);
+  if (allowedOrigins.length === 0) return undefined;
+  return {
+    origin: allowsAny ? ANY_ORIGIN : [...allowedOrigins],
+    credentials: !allowsAny,
+    exposedHeaders: ['ETag', 'Retry-After', 'Content-Disposition'],
+    maxAge: PREFLIGHT_MAX_AGE_SECONDS,
+  };
+}
+
+export const machineNamesOf = ({ clientHost, peerHost }: NodeSettings): string[] =>
+  ['localhost', hostname(), clientHost, peerHost].map((name) => name.toLowerCase());
 
 /** False for requests that no browser sent, which no check of the policy refuses. */
 export const mayBeFromPage = (request: IncomingMessage): boolean =>

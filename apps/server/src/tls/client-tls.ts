@@ -3,6 +3,7 @@ import { errorBody } from '@latchkey/contracts';
 import type { PartLogger } from '@latchkey/node-service';
 import { eventLoopScheduler } from '@latchkey/scheduler';
 import { acceptTls } from '@latchkey/tls';
+import { forwardedClientOf } from '../auth/forwarded-clients.js';
 import type { ListenerTls } from '../settings/tls-settings.js';
 
 export const HANDSHAKE_TIMEOUT_MS = 5_000;
@@ -15,6 +16,7 @@ export function acceptClientTls(server: Server, tls: ListenerTls, log: PartLogge
     ...tls,
     timeoutMs: HANDSHAKE_TIMEOUT_MS,
     log,
+    relayedCallerOf: forwardedClientOf,
     admit: (start) => eventLoopScheduler.admit(HANDSHAKE_COST_MS, start),
     onRefused: ({ cause, message, address }) => {
       log.debug(`connection refused: ${message}`, { address });

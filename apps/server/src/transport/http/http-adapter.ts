@@ -1,4 +1,4 @@
-import { createServer, maxHeaderSize, type IncomingMessage } from 'node:http';
+import { createServer, maxHeaderSize, type IncomingMessage, type Server } from 'node:http';
 import { parse } from 'node:querystring';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -16,20 +16,22 @@ export const KEEP_ALIVE_TIMEOUT_MS = 65_000;
  * The delay before TCP probes. A wait for a lock sends nothing, so probes keep it in the tables of load balancers and
  * NAT, and find a client that is gone.
  */
-const TCP_KEEPALIVE_DELAY_MS = 30_000;
+export const TCP_KEEPALIVE_DELAY_MS = 30_000;
+
+export const createClientServer = (): Server =>
+  createServer({
+    ...requestTimeouts(),
+    keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
+    keepAlive: true,
+    keepAliveInitialDelay: TCP_KEEPALIVE_DELAY_MS,
+    IncomingMessage: WebSocketUpgradesOnly,
+  });
 
 /** Fastify, set up for the rules of docs/reference/http.md. Its server hands requests to `HttpGate`, which passes them on. */
 export class HttpAdapter extends FastifyAdapter {
   constructor() {
     super({
-      serverFactory: () =>
-        createServer({
-          ...requestTimeouts(),
-          keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
-          keepAlive: true,
-          keepAliveInitialDelay: TCP_KEEPALIVE_DELAY_MS,
-          IncomingMessage: WebSocketUpgradesOnly,
-        }),
+      serverFactory: createClientServer,
       rewriteUrl: protectEscapes,
       routerOptions: {
         caseSensitive: false,

@@ -19,7 +19,7 @@ import { UnreadAnswers } from './unread-answers.js';
 /** The time that Fastify and Nest take for a small request. Thousands may arrive in one turn of the event loop. */
 const REQUEST_COST_MS = 0.1;
 
-const isTooLarge = ({ headers }: IncomingMessage): boolean => Number(headers['content-length']) > MAX_BODY_BYTES;
+export const isTooLarge = ({ headers }: IncomingMessage): boolean => Number(headers['content-length']) > MAX_BODY_BYTES;
 
 /** What a request passes before it is routed and before its body is read: pacing, CORS and the limits of its connection and caller. */
 @Injectable()

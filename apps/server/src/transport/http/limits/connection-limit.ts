@@ -6,7 +6,7 @@ import { WireError } from '@latchkey/node-service';
 import { SETTINGS, type NodeSettings } from '../../../settings/settings.js';
 
 /** Accepted beyond the limit, so that clients learn why they are refused and a full node still passes its health checks. */
-const SPARE_CONNECTIONS = 256;
+export const SPARE_CONNECTIONS = 256;
 const EXEMPT_PATH = /^\/(healthz|readyz|metrics|v1\/safe-to-stop)(\?|$)/;
 
 /** Caps the connections of the client port, HTTP and WebSocket together. */

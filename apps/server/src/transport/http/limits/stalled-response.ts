@@ -23,6 +23,6 @@ export function destroyWhenStalled(response: ServerResponse, maxSilenceMs: numbe
 }
 
 /** Changes whenever the kernel takes more of the response. */
-function unsentOf(socket: Socket | null): number {
+export function unsentOf(socket: Socket | null): number {
   return socket === null ? 0 : socket.writableLength + writeQueueBytes(socket);
 }

@@ -1,0 +1,50 @@
+import { connect, type Socket } from 'node:net';
+import { TUNNEL_MARK } from './client-port.js';
+import { TUNNEL_TIMEOUT_MS } from './limits.js';
+import { receive, send, type Greeting, type Report } from './messages.js';
+import type { TunnelKeys } from './tunnel-keys.js';
+
+type DialOptions = {
+  readonly keys: TunnelKeys;
+  readonly address: string;
+  readonly publicKey: string;
+  readonly greeting: Greeting;
+  /** Called once for a client's tunnel, and with every report for a link. */
+  readonly onReport: (tunnel: Socket, report: Report) => void;
+  /** Called once, whether the tunnel ever opened or not. */
+  readonly onClosed: (reason: string) => void;
+};
+
+/** Opens a tunnel to the process with this public key. Returns a function that destroys it. */
+export function dial({ keys, address, publicKey, greeting, onReport, onClosed }: DialOptions): () => void {
+  const [, host = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
+  const socket = connect({ host, port: Number(port), noDelay: true });
+  let outermost = socket;
+  let reason: string | null = null;
+  const fail = (why: string): void => {
+    reason ??= why;
+    outermost.destroy();
+  };
+  const timer = setTimeout(() => fail(`no answer within ${TUNNEL_TIMEOUT_MS} ms`), TUNNEL_TIMEOUT_MS);
+  socket.on('error', ({ code, message }: NodeJS.ErrnoException) => fail(code ?? message));
+  socket.once('close', () => {
+    clearTimeout(timer);
+    onClosed(reason ?? 'the connection was closed');
+  });
+  socket.write(Buffer.of(TUNNEL_MARK), (error) => {
+    if (error || socket.destroyed) return;
+    const tunnel = keys.connect(socket, publicKey);
+    outermost = tunnel;
+    tunnel.on('error', ({ message }: Error) => fail(tunnel.authorized ? message : 'something else answers there'));
+    tunnel.once('secureConnect', () => send(tunnel, greeting));
+    const stop = receive(tunnel, (message) => {
+      // The handshake has shown who sends it.
+      const report = message as Report;
+      clearTimeout(timer);
+      if (greeting.client !== undefined) stop();
+      if (report.isRefusal === true) fail(String(report.problem));
+      else if (!tunnel.destroyed) onReport(tunnel, report);
+    });
+  });
+  return () => void outermost.destroy();
+}

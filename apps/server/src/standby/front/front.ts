@@ -1,0 +1,238 @@
+import type { EventEmitter } from 'node:events';
+import type { IncomingMessage, Server } from 'node:http';
+import type { Socket } from 'node:net';
+import { setTimeout } from 'node:timers/promises';
+import type { Loggers } from '@latchkey/node-service';
+import type { Contact } from '@latchkey/replica';
+import { forwarderOf } from '../../auth/forwarded-clients.js';
+import type { NodeSettings } from '../../settings/settings.js';
+import { ClientPort, keepWhileOpen } from './client-port.js';
+import { MAX_DRAIN_MS, READY_GRACE_MS } from './limits.js';
+import { Lobby } from './lobby.js';
+import type { Report } from './messages.js';
+import { localAddressOf, ownAddresses } from './own-addresses.js';
+import { isRead } from './own-responses.js';
+import { Target } from './target.js';
+import { TunnelGate } from './tunnel-gate.js';
+import { TunnelKeys } from './tunnel-keys.js';
+import type { Route } from './visitor.js';
+
+/** What an operator needs of a process that is cut off from its database. */
+const DIAGNOSTIC_PATH = /^\/(?:(?:v1\/(?:status|cluster|auth)|metrics|ui)\/?(?:\?|$)|ui\/)/i;
+const DRAIN_STEP_MS = 10;
+/** Gives a busy keep-alive client time for one more request, whose response tells it to close. */
+const MIN_DRAIN_MS = 100;
+const STOPPING = 'this process is stopping';
+const TAKEOVER = 'a takeover is in progress';
+const UNREACHABLE = 'this standby cannot reach the active process; see its log';
+
+export type FrontHost = {
+  /** Null unless the key belongs to a live process of this database. */
+  contactOf(publicKey: string): Promise<Contact | null>;
+  /** The link to the target came up or went down. */
+  onLinkChanged(): void;
+  /** The `/metrics` of a process that does not serve. */
+  metrics(): Promise<string>;
+};
+
+type Mode =
+  | { readonly kind: 'serve'; readonly server: Server; readonly isReady: () => boolean }
+  | { readonly kind: 'forward' | 'hold'; readonly server?: undefined }
+  | { readonly kind: 'refuse'; readonly reason: string; readonly server: Server | undefined };
+
+/** Owns the client port for the life of a process, and takes each client to whichever process is active. Every call is idempotent. */
+export class Front {
+  readonly url: string;
+  readonly contact: Contact;
+  private readonly keys = new TunnelKeys();
+  private readonly gate: TunnelGate;
+  private readonly lobby: Lobby;
+  /** The connections that this process's own node has been given. */
+  private readonly served = new Set<Socket>();
+  private readonly startedServers = new WeakSet<Server>();
+  private mode: Mode = { kind: 'refuse', reason: 'this process is starting', server: undefined };
+  private target: Target | null = null;
+  private readyUntilMs = 0;
+  private isStopping = false;
+  private closing: Promise<void> | null = null;
+
+  private constructor(
+    private readonly settings: NodeSettings,
+    private readonly loggers: Loggers,
+    private readonly host: FrontHost,
+    private readonly port: ClientPort,
+  ) {
+    this.url = `${settings.clientTls === null ? 'http' : 'https'}://${localAddressOf(port.address)}`;
+    this.contact = { addresses: ownAddresses(port.address, settings.advertiseAddress), publicKey: this.keys.publicKey };
+    this.lobby = new Lobby(settings, loggers, {
+      routeOf: (request) => this.routeOf(request),
+      whyNotReady: () => this.whyNotReady(),
+      isStopping: () => this.isStopping,
+      metrics: () => host.metrics(),
+      lend: (server, socket, use) => this.lend(server, socket, use),
+    });
+    this.gate = new TunnelGate({
+      keys: this.keys,
+      listensBeyondLoopback: settings.listensBeyondLoopback === true,
+      isOwnProcess: async (publicKey) => (await host.contactOf(publicKey)) !== null,
+      report: () => this.report(),
+      onClient: (tunnel) => this.accept(tunnel),
+    });
+    port.accept({ onClient: (socket) => this.accept(socket), onTunnel: (socket) => this.gate.accept(socket) });
+  }
+
+  /** Listens, and refuses requests until it is told otherwise. */
+  static async open(settings: NodeSettings, loggers: Loggers, host: FrontHost): Promise<Front> {
+    return new Front(settings, loggers, host, await ClientPort.open(settings));
+  }
+
+  get reachesTarget(): boolean {
+    return this.target !== null && this.target.report !== null;
+  }
+
+  get isReady(): boolean {
+    return this.whyNotReady() === null;
+  }
+
+  /**
+   * @param server the node's own, initialised and not listening. It gets the event `listening`, and `lent` before each request on a
+   * connection that was accepted earlier.
+   * @param isReady whether the node is ready, which its standbys are told
+   */
+  serve(server: Server, isReady: () => boolean = () => true): void {
+    this.enter({ kind: 'serve', server, isReady }, null);
+  }
+
+  /** A change of target ends what was forwarded to the previous one. */
+  forward(contact: Contact): void {
+    if (this.closing !== null) return;
+    const target = this.target?.contact.publicKey === contact.publicKey ? this.target : this.createTarget(contact);
+    this.enter({ kind: 'forward' }, target);
+    target.warnIfUnreachable();
+  }
+
+  /** New requests wait. Those under way go on, here or at the target. */
+  hold(): void {
+    this.enter({ kind: 'hold' }, this.target);
+  }
+
+  /** Drops all clients. With `server`, the status, the metrics and the dashboard's files still come from it. */
+  refuse(reason: string, server?: Server): void {
+    this.enter({ kind: 'refuse', reason, server }, null);
+  }
+
+  beginStop(): void {
+    this.isStopping = true;
+    this.gate.tellLinks();
+  }
+
+  close(): Promise<void> {
+    return (this.closing ??= this.drain());
+  }
+
+  private async drain(): Promise<void> {
+    this.beginStop();
+    this.port.stopAccepting();
+    const endMs = performance.now() + MAX_DRAIN_MS;
+    await setTimeout(MIN_DRAIN_MS);
+    while (!this.lobby.isIdle && performance.now() < endMs) await setTimeout(DRAIN_STEP_MS);
+    // Those that remain are told what became of their request.
+    this.refuse(STOPPING);
+    const lastMs = performance.now() + MIN_DRAIN_MS;
+    while (!this.lobby.isIdle && performance.now() < lastMs) await setTimeout(DRAIN_STEP_MS);
+    this.gate.close();
+    this.lobby.close();
+    this.port.dropAll();
+  }
+
+  private enter(mode: Mode, target: Target | null): void {
+    const { mode: before, target: targetBefore } = this;
+    this.mode = mode;
+    this.target = target;
+    if (mode.kind === before.kind && mode.server === before.server && target === targetBefore) return;
+    if (target !== targetBefore) targetBefore?.close();
+    if (mode.kind === 'refuse' || mode.kind === 'forward') for (const socket of this.served) socket.destroy();
+    if (mode.server !== undefined && !this.startedServers.has(mode.server)) {
+      this.startedServers.add(mode.server);
+      mode.server.emit('listening');
+    }
+    this.noteReadiness();
+    this.gate.tellLinks();
+    this.lobby.reconsider();
+  }
+
+  private createTarget(contact: Contact): Target {
+    let takes: Report['takes'] | undefined;
+    const target: Target = new Target(contact, {
+      keys: this.keys,
+      listensBeyondLoopback: this.settings.listensBeyondLoopback === true,
+      logger: this.loggers.part('standby'),
+      onLinkChanged: () => this.host.onLinkChanged(),
+      onReport: () => {
+        this.noteReadiness();
+        if (takes !== target.report?.takes) this.lobby.reconsider();
+        takes = target.report?.takes;
+      },
+    });
+    return target;
+  }
+
+  private accept(socket: Socket): void {
+    if (this.mode.kind !== 'serve') return this.lobby.accept(socket);
+    keepWhileOpen(this.served, socket);
+    this.mode.server.emit('connection', socket);
+  }
+
+  private lend(server: Server, socket: Socket, use: EventEmitter): void {
+    keepWhileOpen(this.served, socket, use);
+    server.emit('lent', socket, use);
+  }
+
+  private routeOf(request: IncomingMessage): Route {
+    const { mode, target } = this;
+    if (mode.kind === 'serve') return { kind: 'local', server: mode.server };
+    const isWebSocket = /^websocket$/i.test(request.headers.upgrade ?? '');
+    const isDiagnostic = isRead(request) && !isWebSocket && DIAGNOSTIC_PATH.test(request.url ?? '');
+    if (mode.kind === 'refuse')
+      return mode.server !== undefined && isDiagnostic ? { kind: 'local', server: mode.server } : mode;
+    // What came through a tunnel never enters another, so there is no loop.
+    if (forwarderOf(request.socket) !== null) return { kind: 'refuse', reason: TAKEOVER };
+    if (this.isStopping && isWebSocket) return { kind: 'refuse', reason: STOPPING };
+    const takes = mode.kind === 'forward' ? target?.report?.takes : 'none';
+    if (target !== null && (takes === 'all' || (takes === 'diagnostics' && isDiagnostic)))
+      return { kind: 'target', target };
+    return { kind: 'wait', reason: this.problem() ?? TAKEOVER };
+  }
+
+  private report(): Report {
+    const { mode } = this;
+    if (this.isStopping) return { takes: 'none', problem: 'the active process is stopping' };
+    if (mode.kind === 'serve') return { takes: 'all', problem: this.problem() };
+    if (mode.kind !== 'refuse') return { takes: 'none', problem: mode.kind === 'hold' ? null : TAKEOVER };
+    return {
+      takes: mode.server === undefined ? 'none' : 'diagnostics',
+      problem: `the active process says: ${mode.reason}`,
+    };
+  }
+
+  /** What keeps this process from being ready at this moment. */
+  private problem(): string | null {
+    const { mode } = this;
+    if (mode.kind === 'serve') return mode.isReady() ? null : 'the active process is not ready';
+    if (mode.kind === 'refuse') return mode.reason;
+    if (mode.kind === 'hold') return TAKEOVER;
+    const report = this.target?.report ?? null;
+    return report === null ? UNREACHABLE : report.problem;
+  }
+
+  private noteReadiness(): void {
+    if (this.mode.kind === 'refuse') this.readyUntilMs = 0;
+    else if (this.problem() === null) this.readyUntilMs = Infinity;
+    else this.readyUntilMs = Math.min(this.readyUntilMs, performance.now() + READY_GRACE_MS);
+  }
+
+  private whyNotReady(): string | null {
+    if (this.isStopping) return STOPPING;
+    return this.mode.kind !== 'serve' && performance.now() < this.readyUntilMs ? null : this.problem();
+  }
+}

@@ -1,0 +1,180 @@
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { finished } from 'node:stream/promises';
+import { errorBody } from '@latchkey/contracts';
+import type { Loggers } from '@latchkey/node-service';
+import { forwarderOf } from '../../auth/forwarded-clients.js';
+import { machineNamesOf } from '../../origins/origin-policy.js';
+import type { NodeSettings } from '../../settings/settings.js';
+import { acceptClientTls } from '../../tls/client-tls.js';
+import { toOriginForm } from '../../transport/http/absolute-form.js';
+import { createClientServer } from '../../transport/http/http-adapter.js';
+import { isTooLarge } from '../../transport/http/http-gate.js';
+import { SPARE_CONNECTIONS } from '../../transport/http/limits/connection-limit.js';
+import { IncompleteRequests } from '../../transport/http/limits/incomplete-requests.js';
+import { keepWhileOpen } from './client-port.js';
+import { MAX_PIPELINED_REQUESTS } from './limits.js';
+import { isRead, OwnResponses } from './own-responses.js';
+import { sendBack, sendOn, splice } from './relay.js';
+import { Visitor, type Route } from './visitor.js';
+
+/** Like the node's router, it ignores case and a trailing slash. */
+const OWN_PATH = /^\/(healthz|readyz|metrics)\/?(?:[?#]|$)/i;
+/** A cheap route that admits the same callers as `/metrics`. */
+const ACCESS_CHECK_PATH = '/v1/status';
+const SWEEP_INTERVAL_MS = 2_000;
+
+type LobbyHost = {
+  routeOf(request: IncomingMessage): Route;
+  whyNotReady(): string | null;
+  isStopping(): boolean;
+  metrics(): Promise<string>;
+  /** This process's own node has the connection until `use` closes. */
+  lend(server: Server, socket: Socket, use: ServerResponse | Socket): void;
+};
+
+/** The HTTP server for connections that arrive while this process does not serve. It routes each request anew. */
+export class Lobby {
+  private readonly server = createClientServer();
+  private readonly incomplete = new IncompleteRequests(this.server);
+  private readonly visitors = new Map<Socket, Visitor>();
+  /** The connections that have asked nothing of a node, so that no node's limits cover them. Oldest first. */
+  private readonly uncounted = new Set<Socket>();
+  private readonly sweeper = setInterval(() => this.sweep(), SWEEP_INTERVAL_MS).unref();
+  private readonly respond: OwnResponses;
+  private readonly hostNames: readonly string[];
+
+  constructor(
+    private readonly settings: NodeSettings,
+    private readonly loggers: Loggers,
+    private readonly host: LobbyHost,
+  ) {
+    const { server } = this;
+    this.respond = new OwnResponses(settings);
+    this.hostNames = machineNamesOf(settings);
+    server.on('connection', (socket: Socket) => this.onConnection(socket));
+    server.on('request', (request, response) => this.onRequest(request, response));
+    server.on('checkContinue', (request, response) => {
+      if (!isTooLarge(request)) response.writeContinue();
+      this.onRequest(request, response);
+    });
+    server.on('upgrade', (request, _socket, head) => this.guard(request, this.upgrade(request, head)));
+    if (settings.clientTls !== null) acceptClientTls(server, settings.clientTls, loggers.part('tls'));
+    // Starts Node's timeouts for requests, and the reloading of certificates.
+    server.emit('listening');
+  }
+
+  get isIdle(): boolean {
+    return [...this.visitors.values()].every(({ openRequests }) => openRequests === 0);
+  }
+
+  accept(socket: Socket): void {
+    this.server.emit('connection', socket);
+  }
+
+  reconsider(): void {
+    for (const visitor of this.visitors.values()) visitor.reconsider();
+  }
+
+  close(): void {
+    clearInterval(this.sweeper);
+    this.server.close();
+  }
+
+  private onConnection(socket: Socket): void {
+    // Makes room before the port is full: otherwise idle connections without credentials could lock everyone out.
+    const [oldest] = this.uncounted;
+    if (oldest !== undefined && this.visitors.size >= this.settings.maxConnections + SPARE_CONNECTIONS / 2)
+      this.uncounted.delete(oldest.destroy());
+    // The lobby, the relay and the node each listen for its end.
+    socket.setMaxListeners(2 * socket.getMaxListeners());
+    keepWhileOpen(this.uncounted, socket);
+    this.visitors.set(socket, new Visitor(socket, this.hostNames));
+    socket.once('close', () => this.visitors.delete(socket));
+  }
+
+  private onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const visitor = this.visitors.get(request.socket);
+    if (visitor === undefined || visitor.openRequests >= MAX_PIPELINED_REQUESTS) return void request.socket.destroy();
+    visitor.openRequests += 1;
+    response.once('close', () => (visitor.openRequests -= 1));
+    // Before Node starts the next request of the connection.
+    response.prependOnceListener('finish', () => visitor.release());
+    const begin = (): void => this.guard(request, this.handle(visitor, request, response));
+    // A pipelined request waits for the responses before it, as on a node.
+    if (response.socket === null) response.once('socket', () => process.nextTick(begin));
+    else begin();
+  }
+
+  private async handle(visitor: Visitor, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    toOriginForm(request);
+    this.incomplete.follow(request, response);
+    if (this.host.isStopping() || forwarderOf(request.socket) !== null) response.setHeader('connection', 'close');
+    const own = isRead(request) ? OWN_PATH.exec(request.url ?? '')?.[1]?.toLowerCase() : undefined;
+    if (own !== undefined && this.host.routeOf(request).kind !== 'local') {
+      if (own === 'metrics') return this.sendMetrics(visitor, request, response);
+      const problem = own === 'readyz' ? this.host.whyNotReady() : null;
+      if (problem === null) return this.respond.status(response, own === 'readyz' ? 'ready' : 'ok');
+      return this.respond.error(response, errorBody('UNAVAILABLE', problem));
+    }
+    this.uncounted.delete(request.socket);
+    const destination = await visitor.destination(() => this.host.routeOf(request));
+    if (destination.kind === 'refuse')
+      return this.respond.notExecuted(response.setHeader('connection', 'close'), destination.reason);
+    const server = destination.kind === 'local' ? destination.server : null;
+    // A node listens for the end of each connection that it has served, which would keep a stopped one in memory.
+    if ((visitor.servedBy ??= server) !== server) response.setHeader('connection', 'close');
+    if (destination.kind === 'local') {
+      this.host.lend(destination.server, request.socket, response);
+      return void destination.server.emit('request', request, response);
+    }
+    const answer = await sendOn(request, destination.tunnel);
+    if (this.host.isStopping()) response.setHeader('connection', 'close');
+    if (answer === null) this.respond.lost(response);
+    else sendBack(answer, response);
+  }
+
+  /** The active process decides who may read them. Without one they are open: they hold no data, and are needed most then. */
+  private async sendMetrics(visitor: Visitor, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const destination = await visitor.destination(() => {
+      const route = this.host.routeOf(request);
+      return route.kind === 'wait' ? { ...route, kind: 'refuse' } : route;
+    });
+    const answer = destination.kind === 'tunnel' ? await sendOn(request, destination.tunnel, ACCESS_CHECK_PATH) : null;
+    if (answer !== null) {
+      if (String(answer.incoming.statusCode).startsWith('4')) return sendBack(answer, response);
+      await finished(answer.incoming.resume()).catch(() => undefined);
+      if (!answer.outgoing.writableFinished) answer.outgoing.destroy();
+    }
+    this.respond.metrics(response, await this.host.metrics());
+  }
+
+  private async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
+    const { socket } = request;
+    const visitor = this.visitors.get(socket);
+    // Behind an unanswered request, it would share that one's tunnel.
+    if (visitor === undefined || visitor.openRequests > 0) return void socket.destroy();
+    this.uncounted.delete(socket);
+    // An SDK gives up after a second, and connects again.
+    const leave = (): void => void socket.destroy();
+    socket.once('end', leave);
+    const destination = await visitor.destination(() => this.host.routeOf(request));
+    socket.off('end', leave);
+    if (destination.kind === 'refuse') return this.respond.notUpgraded(request, destination.reason);
+    if (destination.kind === 'tunnel') return splice(request, head, destination.tunnel);
+    this.host.lend(destination.server, socket, socket);
+    destination.server.emit('upgrade', request, socket, head);
+  }
+
+  private guard({ socket }: IncomingMessage, handling: Promise<void>): void {
+    handling.catch((error: unknown) => {
+      this.loggers.part('standby').error('forwarding a request failed unexpectedly', { error });
+      socket.destroy();
+    });
+  }
+
+  private sweep(): void {
+    const nowMs = performance.now();
+    for (const visitor of this.visitors.values()) visitor.sweep(nowMs);
+  }
+}
