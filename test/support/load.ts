@@ -71,11 +71,16 @@ export function connectSpread(
   endpoints: readonly string[],
   count: number,
   requestTimeoutMs: number,
+  sessionTtlMs?: number,
 ): Promise<Latchkey[]> {
   return Promise.all(
     Array.from({ length: count }, (_, position) => {
       const first = position % endpoints.length;
-      return connect({ endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)], requestTimeoutMs });
+      return connect({
+        endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)],
+        requestTimeoutMs,
+        sessionTtlMs,
+      });
     }),
   );
 }

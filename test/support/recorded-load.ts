@@ -20,6 +20,8 @@ const OPERATIONS_PER_KEYS = 300;
 /** Generous: for a busy machine. */
 const PATIENCE_MS = 60_000;
 
+type RecordedLoadOptions = { readonly clientCount?: number; readonly pauseMs?: number; readonly sessionTtlMs?: number };
+
 /** Clients that write unique values and read, one operation at a time each, and remember what they were told. */
 export class RecordedLoad extends Load {
   /** Errors that are safe to retry. They do not count as failures. */
@@ -36,14 +38,22 @@ export class RecordedLoad extends Load {
 
   static async start(
     endpoints: readonly string[],
-    { clientCount = CLIENTS, pauseMs = PAUSE_MS } = {},
+    { clientCount = CLIENTS, pauseMs = PAUSE_MS, sessionTtlMs }: RecordedLoadOptions = {},
   ): Promise<RecordedLoad> {
-    const load = new RecordedLoad(await connectSpread(endpoints, clientCount, REQUEST_TIMEOUT_MS), endpoints);
+    const load = new RecordedLoad(
+      await connectSpread(endpoints, clientCount, REQUEST_TIMEOUT_MS, sessionTtlMs),
+      endpoints,
+    );
     for (const [position, client] of load.clients.entries()) {
       const step = (count: number): Promise<void> => load.step(client, `client ${position}`, count);
       load.repeat(step, () => pauseMs);
     }
     return load;
+  }
+
+  /** The number of writes whose outcome a client could not learn. */
+  get unknownCount(): number {
+    return this.operations.filter(({ ending }) => ending.type === 'unknown').length;
   }
 
   /** Resolves when `count` more writes are acknowledged. */

@@ -1,8 +1,8 @@
-import type { PartLogger } from '@latchkey/node-service';
+import type { ClusterNode, Loggers, PartLogger } from '@latchkey/node-service';
 import { HistoryLostError, LogStoreError } from '@latchkey/replica';
 import { shrinkHeap, type StartedNode } from './heap-growth.js';
 import { createLoggers } from './logging/part-logger.js';
-import { startNode, type RunningNode } from './node-process.js';
+import { startNode, type NodeEnd, type RunningNode } from './node-process.js';
 import { readSettings } from './settings/read-settings.js';
 import type { NodeSettings } from './settings/settings.js';
 import { SettingsError } from './settings/settings-error.js';
@@ -24,6 +24,8 @@ const EXIT = {
 
 /** The process exits after this long even if the stop has not finished. Nothing that was acknowledged is lost. */
 const MAX_STOP_MS = 4_500;
+
+type Started = StartedNode & Pick<RunningNode, 'url' | 'stop'>;
 
 function exitWithLine(line: string, code: number): never {
   process.stderr.write(`latchkey: ${line.replaceAll(/\s+/g, ' ')}\n`);
@@ -73,12 +75,8 @@ export async function runNode(): Promise<StartedNode> {
   process.on('unhandledRejection', fail);
   if (settings.storage === 'memory')
     logger.warn('LATCHKEY_STORAGE=memory: NOTHING SURVIVES the end of this process. For tests and trying out only.');
-  const starting = startNode(settings, loggers, {
-    onFailed: fail,
-    onRemoved: () => void starting.then((node) => leave(node, logger), exitForStart),
-  });
-  const node = await starting.catch(exitForStart);
-  node.clusterNode.rest.onRested(() => void shrinkHeap());
+  const start = settings.standby === true ? startWithStandbys : startAlone;
+  const node = await start(settings, loggers, fail).catch(exitForStart);
   // A plug-in's options may hold secrets.
   const storage = typeof settings.storage === 'string' ? settings.storage : String(settings.storage.source);
   logger.info('started', { url: node.url, cluster: settings.clusterId, storage });
@@ -94,7 +92,36 @@ export async function runNode(): Promise<StartedNode> {
   };
   process.on('SIGTERM', stop);
   process.on('SIGINT', stop);
-  return node.clusterNode;
+  return node;
+}
+
+async function startAlone(settings: NodeSettings, loggers: Loggers, onFailed: NodeEnd['onFailed']): Promise<Started> {
+  const starting = startNode(settings, loggers, {
+    onFailed,
+    onRemoved: () => void starting.then((node) => leave(node, loggers.part('node')), exitForStart),
+  });
+  const node = await starting;
+  shrinkHeapAtRest(node.clusterNode);
+  return {
+    ...node,
+    get isReady() {
+      return node.clusterNode.isReady;
+    },
+  };
+}
+
+async function startWithStandbys(
+  settings: NodeSettings,
+  loggers: Loggers,
+  onFailed: NodeEnd['onFailed'],
+): Promise<Started> {
+  const { StandbyProcess } = await import('./standby/standby-process.js');
+  const onStopped = (): void => void shrinkHeap();
+  return StandbyProcess.start({ settings, loggers, onFailed, onStarted: shrinkHeapAtRest, onStopped });
+}
+
+function shrinkHeapAtRest(node: ClusterNode): void {
+  node.rest.onRested(() => void shrinkHeap());
 }
 
 /**

@@ -6,6 +6,7 @@ import { readSettings } from './read-settings.js';
 import { SettingsError } from './settings-error.js';
 
 const MEMORY = { LATCHKEY_STORAGE: 'memory' };
+const STANDBY = { LATCHKEY_STANDBY: 'true', LATCHKEY_STORAGE: 'postgres', LATCHKEY_DATABASE_URL: 'postgres://db/app' };
 const THREE_PEERS = 'n1=http://127.0.0.1:7401,n2=http://127.0.0.1:7402,n3=http://127.0.0.1:7403';
 
 const refusal = (variables: Record<string, string>): string => {
@@ -65,6 +66,12 @@ describe('a node’s settings', () => {
     [{ LATCHKEY_MAX_VALUE_BYTES: '99999999' }, 'LATCHKEY_MAX_VALUE_BYTES'],
     [{ LATCHKEY_JOIN: 'yes' }, 'LATCHKEY_JOIN'],
     [{ LATCHKEY_JOIN: 'true' }, 'LATCHKEY_PEERS'],
+    [{ LATCHKEY_STANDBY: 'yes' }, 'LATCHKEY_STANDBY'],
+    [{ LATCHKEY_STANDBY: 'true' }, 'LATCHKEY_STANDBY'],
+    [{ ...STANDBY, LATCHKEY_PEERS: THREE_PEERS, LATCHKEY_PEER_SECRET: 'a-secret-of-all-nodes' }, 'LATCHKEY_STANDBY'],
+    [{ ...STANDBY, LATCHKEY_ADVERTISE_ADDRESS: 'http://host:7301' }, 'LATCHKEY_ADVERTISE_ADDRESS'],
+    [{ ...STANDBY, LATCHKEY_ADVERTISE_ADDRESS: 'host:70000' }, 'LATCHKEY_ADVERTISE_ADDRESS'],
+    [{ LATCHKEY_ADVERTISE_ADDRESS: 'host' }, 'LATCHKEY_ADVERTISE_ADDRESS'],
     [{ LATCHKEY_NODEID: 'n1' }, 'LATCHKEY_NODEID'],
   ])('refuses %j in one line that names %s', (variables, variable) => {
     const message = refusal({ ...MEMORY, ...variables });

@@ -1,0 +1,83 @@
+import type { Server } from 'node:http';
+import { setTimeout } from 'node:timers/promises';
+import type { CandidateNode, ClusterNode, Loggers } from '@latchkey/node-service';
+import { LogStoreError } from '@latchkey/replica';
+import { buildNode, type BuiltNode } from '../node-process.js';
+import { createStores } from '../node/adapters.js';
+import type { NodeSettings } from '../settings/settings.js';
+
+export type CandidateParts = {
+  readonly id: string;
+  readonly settings: NodeSettings;
+  readonly loggers: Loggers;
+  readonly onFailed: (error: unknown) => void;
+  readonly onStarted: (node: ClusterNode) => void;
+  readonly onStopped: () => void;
+};
+
+const REPLAY_POLL_MS = 5;
+
+/** A node whose application is built while its process stands by, so that a takeover only has to load the store. */
+export class Candidate implements CandidateNode {
+  /** Set once the node has started. */
+  server: Server | null = null;
+  readonly built: Promise<BuiltNode>;
+  private starting: Promise<void> | null = null;
+  private isStopped = false;
+
+  constructor(private readonly parts: CandidateParts) {
+    this.built = this.build();
+    this.built.catch(parts.onFailed);
+  }
+
+  start(): Promise<void> {
+    return (this.starting ??= this.load());
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    // The caller of `start` reports its error.
+    await this.starting?.catch(() => undefined);
+    try {
+      await (await this.built).stop();
+    } catch (error) {
+      this.parts.loggers.part('standby').warn('the node did not stop cleanly', { error });
+    }
+    this.parts.onStopped();
+  }
+
+  private async build(): Promise<BuiltNode> {
+    const { id, settings, loggers, onFailed } = this.parts;
+    const stores = await createStores(settings, loggers.part('store'), id);
+    const onRemoved = (): void => onFailed(new Error('this node was removed from its cluster'));
+    const node = await buildNode(settings, loggers, { onFailed, onRemoved }, stores);
+    await node.app.init();
+    return node;
+  }
+
+  private async load(): Promise<void> {
+    const node = await this.built;
+    await node.start();
+    while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);
+    refuseOtherMembers(node.clusterNode);
+    this.server = node.app.getHttpServer();
+    this.parts.onStarted(node.clusterNode);
+  }
+}
+
+/** False also for a node in trouble, which must get clients in order to tell them about it. */
+function isReplaying({ replica, hasCaughtUp }: ClusterNode): boolean {
+  const { phase, storeTrouble, membership } = replica.status();
+  const isHealthy = (phase === 'admitting' || phase === 'running') && storeTrouble === null;
+  return !hasCaughtUp && isHealthy && membership.voters.length === 1;
+}
+
+/** The check before the claim finds only voters. */
+function refuseOtherMembers({ replica }: ClusterNode): void {
+  const { nodeId, membership } = replica.status();
+  const members = new Set([...membership.voters, ...membership.votersOutgoing, ...membership.learners]);
+  members.delete(nodeId);
+  if (members.size === 0) return;
+  const names = [...members].join(', ');
+  throw new LogStoreError('foreign', `LATCHKEY_STANDBY is for a cluster of one node, but this one also has ${names}`);
+}

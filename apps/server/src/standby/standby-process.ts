@@ -1,0 +1,130 @@
+import { hostname } from 'node:os';
+import {
+  Election,
+  keyChecksOf,
+  SystemClock,
+  VERSION,
+  type ClusterNode,
+  type Loggers,
+  type Route,
+} from '@latchkey/node-service';
+import { assertNever, invariant } from '@latchkey/raft';
+import type { Contact, Roster } from '@latchkey/replica';
+import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
+import { PostgresRoster } from '../node/postgres-log-store.js';
+import { SYSTEM_RANDOM } from '../node/system-random.js';
+import type { NodeSettings } from '../settings/settings.js';
+import { Candidate } from './candidate.js';
+import { Front } from './front/front.js';
+
+export type StandbyProcessParts = {
+  readonly settings: NodeSettings;
+  readonly loggers: Loggers;
+  /** Called when waiting cannot cure an error. The process should exit. */
+  readonly onFailed: (error: unknown) => void;
+  /** Called after each takeover. */
+  readonly onStarted: (node: ClusterNode) => void;
+  /** Called when a node has stopped, so that its state is garbage. */
+  readonly onStopped: () => void;
+};
+
+/** Anyone who reaches the port can present an unknown key, so that causes only one read of the database in this time. */
+const LOOKUP_INTERVAL_MS = 200;
+
+/** A process with `LATCHKEY_STANDBY`: it keeps the client port, and runs a node behind it while it has the claim. */
+export class StandbyProcess {
+  private readonly election: Election;
+  private candidate: Candidate | null = null;
+  private lookup: { readonly atMs: number; readonly done: Promise<unknown> } | null = null;
+
+  private constructor(
+    parts: StandbyProcessParts,
+    private readonly front: Front,
+    roster: Roster,
+  ) {
+    const { settings, loggers, onFailed } = parts;
+    const { maxClusterVersion = CURRENT_BEHAVIOUR, encryptionKeys } = settings;
+    const build = { version: VERSION, maxClusterVersion, ...(encryptionKeys && { keys: keyChecksOf(encryptionKeys) }) };
+    this.election = new Election({
+      self: { name: hostname() + front.url.slice(front.url.lastIndexOf(':')), contact: front.contact, build },
+      roster,
+      clock: new SystemClock(),
+      random: SYSTEM_RANDOM,
+      logger: loggers.part('standby'),
+      host: {
+        createNode: (id, onNodeFailed) => {
+          const own = { ...settings, standbys: this.election };
+          return (this.candidate = new Candidate({ ...parts, id, settings: own, onFailed: onNodeFailed }));
+        },
+        route: (route) => this.follow(route),
+        reachesTarget: () => front.reachesTarget,
+        fail: onFailed,
+      },
+    });
+  }
+
+  /** Resolves once the process listens, even if the database is down. */
+  static async start(parts: StandbyProcessParts): Promise<StandbyProcess> {
+    const { settings, loggers } = parts;
+    let started: StandbyProcess | null = null;
+    await settings.clientTls?.credentials.verify();
+    const front = await Front.open(settings, loggers, {
+      contactOf: async (publicKey) => started?.contactOf(publicKey) ?? null,
+      onLinkChanged: () => started?.election.linkChanged(),
+      metrics: async () => '',
+    });
+    const { databaseUrl: url, nodeId, clusterId } = settings;
+    const roster = new PostgresRoster({ url, nodeId, clusterId });
+    await roster.checkSetup();
+    started = new StandbyProcess(parts, front, roster);
+    started.election.start();
+    await started.candidate?.built;
+    return started;
+  }
+
+  get url(): string {
+    return this.front.url;
+  }
+
+  get isReady(): boolean {
+    return this.election.state !== 'loading';
+  }
+
+  async stop(): Promise<void> {
+    this.front.beginStop();
+    await this.election.resign();
+    await this.front.close();
+    await this.election.close();
+  }
+
+  private follow(route: Route): void {
+    const server = this.candidate?.server ?? undefined;
+    switch (route.type) {
+      case 'serve':
+        invariant(server !== undefined, 'a node serves before it has started');
+        return this.front.serve(server);
+      case 'forward':
+        return this.front.forward(route.target);
+      case 'hold':
+        return this.front.hold();
+      case 'refuse':
+        return this.front.refuse(route.reason, route.hasNode ? server : undefined);
+      default:
+        return assertNever(route);
+    }
+  }
+
+  private async contactOf(publicKey: string): Promise<Contact | null> {
+    const find = (): Contact | null =>
+      this.election
+        .processes()
+        .find(({ contact, liveness }) => contact.publicKey === publicKey && liveness !== 'absent')?.contact ?? null;
+    const known = find();
+    if (known !== null) return known;
+    const atMs = performance.now();
+    if (this.lookup === null || atMs - this.lookup.atMs >= LOOKUP_INTERVAL_MS)
+      this.lookup = { atMs, done: this.election.refresh() };
+    await this.lookup.done;
+    return find();
+  }
+}

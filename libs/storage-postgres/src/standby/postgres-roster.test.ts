@@ -1,0 +1,69 @@
+import { randomUUID } from 'node:crypto';
+import type { ProcessEntry } from '@latchkey/replica';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createManagedDatabase } from '../../../../test/support/managed-postgres.js';
+import { queryOnce } from '../../../../test/support/postgres.js';
+import { nodeId } from '@latchkey/raft';
+import { createPostgresLogStore } from '../postgres-log-store.js';
+import { PostgresRoster } from './postgres-roster.js';
+
+const OWNERSHIP = { nodeId: nodeId('n1'), clusterId: 'latchkey' };
+
+function join(url: string, name: string) {
+  const roster = new PostgresRoster({ url, ...OWNERSHIP });
+  onTestFinished(() => roster.close());
+  const entry: ProcessEntry = {
+    id: randomUUID(),
+    name,
+    contact: { addresses: [], publicKey: name },
+    build: { version: '0.6.0', maxClusterVersion: 7 },
+    state: 'standby',
+    reachesActive: true,
+  };
+  return { roster, entry, id: entry.id, beat: () => roster.beat(entry) };
+}
+
+async function twoProcesses() {
+  const { url } = await createManagedDatabase();
+  const [a, b] = [join(url, 'a'), join(url, 'b')];
+  await Promise.all([a.beat(), b.beat()]);
+  return { url, a, b, heartbeatOfA: async () => (await b.beat()).processes.find(({ id }) => id === a.id)?.heartbeat };
+}
+
+describe('the roster on Postgres', { tags: ['postgres'] }, () => {
+  it('advances a heartbeat without a write, and ends it with its id', async () => {
+    const { url, a, heartbeatOfA } = await twoProcesses();
+    const versions = () => queryOnce(url, 'SELECT xmin::text FROM latchkey.process ORDER BY id');
+    const [first, written] = [await heartbeatOfA(), await versions()];
+    expect(await heartbeatOfA()).toBe(first);
+    await a.beat();
+    expect([first, null]).not.toContain(await heartbeatOfA());
+    expect(await versions()).toEqual(written);
+    await a.roster.beat({ ...a.entry, id: randomUUID() });
+    expect(await heartbeatOfA()).toBeNull();
+  });
+
+  it('gives the store only to a claim that names its owner, and lets only that id load it', async () => {
+    const { url, a, b } = await twoProcesses();
+    await a.roster.claim(a.id, null);
+    await b.roster.claim(b.id, null);
+    await b.roster.claim(b.id, randomUUID());
+    expect((await b.beat()).owner).toBe(a.id);
+    await b.roster.claim(b.id, a.id);
+    const late = createPostgresLogStore({ url, ...OWNERSHIP, claimedAs: a.id });
+    onTestFinished(() => late.close());
+    await expect(late.load()).rejects.toMatchObject({ code: 'fenced' });
+    expect((await a.beat()).owner).toBe(b.id);
+  });
+
+  it("keeps the owner's entry after its session has ended", async () => {
+    const { a, b, heartbeatOfA } = await twoProcesses();
+    await a.roster.claim(a.id, null);
+    await a.roster.close();
+    b.roster.forget([a.id]);
+    await expect.poll(heartbeatOfA).toBeNull();
+    await b.roster.claim(b.id, a.id);
+    b.roster.forget([a.id]);
+    expect(await heartbeatOfA()).toBeUndefined();
+  });
+});
