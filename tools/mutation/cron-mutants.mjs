@@ -1,5 +1,6 @@
 const RUNS = ['apps/sdk/src/cron/cron-run.test.ts'];
 const CONTROLS = ['apps/sdk/src/cron/job-handle.test.ts'];
+const RELEASED = ['apps/sdk/src/cron/released-programs.test.ts'];
 const FOUND = ['apps/sdk/src/cron/record-changes.test.ts'];
 
 /** Mistakes against the laws of cron jobs and `runOnce`. */
@@ -37,6 +38,22 @@ export const CRON_MUTANTS = [
     tests: RUNS,
   },
   {
+    id: 'hung-run-overlaps-unasked',
+    breaks: 'a function without timeoutMs runs twice at once in one process',
+    file: 'apps/sdk/src/cron/cron-run.ts',
+    find: 'await this.#waitAsStuck();',
+    replace: 'await null;',
+    tests: RELEASED,
+  },
+  {
+    id: 'hung-replica-not-shown',
+    breaks: 'the successes of other replicas hide one that waits for its function',
+    file: 'apps/sdk/src/cron/cron-run.ts',
+    find: 'presence.showStuck(fireTimeMs);',
+    replace: '',
+    tests: RELEASED,
+  },
+  {
     id: 'running-hides-failures',
     breaks: 'a job shows no problem while its next run goes on',
     file: 'libs/job-status/src/cron/job-problems.ts',
@@ -72,7 +89,7 @@ export const CRON_MUTANTS = [
     id: 'orphaned-run-not-resumed',
     breaks: 'a deploy that changes the schedule loses the run that it interrupts',
     file: 'apps/sdk/src/cron/decision.ts',
-    find: 'job.catchUp && isOrphaned(view, moment.nowMs)',
+    find: 'job.catchUp && isOrphaned(view, moment)',
     replace: 'false',
     tests: RUNS,
   },

@@ -98,6 +98,16 @@ describe('an identity at its limit', () => {
     expect(await runAll()).toEqual(['succeeded', 'succeeded']);
   });
 
+  it('of watches loses none to the cron jobs of another client, whose watches have the same limit', async () => {
+    const token = await tokenOf('neighbour');
+    const [worker, other] = [await sdkClient(token), await sdkClient(token)];
+    const jobs = await times(MAX.watches, (index) => worker.cron(`own-${index}`, '0 0 29 2 *', () => undefined));
+    for (const { name } of jobs) await worker.job(name).run();
+    await times(MAX.watches, () => other.kv.watch({ prefix: 'app/' }).opened);
+    for (const prefix of ['app/', 'latchkey-jobs/'])
+      await expect(other.kv.watch({ prefix }).opened).rejects.toMatchObject(refusal('watches'));
+  });
+
   it('of watches still waits for a lock', async () => {
     const token = await tokenOf('waiter');
     await times(MAX.watches, () => cluster.stream('/v1/watch', token));

@@ -72,3 +72,15 @@ it('a cron run that ends at the quota records its outcome', async () => {
   const lastRun = async () => (await client.kv.get('latchkey-jobs/full/run'))?.json();
   await expect.poll(lastRun).toMatchObject({ outcome: 'failed' });
 });
+
+it("a job's history gives way when little of the quota is free, and a requested run still reports", async () => {
+  const { client } = await start();
+  const events = Array.from({ length: 30 }, (_, atMs) => ({ kind: 'paused', author: 'on-call', atMs }));
+  await client.kv.put('latchkey-jobs/tight/history', JSON.stringify({ events }));
+  for (const index of [0, 1, 2]) await client.kv.put(`filler/${index}`, 'x'.repeat(QUOTA_BYTES / 4));
+  const warn = vi.fn<(line: string) => void>();
+  await using _job = await client.cron('tight', '0 0 29 2 *', () => undefined, { logger: { warn, error: warn } });
+  expect(await client.job('tight').run()).toMatchObject({ outcome: 'succeeded' });
+  expect(await client.job('tight').history()).toMatchObject([{ outcome: 'succeeded' }]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('keeps a shorter history')]]);
+});

@@ -1,8 +1,10 @@
 import type { JobProblem } from '@latchkey/job-status';
-import { PROMISED, textOf, type JobTruth, type Run, type Shown } from '../jobs/job-truth.js';
+import { PROMISED, textOf, type JobTruth, type Replica, type Run, type Shown } from '../jobs/job-truth.js';
 import type { Report } from './invariant.js';
 
 const BLOCKED_MS = 60_000;
+/** A function gets up to 10 s to return after it has lost its lock. */
+const STRAY_MS = 11_000;
 
 /** Whether a problem must show, and whether it may. They differ where clocks or late reports leave a doubt. */
 type Verdict = readonly [must: boolean, may: boolean];
@@ -30,9 +32,13 @@ function verdictsOf(truth: JobTruth): Record<Exclude<JobProblem['kind'], 'missed
   const askedAtMs = running?.grantedAtMs ?? Infinity;
   const isBlocked = (claimedRun?.fireMs ?? 0) > nowMs + BLOCKED_MS;
   const sinceMs = Math.max(running?.fireMs ?? nowMs, running?.startedAtMs ?? nowMs) + slackMs;
+  const [isWaiting, mayBeWaiting] = waitsForFunction(truth);
   return {
     stalled: [false, false],
-    stuck: [stuckAtMs + slackMs < nowMs && !isBlocked, askedAtMs + timeoutMs + PROMISED.stuckMs - slackMs < nowMs],
+    stuck: [
+      isWaiting || (stuckAtMs + slackMs < nowMs && !isBlocked),
+      mayBeWaiting || askedAtMs + timeoutMs + PROMISED.stuckMs - slackMs < nowMs,
+    ],
     overdue: [
       !isPaused && timetables.some(({ next }) => next(sinceMs) < nowMs),
       running !== undefined &&
@@ -47,6 +53,27 @@ function verdictsOf(truth: JobTruth): Record<Exclude<JobProblem['kind'], 'missed
     unscheduled: [announced.length === 0 && !isPaused && !running, announced.length === 0 && !isPaused],
     inconsistent: [new Set(timetables.map(({ timeZone }) => timeZone)).size > 1, false],
   };
+}
+
+/** Whether a replica without `timeoutMs` waits for a function that has lost its lock. */
+function waitsForFunction(truth: JobTruth): Verdict {
+  const { strays, awaited, announced, serving, nowMs } = truth;
+  const sinceMs = nowMs - STRAY_MS;
+  const isSure = (run: Run): boolean =>
+    run.lockEndedAtMs < sinceMs &&
+    serving.includes(run.replica) &&
+    run.replica.isWell &&
+    run.replica.wasWellAt(sinceMs) &&
+    !truth.mayBeGivenUp(run);
+  const mayWait = (replica: Replica): boolean => {
+    const run = awaited.get(replica);
+    if (!run?.call) return false;
+    // The news that it has gone on may still be on its way.
+    return (
+      run.startedAtMs >= replica.heardUntilMs || (run.call.signal.aborted && run.call.endedAtMs >= replica.heardUntilMs)
+    );
+  };
+  return [strays.some(isSure), announced.some(mayWait)];
 }
 
 const covers = (success: Run, run: Run): boolean =>

@@ -4,7 +4,7 @@ import { OUTAGES } from '../fleet/fleet-world.js';
 import type { Progress } from '../invariants/job-checkpoints.js';
 import { checkAbort } from '../invariants/true-outcomes.js';
 import type { AppProcess } from './app-process.js';
-import { JOB, KEYS, type Call } from './job-truth.js';
+import { JOB, KEYS, textOf, type Call } from './job-truth.js';
 
 const STEPS = 6;
 const STEP_MS = [0, 100, 600, 1_200, 2_500];
@@ -35,6 +35,10 @@ async function observe(app: AppProcess, context: CronContext<Progress>): Promise
   const run = truth.runs.find(({ token }) => token === fencingToken);
   if (run?.call !== null || run.fireMs !== fireTime.getTime())
     return world.violate({ invariant: 'allowedStarts', message: `a call with token ${fencingToken} has no record` });
+  const earlier = truth.awaited.get(app);
+  if (earlier?.call?.end === null && !truth.mayBeGivenUp(earlier))
+    world.violate({ invariant: 'runExclusion', message: `${textOf(run)} starts beside ${textOf(earlier)}` });
+  if (app.release.timeoutMs === null) truth.awaited.set(app, run);
   const call: Call = (run.call = {
     startedAtMs: truth.nowMs,
     aheadMs: app.offsetMs,

@@ -11,6 +11,8 @@ export const LEAD_MS = 2_000;
 const MEAN_DELAY_MS = 3_500;
 const QUIET_MS = 2_500;
 const MEAN_UNLOCK_MS = 15_000;
+/** How long the operator takes to restart a replica that is stuck. */
+const MEAN_RESTART_MS = 20_000;
 const ONCE_FOR_MS = 3_000;
 
 /** The story of a run. An episode has a few overlapping events, and the calendar skips the calm until the next one. */
@@ -58,6 +60,9 @@ export class Episodes {
   poll(): void {
     const { truth, random, audit, world } = this.context;
     if (this.busyCount > 0 || !this.deployment.isSteady) audit.idle.caused();
+    for (const { replica, call } of truth.strays)
+      if (call?.hangs && (world.areFaultsOver || random.chance(POLL_MS / MEAN_RESTART_MS)))
+        this.deployment.living.find((app) => app === replica)?.kill();
     if (this.isUnlocking || truth.holdingRun?.call?.hangs !== true) return;
     this.isUnlocking = world.areFaultsOver || random.chance(POLL_MS / MEAN_UNLOCK_MS);
     if (this.isUnlocking) void this.onCall.unlock(KEYS.claim).then(() => (this.isUnlocking = false));
@@ -175,7 +180,7 @@ export class Episodes {
       );
       const isQueued = truth.queue.length > Number(open.some((run) => run === truth.holdingRun));
       const isChanging = !this.deployment.isSteady || truth.announced.some(({ isEnded }) => isEnded);
-      const isAsked = this.busyCount > 0 || this.isUnlocking || audit.owed.isWaiting;
+      const isAsked = this.busyCount > 0 || this.isUnlocking || audit.owed.isWaiting || truth.strays.length > 0;
       if (isRunning || isQueued || isChanging || isAsked) busyAtMs = truth.nowMs;
       return truth.nowMs > busyAtMs + QUIET_MS + truth.skewMs;
     });

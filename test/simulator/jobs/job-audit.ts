@@ -77,6 +77,7 @@ export class JobAudit {
     const token = truth.queue[0]?.createRevision ?? 0;
     if (token !== this.grant.token) this.grant = { token, atMs: nowMs };
     if (holdingRun && holdingRun.token !== token) holdingRun.lockEndedAtMs = nowMs;
+    if (changes.has(KEYS.request)) truth.requestedAtMs = nowMs;
     if (changes.get(KEYS.job) === null) return truth.forget();
     if (changes.has(KEYS.job)) schedules.definedAtMs = Math.min(schedules.definedAtMs, nowMs);
     const pause = pauses.find(({ untilMs }) => untilMs === Infinity);

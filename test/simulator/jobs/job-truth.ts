@@ -99,6 +99,10 @@ export class JobTruth {
   /** How far the time of a change may be off in the records. */
   readonly slackMs: number;
   clusterWellSinceMs = Infinity;
+  /** When a request was last stored or deleted. */
+  requestedAtMs: number = -Infinity;
+  /** The last run whose function each replica without `timeoutMs` has called. A removal of the job does not end it. */
+  readonly awaited: Map<Replica, Run> = new Map();
 
   constructor(
     readonly calendar: Calendar,
@@ -150,6 +154,20 @@ export class JobTruth {
   /** Those that the cluster knows, which includes a dead one until its session ends. */
   get announced(): readonly Replica[] {
     return this.keys.under(KEYS.replicas).flatMap((key) => this.ownerOf(key) ?? []);
+  }
+
+  /** The awaited runs that have lost their lock, and have not returned. */
+  get strays(): readonly Run[] {
+    return [...this.awaited.values()].filter(
+      (run) => !run.replica.isEnded && run.call?.end === null && run !== this.holdingRun,
+    );
+  }
+
+  /** Whether an operator may have allowed the run's replica to go on beside it. A replica that is unwell hears of that late. */
+  mayBeGivenUp({ grantedAtMs, replica }: Run): boolean {
+    return (
+      this.keys.has(KEYS.request) || this.requestedAtMs > (replica.wasWellAt(grantedAtMs) ? grantedAtMs - REPORT_MS : 0)
+    );
   }
 
   get isPaused(): boolean {

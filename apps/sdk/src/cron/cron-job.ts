@@ -10,7 +10,7 @@ import { childController } from '../jobs/waiting.js';
 import { enclosingFrames } from '../locks/call-chain.js';
 import { optionCheck } from '../option-warnings.js';
 import type { CronContext, CronHost } from './cron-definition.js';
-import { readFlag, readTimeoutMs, withNamedZone } from './cron-options.js';
+import { readCatchUp, readDisabled, readTimeoutMs, withNamedZone } from './cron-options.js';
 import { CronScheduler } from './cron-scheduler.js';
 import { parseSchedule } from './schedule.js';
 
@@ -74,14 +74,13 @@ export class CronJobs {
     this.#check(name, work);
     const { timeZone = 'UTC' } = options;
     const log = logTo(options.logger);
-    if (readFlag('disabled', options.disabled ?? false))
-      return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
+    if (readDisabled('cron', options.disabled)) return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
     const job = {
       name,
       schedule: parseSchedule(expression, timeZone, `the schedule of the job ${name}`),
       schedules: [withNamedZone(name, { expression, timeZone }, log)],
-      catchUp: readFlag('catchUp', options.catchUp),
-      timeoutMs: readTimeoutMs(options.timeoutMs),
+      catchUp: readCatchUp(options.catchUp),
+      timeoutMs: readTimeoutMs('cron', options.timeoutMs),
       work,
       call: callJob<CronContext>,
     };

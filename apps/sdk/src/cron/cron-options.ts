@@ -1,21 +1,30 @@
 import type { CronSchedule } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import type { JobLog } from '../jobs/job-logger.js';
+import { warnOnce } from '../option-warnings.js';
 
 /** 24 days, which a timer can still hold. */
 export const MAX_TIMEOUT_MS: number = 24 * 24 * 60 * 60_000;
 
-export function readFlag(field: 'catchUp' | 'disabled', value: unknown = false): boolean {
+export function readCatchUp(value: unknown = false): boolean {
   if (typeof value === 'boolean') return value;
-  throw new InvalidArgumentError(`${field} must be true or false`, { details: { field } });
+  throw new InvalidArgumentError('catchUp must be true or false', { details: { field: 'catchUp' } });
 }
 
-export function readTimeoutMs(value: number | null = null): number | undefined {
-  if (value === null || value === Infinity) return undefined;
+/** Programs for 0.5 may pass anything under the names of later options, so a wrong value is no error. */
+function warnOfValue(call: string, field: string, wanted: string): void {
+  warnOnce('LATCHKEY_UNKNOWN_OPTION', `${call}() ignores "${field}", which must be ${wanted}`);
+}
+
+export function readDisabled(call: string, value: unknown = null): boolean {
+  if (value !== null && typeof value !== 'boolean') warnOfValue(call, 'disabled', 'true or false');
+  return value === true;
+}
+
+export function readTimeoutMs(call: string, value: unknown = null): number | undefined {
   if (typeof value === 'number' && value >= 1 && value <= MAX_TIMEOUT_MS) return value;
-  throw new InvalidArgumentError('timeoutMs must be milliseconds, from 1 ms to 24 days', {
-    details: { field: 'timeoutMs' },
-  });
+  if (value !== null && value !== Infinity) warnOfValue(call, 'timeoutMs', 'milliseconds, from 1 ms to 24 days');
+  return undefined;
 }
 
 /** The schedule as other processes must read it. An empty or null time zone means that of this machine. */

@@ -3,6 +3,7 @@ import { hasSchedule, type JobView } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { withdraw, withSession } from '../jobs/session-scope.js';
+import { childController } from '../jobs/waiting.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import type { CronStore } from './cron-store.js';
@@ -19,7 +20,11 @@ const isScheduleStale = ({ known, schedules }: JobView): boolean =>
 /** Tells the cluster that this replica has the job, and with which schedules. */
 export class CronPresence {
   #lease: KeptLease | null = null;
+  #definedUnder: KeptLease | null = null;
   #withdrawn: Promise<void> | undefined;
+  #stuckFireTimeMs: number | null = null;
+  /** Aborts when the replica's record must be written again. */
+  #shown = new AbortController();
 
   constructor(
     private readonly host: CronHost,
@@ -31,16 +36,30 @@ export class CronPresence {
   async define(core: ClientCore, nowMs: number, lease?: KeptLease): Promise<void> {
     const { store } = this;
     const { schedules, catchUp } = this.job;
-    const record: CronReplicaRecord = { schedules, instance: core.instance, obeysControls: true, catchUp };
+    const record: CronReplicaRecord = {
+      schedules,
+      instance: core.instance,
+      obeysControls: true,
+      catchUp,
+      ...(this.#stuckFireTimeMs !== null && { stuckFireTimeMs: this.#stuckFireTimeMs }),
+    };
     const own = lease ? [{ key: store.keys.replicas + lease.id, value: JSON.stringify(record), isLeased: true }] : [];
     for (;;) {
       const view = await store.readRecords(core);
       if (this.host.stopping.aborted || lease?.isLive === false) return;
       this.#lease = lease ?? this.#lease;
-      const { ifRevisions = {}, writes = [] } = scheduleChange(view, schedules, nowMs) ?? {};
+      // An old replica that only updates its record must not take the job back from a new schedule.
+      const isUpdate = this.#definedUnder === lease && own.some(({ key }) => view.records.has(key));
+      const { ifRevisions = {}, writes = [] } = (isUpdate ? null : scheduleChange(view, schedules, nowMs)) ?? {};
       if (writes.length + own.length === 0) return;
       if (await store.commit(core, view, { ifRevisions, writes: [...writes, ...own] })) return;
     }
+  }
+
+  /** Shows which run this replica waits for, or with null that it runs the job again. */
+  showStuck(fireTimeMs: number | null): void {
+    this.#stuckFireTimeMs = fireTimeMs;
+    this.#shown.abort();
   }
 
   /** Writes again what an operator has deleted, or a replica with another schedule has left behind. */
@@ -59,8 +78,10 @@ export class CronPresence {
     let startMs: number | null = clock.nowMs();
     while (!stopping.aborted && !core.closing.aborted) {
       try {
-        await withSession(core, stopping, async (lease, signal) => {
+        await withSession(core, stopping, async (lease, session) => {
+          const { signal } = (this.#shown = childController(session));
           await this.define(core, startMs ?? clock.nowMs(), lease);
+          this.#definedUnder = lease;
           startMs = null;
           store.mayRecord = true;
           attempted();

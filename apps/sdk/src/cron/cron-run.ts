@@ -9,6 +9,7 @@ import type { HeldEntry } from '../locks/held-entry.js';
 import type { LockContext } from '../locks/lock-handle.js';
 import { watchUncaughtErrors } from '../partitions/uncaught-errors.js';
 import type { CronContext, CronDefinition, CronHost } from './cron-definition.js';
+import type { CronPresence } from './cron-presence.js';
 import type { CronStore } from './cron-store.js';
 import { timeOf } from './missed-runs.js';
 import type { RunEnd, RunRecord } from './run-record.js';
@@ -27,6 +28,7 @@ type Parts = {
   readonly host: CronHost;
   readonly job: CronDefinition;
   readonly store: CronStore;
+  readonly presence: CronPresence;
   readonly held: LockContext;
   /** Undefined if a test has replaced the lock. */
   readonly hold: HeldEntry | undefined;
@@ -61,7 +63,7 @@ export class CronRun {
     this.#abort = childController(this.#lockSignal);
   }
 
-  /** Resolves to whether the run came to an end that is not repeated. It does not wait for ever for one that has lost its lock. */
+  /** Resolves to whether the run came to an end that is not repeated. */
   async perform(): Promise<boolean> {
     const { host, job, store } = this.parts;
     const { signal } = this.#watching;
@@ -77,7 +79,8 @@ export class CronRun {
     void this.#enforceTimeout();
     const nextMs = job.schedule(Math.max(this.parts.fireTimeMs, host.clock.nowMs()));
     void this.#warnIfOverdue(nextMs);
-    this.#on(this.#lockSignal, () => void (this.#hasLostLock && this.#makeWayAt(nextMs)));
+    if (job.timeoutMs !== undefined)
+      this.#on(this.#lockSignal, () => void (this.#hasLostLock && this.#makeWayAt(nextMs)));
     this.#hasStarted = true;
     const ended = this.#call();
     return (await this.#isAbandoned()) ? false : ended;
@@ -241,8 +244,9 @@ export class CronRun {
   }
 
   /**
-   * Resolves to true if the replica should go on although the function has not returned. After a lost session it may just
-   * be slow, so the replica does not start it a second time until a later fire time or an operator asks for that.
+   * Resolves to true if the replica should go on although the function has not returned. Programs rely on a function not
+   * overlapping itself in one process, so only `timeoutMs` or an operator's request allows that. After a lost session the
+   * function may just be slow, and even with `timeoutMs` the replica waits until a later fire time.
    */
   async #isAbandoned(): Promise<boolean> {
     const { host, job, hold, fireTimeMs } = this.parts;
@@ -253,12 +257,26 @@ export class CronRun {
       await (job.timeoutMs === undefined ? whenAborted(signal) : host.clock.sleep(job.timeoutMs, signal));
     const isUnlocked = hold?.parts.lease.isLive === true;
     await host.clock.sleep(isUnlocked ? UNLOCKED_WAIT_MS : LOST_WAIT_MS, signal);
-    if (!isUnlocked) await untilAborted(whenAborted(this.#isInTheWay.signal), signal);
+    if (job.timeoutMs === undefined) await this.#waitAsStuck();
+    else if (!isUnlocked) await untilAborted(whenAborted(this.#isInTheWay.signal), signal);
     if (signal.aborted) return false;
     this.#watching.abort();
     host.log.error(
       `${job.name} goes on without its run for ${timeOf(fireTimeMs)}, which lost its lock but has not returned`,
     );
     return true;
+  }
+
+  /** Other replicas go on with the job, and their successes would hide that this one does not. */
+  async #waitAsStuck(): Promise<void> {
+    const { host, job, presence, fireTimeMs } = this.parts;
+    const { signal } = this.#watching;
+    if (signal.aborted || this.#isInTheWay.signal.aborted) return;
+    host.log.warn(
+      `${job.name} does not run on this replica while its run for ${timeOf(fireTimeMs)}, which lost its lock, has not returned; restart the process, or set timeoutMs to go on beside such a run`,
+    );
+    presence.showStuck(fireTimeMs);
+    await untilAborted(whenAborted(this.#isInTheWay.signal), signal);
+    presence.showStuck(null);
   }
 }

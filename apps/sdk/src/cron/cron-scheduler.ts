@@ -34,7 +34,7 @@ export class CronScheduler {
     this.#maxDelayMs = job.catchUp ? Infinity : MAX_DELAY_MS;
     const store = (this.store = new CronStore(host, job));
     const presence = (this.presence = new CronPresence(host, job, store));
-    const turns = (this.#turns = new CronTurns(host, job, store, this.#misses));
+    const turns = (this.#turns = new CronTurns(host, job, store, { misses: this.#misses, presence }));
     this.#follower = new RecordFollower({ host, job, store, presence, turns, failed: (error) => this.#failed(error) });
   }
 

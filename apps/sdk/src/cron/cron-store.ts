@@ -8,6 +8,8 @@ import { addGrantCommands } from '../jobs/grant-commands.js';
 import { commitChange, rangeReaderOf } from '../jobs/sdk-control-store.js';
 import { KvClient } from '../kv/kv-client.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
+import { readForFireTime } from './fire-time-read.js';
+import { HistoryRoom, shortened } from './history-room.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites } from './record-changes.js';
 
@@ -65,11 +67,12 @@ export class CronStore {
     return withCheckedClaim(viewOf(this.job.name, records, 0));
   }
 
-  /** All records, or only the claim if they are out of reach. */
-  async read(): Promise<JobView> {
+  /** All records, or only the claim if they are out of reach or if `unlessClaimedMs` is the claimed fire time. */
+  async read(unlessClaimedMs: number | null = null): Promise<JobView> {
     if (this.core === undefined || !this.mayRecord) return this.readClaim();
     try {
-      return await this.readRecords(this.core);
+      if (unlessClaimedMs === null) return await this.readRecords(this.core);
+      return withCheckedClaim(await readForFireTime(this.core, this.job.name, unlessClaimedMs));
     } catch (error) {
       if (this.job.catchUp || !hasCode(error, 'PERMISSION_DENIED')) throw error;
       const view = await this.readClaim();
@@ -98,8 +101,9 @@ export class CronStore {
     conditions?: readonly WireComparison[],
   ): Promise<JobView | null> {
     try {
-      const revision = await commitChange(core, change, conditions);
-      return revision === null ? null : afterWrites(view, change.writes, revision);
+      const writes = this.#fitted(core, change.writes);
+      const revision = await commitChange(core, { ...change, writes }, conditions);
+      return revision === null ? null : afterWrites(view, writes, revision);
     } catch (error) {
       const optional: readonly string[] = [this.keys.history, this.keys.summary];
       const present = optional.filter((each) => change.writes.some(({ key }) => key === each));
@@ -110,6 +114,21 @@ export class CronStore {
       const writes = change.writes.filter(({ key }) => !dropped.includes(key));
       return this.commit(core, view, { ...change, writes }, conditions);
     }
+  }
+
+  #fitted(core: ClientCore, writes: KeyChange['writes']): KeyChange['writes'] {
+    const room = HistoryRoom.of(core);
+    room.refresh();
+    return writes.map((write) => {
+      if (write.key !== this.keys.history || write.value === null) return write;
+      const value = shortened(write.value, room.maxBytes);
+      if (value !== write.value)
+        this.warnOnce(
+          'room',
+          `${this.job.name} keeps a shorter history, because little of the cluster's quota is free`,
+        );
+      return { ...write, value };
+    });
   }
 }
 

@@ -6,6 +6,7 @@ import type { HeldEntry } from '../locks/held-entry.js';
 import type { LockContext } from '../locks/lock-handle.js';
 import { HELD_BY_JOBS } from '../locks/self-wait-warning.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
+import type { CronPresence } from './cron-presence.js';
 import { CronRun } from './cron-run.js';
 import type { CronStore } from './cron-store.js';
 import { decide, type Decision, type Start } from './decision.js';
@@ -37,7 +38,7 @@ export class CronTurns {
     private readonly host: CronHost,
     private readonly job: CronDefinition,
     private readonly store: CronStore,
-    private readonly misses: MissedRuns,
+    private readonly reports: { readonly misses: MissedRuns; readonly presence: CronPresence },
   ) {}
 
   /** Every replica queues, so that another one takes over if the first dies. */
@@ -59,8 +60,8 @@ export class CronTurns {
     const hold = store.core && enclosingEntries(store.core.queues).at(-1);
     if (hold) HELD_BY_JOBS.add(hold);
     do {
-      const view = await this.unlessStopping(this.#read(firedMs));
-      const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs });
+      const view = await this.unlessStopping(store.read(job.catchUp ? null : firedMs));
+      const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs, service: store.core?.instance?.name });
       this.claimedMs = Math.min(view.claimMs, firedMs ?? Infinity);
       this.#logRefusal(view, decision);
       if (decision?.type !== 'start' || host.stopping.aborted) return 'idle';
@@ -68,7 +69,7 @@ export class CronTurns {
       if (this.current !== null || job.isSkippedHere?.() === true) return 'pending';
       const record = await this.#claim(view, decision, hold).catch((error: unknown) => {
         // A retry may find the fire time claimed, and would take it for started.
-        if (hasCode(error, 'OUTCOME_UNKNOWN')) this.misses.report(decision.fireTimeMs, error);
+        if (hasCode(error, 'OUTCOME_UNKNOWN')) this.reports.misses.report(decision.fireTimeMs, error);
         throw error;
       });
       if (record !== 'changed') {
@@ -79,14 +80,6 @@ export class CronTurns {
       held.lock.assertHeld();
     } while (!host.stopping.aborted);
     return 'idle';
-  }
-
-  /** Without `catchUp`, all replicas but one need only the claim. */
-  async #read(firedMs: number | null): Promise<JobView> {
-    const { store } = this;
-    if (firedMs === null || this.job.catchUp || store.core === undefined || !store.mayRecord) return store.read();
-    const claim = await store.readClaim();
-    return claim.claimMs < firedMs ? store.read() : claim;
   }
 
   /** Returns null if only the claim could be stored. */
@@ -107,20 +100,22 @@ export class CronTurns {
     return null;
   }
 
-  async #run(claimed: Omit<ConstructorParameters<typeof CronRun>[0], 'host' | 'job' | 'store'>): Promise<Progress> {
+  async #run(
+    claimed: Omit<ConstructorParameters<typeof CronRun>[0], 'host' | 'job' | 'store' | 'presence'>,
+  ): Promise<Progress> {
     const { host, job, store } = this;
     try {
       claimed.held.lock.assertHeld();
       if (!host.areProvidersUp) throw host.stopping.reason;
     } catch (error) {
-      this.misses.report(claimed.fireTimeMs, error);
+      this.reports.misses.report(claimed.fireTimeMs, error);
       void claimed.record?.end(
         { outcome: 'interrupted', interruptedBy: host.stopping.aborted ? 'stop' : 'lostLock' },
         error,
       );
       return 'pending';
     }
-    const run = new CronRun({ host, job, store, ...claimed });
+    const run = new CronRun({ host, job, store, presence: this.reports.presence, ...claimed });
     const fromMs = host.clock.nowMs();
     const over = run.perform().finally(() => {
       // An abandoned run must not make the replica skip the fire time for which it made way.

@@ -21,6 +21,8 @@ export type Moment = {
   readonly nowMs: number;
   /** The fire time for which this replica's timer has gone off. Null if a change of the records has woken it. */
   readonly firedMs: number | null;
+  /** The name of this replica's client. */
+  readonly service: string | undefined;
 };
 
 type Job = Pick<CronDefinition, 'schedule' | 'catchUp'>;
@@ -46,7 +48,7 @@ function scheduled(view: JobView, job: Job, moment: Moment): Decision | null {
   const dueMs = moment.firedMs ?? (job.catchUp ? latestDueMs(view, job, moment.nowMs) : -Infinity);
   if (job.catchUp && run?.fireTimeMs === dueMs && claimMs <= dueMs) return repeated(view, 'run');
   if (claimMs < dueMs) return { ...FIRST, reason: 'due', fireTimeMs: dueMs, slot: 'run', request: undefined };
-  return job.catchUp && isOrphaned(view, moment.nowMs) ? repeated(view, 'run') : null;
+  return job.catchUp && isOrphaned(view, moment) ? repeated(view, 'run') : null;
 }
 
 /** A request, or the rest of a requested run. Neither waits for a pause to end. */
@@ -79,9 +81,11 @@ function latestDueMs({ known, claimMs }: JobView, { schedule }: Job, nowMs: numb
  * Whether the job's latest fire time was started under a schedule that no replica has any more, because the deploy that
  * interrupted it has changed the schedule. While a replica has that schedule, the run is left to it.
  */
-function isOrphaned(view: JobView, nowMs: number): boolean {
+function isOrphaned(view: JobView, { nowMs, service }: Moment): boolean {
   const { run, claimMs, known, schedules } = view;
   if (run?.fireTimeMs !== claimMs || run.catchUp === false || isFinished(run)) return false;
+  // With 0.5, which had no checkpoints, two services could use one name for different functions on different schedules.
+  if (run.instance?.name !== service && !view.records.has(view.keys.checkpoints + claimMs)) return false;
   const own = known.filter((each) => wasDue({ ...each, untilMs: null }, claimMs));
   const hasOwner = own.some((each) => hasSchedule(schedules, each));
   // A new time for a single run postpones it.

@@ -97,7 +97,7 @@ export class RecordFollower {
     this.isPaused = view.pause !== null;
     this.#isMixed = hasOtherSchedules(view, job);
     if (store.mayRecord) await turns.unlessStopping(presence.repair(core, view).then(() => view));
-    const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs: null });
+    const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs: null, service: core.instance?.name });
     if (decision === null) {
       // A replica that may catch up takes one turn at its start, which also warns of a claim from a wrong clock.
       const isFirst = job.catchUp && turns.claimedMs === null && view.claimMs > -Infinity && !this.isPaused;

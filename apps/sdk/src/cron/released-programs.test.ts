@@ -1,7 +1,8 @@
 // Programs and tests that were written against 0.5.0.
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CORES } from '../client-internals.js';
 import type { CronContext, CronOptions, Latchkey } from '../index.js';
+import { CronOnce } from '../nest/cron/cron-once.decorator.js';
 import { at, CronFleet } from '../test-support/cron-fleet.js';
 
 const options = { catchUp: true, logger: { warn() {}, error() {} } };
@@ -66,11 +67,87 @@ it("a run has no fake timer but its function's", async () => {
   expect([fleet.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
 });
 
-it('a run takes few requests, because an identity may have a rate limit', async () => {
-  const { client } = await fleet.add();
+it.each([
+  [false, 5],
+  [true, 6],
+])('a run takes no more requests, because an identity may have a rate limit (catchUp: %s)', async (catchUp, count) => {
+  const { client } = await fleet.add({ catchUp });
   const core = CORES.get(client);
   const before = Number(core?.requests.servedCount);
   await fleet.goTo('01T03:00');
   await fleet.finish();
-  expect(Number(core?.requests.servedCount) - before).toBeLessThanOrEqual(7);
+  expect(Number(core?.requests.servedCount) - before).toBeLessThanOrEqual(count);
+});
+
+it.each([
+  ['timeoutMs', [0, -1, Number.NaN, 2 ** 31, '5s']],
+  ['disabled', [0, 1, 'false', {}]],
+])('an invalid %s is ignored with a warning', async (field, values) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const work = vi.fn<(context: CronContext) => unknown>(() => new Promise(() => undefined));
+  for (const [index, value] of values.entries()) {
+    await fleet.operator.cron(`job-${index}`, '0 3 * * *', work, { [field]: value });
+    CronOnce('0 3 * * *', { [field]: value });
+  }
+  await fleet.goTo('01T03:00');
+  await fleet.pass(10_000);
+  expect(work.mock.calls.map(([{ signal }]) => signal.aborted)).toEqual(values.map(() => false));
+  expect(warn.mock.calls.map(([text]) => String(text).split(',')[0])).toEqual([
+    `cron() ignores "${field}"`,
+    `@CronOnce() ignores "${field}"`,
+  ]);
+});
+
+describe.each([
+  ['its lock', true],
+  ['its lock', false],
+  ['its session', true],
+  ['its session', false],
+])('a function that ignores the loss of %s (catchUp: %s)', (lost, catchUp) => {
+  beforeEach(async () => {
+    const { client } = await fleet.add({ catchUp });
+    await fleet.goTo('01T03:00');
+    await (lost === 'its lock' ? fleet.unlock() : fleet.cluster.expireSession(client));
+    await fleet.goTo('02T03:00');
+    await fleet.pass(20_000);
+  });
+
+  it('does not overlap itself, and stop() waits for it', async () => {
+    const stopped = vi.fn<() => void>();
+    void fleet.last.job.stop().then(stopped);
+    await fleet.goTo('03T03:00');
+    expect([fleet.starts, stopped.mock.calls]).toEqual([['01T03:00'], []]);
+    await fleet.finish();
+    expect(stopped).toHaveBeenCalled();
+  });
+
+  it('shows as stuck until it returns, while another replica runs the job', async () => {
+    const hung = fleet.last;
+    await fleet.add({});
+    await fleet.goTo('03T03:00');
+    await fleet.finish();
+    expect([fleet.starts, await fleet.shown()]).toEqual([['01T03:00', '03T03:00'], 'stuck: stuck']);
+    expect(fleet.logged.join()).toContain('has not returned');
+    hung.end();
+    await fleet.pass();
+    expect(await fleet.shown()).toBe('ok: -');
+  });
+});
+
+it.each([
+  ['reports', 0],
+  ['invoices', 1],
+])('only the same service finishes a fire time of another schedule (%s)', async (name, callCount) => {
+  const [first, second] = [
+    await fleet.cluster.connect({ clientName: 'invoices' }),
+    await fleet.cluster.connect({ clientName: name }),
+  ];
+  const work = vi.fn<() => void>();
+  await second.cron('billing', '0 9 * * *', work, options);
+  await first.cron('billing', '0 3 * * *', () => new Promise(() => undefined), options);
+  await fleet.goTo('01T03:00');
+  await first.close();
+  await fleet.pass();
+  expect(work).toHaveBeenCalledTimes(callCount);
 });

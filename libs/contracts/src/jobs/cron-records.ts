@@ -28,6 +28,8 @@ export type CronReplicaRecord = {
   /** Whether it follows the keys `pause` and `request`. This and `catchUp` are absent before 0.6. */
   readonly obeysControls?: boolean;
   readonly catchUp?: boolean;
+  /** The fire time of a run that has lost its lock but has not returned. The replica starts no scheduled run meanwhile. */
+  readonly stuckFireTimeMs?: number;
 };
 
 /** Who asked for a control, as that client says it. The time is the client's, in ms since 1970. */

@@ -40,6 +40,12 @@ export function problemsOf(job: JobFacts, view: JobView, summary: JobSummary, no
     add('stuck', `is stuck: its run for ${fireTime} timed out at ${timeText(stuckSinceMs)}, but has not returned`);
   else if (lastRun?.outcome === 'running' && lastRun.timedOutAtMs !== undefined)
     add('failed', `has timed out, and is stopping its run for ${fireTime}`);
+  const waiting = view.replicas.filter(({ stuckFireTimeMs }) => stuckFireTimeMs !== undefined);
+  if (waiting.length > 0 && stuckSinceMs === null)
+    add(
+      'stuck',
+      `is stuck on ${namesOf(waiting)}, where a run lost its lock but has not returned; restart that instance`,
+    );
   if (overdueSinceMs !== null)
     add('overdue', `is still running for ${fireTime}, past its fire time ${timeText(overdueSinceMs)}`);
   if (view.claimMs > nowMs + MAX_AHEAD_MS)

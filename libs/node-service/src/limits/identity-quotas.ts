@@ -1,4 +1,4 @@
-import type { ErrorBody } from '@latchkey/contracts';
+import { CRON_RECORDS, type ErrorBody, type WireRange } from '@latchkey/contracts';
 import { maxReportUnits, unitsOfReport, type Command, type StateReader } from '@latchkey/state-machine';
 import type { AccessControl } from '../auth/access-control.js';
 import type { Principal } from '../auth/principal.js';
@@ -66,20 +66,28 @@ export class IdentityQuotas {
   }
 
   /** Null if there is room for one more watch. */
-  watchRefusal(principal: Principal): ErrorBody | null {
+  watchRefusal(principal: Principal, range: WireRange): ErrorBody | null {
     const max = this.limits.watches;
     const identity = this.access.identityOf(principal);
-    if (identity === null || max === 0 || (this.watchCounts.get(identity) ?? 0) < max) return null;
+    if (identity === null || max === 0 || (this.watchCounts.get(watchAccountOf(identity, range)) ?? 0) < max)
+      return null;
     return limitReached(identity, 'watches', max);
   }
 
   /** Counts a watch until the returned function is called. */
-  countWatch(principal: Principal): (() => void) | undefined {
+  countWatch(principal: Principal, range: WireRange): (() => void) | undefined {
     const identity = this.access.identityOf(principal);
     if (identity === null) return undefined;
-    add(this.watchCounts, identity, 1);
-    return () => add(this.watchCounts, identity, -1);
+    const account = watchAccountOf(identity, range);
+    add(this.watchCounts, account, 1);
+    return () => add(this.watchCounts, account, -1);
   }
+}
+
+/** The SDK watches the records of its cron jobs unasked. They have a count of their own, and so take no watch from the application. */
+function watchAccountOf(identity: string, range: WireRange): string {
+  const bounds = 'key' in range ? [range.key] : 'prefix' in range ? [range.prefix] : [range.from, range.to];
+  return `${bounds.every((bound) => bound?.startsWith(CRON_RECORDS)) ? 'jobs' : 'keys'} ${identity}`;
 }
 
 function add(counts: Map<string, number>, identity: string, change: number): void {

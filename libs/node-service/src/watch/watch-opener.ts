@@ -46,7 +46,10 @@ export class WatchOpener {
     // "From now on" must not mean this node's past: what was acknowledged before the call is not an event after it.
     const catchingUp = this.access.admit(principal, asked) ?? (fromRevision === undefined ? this.catchUp() : null);
     const error =
-      (catchingUp === null ? null : await catchingUp) ?? denial() ?? this.quotas?.watchRefusal(principal) ?? null;
+      (catchingUp === null ? null : await catchingUp) ??
+      denial() ??
+      this.quotas?.watchRefusal(principal, request.range) ??
+      null;
     if (error !== null) return { error };
     const range = rangeOfWire(request.range);
     const withPrevious = request.previous === true;
@@ -54,7 +57,7 @@ export class WatchOpener {
       revision: this.reader.revision,
       open: (id, sink) => {
         // Watches that were prepared together have all seen the same count.
-        const refusal = this.quotas?.watchRefusal(principal) ?? null;
+        const refusal = this.quotas?.watchRefusal(principal, request.range) ?? null;
         return this.hub.add({
           id,
           sink,
@@ -62,7 +65,7 @@ export class WatchOpener {
           withPrevious,
           fromRevision: fromRevision ?? null,
           denial: refusal === null ? denial : () => refusal,
-          onRemoved: this.quotas?.countWatch(principal),
+          onRemoved: this.quotas?.countWatch(principal, request.range),
         });
       },
     };

@@ -1,4 +1,4 @@
-import { readFlag, readTimeoutMs } from '../../cron/cron-options.js';
+import { readCatchUp, readDisabled, readTimeoutMs } from '../../cron/cron-options.js';
 import { parseSchedule } from '../../cron/schedule.js';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck } from '../../option-warnings.js';
@@ -42,13 +42,14 @@ export function CronOnce<Provider>(
       { details: { field: 'expression' } },
     );
   if (typeof expression !== 'function') parseSchedule(expression, timeZone, `@CronOnce('${expression}')`);
-  const disabled = options.disabled ?? false;
+  const disabled =
+    typeof options.disabled === 'function' ? options.disabled : readDisabled('@CronOnce', options.disabled);
   const job = {
     name: options.name,
     timeZone,
-    catchUp: readFlag('catchUp', options.catchUp),
-    timeoutMs: readTimeoutMs(options.timeoutMs),
-    isDisabled: () => readFlag('disabled', typeof disabled === 'function' ? disabled() : disabled),
+    catchUp: readCatchUp(options.catchUp),
+    timeoutMs: readTimeoutMs('@CronOnce', options.timeoutMs),
+    isDisabled: () => readDisabled('@CronOnce', typeof disabled === 'function' ? disabled() : disabled),
     // The provider is an instance of the decorated class. `parseSchedule` refuses undefined.
     expressionOf: (provider: object) =>
       typeof expression === 'function' ? (expression(provider as Provider) as string) : expression,
