@@ -1,0 +1,95 @@
+import { describe, expect, it } from 'vitest';
+import { outsideGate } from '../../support/gate.js';
+import { freePorts } from '../../support/launcher/free-ports.js';
+import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { queryOnce } from '../../support/postgres.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
+import { clientOf, PairProcess } from './pair.js';
+
+const DATABASE_EXIT_CODE = 4;
+const WITHOUT_STANDBYS = { LATCHKEY_STANDBY: 'false' };
+
+describe('the start of processes with LATCHKEY_STANDBY', { tags: ['postgres'] }, () => {
+  it('waits for a late database, in which one of several creates the schema and serves', async () => {
+    const url = new URL((await createManagedDatabase()).url);
+    await using link = await TcpProxy.into(url);
+    link.close();
+    const all = await Promise.all([1, 2, 3].map(() => PairProcess.launch(url.href)));
+    for (const each of all) {
+      await each.program.printed(/waiting for the database/);
+      expect([await each.statusOf('/healthz'), await each.statusOf('/readyz')]).toEqual([200, 503]);
+    }
+    link.pass();
+    for (const [count, each] of all.entries()) {
+      await each.ready();
+      const client = await clientOf(each);
+      expect((await client.kv.range({ prefix: 'from/' })).entries).toHaveLength(count);
+      await client.kv.put(`from/${count}`, '');
+      await client.close();
+    }
+    expect(all.filter(({ isActive }) => isActive)).toHaveLength(1);
+  });
+
+  it('names a wrong password instead of waiting', async () => {
+    const url = new URL((await createManagedDatabase()).url);
+    url.password = 'wrong';
+    const { program } = await PairProcess.launch(url.href);
+    expect((await program.ended).code).toBe(DATABASE_EXIT_CODE);
+    expect(program.stderr).toContain('password authentication failed');
+  });
+
+  it.each(outsideGate(['start-first']))('finishes a %s deploy between processes that have no link', async () => {
+    const { url } = await createManagedDatabase();
+    await using wall = await TcpProxy.to((await freePorts(1))[0]);
+    wall.close();
+    const settings = { LATCHKEY_ADVERTISE_ADDRESS: `127.0.0.1:${wall.port}` };
+    const old = await PairProcess.start(url, settings);
+    const next = await PairProcess.launch(url, settings);
+    const held = await (await clientOf(old, next)).lock('job').acquire();
+    await next.active();
+    await next.ready();
+    const unlinked = `SELECT FROM latchkey.process WHERE entry @> '{"state": "standby", "reachesActive": false}'`;
+    await old.program.printed(/standing by/);
+    await expect.poll(() => queryOnce(url, unlinked)).toHaveLength(1);
+    await expect.poll(() => old.statusOf('/readyz')).toBe(503);
+    expect([old.takeovers, next.takeovers]).toEqual([1, 1]);
+    expect(await old.program.stop()).toBe(0);
+    held.assertHeld();
+  });
+
+  it.each(outsideGate(['without the setting']))(
+    'replaces an earlier process %s, and yields to a later one',
+    async () => {
+      const { url } = await createManagedDatabase();
+      const earlier = await PairProcess.start(url, WITHOUT_STANDBYS);
+      expect(await queryOnce(url, `SELECT WHERE to_regclass('latchkey.process') IS NULL`)).toHaveLength(1);
+      const standby = await PairProcess.launch(url);
+      const client = await clientOf(earlier, standby);
+      const held = await client.lock('job').acquire();
+      expect((await earlier.program.ended).code).toBe(DATABASE_EXIT_CODE);
+      await standby.active();
+
+      const later = await PairProcess.start(url, { ...WITHOUT_STANDBYS, LATCHKEY_CLIENT_PORT: String(earlier.port) });
+      await standby.program.printed(/takes no clients/);
+      expect(await standby.statusOf('/readyz')).toBe(503);
+      await client.kv.put('key', 'value');
+      held.assertHeld();
+      await client.close();
+      expect(await later.program.stop()).toBe(0);
+      await standby.active();
+      expect((await (await clientOf(standby)).kv.get('key'))?.text()).toBe('value');
+    },
+  );
+
+  it.each(outsideGate([3]))('refuses the store of one of %i members, and leaves that member running', async (size) => {
+    await using cluster = await ServerCluster.start({ size, storage: 'postgres' });
+    const url = cluster.databaseUrl('n1');
+    const readStore = () => queryOnce(url, 'SELECT owner, cluster_id FROM latchkey.store');
+    const before = await readStore();
+    const { program } = await PairProcess.launch(url, { LATCHKEY_CLUSTER_ID: String(before[0]?.['cluster_id']) });
+    expect((await program.ended).code).toBe(DATABASE_EXIT_CODE);
+    expect(program.stderr).toContain('also has n2, n3');
+    expect(await readStore()).toEqual(before);
+  });
+});

@@ -1,0 +1,137 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '@latchkey/sdk';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { narrowInGate } from '../../support/gate.js';
+import { freePorts } from '../../support/launcher/free-ports.js';
+import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { queryOnce } from '../../support/postgres.js';
+import { RecordedLoad } from '../../support/recorded-load.js';
+import { PostgresServer } from '../../support/replicated-postgres.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
+import { startBalancer } from './balancer.js';
+import { PairProcess } from './pair.js';
+
+const DEFAULT_TTL_MS = 10_000;
+/** For the gate, whose other tests can slow a database's restart beyond the default. */
+const LONG_TTL_MS = 30_000;
+const PARTITIONS = ['a', 'b', 'c'];
+
+/** A service that holds a lock, works on partitions, and watches the checked writes. */
+async function startService(url: string, sessionTtlMs: number) {
+  const options = { endpoints: [url], sessionTtlMs, requestTimeoutMs: sessionTtlMs };
+  const [client, rival] = [await connect(options), await connect(options)];
+  onTestFinished(async () => void (await Promise.all([client.close(), rival.close()])));
+  const held = await client.lock('held').acquire();
+  const watch = client.kv.watch({ prefix: 'recorded/' });
+  await watch.opened;
+  const watched: number[] = [];
+  const failures: unknown[] = [];
+  (async () => {
+    for await (const { revision } of watch) watched.push(revision);
+  })().catch((error: unknown) => failures.push(error));
+  const started: string[] = [];
+  const saved = new Set<string>();
+  await client.partitions('work', { names: PARTITIONS }).join(async ({ name, signal, save }) => {
+    started.push(name);
+    for (let page = 1; !signal.aborted; page += 1) {
+      await save(page);
+      saved.add(name);
+      await sleep(200);
+    }
+  });
+  const load = await RecordedLoad.start([url], { pauseMs: 50, sessionTtlMs });
+  onTestFinished(() => load[Symbol.asyncDispose]());
+  let lastToken = held.fencingToken;
+  return {
+    async survived(fault: string) {
+      saved.clear();
+      await load.more(10);
+      await expect.poll(() => saved.size, { message: fault }).toBe(PARTITIONS.length);
+      expect(held.signal.reason, fault).toBeUndefined();
+      expect(await rival.lock('held').tryAcquire(), fault).toBeNull();
+      expect(started.toSorted(), fault).toEqual(PARTITIONS);
+      expect([...failures, ...load.failures, ...load.refusals], fault).toEqual([]);
+      await using next = await rival.lock('counted').acquire();
+      expect(next.fencingToken, fault).toBeGreaterThan(lastToken);
+      lastToken = next.fencingToken;
+    },
+    async checkHistory() {
+      await load.stop();
+      expect(load.unknownCount).toBe(0);
+      expect(await load.violations()).toEqual([]);
+      const revisions = (await load.history()).map(({ revision }) => revision);
+      await expect.poll(() => watched).toEqual(revisions);
+      await Promise.all([client.close(), rival.close()]);
+    },
+  };
+}
+
+describe('two processes on one Postgres, behind HAProxy', { tags: ['postgres', 'haproxy'] }, () => {
+  const ttls = narrowInGate([LONG_TTL_MS, DEFAULT_TTL_MS], (ttlMs) => ttlMs === LONG_TTL_MS);
+
+  it.each(ttls)('keep locks, partitions, watches and writes through each fault, with a TTL of %i ms', async (ttlMs) => {
+    await using primary = await PostgresServer.start();
+    const database = await createManagedDatabase(primary.url);
+    const ports = await freePorts(3);
+    const balancer = await startBalancer(ports);
+    const links = new Map<PairProcess, TcpProxy>();
+    const running = () => [...links.keys()].filter(({ program }) => program.runs);
+    const add = async () => {
+      const port = ports.find((each) => running().every((other) => other.port !== each))!;
+      const url = new URL(database.url);
+      const link = await TcpProxy.into(url);
+      onTestFinished(() => link[Symbol.asyncDispose]());
+      links.set(await PairProcess.start(url.href, { LATCHKEY_CLIENT_PORT: String(port) }), link);
+      await balancer.uses(port);
+    };
+    const settled = async () => {
+      await expect.poll(() => running().filter(({ isActive }) => isActive).length).toBe(1);
+      for (const each of running()) await each.ready().then(() => balancer.uses(each.port));
+      return running().find(({ isActive }) => isActive)!;
+    };
+    await add();
+    await add();
+    const service = await startService(balancer.url, ttlMs);
+    await service.survived('the start');
+
+    await (await settled()).program.stop('SIGKILL');
+    await service.survived('SIGKILL');
+    await add();
+
+    for (const old of running()) {
+      await add();
+      expect(await old.program.stop()).toBe(0);
+      await service.survived('a deploy');
+    }
+
+    const frozen = await settled();
+    frozen.program.child.kill('SIGSTOP');
+    await service.survived('SIGSTOP');
+    frozen.program.child.kill('SIGCONT');
+    const cut = await settled();
+    expect(cut).not.toBe(frozen);
+    await service.survived('SIGCONT');
+
+    links.get(cut)!.blackhole();
+    await service.survived('a cut link');
+    await expect.poll(() => cut.statusOf('/readyz')).toBe(503);
+    links.get(cut)!.pass();
+    expect(await settled()).toBe(frozen);
+    await service.survived('a repaired link');
+
+    await primary.restart();
+    await service.survived('a restart of the database');
+    await settled();
+
+    await using replica = await primary.replica();
+    await primary.commitSynchronously();
+    // The killed process cannot report what it has seen, so a promotion would start a new history while it is listed.
+    await expect.poll(() => queryOnce(database.url, 'SELECT id FROM latchkey.process')).toHaveLength(2);
+    await service.survived('a new replica');
+    await primary.crash();
+    for (const link of links.values()) link.moveTo(replica.port);
+    await replica.promote();
+    await service.survived('the promotion of a replica');
+    await service.checkHistory();
+  });
+});
