@@ -85,6 +85,8 @@ export interface StateReader {
   readonly compactRevision: Revision;
   /** Total size of the superseded values that are still in memory, excluding those too short to evict. */
   readonly hotHistoryBytes: number;
+  /** The current and past versions that a restart would load, and the size of their keys and values. */
+  readonly retained: { readonly versionCount: number; readonly byteCount: number };
   /** The behaviour that every member supports, and under which nodes propose. */
   readonly clusterVersion: Behaviour;
   /** Revisions are comparable only under one history id. Null before cluster version 5, and briefly after a restore. */

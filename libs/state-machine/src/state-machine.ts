@@ -251,6 +251,10 @@ export class StateMachine implements StateReader {
     return this.#keySpace.hotHistory.hotBytes;
   }
 
+  get retained(): KeySpace['retained'] {
+    return this.#keySpace.retained;
+  }
+
   get historyId(): string | null {
     return this.#state.cluster.historyId;
   }

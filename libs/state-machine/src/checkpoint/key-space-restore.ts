@@ -6,6 +6,7 @@ import { isRecord, isTombstone, KeyHistory, type KeyVersion } from '../mvcc/key-
 import { KeyIndex } from '../mvcc/key-index.js';
 import { KeyMap } from '../mvcc/key-map.js';
 import { FIRST_WRITTEN_REVISION, KeySpace } from '../mvcc/key-space.js';
+import { RetainedSize } from '../mvcc/retained-size.js';
 import { RevisionLog } from '../mvcc/revision-log.js';
 import type { StateMeta } from '../rows/section-rows.js';
 import { SortedRuns } from './sorted-runs.js';
@@ -38,6 +39,7 @@ export class KeySpaceRestore {
   /** Holds only the revisions after `readableFrom`, because earlier events cannot be requested. */
   readonly #log: RevisionLog;
   readonly #eviction: HistoryEviction;
+  readonly #retained = new RetainedSize();
   #liveBytes = 0;
   #openRevision = 0;
   #openVersions: PositionedVersion[] = [];
@@ -75,6 +77,7 @@ export class KeySpaceRestore {
     if (isRecord(version)) this.#liveBytes += chargedBytes(version);
     const kept = this.#deduplicate(version, newest);
     this.#append(kept, entry);
+    this.#retained.add(kept);
     if (modRevision > readableFrom) this.#openVersions.push({ version: kept, position });
     else if (newest !== null) this.#unswept.push(newest.key);
   }
@@ -94,7 +97,7 @@ export class KeySpaceRestore {
       count += 1;
       if (count % WORK_PER_STEP === 0) yield;
     }
-    const versions = new VersionStore({ entries: this.#entries, live });
+    const versions = new VersionStore({ entries: this.#entries, live, retained: this.#retained });
     return new KeySpace({
       versions,
       log: this.#log,

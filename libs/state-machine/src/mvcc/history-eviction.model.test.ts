@@ -94,6 +94,13 @@ describe('a state of which old values are in the checkpoint only', () => {
           expectSame(restarted.everythingReadable().readable, everythingReadable(hot.state));
           const counted = hotBytesIn(restarted);
           expect(restarted.machine.state.hotHistoryBytes).toBe(counted);
+          // What was added, evicted and dropped one by one adds up to what a restore counts.
+          restarted.take();
+          const { state, term } = restarted.machine;
+          const loaded = new TestMachine().state;
+          restarted.store.restoreInto(loaded, { index: state.lastApplied, term });
+          expect(state.retained).toEqual(loaded.retained);
+          expect(state.retained.versionCount).toBeGreaterThanOrEqual(state.keyCount);
         },
       ),
       { seed: SEED, numRuns: PROPERTY_RUNS },

@@ -12,6 +12,7 @@ import type { PastRecord } from './key-record.js';
 import type { Refusal } from '../outcomes.js';
 import { eventSteps, rangeSteps, type HistoryView } from './past-reads.js';
 import { refusal } from '../refusal.js';
+import { RetainedSize } from './retained-size.js';
 import { RevisionLog } from './revision-log.js';
 import type { PastRangeResult, RangeQuery, RangeResult } from '../state-machine-api.js';
 import { chargedBytes, StoredRecord } from './stored-record.js';
@@ -65,7 +66,7 @@ function emptyContent(maxHotHistoryBytes: number): KeySpaceContent {
   const entries: KeyMap<Key, StoredRecord | KeyHistory> = new KeyMap();
   const log = new RevisionLog(toRevision(FIRST_WRITTEN_REVISION));
   return {
-    versions: new VersionStore({ entries, live: new KeyIndex() }),
+    versions: new VersionStore({ entries, live: new KeyIndex(), retained: new RetainedSize() }),
     log,
     eviction: new HistoryEviction({ entries, log }, toRevision(0), maxHotHistoryBytes),
     unswept: [],
@@ -150,6 +151,10 @@ export class KeySpace {
   /** Whether the checkpoint still has rows of versions that were freed. */
   get hasObsoleteRows(): boolean {
     return this.#changes.hasRowsToDelete;
+  }
+
+  get retained(): RetainedSize {
+    return this.#versions.retained;
   }
 
   get freedVersionCount(): number {

@@ -4,12 +4,14 @@ import { KeyHistory, isRecord, isTombstone, type KeyVersion } from './key-histor
 import type { KeyIndex } from './key-index.js';
 import type { KeyRange } from './key-range.js';
 import type { KeyMap } from './key-map.js';
+import type { RetainedSize } from './retained-size.js';
 import type { StoredRecord } from './stored-record.js';
 
 type VersionStoreContent = {
   readonly entries: KeyMap<Key, StoredRecord | KeyHistory>;
   /** Keys that exist. */
   readonly live: KeyIndex;
+  readonly retained: RetainedSize;
 };
 
 const NOTHING: readonly KeyVersion[] = [];
@@ -19,6 +21,7 @@ const NOTHING: readonly KeyVersion[] = [];
  * replaces the record when a second version is added, until compaction leaves only one again.
  */
 export class VersionStore {
+  readonly retained: RetainedSize;
   readonly #entries: KeyMap<Key, StoredRecord | KeyHistory>;
   readonly #live: KeyIndex;
 
@@ -26,6 +29,7 @@ export class VersionStore {
   constructor(content: VersionStoreContent) {
     this.#entries = content.entries;
     this.#live = content.live;
+    this.retained = content.retained;
   }
 
   /**
@@ -33,7 +37,10 @@ export class VersionStore {
    * meanwhile.
    */
   freeze(revision: Revision): VersionStore {
-    return new FrozenVersionStore({ entries: this.#entries, live: this.#live.freeze() }, revision);
+    return new FrozenVersionStore(
+      { entries: this.#entries, live: this.#live.freeze(), retained: this.retained },
+      revision,
+    );
   }
 
   thaw(): void {
@@ -51,6 +58,7 @@ export class VersionStore {
   /** Makes `version` the newest of its key. `previous` must be the result of `current` for that key. */
   append(version: KeyVersion, previous: StoredRecord | null): void {
     const { key } = version;
+    this.retained.add(version);
     if (previous === null) this.#live.add(key);
     const entry = this.#entries.get(key);
     if (entry instanceof KeyHistory) entry.append(version);
@@ -104,6 +112,7 @@ export class VersionStore {
     const entry = this.#entries.get(key);
     if (!(entry instanceof KeyHistory)) return NOTHING;
     const dropped = entry.dropBefore(compactRevision, limit);
+    for (const version of dropped) this.retained.remove(version);
     if (entry.length === 0) this.#entries.delete(key);
     else if (entry.length === 1 && isRecord(entry.newest)) this.#entries.set(key, entry.newest);
     return dropped;
