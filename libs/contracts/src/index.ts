@@ -123,6 +123,8 @@ export {
   type Member,
   type MembersResult,
   type NodeReport,
+  type ProcessStatus,
+  type StandbyStatus,
   type StatusResult,
   type TransferResult,
 } from './operations/cluster.js';

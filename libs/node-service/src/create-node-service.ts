@@ -14,6 +14,8 @@ import { SchemaChecker } from './config/schema-checker.js';
 import { SessionOrder } from './config/session-order.js';
 import { ValidatingProposer } from './config/validating-proposer.js';
 import { ClusterHealth } from './health/cluster-health.js';
+import { ProcessHealth } from './health/process-health.js';
+import { ProcessStop } from './stopping/process-stop.js';
 import { SafeStop } from './stopping/safe-stop.js';
 import { HistoryCompactor } from './history/history-compactor.js';
 import { PastValues } from './history/past-values.js';
@@ -68,6 +70,8 @@ export type NodeService = {
   readonly status: NodeStatus;
   readonly health: ClusterHealth;
   readonly safeStop: SafeStop;
+  /** Takes the place of `safeStop` on a node with standbys. */
+  readonly processStop: ProcessStop | null;
   readonly executor: RequestExecutor;
   readonly watches: WatchOpener;
   readonly watchHub: WatchHub;
@@ -103,8 +107,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const { access, start, stop } = attachAccess({ options, clock, node, proposer, logger: loggers.part('node') });
   const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
-  const status = new NodeStatus(node, options);
-  const health = new ClusterHealth({ node, events, status, clock });
+  const { status, ...reports } = attachReports(core, loggers);
   const past = new PastValues({
     reader,
     readRows: (keys) => node.readRows(keys),
@@ -142,8 +145,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     node,
     events,
     status,
-    health,
-    safeStop: new SafeStop({ node, health, clock, logger: loggers.part('node') }),
+    ...reports,
     executor,
     watches,
     watchHub,
@@ -165,6 +167,24 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   };
 }
 
+function attachReports(
+  { node, events, clock, options }: Core,
+  loggers: Loggers,
+): Pick<NodeService, 'status' | 'health' | 'safeStop' | 'processStop'> {
+  const { standbys } = options;
+  const logger = loggers.part('node');
+  const keysInUse = (): ReadonlySet<string> => node.unreadableSecrets.keysInUse();
+  const processes = standbys ? new ProcessHealth({ standbys, reader: node.state.reader, keysInUse, clock }) : null;
+  const status = new NodeStatus(node, options, processes);
+  const health = new ClusterHealth({ node, events, status, clock });
+  return {
+    status,
+    health,
+    safeStop: new SafeStop({ node, health, clock, logger }),
+    processStop: processes && new ProcessStop({ health: processes, isReady: () => node.isReady, clock, logger }),
+  };
+}
+
 function configParts(
   core: Core,
   past: PastValues,
@@ -173,7 +193,11 @@ function configParts(
   const { node, clock, options: limits } = core;
   const { reader } = node.state;
   const readBarrier = (): Promise<unknown> => node.serving.readBarrier();
-  const sealer = new SecretSealer(new AesGcmCipher(limits.encryptionKeys ?? new Map(), random), limits.nodeId);
+  const sealer = new SecretSealer(
+    new AesGcmCipher(limits.encryptionKeys ?? new Map(), random),
+    limits.nodeId,
+    limits.standbys,
+  );
   const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
   const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));
   const order = new SessionOrder(clock);
@@ -294,7 +318,12 @@ function attachWatchHub({ node, access, clock }: Core, past: PastValues): WatchH
 function attachAdministration({ node, access, clock, options }: Core, status: NodeStatus): Administration {
   const members = (): ReturnType<NodeStatus['members']> => status.members();
   const { replica } = node;
-  const handler = new AdministrationHandler({ replica, members, canHavePeers: options.canHavePeers });
+  const handler = new AdministrationHandler({
+    replica,
+    members,
+    canHavePeers: options.canHavePeers,
+    hasStandbys: options.standbys !== undefined,
+  });
   node.serveAsLeader('administration', (_from, question) => handler.answer(question));
   return new Administration({
     access,

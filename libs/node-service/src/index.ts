@@ -43,6 +43,7 @@ export { ANONYMOUS, principalOf, type Credentials, type Principal } from './auth
 export type { ConnectionSlot } from './limits/connection-slots.js';
 export { DEFAULT_IDENTITY_LIMITS } from './limits/limit-options.js';
 export { keyChecksOf } from './secrets/key-agreement.js';
+export { processBuildOf } from './standby/process-build.js';
 export { Election } from './standby/election.js';
 export type { CandidateNode, ElectionHost, Route } from './standby/election-host.js';
 export type { Standbys } from './standby/standbys.js';

@@ -30,6 +30,11 @@ export class SafeToStopBody {
   @IsTextLike(NODE_ID, NODE_ID_RULE, 'A node with another id responds with NOT_FOUND.')
   id?: string;
 
+  @ValidateIf((_, name) => name !== undefined)
+  @ApiPropertyOptional()
+  @IsTextLike(/^.{1,300}$/, 'must be the name of a process', 'With standbys. Default: the one that gets the request.')
+  process?: string;
+
   @OptionalField()
   @IsFlag('The whole cluster may be stopping: agree if all other voters that run are asking too.')
   shutdown?: boolean;

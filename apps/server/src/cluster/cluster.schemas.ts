@@ -20,6 +20,28 @@ const Versions = z.object({
   laggingMembers: z.array(z.string()).describe('Members that hold the cluster version back.'),
 });
 
+const Standby = z.object({
+  processes: z.array(
+    z.object({
+      name: z.string(),
+      role: z.enum(['active', 'standby']),
+      liveness: z.enum(['live', 'silent', 'absent']),
+      stopping: z.boolean(),
+      canTakeOver: z.boolean(),
+      problem: z.string().nullable().describe('Why the process cannot be counted on.'),
+      reachesActive: z.boolean(),
+      addresses: z.array(z.string()),
+      version: z.string(),
+      maxClusterVersion: z.int(),
+      encryptionKeyIds: z.array(z.string()),
+    }),
+  ),
+  toleratedProcessFailures: z.int().describe('A failure of the database is never tolerated.'),
+  takeoverSize: z
+    .object({ versionCount: z.int(), byteCount: z.int(), ratio: z.number() })
+    .describe('What a takeover loads. Above a `ratio` of 1, it may lose locks at the default TTL.'),
+});
+
 export const Status = z.object({
   clusterId: z.string(),
   historyId: z.string().nullable().describe('Changes when the cluster is recreated or restored.'),
@@ -41,6 +63,7 @@ export const Status = z.object({
   rejoining: z.string().nullable().describe('Why the node has discarded its state, if it has.'),
   storeTrouble: z.string().nullable(),
   checksSecrets: z.boolean().optional().describe('The node warns of secrets that it cannot decrypt.'),
+  standby: Standby.optional().describe('Present only with `LATCHKEY_STANDBY`.'),
   quota: z.object({
     state: z.enum(['ok', 'warning', 'exceeded']),
     quotaBytes: z.int().describe('0: unlimited.'),
@@ -94,4 +117,9 @@ export const GetClusterHealthResponse = z.object({
     ),
 });
 export const TransferLeadershipResponse = z.object({ leaderId: z.string() });
-export const SafeToStopResponse = z.object({ nodeId: z.string(), safe: z.boolean(), reason: z.string() });
+export const SafeToStopResponse = z.object({
+  nodeId: z.string(),
+  process: z.string().optional().describe('With standbys: the process that the verdict is for.'),
+  safe: z.boolean(),
+  reason: z.string(),
+});

@@ -125,19 +125,8 @@ export class Metrics {
   }
 
   private addProcess(registry: Registry): void {
-    const { rss, heapUsed } = process.memoryUsage();
-    const { user, system } = process.cpuUsage();
-    const cpuSeconds = (user + system) / 1e6;
-    new Counter({
-      name: 'process_cpu_seconds_total',
-      help: 'Total user and system CPU time in seconds',
-      registers: [registry],
-    }).inc(cpuSeconds);
+    addProcessUsage(registry);
     const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
-      ['process_resident_memory_bytes', 'Resident memory', rss],
-      ['process_heap_used_bytes', 'Heap in use', heapUsed],
-      ['process_cpu_seconds', 'Deprecated: use process_cpu_seconds_total', cpuSeconds],
-      ['process_uptime_seconds', 'Process uptime', performance.now() / 1_000],
       [
         'latchkey_event_loop_delay_p50_seconds',
         'Median event loop delay',
@@ -152,4 +141,22 @@ export class Metrics {
     ];
     for (const [name, help, value] of gauges) new Gauge({ name, help, registers: [registry] }).set(value);
   }
+}
+
+export function addProcessUsage(registry: Registry): void {
+  const { rss, heapUsed } = process.memoryUsage();
+  const { user, system } = process.cpuUsage();
+  const cpuSeconds = (user + system) / 1e6;
+  new Counter({
+    name: 'process_cpu_seconds_total',
+    help: 'Total user and system CPU time in seconds',
+    registers: [registry],
+  }).inc(cpuSeconds);
+  const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
+    ['process_resident_memory_bytes', 'Resident memory', rss],
+    ['process_heap_used_bytes', 'Heap in use', heapUsed],
+    ['process_cpu_seconds', 'Deprecated: use process_cpu_seconds_total', cpuSeconds],
+    ['process_uptime_seconds', 'Process uptime', performance.now() / 1_000],
+  ];
+  for (const [name, help, value] of gauges) new Gauge({ name, help, registers: [registry] }).set(value);
 }

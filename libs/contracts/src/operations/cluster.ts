@@ -35,6 +35,38 @@ export type StatusResult = {
   };
   /** Unsafe settings of this node, which it also logs. Empty if there are none. */
   readonly warnings?: readonly { readonly code: string; readonly message: string }[];
+  /** Present only with `LATCHKEY_STANDBY`. */
+  readonly standby?: StandbyStatus;
+};
+
+/** The processes that share one node's database, as the active one sees them. */
+export type StandbyStatus = {
+  readonly processes: readonly ProcessStatus[];
+  /** How many processes can fail without an outage. A failure of the database is never tolerated. */
+  readonly toleratedProcessFailures: number;
+  /** What a takeover loads, history included. Above a `ratio` of 1, it may lose locks at the default TTL. */
+  readonly takeoverSize: { readonly versionCount: number; readonly byteCount: number; readonly ratio: number };
+};
+
+export type ProcessStatus = {
+  /** Its host name and port. */
+  readonly name: string;
+  readonly role: 'active' | 'standby';
+  /** `silent`: no heartbeat of it is seen. `absent`: it has no connection to the database. */
+  readonly liveness: 'live' | 'silent' | 'absent';
+  /** It is stopping, or `wait-safe-to-stop` has let it go. */
+  readonly stopping: boolean;
+  readonly canTakeOver: boolean;
+  /** Why it cannot be counted on, such as `sends no heartbeat`. */
+  readonly problem: string | null;
+  /** If not, it takes no clients until it takes over. */
+  readonly reachesActive: boolean;
+  readonly addresses: readonly string[];
+  readonly version: string;
+  /** The highest cluster version that its build and its settings allow. */
+  readonly maxClusterVersion: number;
+  /** The first encrypts. */
+  readonly encryptionKeyIds: readonly string[];
 };
 
 export type Member = {

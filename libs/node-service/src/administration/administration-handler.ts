@@ -18,6 +18,7 @@ export type AdministrationHandlerParts = {
   readonly members: () => readonly Member[];
   /** Whether this node can reach others at all: it has a peer secret. */
   readonly canHavePeers: boolean;
+  readonly hasStandbys?: boolean;
 };
 
 /** Handles on the leader the administration requests that any node has received. */
@@ -76,6 +77,11 @@ export class AdministrationHandler {
         throw wireError('NOT_FOUND', `${node} is not a member of the cluster`, { field: 'id' });
       return;
     }
+    if (this.parts.hasStandbys === true)
+      throw wireError(
+        'INVALID_ARGUMENT',
+        'a node with LATCHKEY_STANDBY cannot add members; to grow to three nodes, follow docs/operate/grow.md',
+      );
     if (!this.parts.canHavePeers)
       throw wireError(
         'INVALID_ARGUMENT',

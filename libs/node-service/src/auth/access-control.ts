@@ -132,7 +132,9 @@ export class AccessControl {
       const body = bodyOf(error);
       // These concern the installation of a configured token, not the caller's request.
       const isOfInstall = body.code === 'OUTCOME_UNKNOWN' || body.code === 'UPGRADE_REQUIRED';
-      return isOfInstall ? errorBody('UNAVAILABLE', `authentication is not set up yet (${body.message})`) : body;
+      // The caller is not authenticated, so it gets no host names.
+      const cause = 'laggingProcesses' in body.details ? 'a process holds the cluster version back' : body.message;
+      return isOfInstall ? errorBody('UNAVAILABLE', `authentication is not set up yet (${cause})`) : body;
     }
     return this.denial(principal, needs);
   }

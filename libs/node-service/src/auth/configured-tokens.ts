@@ -1,56 +1,62 @@
-import type { Clock, Timer } from '@latchkey/replica';
+import type { Clock, ProcessEntry, Timer } from '@latchkey/replica';
 import { ADMIN_ROLE, CLUSTER_IDENTITY, tokenIdOf, type IssueCommand, type StateReader } from '@latchkey/state-machine';
 import type { Proposer } from '../cluster/proposer.js';
 import type { NodeOptions } from '../node-options.js';
 import type { PartLogger } from '../ports/loggers.js';
+import { BEAT_MS } from '../standby/election-times.js';
 import { errorBodyOfReplica } from '../wire/wire-error.js';
 import { principalOf } from './principal.js';
 
 const RETRY_MS = 250;
 
 export type ConfiguredTokensParts = {
-  readonly options: Pick<NodeOptions, 'nodeId' | 'bootstrapToken' | 'recoveryToken'>;
+  readonly options: Pick<NodeOptions, 'nodeId' | 'bootstrapToken' | 'recoveryToken' | 'standbys'>;
   readonly reader: Pick<StateReader, 'auth'>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly clock: Clock;
   readonly logger: PartLogger;
 };
 
+type TokenHashes = NonNullable<ProcessEntry['build']['tokenHashes']>;
+
+export function tokenHashesOf({
+  bootstrapToken = '',
+  recoveryToken = '',
+}: Pick<NodeOptions, 'bootstrapToken' | 'recoveryToken'>): TokenHashes {
+  return {
+    ...(bootstrapToken !== '' && { bootstrap: principalOf({ token: bootstrapToken }).credential }),
+    ...(recoveryToken !== '' && { recover: principalOf({ token: recoveryToken }).credential }),
+  };
+}
+
 /** Installs the admin tokens in a node's settings. The log accepts each once, so a restart does not undo a revocation. */
 export class ConfiguredTokens {
   /** The node must not serve as an open cluster, whatever it has applied so far. */
   readonly hasBootstrapToken: boolean;
   private readonly pending: IssueCommand[] = [];
+  private readonly seen = new Set<string>();
   private installing: Promise<void> | null = null;
   private timer: Timer | null = null;
   private isStopped = false;
 
   constructor(private readonly parts: ConfiguredTokensParts) {
-    const { nodeId: node, bootstrapToken = '', recoveryToken = '' } = parts.options;
-    const common = { type: 'authIssue', roles: [ADMIN_ROLE], ttlMs: 0, force: false, node } as const;
-    this.hasBootstrapToken = bootstrapToken !== '';
-    if (this.hasBootstrapToken)
-      this.pending.push({
-        ...common,
-        ...principalOf({ token: bootstrapToken }),
-        reason: 'bootstrap',
-        identity: 'admin',
-      });
-    if (recoveryToken !== '')
-      this.pending.push({
-        ...common,
-        ...principalOf({ token: recoveryToken }),
-        reason: 'recover',
-        identity: 'recovery',
-      });
+    const own = tokenHashesOf(parts.options);
+    this.hasBootstrapToken = own.bootstrap !== undefined;
+    this.enqueue(own);
   }
 
-  /** Keeps trying in the background until there is a leader. */
+  /** Keeps trying in the background until there is a leader, and keeps checking the standbys. */
   start(): void {
-    void this.install().catch((error: unknown) => {
-      if (errorBodyOfReplica(error) === null) throw error;
-      if (!this.isStopped) this.timer = this.parts.clock.setTimer(RETRY_MS, () => this.start());
-    });
+    const repeatAfter = (delayMs: number): void => {
+      if (!this.isStopped) this.timer = this.parts.clock.setTimer(delayMs, () => this.start());
+    };
+    void this.install().then(
+      () => this.parts.options.standbys && repeatAfter(BEAT_MS),
+      (error: unknown) => {
+        if (errorBodyOfReplica(error) === null) throw error;
+        repeatAfter(RETRY_MS);
+      },
+    );
   }
 
   stop(): void {
@@ -64,8 +70,31 @@ export class ConfiguredTokens {
     return this.installing;
   }
 
+  private enqueue(hashes: TokenHashes): void {
+    const { nodeId: node } = this.parts.options;
+    for (const reason of ['bootstrap', 'recover'] as const) {
+      const credential = hashes[reason];
+      if (credential === undefined || this.seen.has(reason + credential)) continue;
+      this.seen.add(reason + credential);
+      const identity = reason === 'bootstrap' ? 'admin' : 'recovery';
+      this.pending.push({
+        type: 'authIssue',
+        roles: [ADMIN_ROLE],
+        ttlMs: 0,
+        force: false,
+        node,
+        credential,
+        reason,
+        identity,
+      });
+    }
+  }
+
   private async installPending(): Promise<void> {
-    const { logger } = this.parts;
+    const { logger, options } = this.parts;
+    // A standby's token would otherwise take effect at some later takeover. Entries in a copied database are never live.
+    for (const { liveness, build } of options.standbys?.processes() ?? [])
+      if (liveness === 'live') this.enqueue(build.tokenHashes ?? {});
     for (const command of [...this.pending]) {
       const isNew = await this.propose(command);
       this.pending.shift();

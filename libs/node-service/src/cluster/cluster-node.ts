@@ -132,7 +132,7 @@ export class ClusterNode {
       awaitsCommits: () => this.commitAwaiters.some((awaitsCommits) => awaitsCommits()),
       incarnation: randomIncarnation(random),
     });
-    const shared = { replica: this.replica, reader: machine, clock };
+    const shared = { replica: this.replica, reader: machine, clock, standbys: settings.standbys };
     this.clusterVersion = new ClusterVersion({ ...shared, peers: transport });
     this.updater = new ClusterUpdater({
       ...shared,
@@ -238,6 +238,7 @@ export class ClusterNode {
   /** Whether this node can serve: it knows a leader, and has caught up with the cluster since it last had none. */
   get isReady(): boolean {
     if (!this.caughtUp || this.stopping || this.isBehind) return false;
+    if (typeof this.parts.settings.standbys?.cutOffBy === 'string') return false;
     const { phase, leaderId, isDiskStalled } = this.replica.status();
     return phase === 'running' && leaderId !== null && !isDiskStalled;
   }

@@ -1,6 +1,7 @@
 import type { Member, StatusResult } from '@latchkey/contracts';
 import type { NodeId } from '@latchkey/raft';
 import type { RejoinReason, ReplicaStatus } from '@latchkey/replica';
+import type { ProcessHealth } from '../health/process-health.js';
 import type { NodeOptions } from '../node-options.js';
 import { whyNotAdmitted } from './admission-wait.js';
 import type { ClusterNode } from './cluster-node.js';
@@ -11,7 +12,8 @@ import { quotaStateOf } from '../quota/quota-alarm.js';
 import { missingPeerKeys } from '../secrets/key-agreement.js';
 
 /** The status of one node, with whether it takes part in the cluster, and why not. */
-export type NodeStatusResult = Required<StatusResult> &
+export type NodeStatusResult = Required<Omit<StatusResult, 'standby'>> &
+  Pick<StatusResult, 'standby'> &
   Pick<ReplicaStatus, 'phase' | 'rejoining' | 'storeTrouble'> & { readonly checksSecrets: true };
 
 const REJOIN_REASONS: Readonly<Record<RejoinReason, string>> = {
@@ -31,11 +33,12 @@ export class NodeStatus {
   constructor(
     private readonly node: ClusterNode,
     private readonly settings: NodeOptions,
+    private readonly processes: ProcessHealth | null = null,
   ) {}
 
   status(): NodeStatusResult {
-    const { state, replica } = this.node;
-    const raft = replica.status();
+    const { state } = this.node;
+    const raft = this.replicaStatus();
     const { quotaBytes, dataBytes, keyCount } = state.reader;
     return {
       clusterId: this.settings.clusterId,
@@ -62,6 +65,7 @@ export class NodeStatus {
       phase: raft.phase,
       rejoining: raft.rejoining,
       storeTrouble: storeTroubleOf(raft),
+      ...(this.processes && { standby: this.processes.status() }),
     };
   }
 
@@ -86,6 +90,7 @@ export class NodeStatus {
       ),
       ...coded('SECRETS_UNREADABLE', this.node.hasCaughtUp ? this.node.unreadableSecrets.problems() : []),
       ...coded('ENCRYPTION_KEYS_DIFFER', missingPeerKeys(this.node.peers, this.node.replica.status().connectedPeers)),
+      ...coded('ENCRYPTION_KEYS_DIFFER', this.processes?.keyProblems() ?? []),
       ...coded('SECRET_FILE_LOST', secretFiles?.problems() ?? []),
       ...coded('DURABILITY_WAIVED', this.node.durabilityWaivers),
       ...coded('STATE_DIFFERS', this.node.stateMismatches.problems()),
@@ -94,7 +99,7 @@ export class NodeStatus {
 
   /** Explains why this node is not ready. Call it only if it is not. */
   whyNotReady(): string {
-    const status = this.node.replica.status();
+    const status = this.replicaStatus();
     const { leaderId, membership, phase, rejoining } = status;
     // A full or read-only store loads again between two failed writes.
     const storeTrouble =
@@ -125,6 +130,13 @@ export class NodeStatus {
       ...[...voters].sort().map((id) => member(id, 'voter')),
       ...[...membership.learners].sort().map((id) => member(id, 'learner')),
     ];
+  }
+
+  /** An idle replica does not notice that its process has lost the database, and perhaps the claim. */
+  private replicaStatus(): ReplicaStatus {
+    const status = this.node.replica.status();
+    const storeTrouble = this.settings.standbys?.cutOffBy ?? null;
+    return storeTrouble === null ? status : { ...status, role: 'follower', leaderId: null, storeTrouble };
   }
 }
 

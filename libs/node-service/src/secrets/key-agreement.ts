@@ -12,14 +12,18 @@ export function keyChecksOf(keys: ReadonlyMap<string, KeyObject>): KeyCheck[] {
   }));
 }
 
+/** Null if `keys` has the needed key, or none is needed. */
+export function whyKeyIsMissing(keys: readonly KeyCheck[] | undefined, needed: KeyCheck | undefined): string | null {
+  const held = keys?.find(({ id }) => id === needed?.id);
+  if (needed === undefined || held?.check === needed.check) return null;
+  const cause = held === undefined ? 'lacks the encryption key' : 'has a different encryption key named';
+  return `${cause} "${needed.id}"`;
+}
+
 /** Describes each key that a peer encrypts with and this node lacks. Latchkey 0.2 announces no keys. */
 export function missingPeerKeys(peers: Pick<PeerVersions, 'own' | 'of'>, connected: readonly NodeId[]): string[] {
   return connected.flatMap((peer) => {
-    const active = peers.of(peer)?.keys?.[0];
-    if (active === undefined) return [];
-    const own = peers.own.keys?.find(({ id }) => id === active.id);
-    if (own?.check === active.check) return [];
-    const cause = own === undefined ? 'lacks the encryption key' : 'has a different encryption key named';
-    return `it cannot decrypt secrets that are written through ${peer}: it ${cause} "${active.id}"`;
+    const cause = whyKeyIsMissing(peers.own.keys, peers.of(peer)?.keys?.[0]);
+    return cause === null ? [] : `it cannot decrypt secrets that are written through ${peer}: it ${cause}`;
   });
 }

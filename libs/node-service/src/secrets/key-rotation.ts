@@ -8,8 +8,11 @@ import {
   type CommandOrigin,
 } from '@latchkey/state-machine';
 import { commit, untilUndisturbed, type ConfigParts } from '../config/config-parts.js';
+import { isRunning } from '../health/process-health.js';
 import { currentKeys, keysWithHistory } from '../kv/pages.js';
-import { WireError } from '../wire/wire-error.js';
+import type { Standbys } from '../standby/standbys.js';
+import { WireError, wireError } from '../wire/wire-error.js';
+import { whyKeyIsMissing } from './key-agreement.js';
 import { keyIdOf, settingPath } from './secret-sealer.js';
 
 /** How the history's comment on a re-encrypted version starts. */
@@ -55,6 +58,7 @@ export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<Re
   const keyId = parts.sealer.activeKeyId();
   const note = { author: '', comment: REENCRYPTION_COMMENT + keyId };
   return untilUndisturbed(async () => {
+    if (parts.sealer.standbys !== undefined) await requireSharedKey(parts.sealer.standbys, keyId);
     const { writes, more, skipped } = await schedulerOf(parts.clock).share(nextBatch(parts, keyId));
     const change = { ...note, prefix: CONFIG_PREFIX, writes, lock: null, basis: null, requestHash: '' };
     try {
@@ -65,6 +69,19 @@ export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<Re
     }
     return { reencrypted: writes.length, more, skipped: skipped.slice(0, MAX_LISTED_SKIPS) };
   });
+}
+
+/** A client cannot compare the keys through the endpoints, because the active process answers for all. @throws WireError */
+async function requireSharedKey(standbys: Standbys, keyId: string): Promise<void> {
+  if (!(await standbys.refresh())) throw wireError('UNAVAILABLE', 'the keys of the standbys cannot be checked');
+  const processes = standbys.processes().filter(isRunning);
+  const active = processes.find(({ isSelf }) => isSelf)?.build.keys?.[0];
+  for (const { name, build } of processes) {
+    const cause = whyKeyIsMissing(build.keys, active);
+    if (cause === null) continue;
+    const message = `${name} ${cause}, so it could read no secret after a takeover; restart it with the same keys`;
+    throw wireError('SECRET_UNAVAILABLE', message, { reason: 'unknownKey', keyId });
+  }
 }
 
 function* nextBatch({ reader, sealer }: ConfigParts, activeKeyId: string): Steps<Batch> {

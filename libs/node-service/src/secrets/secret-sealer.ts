@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { SECRET_MASK } from '@latchkey/contracts';
 import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER } from '@latchkey/state-machine';
 import type { SecretCipher } from '../ports/secret-cipher.js';
+import type { Standbys } from '../standby/standbys.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireError, type WireError } from '../wire/wire-error.js';
 
@@ -31,6 +32,8 @@ export class SecretSealer {
   constructor(
     private readonly cipher: SecretCipher,
     readonly nodeId: string,
+    /** The processes that must be able to open what this one seals. */
+    readonly standbys?: Standbys,
   ) {}
 
   get keyIds(): readonly string[] {

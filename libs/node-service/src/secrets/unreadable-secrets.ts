@@ -13,6 +13,7 @@ const MAX_NAMED_KEYS = 5;
 /** Finds the current secrets that this node cannot decrypt, by trying: a key may have the right id and other bytes. */
 export class UnreadableSecrets {
   private found: string[] = [];
+  private workingKeyIds = new Set<string>();
   private scannedRevision = -1;
   private nextScanMs = 0;
 
@@ -32,17 +33,25 @@ export class UnreadableSecrets {
     return this.found;
   }
 
+  /** The ids of the keys that decrypt a current secret. As recent as `problems`. */
+  keysInUse(): ReadonlySet<string> {
+    this.problems();
+    return this.workingKeyIds;
+  }
+
   private *scan(): Steps {
     const { reader, sealer, clock } = this;
     const startMs = clock.nowMs();
     this.scannedRevision = reader.revision;
     const keyIds = new Set<string>();
+    const working = new Set<string>();
     for (const key of currentKeys(reader, CONFIG_PREFIX)) {
       const value = reader.get(key)?.value;
       const isSecret = value !== undefined && isSecretValue(value);
-      if (isSecret && sealer.open(key, value) instanceof WireError) keyIds.add(keyIdOf(value) ?? '?');
+      if (isSecret) (sealer.open(key, value) instanceof WireError ? keyIds : working).add(keyIdOf(value) ?? '?');
       yield isSecret ? WORK.secret + value.length * WORK.secretByte : WORK.key;
     }
+    this.workingKeyIds = working;
     this.found = [...keyIds].slice(0, MAX_NAMED_KEYS).map((id) => this.describe(id));
     this.nextScanMs = clock.nowMs() + (clock.nowMs() - startMs) * PAUSE_FACTOR;
   }

@@ -63,6 +63,10 @@ export class Election implements Standbys {
     return this.current?.state ?? 'standby';
   }
 
+  get cutOffBy(): string | null {
+    return this.heartbeat.isCutOff ? (this.trouble?.summary ?? 'the database does not answer') : null;
+  }
+
   start(): void {
     this.parts.roster.onChange(() => this.heartbeat.now());
     this.heartbeat.now();
@@ -84,7 +88,7 @@ export class Election implements Standbys {
         liveness: isCurrent ? watch.liveness(listed) : 'silent',
         isSelf: false,
       }));
-    return [{ ...own, liveness: 'live', isSelf: true }, ...others];
+    return [{ ...own, heartbeat: null, liveness: 'live', isSelf: true }, ...others];
   }
 
   refresh(): Promise<boolean> {

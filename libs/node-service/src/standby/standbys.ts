@@ -1,12 +1,14 @@
-import type { ProcessEntry } from '@latchkey/replica';
+import type { ListedProcess } from '@latchkey/replica';
 
 /** `silent`: its heartbeat has stopped, as when it is frozen or cut off. `absent`: it has no session with the database. */
 export type Liveness = 'live' | 'silent' | 'absent';
 
-export type KnownProcess = ProcessEntry & { readonly liveness: Liveness; readonly isSelf: boolean };
+export type KnownProcess = ListedProcess & { readonly liveness: Liveness; readonly isSelf: boolean };
 
 /** What a node knows about the processes that share its store. */
 export interface Standbys {
+  /** Why this process has lost the database, so that another may have replaced it; null while it has not. */
+  readonly cutOffBy: string | null;
   /** All of them, this one included, at the last heartbeat. While the database is unreachable, no other counts as live. */
   processes(): readonly KnownProcess[];
   /** Reads the list again. Resolves with false if the database did not respond in time. */

@@ -6,9 +6,9 @@ import type { PartLogger } from '../ports/loggers.js';
 import { stopVerdict, type StopIntent, type StopVerdict, type VoterReport } from './stop-verdict.js';
 
 /** How long this node counts as waiting to stop. The caller asks every second, so it has given up by then. */
-const WAITING_MS = 5_000;
+export const WAITING_MS = 5_000;
 /** The time that the caller has to stop the node. Until then, the others do not count on it. */
-const STOPPING_MS = 60_000;
+export const STOPPING_MS = 60_000;
 /** A wait that has begun outlasts a peer's pause or restart of this length, although the majority is lost meanwhile. */
 const RECOVERY_MS = 15_000;
 

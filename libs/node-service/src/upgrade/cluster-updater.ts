@@ -7,6 +7,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { PartLogger } from '../ports/loggers.js';
+import type { Standbys } from '../standby/standbys.js';
 import type { ClusterVersion } from './cluster-version.js';
 
 /**
@@ -19,6 +20,7 @@ export type ClusterUpdaterParts = {
   readonly replica: Pick<Replica<unknown>, 'propose'>;
   readonly reader: Pick<StateReader, 'clusterVersion' | 'quotaBytes' | 'historyId'>;
   readonly clusterVersion: Pick<ClusterVersion, 'reachable'>;
+  readonly standbys?: Pick<Standbys, 'refresh'> | undefined;
   readonly quotaBytes: number;
   /** Disconnects builds that do not support the version. */
   readonly fencePeers: (version: number) => void;
@@ -45,14 +47,24 @@ export class ClusterUpdater {
   }
 
   check(): void {
-    const { reader, quotaBytes, clock, clusterVersion } = this.parts;
+    const { reader, quotaBytes, clock, clusterVersion, standbys } = this.parts;
     this.timer?.cancel();
     const isSet = reader.quotaBytes === quotaBytes && reader.historyId !== null;
     if (!this.leads || (isSet && reader.clusterVersion === CURRENT_BEHAVIOUR)) return;
     this.timer = clock.setTimer(RETRY_MS, () => this.check());
     const version = clusterVersion.reachable();
     if (this.isProposing || version < BEHAVIOURS.clusterVersion) return;
-    if (!isSet || version > reader.clusterVersion) void this.propose(version);
+    const isRaise = version > reader.clusterVersion;
+    if (isRaise && standbys !== undefined) void this.proposeIfAllFollow(version, standbys);
+    else if (isRaise || !isSet) void this.propose(version);
+  }
+
+  /** An older process may have started since the last heartbeat. */
+  private async proposeIfAllFollow(version: number, standbys: Pick<Standbys, 'refresh'>): Promise<void> {
+    this.isProposing = true;
+    const isCurrent = await standbys.refresh();
+    this.isProposing = false;
+    if (isCurrent && this.leads && this.parts.clusterVersion.reachable() >= version) await this.propose(version);
   }
 
   private async propose(version: number): Promise<void> {

@@ -7,9 +7,12 @@ import {
   type Behaviour,
   type StateReader,
 } from '@latchkey/state-machine';
+import type { KnownProcess, Standbys } from '../standby/standbys.js';
 import { errorBodyOfReplica, WireError, wireError } from '../wire/wire-error.js';
 import type { BuildVersion, PeerVersions } from './peer-versions.js';
 
+const HELD_BACK = 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
+const TOO_OLD = 'must be upgraded';
 const POLL_MS = 20;
 /** How long to wait for versions. Members of a new cluster have announced theirs by then. */
 const ANNOUNCEMENT_WAIT_MS = 1_000;
@@ -24,6 +27,7 @@ export type ClusterVersionParts = {
   readonly replica: Pick<Replica<unknown>, 'status' | 'readBarrier'>;
   readonly reader: Pick<StateReader, 'clusterVersion'>;
   readonly peers: Pick<PeerVersions, 'of' | 'own'>;
+  readonly standbys?: Standbys | undefined;
   readonly clock: Clock;
 };
 
@@ -45,6 +49,8 @@ export class ClusterVersion {
   /** The members, learners included, that keep the cluster from reaching `version`. */
   laggingMembers(version: number = CURRENT_BEHAVIOUR): NodeId[] {
     if (this.current >= version) return [];
+    // The node stands for its processes, whose host names must not reach `/readyz`.
+    if (this.laggingProcesses(version).length > 0) return [this.parts.replica.status().nodeId];
     const { voters, votersOutgoing, learners } = this.parts.replica.status().membership;
     const members = [...new Set([...voters, ...votersOutgoing, ...learners])].sort();
     return members.filter((member) => (this.buildOf(member)?.maxClusterVersion ?? BASE_CLUSTER_VERSION) < version);
@@ -82,20 +88,32 @@ export class ClusterVersion {
     }
   }
 
+  /** A process that is frozen or has lost the database counts, because it may return. */
+  private laggingProcesses(version: number): KnownProcess[] {
+    const processes = this.parts.standbys?.processes() ?? [];
+    return processes.filter(({ state, build }) => state !== 'stopping' && build.maxClusterVersion < version);
+  }
+
   private refusal(feature: string, requiredVersion: number, laggingMembers: readonly NodeId[]): WireError {
-    const reasons = laggingMembers.map((member) => `${member} ${this.whyLagging(member, requiredVersion)}`).join(', ');
+    const processes = this.laggingProcesses(requiredVersion);
+    const ofProcesses = processes.map(
+      ({ name, build }) =>
+        `process ${name} ${(build.supportedClusterVersion ?? 0) < requiredVersion ? TOO_OLD : HELD_BACK}`,
+    );
+    const ofMembers = laggingMembers.map((member) => `${member} ${this.whyLagging(member, requiredVersion)}`);
+    const reasons = (processes.length > 0 ? ofProcesses : ofMembers).join(', ');
+    const named = processes.length > 0 && { laggingProcesses: processes.map(({ name }) => name) };
     return wireError(
       'UPGRADE_REQUIRED',
       `${feature} needs cluster version ${requiredVersion}, but the cluster is at ${this.current}: ${reasons}`,
-      { clusterVersion: this.current, requiredVersion, laggingMembers },
+      { clusterVersion: this.current, requiredVersion, laggingMembers, ...named },
     );
   }
 
   private whyLagging(member: NodeId, requiredVersion: number): string {
     const build = this.buildOf(member);
     // An announcement gives the lower of the setting and of what the build supports.
-    if (build !== null && !isTooOld(build.version, requiredVersion))
-      return 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
-    return this.parts.replica.status().connectedPeers.includes(member) ? 'must be upgraded' : 'is not connected';
+    if (build !== null && !isTooOld(build.version, requiredVersion)) return HELD_BACK;
+    return this.parts.replica.status().connectedPeers.includes(member) ? TOO_OLD : 'is not connected';
   }
 }

@@ -14,6 +14,10 @@ export type ProcessEntry = {
   readonly build: {
     readonly version: string;
     readonly maxClusterVersion: number;
+    /** The highest version that the build can run, whatever its settings say. Default: `maxClusterVersion`. */
+    readonly supportedClusterVersion?: number;
+    /** The admin tokens in its settings, hashed as in the log. The active process installs them. */
+    readonly tokenHashes?: { readonly bootstrap?: string; readonly recover?: string };
     readonly keys?: readonly { readonly id: string; readonly check: string }[];
   };
   readonly state: ProcessState;
