@@ -3,7 +3,11 @@ import { fetchWithCredentials } from './fetch-with-credentials.js';
 import type { HttpOptions } from './http-client.js';
 
 /** `notReady` is the node's own reason, or null if it is ready. */
-export type Readiness = { readonly notReady: string | null };
+export type Readiness = {
+  readonly notReady: string | null;
+  /** It is a process with `LATCHKEY_STANDBY` that has no node to ask. */
+  readonly isStandby?: boolean;
+};
 
 /** Asks `/readyz`, which works even while a node cannot check tokens. Null if no Latchkey node responds. */
 export async function readinessOf(
@@ -16,7 +20,9 @@ export async function readinessOf(
     .catch(() => null);
   if (typeof body !== 'object' || body === null) return null;
   if ('status' in body && body.status === 'ready') return { notReady: null };
-  return 'code' in body && body.code === 'UNAVAILABLE' && 'message' in body ? { notReady: String(body.message) } : null;
+  if (!('code' in body && body.code === 'UNAVAILABLE' && 'message' in body)) return null;
+  const isStandby = 'details' in body && body.details instanceof Object && 'standby' in body.details;
+  return { notReady: String(body.message), ...(isStandby && { isStandby }) };
 }
 
 /** Whether a reason of `/readyz` is a store that fails. */

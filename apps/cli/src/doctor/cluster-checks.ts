@@ -1,8 +1,10 @@
 import { blamesStore, hasFailingStore, hasLostData } from '../client/readiness.js';
 import { differingStates } from '../client/differing-states.js';
+import { buildsOf, laggingOf } from '../client/processes.js';
 import type { Evidence } from './evidence.js';
 import { error, findingsOfWarnings, unknown, warning, type Finding } from './finding.js';
 import type { ClockReading } from './read-directly.js';
+import { RESTORE_SERVICE } from './standby-checks.js';
 import { REPAIR_STORE } from './storage-checks.js';
 
 const WHY_NOT_CONNECTED = 'why they do not connect: the network, the peer secret or the peer certificates.';
@@ -32,7 +34,12 @@ export function checkEndpoints({ visits, failures }: Evidence): Finding[] {
   return findings;
 }
 
-function endpointAction({ error: { code, message }, isRunning, notReady }: Evidence['failures'][number]): string {
+function endpointAction({
+  error: { code, message },
+  isRunning,
+  notReady,
+  isStandby,
+}: Evidence['failures'][number]): string {
   if (code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED')
     return 'The node runs, but refuses the credentials. Check that it belongs to this cluster.';
   if (!isRunning)
@@ -41,6 +48,7 @@ function endpointAction({ error: { code, message }, isRunning, notReady }: Evide
       : 'Start the node, or correct --endpoints and the credentials.';
   if (notReady === null)
     return 'The node runs and is ready, but gave no report. Check any proxy before it, and read its log.';
+  if (isStandby === true) return `The process runs, but is not ready: ${notReady}. ${RESTORE_SERVICE}`;
   const advice = blamesStore(notReady)
     ? REPAIR_STORE
     : `Start the other members. If they run, their logs say ${WHY_NOT_CONNECTED} ${LOST_MAJORITY}`;
@@ -50,6 +58,7 @@ function endpointAction({ error: { code, message }, isRunning, notReady }: Evide
 export function checkLeader({ nodes, newest }: Evidence): Finding[] {
   if (nodes.some(({ status }) => status.leaderId !== null)) return [];
   const message = 'there is no leader, so writes and locks are unavailable';
+  if (newest?.standby !== undefined) return [error([], message, RESTORE_SERVICE)];
   const failing = nodes
     .map(({ status }) => status)
     .filter(hasFailingStore)
@@ -137,24 +146,25 @@ export function checkState(evidence: Evidence): Finding[] {
   ];
 }
 
-export function checkVersions({ visits, nodes }: Evidence): Finding[] {
+export function checkVersions({ visits, nodes, newest }: Evidence): Finding[] {
   const members = visits.flatMap((visit) => visit.members).filter(({ reachable }) => reachable);
-  const builds = new Map([
+  const ofNodes = new Map([
     ...members.map(({ id, version }) => [id, version ?? '0.1.0'] as const),
     ...nodes.map(({ status }) => [status.nodeId, status.version] as const),
   ]);
-  if (new Set(builds.values()).size > 1) {
-    const list = [...builds].map(([id, version]) => `${id} runs ${version}`).join(', ');
+  const builds = newest?.standby === undefined ? [...ofNodes] : buildsOf(newest);
+  if (new Set(builds.map(([, version]) => version)).size > 1) {
+    const list = builds.map(([id, version]) => `${id} runs ${version}`).join(', ');
     return [
       warning(
-        [...builds.keys()],
+        builds.map(([id]) => id),
         `builds differ: ${list}`,
         'Upgrade the older nodes one at a time, or roll the newer ones back.',
       ),
     ];
   }
   const leader = nodes.find(({ status }) => status.role === 'leader')?.status;
-  const lagging = leader?.laggingMembers ?? [];
+  const lagging = leader === undefined ? [] : laggingOf(leader);
   if (leader === undefined || lagging.length === 0) return [];
   return [
     warning(

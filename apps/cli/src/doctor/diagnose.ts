@@ -11,6 +11,7 @@ import type { Evidence } from './evidence.js';
 import { checkLearners, faultToleranceOf, type FaultTolerance } from './fault-tolerance.js';
 import { CHECKS, type Check, type Finding } from './finding.js';
 import { checkAccess, checkCertificates, checkSecrets } from './security-checks.js';
+import { checkProcessEndpoints, checkStandbys, checkTakeoverSize } from './standby-checks.js';
 import { checkDisk, checkDurability, checkQuota } from './storage-checks.js';
 
 /** The output of `doctor --json`. */
@@ -27,14 +28,14 @@ export type Diagnosis = {
 };
 
 const RUN: Readonly<Record<Check, (evidence: Evidence) => Finding[]>> = {
-  endpoints: checkEndpoints,
+  endpoints: (evidence) => [...checkEndpoints(evidence), ...checkProcessEndpoints(evidence)],
   leader: checkLeader,
-  peers: checkPeers,
+  peers: (evidence) => [...checkPeers(evidence), ...checkStandbys(evidence)],
   replication: (evidence) => [...checkReplication(evidence), ...checkState(evidence), ...checkLearners(evidence)],
   versions: checkVersions,
   clocks: checkClocks,
   disk: (evidence) => [...checkDisk(evidence), ...checkDurability(evidence)],
-  quota: checkQuota,
+  quota: (evidence) => [...checkQuota(evidence), ...checkTakeoverSize(evidence)],
   certificates: checkCertificates,
   access: checkAccess,
   secrets: checkSecrets,

@@ -1,5 +1,6 @@
 import type { MemberHealth, StatusResult } from '@latchkey/contracts';
 import type { HttpOptions } from '../client/http-client.js';
+import { oncePerNode } from '../client/processes.js';
 import { readinessOf } from '../client/readiness.js';
 import { ServiceError } from '../client/service-error.js';
 import { surveyMembers } from '../client/survey.js';
@@ -24,6 +25,7 @@ type FailedVisit = {
   readonly isRunning: boolean;
   /** The reason that its `/readyz` gives. */
   readonly notReady: string | null;
+  readonly isStandby?: boolean;
 };
 
 /** Everything that the checks work from. */
@@ -44,7 +46,7 @@ export async function collectEvidence(options: HttpOptions): Promise<Evidence> {
   const failures = results.filter((result) => 'error' in result);
   const refused = failures.find(({ error }) => ['UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(error.code));
   if (refused !== undefined && visits.length === 0) throw refused.error;
-  const byId = new Map(visits.flatMap(({ nodes }) => nodes).map((node) => [node.status.nodeId, node]));
+  const byId = new Map(oncePerNode(visits.flatMap(({ nodes }) => nodes)).map((node) => [node.status.nodeId, node]));
   const nodes = [...byId.values()].sort((one, other) => one.status.nodeId.localeCompare(other.status.nodeId));
   const [newest] = nodes.map(({ status }) => status).sort((one, other) => other.appliedIndex - one.appliedIndex);
   return { visits, failures, nodes, newest, nowMs: Date.now() };
@@ -68,6 +70,6 @@ async function tryVisit(endpoint: string, options: HttpOptions): Promise<Visit |
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error;
     const readiness = await asked;
-    return { endpoint, error, isRunning: readiness !== null, notReady: readiness?.notReady ?? null };
+    return { endpoint, error, isRunning: readiness !== null, notReady: null, ...readiness };
   }
 }

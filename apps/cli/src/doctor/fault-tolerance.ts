@@ -1,3 +1,5 @@
+import type { StandbyStatus } from '@latchkey/contracts';
+import { describeProcessTolerance } from '../client/processes.js';
 import { hasFailingStore } from '../client/readiness.js';
 import type { Evidence } from './evidence.js';
 import { warning, type Finding } from './finding.js';
@@ -9,6 +11,8 @@ export type FaultTolerance = {
   /** Known to be ready, with a working store and a connection to the leader. */
   readonly healthyVoters: readonly string[];
   readonly learners: readonly string[];
+  /** The processes of the only voter, if it has standbys. */
+  readonly standby?: StandbyStatus;
 };
 
 /** Null if no node knows the members. */
@@ -23,7 +27,13 @@ export function faultToleranceOf({ nodes, newest }: Evidence): FaultTolerance | 
     .map(({ status }) => status.nodeId)
     .filter((id) => voters.includes(id));
   const failures = Math.max(0, healthyVoters.length - (Math.floor(voters.length / 2) + 1));
-  return { failures, voters, healthyVoters, learners: having('learner') };
+  return {
+    failures,
+    voters,
+    healthyVoters,
+    learners: having('learner'),
+    ...(newest?.standby && { standby: newest.standby }),
+  };
 }
 
 /** A learner can be intended. It is a problem if the cluster has the nodes to survive a failure, but not the voters. */
@@ -44,7 +54,8 @@ export function checkLearners(evidence: Evidence): Finding[] {
   );
 }
 
-export function describeTolerance({ failures, voters, healthyVoters, learners }: FaultTolerance): string {
+export function describeTolerance({ failures, voters, healthyVoters, learners, standby }: FaultTolerance): string {
+  if (standby !== undefined) return describeProcessTolerance(standby);
   const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
   const rest = learners.length === 0 ? '' : ` Learners do not count until they are promoted: ${learners.join(', ')}.`;
   return `The cluster tolerates ${count(failures, 'failure')}: ${healthyVoters.length} of ${count(voters.length, 'voter')} found healthy.${rest}`;

@@ -45,9 +45,10 @@ export async function readDirectly(
   const halfTripMs = (Date.now() - startMs) / 2;
   const dateMs = Date.parse(metrics?.ok === true ? (metrics.headers.get('date') ?? '') : '');
   const offsetMs = dateMs + HALF_DATE_STEP_MS - (startMs + halfTripMs);
+  const id = status.standby === undefined ? status.nodeId : endpoint;
   return {
     node: { status, notReady, disk: diskOfMetrics((await metrics?.text().catch(() => '')) ?? '') },
-    clock: Number.isNaN(dateMs) ? null : { id: status.nodeId, offsetMs, errorMs: HALF_DATE_STEP_MS + halfTripMs },
+    clock: Number.isNaN(dateMs) ? null : { id, offsetMs, errorMs: HALF_DATE_STEP_MS + halfTripMs },
   };
 }
 

@@ -1,4 +1,5 @@
 import type { StatusResult } from '@latchkey/contracts';
+import { buildsOf, laggingOf } from '../../client/processes.js';
 
 /** What needs an operator's attention: the nodes' warnings, mixed clusters, version skew and the quota. Empty for a healthy cluster. */
 export function statusNotes(statuses: readonly StatusResult[]): string[] {
@@ -7,7 +8,8 @@ export function statusNotes(statuses: readonly StatusResult[]): string[] {
   const status =
     informed.find(({ role }) => role === 'leader') ?? informed.find(({ leaderId }) => leaderId !== null) ?? informed[0];
   if (status === undefined) return [];
-  const { clusterVersion, supportedClusterVersion, laggingMembers = [], quota } = status;
+  const { clusterVersion, supportedClusterVersion, quota } = status;
+  const laggingMembers = laggingOf(status);
   const notes = statuses.flatMap(({ nodeId, warnings = [] }) =>
     warnings.map(({ message }) => `Warning from ${nodeId}: ${message}`),
   );
@@ -17,8 +19,9 @@ export function statusNotes(statuses: readonly StatusResult[]): string[] {
       `The endpoints belong to different clusters (histories ${[...histories].join(', ')}). Check --endpoints.`,
     );
   }
-  if (new Set(statuses.map(({ version }) => version)).size > 1) {
-    notes.push(`Builds differ: ${statuses.map(({ nodeId, version }) => `${nodeId} runs ${version}`).join(', ')}.`);
+  const builds = statuses.flatMap(buildsOf);
+  if (new Set(builds.map(([, version]) => version)).size > 1) {
+    notes.push(`Builds differ: ${builds.map(([name, version]) => `${name} runs ${version}`).join(', ')}.`);
   }
   // A node that has not heard from a leader since its start may not have applied the current version.
   if (laggingMembers.length > 0 && status.leaderId !== null && status.appliedIndex > 0) {

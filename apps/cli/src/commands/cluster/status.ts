@@ -1,13 +1,15 @@
-import type { StatusResult } from '@latchkey/contracts';
+import type { ProcessStatus, StatusResult } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { requestJson } from '../../client/http-client.js';
 import { differingStates } from '../../client/differing-states.js';
+import { describeProcessTolerance, oncePerNode } from '../../client/processes.js';
 import { blamesStore, hasFailingStore, hasLostData, readinessOf } from '../../client/readiness.js';
 import { ServiceError } from '../../client/service-error.js';
 import { surveyMembers } from '../../client/survey.js';
 import { CliError, messageOf } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
+import { printable } from '../../output/printable.js';
 import { formatTable } from '../../output/table.js';
 import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
 import { statusNotes } from './status-notes.js';
@@ -26,6 +28,7 @@ type EndpointStatus = {
   readonly waiting: boolean;
   /** The reason that `/readyz` gives. */
   readonly notReady: string | null;
+  readonly isStandby?: boolean;
 };
 
 export function addStatusCommand(program: Command, output: Output): void {
@@ -38,7 +41,7 @@ export function addStatusCommand(program: Command, output: Output): void {
       const statuses = await Promise.all(options.endpoints.map((endpoint) => statusOf(endpoint, options)));
       const leaderId = newestLeader(statuses);
       if (options.json) output.json({ leaderId, endpoints: statuses });
-      else output.line(statusText(statuses));
+      else output.line([statusText(statuses), ...reportsOf(statuses).flatMap(processesText)].join('\n\n'));
       if (!options.json) for (const note of notesOf(statuses)) output.note(note);
       if (leaderId === null) throw new CliError(EXIT_CODE.unavailable, noLeaderMessage(statuses));
     });
@@ -58,8 +61,13 @@ async function statusOf(endpoint: string, options: GlobalOptions): Promise<Endpo
     ...(report.status !== null && warnings !== undefined && { status: { ...report.status, warnings } }),
     running: report.status !== null || readiness !== null,
     waiting: report.status === null ? readiness !== null : isWaiting(report.status),
-    notReady: readiness?.notReady ?? null,
+    notReady: null,
+    ...readiness,
   };
+}
+
+function reportsOf(statuses: readonly EndpointStatus[]): StatusResult[] {
+  return oncePerNode(statuses.flatMap(({ status }) => (status === null ? [] : { status }))).map(({ status }) => status);
 }
 
 function isWaiting(status: StatusResult): boolean {
@@ -81,11 +89,12 @@ async function reportOf(endpoint: string, options: GlobalOptions): Promise<Pick<
 
 /** Notes below the table. It shows a node with an untrusted certificate as unreachable, which alone would suggest a network fault. */
 function notesOf(statuses: readonly EndpointStatus[]): string[] {
-  const reports = statuses.flatMap(({ status }) => status ?? []);
+  const reports = reportsOf(statuses);
   // Without any report, the command's error says why.
   const errors = reports.length === 0 ? [] : statuses.flatMap(({ error }) => error ?? []);
   const waiting = statuses.flatMap(({ endpoint, status, error, running, notReady }) => {
-    if (notReady !== null) return `${status?.nodeId ?? endpoint} is running, but not ready: ${notReady}`;
+    const name = status === null || status.standby !== undefined ? endpoint : status.nodeId;
+    if (notReady !== null) return `${name} is running, but not ready: ${notReady}`;
     return running && error !== null ? `${endpoint} is running, but gave no status: ${error}` : [];
   });
   const ready = statuses.flatMap(({ status, notReady }) => (notReady === null ? (status ?? []) : []));
@@ -112,6 +121,8 @@ function newestLeader(statuses: readonly EndpointStatus[]): string | null {
 }
 
 function noLeaderMessage(statuses: readonly EndpointStatus[]): string {
+  if (statuses.some(({ status, isStandby }) => isStandby === true || status?.standby !== undefined))
+    return 'no leader: no process serves at these endpoints; check the database, and run "latchkey doctor"';
   const failing = statuses
     .filter(({ status, notReady }) => blamesStore(notReady) || (status !== null && hasFailingStore(status)))
     .map(({ status, endpoint }) => status?.nodeId ?? endpoint);
@@ -153,4 +164,24 @@ function connectedPeers(status: StatusResult | null): string {
   if (status === null) return '-';
   const peers = status.members.filter((member) => member.id !== status.nodeId);
   return `${peers.filter((peer) => peer.connected).length}/${peers.length}`;
+}
+
+function processesText({ standby }: StatusResult): string[] {
+  if (standby === undefined) return [];
+  const table = formatTable<ProcessStatus>(
+    [
+      { heading: 'PROCESS', cell: ({ name }) => name },
+      { heading: 'ROLE', cell: ({ role }) => role },
+      { heading: 'VERSION', cell: ({ version }) => version },
+      { heading: 'STATE', cell: processState },
+    ],
+    standby.processes,
+  );
+  return [table, printable(describeProcessTolerance(standby))];
+}
+
+function processState({ role, problem, reachesActive }: ProcessStatus): string {
+  if (problem !== null) return problem;
+  if (role === 'active') return 'serves';
+  return reachesActive ? 'can take over' : 'can take over, but cannot reach the active process';
 }

@@ -15,8 +15,8 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** One lost response must not end the wait, and a node that does not run must not prolong it. */
 const MAX_FAILURES = 3;
 
-type Flags = { readonly nodeId?: string; readonly shutdown?: true };
-type Verdict = { readonly nodeId: string; readonly safe: boolean; readonly reason: string };
+type Flags = { readonly nodeId?: string; readonly process?: string; readonly shutdown?: true };
+type Verdict = { readonly nodeId: string; readonly process?: string; readonly safe: boolean; readonly reason: string };
 
 export function addWaitSafeToStopCommand(program: Command, output: Output): void {
   const wait = program
@@ -24,20 +24,24 @@ export function addWaitSafeToStopCommand(program: Command, output: Output): void
     .summary('wait until a node can stop without an outage')
     .description(
       'Returns when the other voters are caught up, connected to each other and a majority without this node, or when waiting ' +
-        'cannot help. It does not stop the node: do that within a minute. It waits without limit unless --timeout is given.',
+        'cannot help. With standbys, it returns when another process serves or can take over. ' +
+        'It does not stop the node: do that within a minute. It waits without limit unless --timeout is given.',
     )
     .addOption(new Option('--node-id <id>', 'the node; needed with several endpoints').env('LATCHKEY_NODE_ID'))
+    .option('--process <name>', 'with standbys: a process that "status" lists (default: the one at the endpoint)')
     .option('--shutdown', 'the whole cluster may be stopping: do not wait if all other voters are waiting too');
   addOldName(wait, '--id <id>', '--node-id');
   wait.action(async (flags: Flags, command: Command) => {
     const options = globalOptions(command);
-    if (!flags.nodeId && options.endpoints.length > 1)
+    if (!flags.nodeId && !flags.process && options.endpoints.length > 1)
       throw usageError('name the node with --node-id, or give only its URL in --endpoints');
     const isLimited = command.getOptionValueSourceWithGlobals('timeout') === 'cli';
     const verdict = await waitUntilSafe(options, flags, isLimited ? options.timeoutMs : Infinity, output);
-    if (options.json) output.json(verdict);
-    else output.line(`${verdict.nodeId} may stop: ${verdict.reason}`);
-    if (!options.json && !/have a majority|not a voter/.test(verdict.reason))
+    if (options.json) return output.json(verdict);
+    output.line(`${verdict.process ?? verdict.nodeId} may stop: ${verdict.reason}`);
+    if (/have a majority|not a voter|can take over|goes on serving/.test(verdict.reason)) return;
+    if (verdict.process !== undefined) output.note('warning: the cluster will be down until a process starts');
+    else
       output.note(`warning: the cluster may have no majority until ${verdict.nodeId} is back; do not erase its store`);
   });
 }
@@ -47,16 +51,25 @@ async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: numb
   let { endpoints } = options;
   // Behind a load balancer, the next verdict could be another node's.
   let asked = flags;
+  let subject: string | undefined;
   let said = '';
   for (let failures = 0; ;) {
     try {
       const { endpoint, verdict } = await askNode({ ...options, endpoints }, asked);
+      subject ??= verdict.process;
+      if (subject !== undefined && !flags.process && (endpoints.length > 1 || subject !== verdict.process))
+        throw usageError(
+          'the endpoints may lead to several processes; name one with --process, or give only its own URL',
+        );
       if (verdict.safe) return verdict;
       [endpoints, asked, failures] = [[endpoint], { ...flags, nodeId: verdict.nodeId }, 0];
+      // Any process answers for a named one, and the one that has just answered may be the next to stop.
+      if (flags.process) ({ endpoints } = options);
       const { nodeId, reason } = verdict;
+      const needed = `${subject ?? nodeId} is still needed: ${reason}`;
       if (performance.now() >= deadlineMs)
-        throw new CliError(EXIT_CODE.failure, `${nodeId} is still needed: ${reason}`, 'NOT_SAFE_TO_STOP', { nodeId });
-      if (reason !== said && !options.json) output.note(`${nodeId} is still needed: ${reason}`);
+        throw new CliError(EXIT_CODE.failure, needed, 'NOT_SAFE_TO_STOP', { nodeId });
+      if (reason !== said && !options.json) output.note(needed);
       said = reason;
     } catch (error) {
       const isSilence = error instanceof CliError && error.exitCode === EXIT_CODE.unavailable;
@@ -70,17 +83,17 @@ async function waitUntilSafe(options: GlobalOptions, flags: Flags, limitMs: numb
 
 /** Only the node itself gives a verdict; the others respond with NOT_FOUND and their own id. */
 async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint: string; verdict: Verdict }> {
-  const body = { id: flags.nodeId || undefined, shutdown: flags.shutdown };
+  const body = { id: flags.nodeId || undefined, process: flags.process, shutdown: flags.shutdown };
   const request = { method: 'POST', path: '/v1/safe-to-stop', body, headers: stopKeyHeader() } as const;
   const timeoutMs = Math.min(options.timeoutMs, REQUEST_TIMEOUT_MS);
   const errors: ServiceError[] = [];
   for (const endpoint of options.endpoints) {
     try {
       const answer = await requestJson({ ...options, endpoints: [endpoint], timeoutMs }, request);
-      const { nodeId, safe, reason } = answer;
+      const { nodeId, process, safe, reason } = answer;
       if (typeof nodeId !== 'string' || typeof safe !== 'boolean' || typeof reason !== 'string')
         throw usageError(`${endpoint} did not respond with a verdict; check the endpoint URL`);
-      return { endpoint, verdict: { nodeId, safe, reason } };
+      return { endpoint, verdict: { nodeId, ...(typeof process === 'string' && { process }), safe, reason } };
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
       errors.push(error);

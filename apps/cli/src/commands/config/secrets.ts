@@ -1,4 +1,4 @@
-import type { ResultOf } from '@latchkey/contracts';
+import type { ProcessStatus, ResultOf } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { failure, usageError } from '../../cli-error.js';
 import { requestJson } from '../../client/http-client.js';
@@ -74,11 +74,28 @@ async function askNodes(options: GlobalOptions, output: Output | null): Promise<
     result.status === 'fulfilled' ? [result.value as NodeKeys] : [],
   );
   if (nodes.length === 0) await requests[0];
-  const { members } = (await requestJson(options, { method: 'GET', path: '/v1/status' })) as ResultOf<'status'>;
+  const { members, standby } = (await requestJson(options, {
+    method: 'GET',
+    path: '/v1/status',
+  })) as ResultOf<'status'>;
+  if (standby !== undefined) return keysOfProcesses(nodes[0]?.encryptionKeys ?? [], standby.processes);
   const missing = members.map(({ id }) => id).filter((id) => !nodes.some(({ nodeId }) => nodeId === id));
   if (missing.length > 0)
     output?.note(`warning: the keys of ${missing.join(', ')} were not checked: not in --endpoints, or not responding`);
   return nodes;
+}
+
+/** The active process answers at every endpoint, so the keys of the others come from its status. */
+function keysOfProcesses(uses: NodeKeys['encryptionKeys'], processes: readonly ProcessStatus[]): NodeKeys[] {
+  return processes
+    .filter(({ liveness }) => liveness !== 'absent')
+    .map(({ name, encryptionKeyIds: ids }) => {
+      const unused = ids
+        .filter((id) => !uses.some((use) => use.id === id))
+        .map((id) => ({ id, current: 0, history: 0 }));
+      const encryptionKeys = [...uses, ...unused].map((use) => ({ ...use, loaded: ids.includes(use.id) }));
+      return { nodeId: name, activeKeyId: ids[0] ?? null, encryptionKeys };
+    });
 }
 
 function statusOf(nodes: readonly NodeKeys[]): readonly KeyStatus[] {

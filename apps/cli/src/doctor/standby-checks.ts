@@ -1,0 +1,51 @@
+import { sizeText } from '../backup/backup-file.js';
+import type { Evidence } from './evidence.js';
+import { warning, type Finding } from './finding.js';
+
+export const RESTORE_SERVICE =
+  'Check that the database runs and allows writes, and that each process reaches it and the others. The processes then recover by themselves; their logs say what they wait for.';
+
+/** A single process can be intended, as a single node can, and one that stops is part of a deploy. */
+export function checkStandbys({ newest }: Evidence): Finding[] {
+  if (newest?.standby === undefined || newest.leaderId === null) return [];
+  const { processes, toleratedProcessFailures } = newest.standby;
+  const active = processes.find(({ role }) => role === 'active');
+  return processes.flatMap(({ name, role, liveness, stopping, problem, reachesActive }) => {
+    const isReplaced = liveness === 'absent' && toleratedProcessFailures > 0;
+    if (role === 'active' || stopping || isReplaced) return [];
+    if (problem !== null)
+      return warning(
+        [name],
+        `${name} cannot take over: it ${problem}`,
+        liveness === 'live'
+          ? 'Restart it with the build and the encryption keys of the active process.'
+          : 'Restart it if it has crashed or hangs, and check that it reaches the database.',
+      );
+    if (reachesActive) return [];
+    return warning(
+      [name],
+      `${name} cannot reach the active process ${active?.name} at ${active?.addresses.join(', ')}, so it takes no clients`,
+      'Open the client port between the processes, or set LATCHKEY_ADVERTISE_ADDRESS. If the platform allows neither, run one process.',
+    );
+  });
+}
+
+/** The node's report comes from the active process, so it hides an endpoint that takes no clients. */
+export function checkProcessEndpoints({ visits, newest }: Evidence): Finding[] {
+  if (newest?.standby === undefined || newest.leaderId === null) return [];
+  return visits.flatMap(({ endpoint, nodes: [own] }) =>
+    typeof own?.notReady === 'string' ? warning([], `${endpoint} is not ready: ${own.notReady}`, RESTORE_SERVICE) : [],
+  );
+}
+
+export function checkTakeoverSize({ newest }: Evidence): Finding[] {
+  if (newest?.standby === undefined || newest.standby.takeoverSize.ratio <= 1) return [];
+  const { versionCount, byteCount, ratio } = newest.standby.takeoverSize;
+  return [
+    warning(
+      [],
+      `a takeover may lose locks at the default TTL: it loads ${versionCount} versions of keys and ${sizeText(byteCount)}, which is ${Math.round(100 * ratio)}% of the limit`,
+      'Delete keys, lower LATCHKEY_HISTORY_REVISIONS, give the clients a longer sessionTtlMs, or grow to three nodes.',
+    ),
+  ];
+}
