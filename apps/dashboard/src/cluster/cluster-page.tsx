@@ -9,6 +9,7 @@ import { Notice, Tag } from '../components/tones.js';
 import { formatBytes, formatCount, formatDuration } from '../format.js';
 import { MAX_HEALTHY_LAG_ENTRIES } from '../shell/freshness.js';
 import { Chart, type Series } from './chart.js';
+import { Processes, TakeoverNotice } from './processes.js';
 import { WINDOW_MS } from './windowed.js';
 
 const THROUGHPUT: readonly Series[] = [
@@ -41,6 +42,7 @@ export function ClusterPage(): ReactNode {
           <Loaded query={activity}>{({ samples }) => <Chart samples={samples} series={LATENCY} unit=" ms" />}</Loaded>
         </Panel>
       </div>
+      {status?.standby && <Processes {...status.standby} />}
       <Panel title="Members">
         <Loaded query={cluster}>{(data) => <Members {...data} />}</Loaded>
       </Panel>
@@ -56,8 +58,11 @@ function Summary({
   readonly status: StatusResult;
 }): ReactNode {
   const { state = 'ok', quotaBytes = 0, dataBytes = 0, keyCount = 0 } = status.quota ?? {};
-  const { laggingMembers = [] } = status;
-  const reachable = members.filter((member) => member.reachable).length;
+  const { laggingMembers = [], supportedClusterVersion = 0, standby } = status;
+  const held = standby?.processes.filter(({ maxClusterVersion }) => maxClusterVersion < supportedClusterVersion);
+  const lagging = held?.length ? held.map(({ name }) => name) : laggingMembers;
+  const responding =
+    standby?.processes.map(({ liveness }) => liveness === 'live') ?? members.map(({ reachable }) => reachable);
   const quotaTone = state === 'warning' ? 'warn' : 'bad';
   return (
     <>
@@ -68,14 +73,23 @@ function Summary({
       )}
       {laggingMembers.length > 0 && (
         <Notice tone="warn" title="The upgrade is not finished">
-          Cluster version {status.supportedClusterVersion} is waiting for {laggingMembers.join(', ')}.
+          Cluster version {status.supportedClusterVersion} is waiting for {lagging.join(', ')}.
         </Notice>
       )}
+      {standby && <TakeoverNotice {...standby} />}
       <div className="tiles">
-        <Tile label="Leader" value={status.leaderId ?? 'None'} note={`Term ${status.term}`} />
+        {standby ? (
+          <Tile
+            label="Process failures tolerated"
+            value={String(standby.toleratedProcessFailures)}
+            note="A database failure is not tolerated"
+          />
+        ) : (
+          <Tile label="Leader" value={status.leaderId ?? 'None'} note={`Term ${status.term}`} />
+        )}
         <Tile
-          label="Members reachable"
-          value={`${reachable} of ${members.length}`}
+          label={standby ? 'Processes live' : 'Members reachable'}
+          value={`${responding.filter(Boolean).length} of ${responding.length}`}
           note={`Cluster ${status.clusterId}, version ${status.clusterVersion}`}
         />
         <Tile label="Keys" value={formatCount(keyCount)} note={`Revision ${status.revision}`} />
@@ -137,9 +151,10 @@ function Members({ members, leaderId, peerScheme }: ClusterHealthResult): ReactN
         Lag: ({ lagEntries: lag }) => (lag === null ? null : `${formatCount(lag)} ${lag === 1 ? 'entry' : 'entries'}`),
         'Disk write': ({ report }) => (report?.disk.writes ? formatDuration(report.disk.meanMs) : null),
         Version: ({ version, reachable }) => version ?? (reachable ? '0.1' : null),
-        'Peer address': ({ peerUrl }) => (
-          <span className="mono">{peerScheme ? peerUrl?.replace(/^https?(?=:)/, peerScheme) : peerUrl}</span>
-        ),
+        'Peer address': ({ peerUrl, report }) =>
+          report?.status.standby ? null : (
+            <span className="mono">{peerScheme ? peerUrl?.replace(/^https?(?=:)/, peerScheme) : peerUrl}</span>
+          ),
       }}
     />
   );

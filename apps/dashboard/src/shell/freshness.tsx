@@ -16,12 +16,17 @@ function useProblem(): Problem | null {
   if (data === undefined) return null;
   if (error !== null) return stale(`Last updated at ${formatTime(dataUpdatedAt)}; retrying. ${error.message}`);
   const { nodeId, leaderId, members } = data;
+  const own = ownMember(data);
+  if (leaderId === null && own?.report?.status.standby !== undefined) {
+    const text =
+      'This process cannot use the database, and shows its last known state. Changes fail until a process can.';
+    return { tone: 'bad', title: 'No database', text };
+  }
   if (leaderId === null) {
     const reachable = members.filter((member) => member.reachable).length;
     const text = `${nodeId} reaches ${reachable} of ${members.length} members and shows its last known state. Changes fail until a majority elects a leader.`;
     return { tone: 'bad', title: 'No leader', text };
   }
-  const own = ownMember(data);
   if (typeof own?.report?.notReady === 'string') return stale(`${nodeId} is not ready: ${own.report.notReady}.`);
   const lag = own?.lagEntries ?? 0;
   return lag > MAX_HEALTHY_LAG_ENTRIES
