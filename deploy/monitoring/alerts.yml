@@ -16,7 +16,46 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.job }} has no leader'
-          description: Bring a majority of the voters back with their stores.
+          description: >-
+            {{ if printf "latchkey_standby_active{job=%q}" $labels.job | query -}}
+            No process serves. Check the database, and run "latchkey doctor".
+            {{- else -}}
+            Bring a majority of the voters back with their stores.
+            {{- end }}
+
+      # The next four rules apply only to processes with LATCHKEY_STANDBY.
+      - alert: LatchkeyNoProcess
+        # Service discovery drops the targets of processes that are gone, so `up` cannot tell.
+        expr: count by (job) (last_over_time(latchkey_standby_active[1d])) unless on (job) latchkey_has_leader
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No process of {{ $labels.job }} can be scraped'
+          description: Start a process, or check the scrape token and certificate.
+
+      - alert: LatchkeyNoStandby
+        expr: max by (job) (latchkey_standby_tolerated_failures) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} has no standby that can take over'
+          description: Start a second process, or run "latchkey status" for the reason.
+
+      - alert: LatchkeyStandbyUnlinked
+        expr: max by (job) (latchkey_standby_unlinked_processes) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A standby of {{ $labels.job }} cannot reach the active process'
+          description: Open the client port between them, or set LATCHKEY_ADVERTISE_ADDRESS.
+
+      - alert: LatchkeyTakeoverTooLarge
+        expr: max by (job) (latchkey_standby_takeover_size_ratio) > 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A takeover in {{ $labels.job }} may lose locks at the default TTL'
+          description: Delete keys, lower LATCHKEY_HISTORY_REVISIONS, or grow to three nodes.
 
       - alert: LatchkeyNodeNotReady
         expr: latchkey_ready == 0 and on (job) max by (job) (latchkey_has_leader) == 1
@@ -85,7 +124,7 @@ groups:
           description: Delete keys or raise LATCHKEY_QUOTA_BYTES.
 
       - alert: LatchkeyVersionSkew
-        expr: count by (job) (count by (job, version) (latchkey_build_info)) > 1
+        expr: count by (job) (count by (job, version) (latchkey_build_info)) > 1 or max by (job) (latchkey_standby_builds) > 1
         for: 1h
         labels: { severity: warning }
         annotations:

@@ -23,7 +23,7 @@ const queries = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr.r
 
 /** Every identifier of a query that is not a label, function or keyword. */
 function metricsOf(query: string): string[] {
-  const bare = query.replaceAll(/\{.*?\}|\[.*?\]|\b(by|on) \(.*?\)|\b(and|or|offset|group_left)\b/g, '');
+  const bare = query.replaceAll(/\{.*?\}|\[.*?\]|\b(by|on) \(.*?\)|\b(and|or|unless|offset|group_left)\b/g, '');
   return bare.match(/\b[a-z_]\w*\b(?!\s*\()/gi) ?? [];
 }
 
@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterAll(() => authority.remove());
 
 it('passes the alert cases, and has valid dashboard queries', { tags: ['promtool'] }, () => {
-  expectPromtoolToPass('test', 'rules', pathOf('alert-cases.yml'));
+  expectPromtoolToPass('test', 'rules', pathOf('alert-cases.yml'), pathOf('standby-alert-cases.yml'));
   const asRules = queries.map((expr, index) => ({ record: `query${index}`, expr }));
   expectPromtoolToPass(
     'check',
@@ -82,7 +82,9 @@ describe('a secured cluster, with a token that grants nothing', () => {
     const exposed = new Set(['up', ...((await (await get('/metrics', { token })).text()).match(/^\w+/gm) ?? [])]);
     expect(metricsOf('max by (job) (rate(typo{a="b"}[5m] offset 2m)) or other')).toEqual(['typo', 'other']);
     const named = [...rules.map(({ expr }) => expr), ...queries].flatMap(metricsOf);
-    expect(named.filter((name) => !exposed.has(name))).toEqual([]);
+    // Only a node with standbys has these; test/e2e/standby/operations.deep.test.ts looks for them there.
+    const ofStandbys = named.filter((name) => name.startsWith('latchkey_standby_'));
+    expect(named.filter((name) => !exposed.has(name))).toEqual(ofStandbys);
   });
 
   it('has a rule for every warning code', async () => {
