@@ -37,6 +37,47 @@ describe('a key that a later layer overrides', () => {
     );
     expect(plan.warnings).toMatchObject([{ code: 'UNUSED', keys: ['limits/burst'] }]);
   });
+
+  const Route = z.object({ path: z.string(), weight: z.int().optional() });
+  const Routed = z.object({ ...Limits.shape, routes: z.array(Route).optional(), main: Route.nullish() });
+  const [plain, weighted] = [{ path: '/' }, { path: '/a', weight: 2 }];
+
+  it.for([
+    ["a list's item", 'routes', [plain], 'routes', [weighted]],
+    ['an object', 'main', plain, 'main', weighted],
+    ['a split map', 'main', plain, 'main/weight', 2],
+  ] as const)(
+    'is shadowed and not unused if it is an optional field of %s',
+    async ([, later, replacement, key, value]) => {
+      const fleet = await Fleet.start();
+      await fleet.set(replacement, `limits/${later}`, 'local');
+      await fleet.add({ layers: LAYERS, validate: Routed });
+      const { warnings, instances } = await fleet.finish(fleet.config.plan([{ key: `limits/${key}`, value }]));
+      expect(warnings.map(({ code }) => code).filter((code) => code !== 'NO_EFFECT')).toEqual(['SHADOWED']);
+      expect(instances).toMatchObject([{ unused: [] }]);
+    },
+  );
+
+  it('is unused if it is a misspelt field of a list that another reader gets', async () => {
+    const fleet = await Fleet.start();
+    await fleet.set([plain], 'limits/routes', 'local');
+    for (const layers of [LAYERS, ['app']]) await fleet.add({ layers, validate: Routed });
+    const plan = await fleet.finish(fleet.config.plan([{ key: 'limits/routes', value: [{ ...weighted, wieght: 3 }] }]));
+    expect(plan.warnings).toMatchObject([{ code: 'UNUSED', keys: ['limits/routes/0/wieght'] }]);
+  });
+});
+
+describe('a new order of fields', () => {
+  it.for([
+    ['keeps', z.record(z.string(), z.int()), 'accepted'],
+    ['sets', z.object({ a: z.int(), b: z.int() }), 'unaffected'],
+  ] as const)('is judged by the result of a validator that %s the order', async ([, rules, verdict]) => {
+    const fleet = await Fleet.start();
+    await fleet.set({ a: 1, b: 2 }, 'limits/rules');
+    await fleet.add({ validate: Limits.extend({ rules }) });
+    const plan = await fleet.finish(fleet.config.plan([{ key: 'limits/rules', value: { b: 2, a: 1 } }]));
+    expect(plan.instances).toMatchObject([{ verdict }]);
+  });
 });
 
 describe('a roll-out', () => {

@@ -72,7 +72,10 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
   await trial.pace();
   return {
     path,
-    isAffected: (reveals && touchesSecret) || previous === null || changedPaths(previous, after).length > 0,
+    isAffected:
+      (reveals && touchesSecret) ||
+      previous === null ||
+      changedPaths(previous, after, { countsOrder: true }).length > 0,
     unused: keysOf(unused),
     defaulted: keysOf(defaulted),
     masked: reveals ? [] : keysOf(maskedPaths(trial)),
@@ -191,6 +194,8 @@ function* writtenValues({ path, candidate }: Trial): Generator<readonly [Path, u
 /** The written fields that the output lacks, or has with another value. A mere change of type, as from text to a number, is no other value. */
 function* suspectFields(trial: Trial, value: unknown, path: Path): Generator<Suspect> {
   const [given, kept] = [fieldAt(trial.after.input, path), fieldAt(trial.after.output, path)];
+  // Another setting replaces it, so the validator has never seen it.
+  if (given === undefined) return;
   if (path.length > 0 && (kept === undefined || trial.undeclared.some((each) => startsWith(path, each))))
     yield { kind: 'dropped', path };
   else if (isContainer(value) && isContainer(kept)) {

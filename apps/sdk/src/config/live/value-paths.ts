@@ -44,8 +44,13 @@ function isOpaque(value: unknown): boolean {
 /**
  * Where two outputs differ. An opaque part may differ unless it was made from the same input.
  * @param isCertain leaves out the parts that only may differ
+ * @param countsOrder adds each object whose names are in other places
  */
-export function changedPaths(one: Outcome, other: Outcome, { isCertain = false } = {}): readonly Path[] {
+export function changedPaths(
+  one: Outcome,
+  other: Outcome,
+  { isCertain = false, countsOrder = false } = {},
+): readonly Path[] {
   const changed: Path[] = [];
   const seen = new Set<unknown>();
   const compare = (left: unknown, right: unknown, path: Path): void => {
@@ -63,7 +68,9 @@ export function changedPaths(one: Outcome, other: Outcome, { isCertain = false }
     else {
       seen.add(left);
       const [names, others] = [namesOf(left), namesOf(right)];
-      for (const name of others.every((each, at) => each === names[at]) ? names : new Set([...names, ...others])) {
+      const isInOrder = others.every((each, at) => each === names[at]);
+      if (countsOrder && !isInOrder) changed.push(path);
+      for (const name of isInOrder ? names : new Set([...names, ...others])) {
         const [ofLeft, ofRight] = [memberOf(left, name), memberOf(right, name)];
         if (!Object.is(ofLeft, ofRight)) compare(ofLeft, ofRight, [...path, name]);
       }
