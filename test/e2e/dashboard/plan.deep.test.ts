@@ -96,7 +96,8 @@ it('warns of keys that hide a flag, at a save and at a rollback, and replaces th
   await config.set('checkout/defaultVariant', 'hidden');
   const ui = await open('flags/checkout');
   const turnOff = async (): Promise<void> => {
-    await ui.field('Default variant').selectOption('Default: off (false)');
+    await ui.button('Edit as JSON').click();
+    await ui.field('Value of checkout').fill(JSON.stringify({ ...flag, defaultVariant: 'off' }));
     await ui.button('Review').click();
     await ui.shows('No running instance reads this namespace');
   };

@@ -5,7 +5,16 @@ import type { Input } from './typed-input.js';
 
 const MAX_OPTION_CHARACTERS = 40;
 
+/** The keys below an object. */
+export type Overrides = {
+  /** The object with their values. */
+  readonly json: string;
+  readonly has: (field: string) => boolean;
+  readonly set: (field: string, value: string | undefined) => void;
+};
+
 type Props = {
+  readonly overrides: Overrides | undefined;
   readonly label: string;
   readonly flag: Flag;
   readonly text: string;
@@ -13,10 +22,10 @@ type Props = {
   readonly onChange: (input: Input) => void;
 };
 
-export function FlagField({ label, flag, text, problem, onChange }: Props): ReactNode {
+export function FlagField({ label, flag, text, overrides, problem, onChange }: Props): ReactNode {
   const { state, variants, defaultVariant = null, targeting } = flag;
   const set = (name: keyof Flag, value: string | undefined): void =>
-    onChange({ type: 'flag', text: withField(text, name, value) });
+    overrides?.has(name) ? overrides.set(name, value) : onChange({ type: 'flag', text: withField(text, name, value) });
   const isEnabled = state === 'ENABLED';
   const isTargeted = Object.keys(targeting ?? {}).length > 0;
   // Options are JSON, so that no variant's name can stand for "none".

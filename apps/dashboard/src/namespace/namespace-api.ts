@@ -28,8 +28,9 @@ export type Settings = {
   readonly pollMs: number;
 };
 
-export function useSettings(namespace: string, prefix: string): UseQueryResult<Settings> {
+export function useSettings(namespace: string, prefix: string, enabled: boolean = true): UseQueryResult<Settings> {
   return useQuery({
+    enabled,
     queryKey: [LIVE, 'settings', namespace, prefix],
     queryFn: async (): Promise<Settings> => {
       const list = await request<z.output<typeof ListSettingsResponse>>(namespaceRoute(namespace), {

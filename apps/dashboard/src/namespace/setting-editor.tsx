@@ -8,11 +8,13 @@ import { ChangeTag, EditWarning, ValuePreview } from './change-list.js';
 import { dropEdits, putEdits } from './drafts.js';
 import { changesNothing, editProblem, isOutdated, shownText, type Edit, type Stored } from './edit.js';
 import { FileValue, OriginNote, OriginTag } from './file-origin.js';
+import { flagOf } from './flag.js';
 import { KeyReaders } from './key-readers.js';
 import type { Entry } from './namespace-api.js';
+import { OverriddenValue } from './overridden-value.js';
 import { RestoreButton } from './restore-button.js';
 import { hintsOf } from './schema-hints.js';
-import { inputOf, type Input } from './typed-input.js';
+import { inputOf, jsonOf, type Input } from './typed-input.js';
 import { TypeSelect, ValueField } from './value-field.js';
 import type { Workspace } from './workspace.js';
 
@@ -42,6 +44,7 @@ export function editorOf(workspace: Workspace, key: string, current: Stored, opt
   };
   const origin = workspace.origins.get(key);
   const isEditable = canEdit && input !== null;
+  const isConcealed = secret && revealedJson === null;
   const isDeleted = origin?.state === 'deleted' && current.revision === 0 && edit === undefined;
   const editor: Editor = {
     secret,
@@ -50,19 +53,27 @@ export function editorOf(workspace: Workspace, key: string, current: Stored, opt
     notes: <Notes {...{ workspace, edit, isLarge, isDeleted }} name={key} isSecret={base.secret} />,
     value: (
       <Stack gap={2}>
-        {isEditable ? (
-          <ValueField
-            label={`Value of ${key}`}
-            input={input}
-            isSecret={secret && revealedJson === null}
-            choices={hints.choices}
-            isLarge={isLarge}
-            problem={edit === undefined ? null : (editProblem(edit) ?? refusals.get(edit) ?? null)}
-            onChange={change}
-          />
-        ) : (
-          <ValuePreview text={revealedJson ?? shownText(base)} isStruck={input === null} isWhole={isLarge} />
-        )}
+        <OverriddenValue
+          workspace={workspace}
+          name={key}
+          json={input === null || isConcealed ? null : jsonOf(input)}
+          shows={(merged) => isEditable && input.type === 'flag' && flagOf(merged) !== null}
+        >
+          {(overrides) =>
+            isEditable ? (
+              <ValueField
+                label={`Value of ${key}`}
+                {...{ input, overrides, isLarge }}
+                isSecret={isConcealed}
+                choices={hints.choices}
+                problem={edit === undefined ? null : (editProblem(edit) ?? refusals.get(edit) ?? null)}
+                onChange={change}
+              />
+            ) : (
+              <ValuePreview text={revealedJson ?? shownText(base)} isStruck={input === null} isWhole={isLarge} />
+            )
+          }
+        </OverriddenValue>
         {edit && <EditWarning edit={edit} />}
       </Stack>
     ),
@@ -71,8 +82,10 @@ export function editorOf(workspace: Workspace, key: string, current: Stored, opt
       <RowAction name={key} onClick={() => (edit ? dropEdits(namespace, [key]) : change(null))} isEdited={!!edit} />
     ),
   };
-  if (!isDeleted) return editor;
-  const offer = <RestoreOffer workspace={workspace} origin={origin} />;
+  return isDeleted ? withOffer(editor, <RestoreOffer workspace={workspace} origin={origin} />, isLarge) : editor;
+}
+
+function withOffer(editor: Editor, offer: ReactNode, isLarge: boolean): Editor {
   // The setting's own page still takes another value.
   if (isLarge)
     return {

@@ -1,7 +1,7 @@
 import { NativeSelect, Switch, Textarea } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { MASK } from './edit.js';
-import { FlagField } from './flag-field.js';
+import { FlagField, type Overrides } from './flag-field.js';
 import { flagOf } from './flag.js';
 import { converted, FIELD_TYPES, type FieldType, type Input } from './typed-input.js';
 
@@ -16,14 +16,15 @@ type ValueProps = Props & {
   readonly isSecret?: boolean;
   readonly isLarge?: boolean;
   readonly choices?: readonly string[] | undefined;
+  readonly overrides?: Overrides | undefined;
   readonly problem: string | null;
 };
 
 export function ValueField(props: ValueProps): ReactNode {
-  const { label, input, isSecret = false, isLarge = false, choices, problem, onChange } = props;
+  const { label, input, isSecret = false, isLarge = false, choices, overrides, problem, onChange } = props;
   const { text } = input;
-  const flag = input.type === 'flag' && !isSecret ? flagOf(text) : null;
-  if (flag !== null) return <FlagField {...{ label, flag, text, problem, onChange }} />;
+  const flag = input.type === 'flag' && !isSecret ? flagOf(overrides?.json ?? text) : null;
+  if (flag !== null) return <FlagField {...{ label, flag, text, overrides, problem, onChange }} />;
   // Text that is being typed stays in its box, even once it is a flag.
   const type = input.type === 'flag' ? 'json' : input.type;
   const shared = {
