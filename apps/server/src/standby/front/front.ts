@@ -149,6 +149,7 @@ export class Front {
     const { mode: before, target: targetBefore } = this;
     this.mode = mode;
     this.target = target;
+    this.noteReadiness();
     if (mode.kind === before.kind && mode.server === before.server && target === targetBefore) return;
     if (target !== targetBefore) targetBefore?.close();
     if (mode.kind === 'refuse' || mode.kind === 'forward') for (const socket of this.served) socket.destroy();
@@ -156,7 +157,6 @@ export class Front {
       this.startedServers.add(mode.server);
       mode.server.emit('listening');
     }
-    this.noteReadiness();
     this.gate.tellLinks();
     this.lobby.reconsider();
   }

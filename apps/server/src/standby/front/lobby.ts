@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
+import { HttpStatus } from '@nestjs/common';
 import { errorBody } from '@latchkey/contracts';
 import type { Loggers } from '@latchkey/node-service';
 import { forwarderOf } from '../../auth/forwarded-clients.js';
@@ -15,7 +16,7 @@ import { IncompleteRequests } from '../../transport/http/limits/incomplete-reque
 import { keepWhileOpen } from './client-port.js';
 import { MAX_PIPELINED_REQUESTS } from './limits.js';
 import { isRead, OwnResponses } from './own-responses.js';
-import { sendBack, sendOn, splice } from './relay.js';
+import { sendBack, sendOn, splice, type Answer } from './relay.js';
 import { Visitor, type Route } from './visitor.js';
 
 /** Like the node's router, it ignores case and a trailing slash. */
@@ -111,12 +112,8 @@ export class Lobby {
     this.incomplete.follow(request, response);
     if (this.host.isStopping() || forwarderOf(request.socket) !== null) response.setHeader('connection', 'close');
     const own = isRead(request) ? OWN_PATH.exec(request.url ?? '')?.[1]?.toLowerCase() : undefined;
-    if (own !== undefined && this.host.routeOf(request).kind !== 'local') {
-      if (own === 'metrics') return this.sendMetrics(visitor, request, response);
-      const problem = own === 'readyz' ? this.host.whyNotReady() : null;
-      if (problem === null) return this.respond.status(response, own === 'readyz' ? 'ready' : 'ok');
-      return this.respond.error(response, errorBody('UNAVAILABLE', problem));
-    }
+    if (own !== undefined && this.host.routeOf(request).kind !== 'local')
+      return this.answerItself(own, visitor, response);
     this.uncounted.delete(request.socket);
     const destination = await visitor.destination(() => this.host.routeOf(request));
     if (destination.kind === 'refuse')
@@ -134,19 +131,26 @@ export class Lobby {
     else sendBack(answer, response);
   }
 
-  /** The active process decides who may read them. Without one they are open: they hold no data, and are needed most then. */
-  private async sendMetrics(visitor: Visitor, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  private async answerItself(name: string, visitor: Visitor, response: ServerResponse): Promise<void> {
+    const refusal = name === 'metrics' ? await this.refusalOf(visitor, response.req) : null;
+    if (refusal !== null) return sendBack(refusal, response);
+    if (name === 'metrics') return this.respond.metrics(response, await this.host.metrics());
+    const problem = name === 'readyz' ? this.host.whyNotReady() : null;
+    if (problem === null) this.respond.status(response, name === 'readyz' ? 'ready' : 'ok');
+    else this.respond.error(response, errorBody('UNAVAILABLE', problem, { standby: true }));
+  }
+
+  /** Asks the active process whether it admits the caller. Without one, all are admitted: a standby's metrics hold no data, and are needed most then. */
+  private async refusalOf(visitor: Visitor, request: IncomingMessage): Promise<Answer | null> {
     const destination = await visitor.destination(() => {
       const route = this.host.routeOf(request);
       return route.kind === 'wait' ? { ...route, kind: 'refuse' } : route;
     });
     const answer = destination.kind === 'tunnel' ? await sendOn(request, destination.tunnel, ACCESS_CHECK_PATH) : null;
-    if (answer !== null) {
-      if (String(answer.incoming.statusCode).startsWith('4')) return sendBack(answer, response);
-      await finished(answer.incoming.resume()).catch(() => undefined);
-      if (!answer.outgoing.writableFinished) answer.outgoing.destroy();
-    }
-    this.respond.metrics(response, await this.host.metrics());
+    if (answer === null || answer.incoming.statusCode !== HttpStatus.OK) return answer;
+    await finished(answer.incoming.resume()).catch(() => undefined);
+    if (!answer.outgoing.writableFinished) answer.outgoing.destroy();
+    return null;
   }
 
   private async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {

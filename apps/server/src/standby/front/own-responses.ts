@@ -50,7 +50,11 @@ export class OwnResponses {
   }
 
   private text(response: ServerResponse, type: string, text: string): void {
-    const headers = { 'content-type': `${type}; charset=utf-8`, 'content-length': Buffer.byteLength(text) };
+    const headers = {
+      'cache-control': 'no-store',
+      'content-type': `${type}; charset=utf-8`,
+      'content-length': Buffer.byteLength(text),
+    };
     this.allowOrigins(response.req, response, () => response.writeHead(200, headers).end(text));
   }
 }
