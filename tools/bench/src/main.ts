@@ -11,6 +11,7 @@ import { limitsCommand } from './limits/limits-command.js';
 import { partitionsCommand } from './partitions/partitions-command.js';
 import { BARE_MEMBER_COMMAND, serveBareMember, type BareMemberPlace } from './peers/bare/bare-member.js';
 import { soakCommand } from './soak/soak-command.js';
+import { standbyCommand } from './standby/standby-command.js';
 import { syncCommand } from './sync/sync-command.js';
 
 const program = new Command('bench')
@@ -36,6 +37,7 @@ program.addCommand(httpCommand());
 program.addCommand(partitionsCommand());
 program.addCommand(jobsCommand());
 program.addCommand(syncCommand());
+program.addCommand(standbyCommand());
 program.addCommand(limitsCommand());
 program.addCommand(soakCommand());
 program.addCommand(systemCommand(), { hidden: true });

@@ -5,6 +5,7 @@ const CLOCK_TICKS_PER_SECOND = 100;
 
 export type ProcessUsage = {
   readonly cpuSeconds: number;
+  readonly rssBytes: number;
   /** Since the process began. */
   readonly peakRssBytes: number;
 };
@@ -20,5 +21,5 @@ export async function readProcessUsage(pid: number): Promise<ProcessUsage> {
   const [userTicks, systemTicks] = [Number(fields[11]), Number(fields[12])];
   const bytesOf = (field: string) => Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(status)?.[1]) * 1024;
   const cpuSeconds = (userTicks + systemTicks) / CLOCK_TICKS_PER_SECOND;
-  return { cpuSeconds, peakRssBytes: bytesOf('VmHWM') };
+  return { cpuSeconds, rssBytes: bytesOf('VmRSS'), peakRssBytes: bytesOf('VmHWM') };
 }

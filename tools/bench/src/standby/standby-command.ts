@@ -1,0 +1,210 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect, type Latchkey } from '@latchkey/sdk';
+import { Command } from 'commander';
+import pg from 'pg';
+import { ProcessCluster } from '../cluster/process-cluster.js';
+import { longestGapMs } from '../comparison/workloads/longest-gap.js';
+import { FilledKeys } from '../durability/filled-keys.js';
+import type { ResultSheet } from '../durability/result-sheet.js';
+import { runMeasurement } from '../durability/run-measurement.js';
+import { readMemoryBytes } from '../peers/tree-usage.js';
+import { readProcessUsage } from '../process-usage.js';
+import { summarize } from '../statistics.js';
+import { lockPair, loop } from '../workloads.js';
+import { ProcessPair } from './process-pair.js';
+import { StatementCounter } from './statement-counter.js';
+
+const MIB = 1024 * 1024;
+const KEYS = 10_000;
+const VALUE_BYTES = 256;
+const LARGER_KEY_COUNTS = [100_000, 300_000, 1_000_000];
+const WARM_UP_MS = 4_000;
+const LATENCY_ROUNDS = 20;
+const LATENCY_ROUND_MS = 250;
+const FAULTS = [
+  { name: 'a planned stop', signal: 'SIGTERM', limitMs: 1_000 },
+  { name: 'SIGKILL', signal: 'SIGKILL', limitMs: 1_000 },
+  { name: 'a frozen process', signal: 'SIGSTOP', limitMs: 5_000 },
+] as const;
+const FAULT_ROUNDS = 3;
+const WRITE_INTERVAL_MS = 5;
+const AROUND_FAULT_MS = 500;
+/** As in the comparison's figure of memory at rest. */
+const REST_MS = 75_000;
+const IDLE_SAMPLES = 10;
+const PATIENT = { requestTimeoutMs: 120_000 };
+
+export function standbyCommand(): Command {
+  return new Command('standby')
+    .description('two processes on one Postgres: latency, takeovers and idle cost; about three minutes')
+    .option('--json <file>', 'where the result goes')
+    .option('--no-sizes', 'leave out the takeovers with more than 10,000 keys')
+    .action(async (options: { json?: string; sizes: boolean }) => {
+      const isPassed = await runMeasurement({
+        ...options,
+        command: 'standby',
+        options,
+        measure: (sheet) => measure(sheet, options.sizes),
+      });
+      process.exitCode = isPassed ? 0 : 1;
+    });
+}
+
+async function measure(sheet: ResultSheet, hasSizes: boolean): Promise<void> {
+  await using cluster = await ProcessCluster.start();
+  const server = cluster.member('n1').databaseUrl;
+  const startPair = async (name: string, port = new URL(server).port, settings = {}): Promise<ProcessPair> => {
+    await query(server, `CREATE DATABASE ${name}`);
+    const url = Object.assign(new URL(server), { pathname: name, port });
+    const pair = await ProcessPair.start(url, { XDG_STATE_HOME: join(cluster.directory, name), ...settings });
+    await fill(pair.active.url, KEYS);
+    return pair;
+  };
+  {
+    // One pair comes to rest while the other is measured.
+    await using counter = await StatementCounter.to(Number(new URL(server).port));
+    await using idle = await startPair('idle', String(counter.port));
+    const restedAtMs = performance.now() + REST_MS;
+    {
+      await using busy = await startPair('busy');
+      await measureLatency(sheet, busy, cluster);
+      await Promise.all(cluster.ids.map((id) => cluster.member(id).endNode('SIGKILL')));
+      await measurePauses(sheet, busy);
+    }
+    await sleep(Math.max(0, restedAtMs - performance.now()));
+    await measureIdle(sheet, idle, counter, server);
+  }
+  if (!hasSizes) return;
+  await using large = await startPair('large', undefined, { LATCHKEY_QUOTA_BYTES: '0' });
+  for (const count of LARGER_KEY_COUNTS) {
+    await fill(large.active.url, count);
+    const { pauseMs, keptLock } = await takeOver(large, 'SIGKILL');
+    const values = `${((count * VALUE_BYTES) / MIB).toFixed(0)} MiB of values`;
+    note(
+      sheet,
+      `pause after SIGKILL with ${count} keys, ${values}`,
+      `${pauseMs.toFixed(0)} ms, lock ${keptLock ? 'kept' : 'lost'}`,
+    );
+  }
+}
+
+/** The three take short turns, so that a change in the machine's load meets them alike. */
+async function measureLatency(sheet: ResultSheet, pair: ProcessPair, cluster: ProcessCluster): Promise<void> {
+  const leaderUrl = cluster.url(await cluster.leader());
+  await fill(leaderUrl, KEYS);
+  await using three = await connect({ endpoints: [leaderUrl] });
+  await using direct = await connect({ endpoints: [pair.active.url] });
+  await using forwarded = await connect({ endpoints: [pair.standby.url] });
+  const sides = [three, direct, forwarded].map((client) => ({ run: lockPair(client), medians: new Array<number>() }));
+  for (const { run } of sides) await loop({ inFlight: 1, durationMs: WARM_UP_MS }, run);
+  for (let round = 0; round < LATENCY_ROUNDS; round += 1)
+    for (const { run, medians } of sides)
+      medians.push((await loop({ inFlight: 1, durationMs: LATENCY_ROUND_MS }, run)).latencyMs.p50);
+  pair.assertRoles();
+  const [threeMs = NaN, directMs = NaN, forwardedMs = NaN] = sides.map(({ medians }) => summarize(medians).p50);
+  note(
+    sheet,
+    'median lock pair on three nodes; direct; through a standby',
+    [threeMs, directMs, forwardedMs].map((ms) => `${ms.toFixed(3)} ms`).join('; '),
+  );
+  sheet.atMost('lock pair, against three nodes', { measured: directMs / threeMs, limit: 0.5, unit: '×' });
+  sheet.atMost('lock pair through a standby, against direct', {
+    measured: forwardedMs / directMs,
+    limit: 1.3,
+    unit: '×',
+  });
+}
+
+async function measurePauses(sheet: ResultSheet, pair: ProcessPair): Promise<void> {
+  for (const { name, signal, limitMs } of FAULTS) {
+    const pauses: number[] = [];
+    for (let round = 0; round < FAULT_ROUNDS; round += 1) {
+      const { pauseMs, keptLock } = await takeOver(pair, signal);
+      if (!keptLock) throw new Error(`a lock was lost through ${name}`);
+      pauses.push(Math.round(pauseMs));
+    }
+    note(sheet, `pauses of writes, ${name}`, `${pauses.join(', ')} ms`);
+    sheet.atMost(`longest pause of writes, ${name}`, { measured: Math.max(...pauses), limit: limitMs, unit: 'ms' });
+  }
+}
+
+/** The pause is the longer of two clients': one that knows both processes, and one that knows only the standby. */
+async function takeOver(pair: ProcessPair, signal: NodeJS.Signals): Promise<{ pauseMs: number; keptLock: boolean }> {
+  const { active, standby } = pair;
+  await using direct = await connect({ endpoints: [active.url, standby.url], ...PATIENT });
+  await using forwarded = await connect({ endpoints: [standby.url], ...PATIENT });
+  const lock = await direct.lock(`held/${active.program.child.pid}`).acquire();
+  let endMs = Infinity;
+  const write = async (client: Latchkey): Promise<number> => {
+    const acknowledgedMs: number[] = [];
+    while ((acknowledgedMs.at(-1) ?? 0) < endMs) {
+      await client.kv.put('pulse', 'x');
+      acknowledgedMs.push(performance.now());
+      await sleep(WRITE_INTERVAL_MS);
+    }
+    return longestGapMs(acknowledgedMs, 0);
+  };
+  const fault = async (): Promise<void> => {
+    await sleep(AROUND_FAULT_MS);
+    pair.assertRoles();
+    active.program.child.kill(signal);
+    await standby.program.printed(/is now active/);
+    endMs = performance.now() + AROUND_FAULT_MS;
+  };
+  const [, ...pauses] = await Promise.all([fault(), write(direct), write(forwarded)]);
+  await pair.replaceActive();
+  return { pauseMs: Math.max(...pauses), keptLock: !lock.signal.aborted };
+}
+
+async function measureIdle(
+  sheet: ResultSheet,
+  pair: ProcessPair,
+  counter: StatementCounter,
+  server: string,
+): Promise<void> {
+  const [before, fromMs] = [counter.statements, performance.now()];
+  let connections = 0;
+  for (let sample = 0; sample < IDLE_SAMPLES; sample += 1) {
+    await sleep(1_000);
+    const { rows } = await query(
+      server,
+      "SELECT FROM pg_stat_activity WHERE datname = 'idle' AND backend_type = 'client backend'",
+    );
+    connections = Math.max(connections, rows.length);
+  }
+  pair.assertRoles();
+  if (counter.statements === before) throw new Error('no heartbeat was counted');
+  const perSecond = (1_000 * (counter.statements - before)) / (performance.now() - fromMs);
+  sheet.atMost('statements of an idle pair', { measured: perSecond, limit: 5, unit: 'a second' });
+  sheet.atMost('connections of an idle pair', { measured: connections, limit: 6, unit: '' });
+  for (const role of ['active', 'standby'] as const) {
+    const pid = pair[role].program.child.pid ?? NaN;
+    sheet.atMost(`idle memory (RSS), ${role}`, {
+      measured: (await readProcessUsage(pid)).rssBytes / MIB,
+      limit: 100,
+      unit: 'MiB',
+    });
+    note(sheet, `idle memory (PSS), ${role}`, `${((await readMemoryBytes([pid])) / MIB).toFixed(0)} MiB`);
+  }
+}
+
+async function fill(url: string, count: number): Promise<void> {
+  await using client = await connect({ endpoints: [url], ...PATIENT });
+  await new FilledKeys(count, VALUE_BYTES).fill(client);
+}
+
+async function query(url: string, statement: string): Promise<pg.QueryResult> {
+  const client = new pg.Client(url);
+  await client.connect();
+  try {
+    return await client.query(statement);
+  } finally {
+    await client.end();
+  }
+}
+
+function note(sheet: ResultSheet, name: string, value: string): void {
+  sheet.record(name, value);
+  console.log(`measured     ${name}: ${value}`);
+}
