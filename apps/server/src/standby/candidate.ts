@@ -21,6 +21,7 @@ const REPLAY_POLL_MS = 5;
 export class Candidate implements CandidateNode {
   /** Set once the node has started. */
   server: Server | null = null;
+  isReady: () => boolean = () => false;
   readonly built: Promise<BuiltNode>;
   private starting: Promise<void> | null = null;
   private isStopped = false;
@@ -52,6 +53,7 @@ export class Candidate implements CandidateNode {
     const onRemoved = (): void => onFailed(new Error('this node was removed from its cluster'));
     const node = await buildNode(settings, loggers, { onFailed, onRemoved }, stores);
     await node.app.init();
+    await node.app.getHttpAdapter().getInstance().ready();
     return node;
   }
 
@@ -61,6 +63,7 @@ export class Candidate implements CandidateNode {
     while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);
     refuseOtherMembers(node.clusterNode);
     this.server = node.app.getHttpServer();
+    this.isReady = () => node.clusterNode.isReady;
     this.parts.onStarted(node.clusterNode);
   }
 }

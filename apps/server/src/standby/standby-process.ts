@@ -102,7 +102,7 @@ export class StandbyProcess {
     switch (route.type) {
       case 'serve':
         invariant(server !== undefined, 'a node serves before it has started');
-        return this.front.serve(server);
+        return this.front.serve(server, this.candidate?.isReady);
       case 'forward':
         return this.front.forward(route.target);
       case 'hold':
