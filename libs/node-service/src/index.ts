@@ -42,7 +42,6 @@ export { AuthAdministration } from './auth/auth-administration.js';
 export { ANONYMOUS, principalOf, type Credentials, type Principal } from './auth/principal.js';
 export type { ConnectionSlot } from './limits/connection-slots.js';
 export { DEFAULT_IDENTITY_LIMITS } from './limits/limit-options.js';
-export { keyChecksOf } from './secrets/key-agreement.js';
 export { processBuildOf } from './standby/process-build.js';
 export { Election } from './standby/election.js';
 export type { CandidateNode, ElectionHost, Route } from './standby/election-host.js';

@@ -1,14 +1,16 @@
 import { timingSafeEqual } from 'node:crypto';
-import { Controller, Inject, Injectable, Post, type CanActivate, type ExecutionContext } from '@nestjs/common';
+import { Controller, Inject, Injectable, Post, Req, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import { ApiTags } from '@nestjs/swagger';
 import type { FastifyRequest } from 'fastify';
-import { AccessControl, SafeStop, wireError } from '@latchkey/node-service';
+import { AccessControl, SafeStop, wireError, type NodeService } from '@latchkey/node-service';
 import { ADMIN_ONLY } from '@latchkey/state-machine';
 import { STOP_KEY_HEADER, stopKeyOf } from '@latchkey/tls';
 import { OwnGuard } from '../auth/auth.guard.js';
 import { ClientAdmission } from '../auth/client-admission.js';
+import { forwarderOf } from '../auth/forwarded-clients.js';
 import { ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
+import { NODE_SERVICE } from '../node/tokens.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { JsonBody } from '../transport/http/route-parameters.js';
 import { EMPTY_IF_ABSENT, SafeToStopBody } from './cluster.dto.js';
@@ -42,6 +44,7 @@ export class StopController {
   constructor(
     @Inject(SETTINGS) private readonly settings: NodeSettings,
     @Inject(SafeStop) private readonly safeStop: SafeStop,
+    @Inject(NODE_SERVICE) private readonly service: NodeService,
   ) {}
 
   @Post('safe-to-stop')
@@ -53,10 +56,19 @@ export class StopController {
     response: 'SafeToStopResponse',
     errors: ['NOT_FOUND'],
   })
-  async ask(@JsonBody(EMPTY_IF_ABSENT) { id, shutdown }: SafeToStopBody): Promise<Json<'SafeToStopResponse'>> {
+  async ask(
+    @JsonBody(EMPTY_IF_ABSENT) { id, process: name, shutdown }: SafeToStopBody,
+    @Req() { raw }: FastifyRequest,
+  ): Promise<Json<'SafeToStopResponse'>> {
     const { nodeId } = this.settings;
     if (id !== undefined && id !== nodeId)
       throw wireError('NOT_FOUND', `this node is ${nodeId}, not ${id}`, { nodeId });
-    return { nodeId, ...(await this.safeStop.ask(shutdown !== true)) };
+    const { processStop } = this.service;
+    const takeTurns = shutdown !== true;
+    if (processStop !== null)
+      return { nodeId, ...(await processStop.ask({ name, forwarder: forwarderOf(raw.socket), takeTurns })) };
+    if (name !== undefined)
+      throw wireError('INVALID_ARGUMENT', 'process: this node runs without LATCHKEY_STANDBY', { field: 'process' });
+    return { nodeId, ...(await this.safeStop.ask(takeTurns)) };
   }
 }

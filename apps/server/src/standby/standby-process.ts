@@ -1,16 +1,15 @@
 import { hostname } from 'node:os';
 import {
   Election,
-  keyChecksOf,
+  processBuildOf,
   SystemClock,
-  VERSION,
   type ClusterNode,
   type Loggers,
   type Route,
 } from '@latchkey/node-service';
 import { assertNever, invariant } from '@latchkey/raft';
 import type { Contact, Roster } from '@latchkey/replica';
-import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
+import { standbyMetrics } from '../metrics/standby-metrics.js';
 import { PostgresRoster } from '../node/postgres-log-store.js';
 import { SYSTEM_RANDOM } from '../node/system-random.js';
 import type { NodeSettings } from '../settings/settings.js';
@@ -43,8 +42,7 @@ export class StandbyProcess {
     roster: Roster,
   ) {
     const { settings, loggers, onFailed } = parts;
-    const { maxClusterVersion = CURRENT_BEHAVIOUR, encryptionKeys } = settings;
-    const build = { version: VERSION, maxClusterVersion, ...(encryptionKeys && { keys: keyChecksOf(encryptionKeys) }) };
+    const build = processBuildOf(settings);
     this.election = new Election({
       self: { name: hostname() + front.url.slice(front.url.lastIndexOf(':')), contact: front.contact, build },
       roster,
@@ -71,7 +69,7 @@ export class StandbyProcess {
     const front = await Front.open(settings, loggers, {
       contactOf: async (publicKey) => started?.contactOf(publicKey) ?? null,
       onLinkChanged: () => started?.election.linkChanged(),
-      metrics: async () => '',
+      metrics: () => standbyMetrics(started?.front.isReady ?? false),
     });
     const { databaseUrl: url, nodeId, clusterId } = settings;
     const roster = new PostgresRoster({ url, nodeId, clusterId });
