@@ -7,7 +7,14 @@ export { ClientCore } from './client-core.js';
 export type { ClientSettings } from './client-settings.js';
 export type { LiveConfig } from './config/live-config.js';
 export type { Rollout } from './config/rollouts/rollout.js';
-export { syncFile, type SettingEdit, type SyncedFile } from './config/sync-file.js';
+export {
+  commitFiles,
+  planFiles,
+  syncFile,
+  type PlannedFolder,
+  type SettingEdit,
+  type SyncedFile,
+} from './config/sync-file.js';
 export type { Credentials } from './credentials/credentials.js';
 export { decodeText, readTls, readToken } from './credentials/read-credentials.js';
 export { hangUpHint, tlsFailure } from './credentials/tls-failure.js';

@@ -19,6 +19,9 @@ export {
   MAX_QUEUE_NAME_BYTES,
   MAX_REVEALED_SECRETS,
   MAX_SYNC_FILES,
+  MAX_SYNC_FOLDER_BYTES,
+  MAX_SOURCE_BYTES,
+  MAX_PLAN_TIMEOUT_MS,
   MAX_TOKEN_TTL_MS,
   MAX_TXN_DEPTH,
   MAX_TXN_OPERATIONS,
@@ -111,7 +114,14 @@ export type {
   SchemaViolation,
   WireDifference,
 } from './operations/config.js';
-export type { HandEdit, SYNC_OPERATIONS } from './operations/config-sync.js';
+export type {
+  HandEdit,
+  HiddenSetting,
+  JointAnswers,
+  SyncContext,
+  SyncFile,
+  SYNC_OPERATIONS,
+} from './operations/config-sync.js';
 export type { LockMode } from './records.js';
 export { hasLockKind, isTraceparent, LOCK_MODES } from './validation/check-locks.js';
 export {
@@ -204,3 +214,4 @@ export type {
   KnownSchedule,
   Requester,
 } from './jobs/cron-records.js';
+export { sourceText, takeOverFlag } from './source-text.js';

@@ -42,6 +42,9 @@ export const MAX_FILE_NAME_BYTES = 4_096;
 export const MAX_SYNC_FILE_NAME_BYTES = 255;
 /** Files of settings in one folder. */
 export const MAX_SYNC_FILES = 200;
+/** The files and schemas of one request: as much as the largest file with its schema. */
+export const MAX_SYNC_FOLDER_BYTES = 1_600 * 1024;
+export const MAX_SOURCE_BYTES = 128;
 /** YAML documents that one import may select. */
 export const MAX_DOCUMENTS = 100;
 export const MAX_REVEALED_SECRETS = 1_000;

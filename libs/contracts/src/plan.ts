@@ -43,6 +43,10 @@ export type ConfigWarning = {
  * - `PLAIN_COPY`, `PLAIN_HISTORY`: a setting, or a past version of it, has a plain value that is named like a secret.
  * - `EDIT_BREAKS_SCHEMA`: a sync keeps a hand edit that the file's schema refuses.
  * - `SCHEMA_NOT_STORED`: a sync checked a file against a schema that the cluster does not enforce.
+ * - `SHARED`: another source's file has a key that a sync adopts or drops.
+ * - `OTHER_AUTHOR`: a sync without a source deletes what another author synced.
+ * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
+ * - `ORDER_KEPT`: a value keeps the order of fields that Latchkey 0.5 stored.
  */
 export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 

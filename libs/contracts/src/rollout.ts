@@ -123,4 +123,6 @@ export type RolloutAssignment = {
   readonly readers: readonly number[];
   /** The changes that touch those readers. Values are as they would be stored; null deletes. */
   readonly changes: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+  /** In the plan of a folder, for an SDK from 0.6 on: the changes of further namespaces, which are stored together with these. */
+  readonly otherLayers?: readonly Pick<RolloutAssignment, 'namespace' | 'changes'>[];
 };

@@ -37,12 +37,14 @@ export const BEHAVIOURS = {
    * batches in one entry.
    */
   plans: 7,
+  /** Latchkey 0.6: the record of which source has synced each setting, and syncs of several namespaces at once. */
+  sources: 8,
 } as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];
 
 /** The newest behaviour, and cluster version, that this build supports. */
-export const CURRENT_BEHAVIOUR = BEHAVIOURS.plans;
+export const CURRENT_BEHAVIOUR = BEHAVIOURS.sources;
 
 /** The version of a cluster that has never raised it: that of Latchkey 0.1. */
 export const BASE_CLUSTER_VERSION = BEHAVIOURS.leavesWithBothKeys;

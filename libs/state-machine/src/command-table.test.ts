@@ -43,6 +43,7 @@ const TAGS = {
     rolloutEnd: 59,
   },
   7: { checkStart: 60, rolloutAnswer: 61 },
+  8: { syncCommit: 62, syncPlan: 63 },
 };
 
 it('has exactly the recorded commands, with their tags and cluster versions', () => {

@@ -14,6 +14,7 @@ import { OPERATION_TAGS } from './kv/operation-codec.js';
 import { LEASE_COMMANDS } from './leases/commands.js';
 import { LOCK_COMMANDS } from './locks/commands.js';
 import { ROLLOUT_COMMANDS } from './rollouts/commands.js';
+import { SYNC_COMMANDS } from './sync/commands.js';
 
 export const COMMANDS: CommandTable<Command['type']> = {
   ...KV_COMMANDS,
@@ -22,6 +23,7 @@ export const COMMANDS: CommandTable<Command['type']> = {
   ...ROLLOUT_COMMANDS,
   ...LOCK_COMMANDS,
   ...CONFIG_COMMANDS,
+  ...SYNC_COMMANDS,
   ...AUTH_COMMANDS,
   ...CLUSTER_COMMANDS,
 };

@@ -128,3 +128,14 @@ export {
   type RunningRollout,
 } from './rollouts/rollouts.js';
 export { mayStillRead } from './rollouts/trust.js';
+export { layerCandidates } from './rollouts/layer-candidates.js';
+export { NO_HEAD, type Claim, type PendingClaims, type Stamp, type SyncHead, type SyncRecord } from './sync/claims.js';
+export type { ClaimMark, SyncCommitCommand, SyncedNamespace, SyncPlanCommand } from './sync/command-types.js';
+export {
+  DROPPED_HASH_CHARACTERS,
+  DROPPED_MARK,
+  isSyncComment,
+  pendingInComment,
+  recordInComments,
+  SYNC_MARK,
+} from './sync/comment-claims.js';

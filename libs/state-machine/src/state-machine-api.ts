@@ -14,6 +14,7 @@ import type { InstancesReader } from './instances/instances.js';
 import type { AuthReader } from './auth/auth-state.js';
 import type { ReadersReader } from './rollouts/readers.js';
 import type { RolloutsReader } from './rollouts/rollouts.js';
+import type { SyncRecordsReader } from './sync/sync-records.js';
 
 /** Everything one log entry did. */
 export type ApplyResult = {
@@ -101,6 +102,7 @@ export interface StateReader {
   readonly stateHash: string;
   readonly configHistory: ConfigHistoryReader;
   readonly configSchemas: ConfigSchemasReader;
+  readonly syncRecords: SyncRecordsReader;
   readonly instances: InstancesReader;
   readonly readers: ReadersReader;
   readonly rollouts: RolloutsReader;

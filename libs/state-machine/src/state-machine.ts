@@ -36,6 +36,7 @@ import { Pace, UNPACED } from './apply/steps.js';
 import { UnfinishedEntry } from './apply/unfinished-entry.js';
 import type { QueueReader } from './locks/queue-reader.js';
 import type { KeySpace } from './mvcc/key-space.js';
+import type { SyncRecordsReader } from './sync/sync-records.js';
 
 /** The position and timestamp of a log entry. */
 export type EntryMeta = {
@@ -285,6 +286,10 @@ export class StateMachine implements StateReader {
 
   get configHistory(): ConfigHistoryReader {
     return this.#state.configHistory.reader;
+  }
+
+  get syncRecords(): SyncRecordsReader {
+    return this.#state.syncRecords.reader;
   }
 
   get configSchemas(): ConfigSchemasReader {

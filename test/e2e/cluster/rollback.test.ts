@@ -14,6 +14,7 @@ const LAST_FORMAT_WITHOUT: Readonly<Record<Behaviour, number>> = {
   [BEHAVIOURS.clusterVersion]: 10,
   [BEHAVIOURS.fleet]: 11,
   [BEHAVIOURS.plans]: 12,
+  [BEHAVIOURS.sources]: 13,
 };
 
 describe('node that is started with an older build', () => {

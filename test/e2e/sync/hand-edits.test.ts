@@ -85,13 +85,15 @@ it('adopts equal values at first, and leaves secrets and other keys alone', asyn
   });
 });
 
-it('calls an edit a conflict once a purge has removed its base', async () => {
+it('keeps edits through a purge, and still knows when the file changes their keys', async () => {
   const team = await teamOf('purge');
   team.commit({ 'app.yaml': 'a: 1\nb: 1\nc: 1' });
   await team.sync();
   await team.config.set('a', 2);
   await team.config.delete('b');
   await team.config.purgeHistory();
+  expect([(await team.sync()).code, await team.stored()]).toEqual([0, { a: 2, c: 1 }]);
+  team.commit({ 'app.yaml': 'a: 3\nb: 3\nc: 1' });
   const { code, text } = await team.sync();
   expect([code, text.match(/last synced: unknown/g)?.length, await team.stored()]).toEqual([10, 2, { a: 2, c: 1 }]);
   team.commit({ 'app.yaml': 'a: 2\nc: 1' });

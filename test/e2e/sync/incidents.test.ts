@@ -144,8 +144,8 @@ it('does not take a namespace for new after a purge has removed every trace of i
   await team.sync();
   await team.config.delete('checkout');
   await team.config.purgeHistory();
-  const refused = { code: 10, text: expect.stringContaining('no longer tells whether that is a hand edit') };
-  expect([await team.sync(), await team.stored()]).toEqual([expect.objectContaining(refused), {}]);
+  const kept = { code: 0, text: expect.stringContaining('checkout stays absent') };
+  expect([await team.sync(), await team.stored()]).toEqual([expect.objectContaining(kept), {}]);
   expect((await team.sync('--overwrite', `${team.app}/checkout`)).code).toBe(0);
 
   await team.person.config(team.base).setRetention({ versions: 5 });

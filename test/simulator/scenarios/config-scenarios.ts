@@ -1,3 +1,4 @@
+import type { ClientRequest } from '@latchkey/contracts';
 import { bytesOf, textOf } from '../clients/text-bytes.js';
 import type { ScenarioRun } from './scenario-run.js';
 
@@ -35,6 +36,34 @@ export async function replaceObject(run: ScenarioRun): Promise<void> {
   run.checkEqual('a strict write', await run.attempt({ ...request, strict: true }, 'STRICT_REFUSED'), null);
   const { revision } = await run.call({ ...request, changes: [{ ...write, replace: true }], strict: true });
   run.checkEqual('around a replacement', [valuesAt(run, revision - 1), valuesAt(run, revision)], [['1'], ['{"b":2}']]);
+}
+
+/** A sync of two files races with a hand edit on another node. It is stored whole or not at all, and the edit is never lost. */
+export async function raceSync(run: ScenarioRun): Promise<void> {
+  const namespace = namespaceOf(run);
+  const planned = async (value: number): Promise<ClientRequest<'configFolderSync'>> => {
+    const content = bytesOf(`a: ${value}`);
+    const files = [namespace, `${namespace}.later`].map((each) => ({
+      namespace: each,
+      fileName: 'a.yaml',
+      format: 'yaml' as const,
+      content,
+    }));
+    const { basis } = await run.call({ op: 'configFolderPlan', files, source: 'git', check: true });
+    return { op: 'configFolderSync', files, source: 'git', basis };
+  };
+  const bothAt = (revision: number): string[] => [
+    ...valuesAt(run, revision),
+    ...run.state.range(`config/${namespace}.later/`, revision).map(({ value }) => textOf(value)),
+  ];
+  const first = await run.call(await planned(1));
+  run.checkEqual('around a sync', [bothAt(first.revision - 1), bothAt(first.revision)], [[], ['1', '1']]);
+  const [synced, edited] = await Promise.all([
+    run.attempt(await planned(2), 'REVISION_MISMATCH'),
+    run.call({ op: 'configChange', namespace, changes: [{ key: 'a', value: bytesOf('9') }] }),
+  ]);
+  const last = Math.max(synced?.revision ?? 0, edited.revision);
+  run.checkEqual('after a sync and an edit', bothAt(last), ['9', synced === null ? '1' : '2']);
 }
 
 /** An undo and a write of the same key race on different nodes. The write is never lost. */

@@ -3,7 +3,7 @@ import { compact, readHistory, readPast, readRange, readStatus } from './read-sc
 import { Interrupted, ScenarioRun, WrongResult, type Scenario, type ScenarioWorld } from './scenario-run.js';
 import { WireClient } from './wire-client.js';
 import { repeatWrite, transact, useLease, watchKey } from './write-scenarios.js';
-import { raceSchema, raceUndo, replaceObject, rollBackConfig } from './config-scenarios.js';
+import { raceSchema, raceSync, raceUndo, replaceObject, rollBackConfig } from './config-scenarios.js';
 import { evictHolder, mixLockKinds } from './lock-kind-scenarios.js';
 import { keepSecret } from './secret-scenarios.js';
 import { revokeToken } from './auth-scenarios.js';
@@ -26,6 +26,7 @@ const SCENARIOS: readonly Scenario[] = [
   evictHolder,
   rollBackConfig,
   raceSchema,
+  raceSync,
   raceUndo,
   replaceObject,
   keepSecret,

@@ -5,7 +5,7 @@ import { throttleDelayMs, tlsFailure, type Credentials } from '@latchkey/sdk-cor
 import { messageOf } from '../cli-error.js';
 import { describeFailure, fetchWithCredentials } from './fetch-with-credentials.js';
 import { responsiveEndpoints } from './responsive-endpoints.js';
-import { ServiceError } from './service-error.js';
+import { RequestFailure, ServiceError } from './service-error.js';
 
 export type HttpOptions = {
   readonly endpoints: readonly string[];
@@ -57,9 +57,9 @@ export async function requestJson(
     }
   }
   if (unknown === null || last === null) throw unknown ?? last ?? skipped;
-  throw new ServiceError(
-    errorBody(unknown.code, `${unknown.message} (another attempt: ${last.message})`, unknown.details),
-  );
+  const afterword = ` (another attempt: ${last.message})`;
+  if (unknown instanceof RequestFailure) throw new RequestFailure('OUTCOME_UNKNOWN', unknown.problem, afterword);
+  throw new ServiceError(errorBody(unknown.code, unknown.message + afterword, unknown.details));
 }
 
 async function retryThrottled<Result>(timeoutMs: number, attempt: () => Promise<Result>): Promise<Result> {
@@ -113,13 +113,8 @@ async function requestOne(
 }
 
 const unavailable = (endpoint: string, reason: unknown): ServiceError =>
-  new ServiceError(errorBody('UNAVAILABLE', `request to ${endpoint} failed: ${describeFailure(endpoint, reason)}`));
+  new RequestFailure('UNAVAILABLE', `request to ${endpoint} failed: ${describeFailure(endpoint, reason)}`);
 
 /** The message gets no hint about TLS: the endpoint has just responded to a probe, so its TLS settings work. */
 const outcomeUnknown = (endpoint: string, reason: unknown): ServiceError =>
-  new ServiceError(
-    errorBody(
-      'OUTCOME_UNKNOWN',
-      `request to ${endpoint} failed: ${messageOf(reason)}; the write may have been applied`,
-    ),
-  );
+  new RequestFailure('OUTCOME_UNKNOWN', `request to ${endpoint} failed: ${messageOf(reason)}`);

@@ -1,4 +1,4 @@
-import type { ErrorBody, ErrorCode, RetryClass } from '@latchkey/contracts';
+import { errorBody, type ErrorBody, type ErrorCode, type RetryClass } from '@latchkey/contracts';
 
 /** An error response of a node's HTTP API. */
 export class ServiceError extends Error {
@@ -16,5 +16,19 @@ export class ServiceError extends Error {
     this.code = body.code;
     this.retry = body.retry;
     this.details = body.details;
+  }
+}
+
+/** No node has responded to a request. */
+export class RequestFailure extends ServiceError {
+  /** @param problem the message, without what it means for a write */
+  constructor(
+    code: 'UNAVAILABLE' | 'OUTCOME_UNKNOWN',
+    readonly problem: string,
+    afterword: string = '',
+  ) {
+    super(
+      errorBody(code, `${problem}${code === 'UNAVAILABLE' ? '' : '; the write may have been applied'}${afterword}`),
+    );
   }
 }

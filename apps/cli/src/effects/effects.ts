@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { SecretNames } from '@latchkey/config/rules';
+import { isFolder, keysAbove, SecretNames } from '@latchkey/config/rules';
 import type { ConfigDifference, Latchkey } from '@latchkey/sdk';
 import { printable } from '../output/printable.js';
 import { hasMask, isWithin, readFleet, reads, viewOf, type Changes, type Fleet, type Stack } from './fleet.js';
-import { differingParts, partText, shortJson, type Part } from './value-parts.js';
+import { differingParts, partText, reorderedParts, shortJson, type Part } from './value-parts.js';
 
 /** What a change means for the instances of one name. Where `before` equals `after`, another layer hides the change. */
 export type Effect = Part & {
@@ -65,14 +65,19 @@ function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[
   // The node has masked the changes, but a plain copy of a secret may come to light in another layer.
   const names = new SecretNames([...secrets, ...stored.flatMap(({ key, secret }) => (secret ? key : []))]);
   const parts = new Map<string, Omit<Effect, 'service'>>();
-  for (const key of new Set(changed.map((change) => change.key))) {
-    const [before, after] = [old, now].map((view) => names.maskedAtOnce(key, view.get(key)[0]?.value));
-    const differing = differingParts(key, before, after);
+  // A key below a value that has no fields replaces all of it.
+  const hasNoFields = (key: string): boolean => [old, now].some((view) => view.hasPlainValueAt(key));
+  const widened = (key: string): string => keysAbove(key).find(hasNoFields) ?? key;
+  for (const key of new Set(changed.map((change) => widened(change.key)))) {
+    const [before, after] = [old, now].map((view) => names.maskedAtOnce(key, view.valueAt(key)));
+    const differing = [...differingParts(key, before, after), ...reorderedParts(key, before, after)];
     // The mask hides whether a secret changes.
     const isShown = after !== undefined && !hasMask(after);
     for (const part of differing.length === 0 && isShown ? [{ path: key, before, after }] : differing) {
       const [previousNamespace = null, namespace = null] = [old, now].map(
-        (view) => (view.get(part.path)[0] ?? view.get(key)[0] ?? view.sourcesOf(key)[0])?.namespace,
+        (view) =>
+          (view.get(part.path)[0] ?? view.sourcesOf(part.path)[0] ?? view.get(key)[0] ?? view.sourcesOf(key)[0])
+            ?.namespace,
       );
       parts.set(part.path, {
         ...part,
@@ -97,7 +102,13 @@ export const isFallback = ({ after, namespace, previousNamespace, namespaces }: 
 export function effectText(effect: Effect): string {
   const { path, before, after, namespace, namespaces } = effect;
   const isSame = differingParts(path, before, after).length === 0;
-  const change = isSame ? `${printable(path)}: stays ${shortJson(after)}` : partText(effect);
+  const isReordered = isFolder(before) && isFolder(after) && JSON.stringify(before) !== JSON.stringify(after);
+  const order = (value: unknown): string => shortJson(Object.keys(Object(value)));
+  const change = isReordered
+    ? `${printable(path)}: order ${order(before)} → ${order(after)}`
+    : isSame
+      ? `${printable(path)}: stays ${shortJson(after)}`
+      : partText(effect);
   return namespace === null || namespaces.length === 1 ? change : `${change}, from ${printable(namespace)}`;
 }
 

@@ -87,3 +87,7 @@ export const isWithin = (path: string, folder: string): boolean =>
 export const reads = ({ path }: ReaderStatus, key: string): boolean => isWithin(key, path) || isWithin(path, key);
 
 export const hasMask = (value: unknown): boolean => JSON.stringify(value).includes(JSON.stringify(SECRET_MASK));
+
+export const servicesAt = ({ readers }: Stack, path: string): readonly string[] => [
+  ...new Set(readers.filter((each) => reads(each, path)).map(({ name }) => name || 'a service')),
+];

@@ -21,6 +21,20 @@ export function differingParts(path: string, before: unknown, after: unknown): r
   );
 }
 
+/** The objects whose common fields change their order. */
+export function reorderedParts(path: string, before: unknown, after: unknown): readonly Part[] {
+  if (Array.isArray(before) && Array.isArray(after))
+    return before.flatMap((item, at) =>
+      isDeepStrictEqual(item, after[at]) ? reorderedParts(`${path}/${at}`, item, after[at]) : [],
+    );
+  if (!isObject(before) || !isObject(after)) return [];
+  const [old, now] = [before, after].map((each) =>
+    Object.keys(each).filter((name) => Object.hasOwn(before, name) && Object.hasOwn(after, name)),
+  );
+  const inner = (old ?? []).flatMap((name) => reorderedParts(`${path}/${name}`, before[name], after[name]));
+  return isDeepStrictEqual(old, now) ? inner : [{ path, before, after }, ...inner];
+}
+
 /** An insertion shifts the items after it, which have not changed. So items are matched by value before they are by position. */
 function differingItems(path: string, before: readonly unknown[], after: readonly unknown[]): readonly Part[] {
   const [gone, come] = [unmatched(before, after), unmatched(after, before)];

@@ -1,93 +1,98 @@
 // What a sync would do, and whether it may. `config plan` prints this, and `config sync` carries it out.
 import { keysAbove, type LayerSetting } from '@latchkey/config/rules';
+import type { HiddenSetting } from '@latchkey/contracts';
 import { LatchkeyError, type InstanceVerdict, type ReaderStatus } from '@latchkey/sdk';
 import { effectsOf, type Effects } from '../effects/effects.js';
 import { isWithin, readFleet, reads, settingsOf, type Changes, type Fleet } from '../effects/fleet.js';
-import {
-  hiddenEdits,
-  hiddenSecrets,
-  mixedMaps,
-  undoneDeletions,
-  type HiddenEdit,
-  type HiddenSecret,
-  type MixedMap,
-} from './across-layers.js';
-import { checkedSteps, hasFailed, mergedVerdicts, type CheckedStep } from './checked-steps.js';
+import type { Comparison } from './compare-folder.js';
 import { misspellingsOf, placesOf, type Misspelling, type Place } from './misspellings.js';
 import { allowedFallbacks } from './settings-folder.js';
-import { callSync, type ComparedFile, type SyncJob } from './sync-job.js';
-import type { Step } from './write-order.js';
+import { checkedSteps, type CheckedStep } from './stepwise/checked-steps.js';
+import { mixedMaps, type MixedMap } from './stepwise/mixed-maps.js';
+import { hiddenInFleet } from './stepwise/older-nodes.js';
+import type { ComparedFile, SyncJob } from './sync-job.js';
+import { hasFailed, mergedVerdicts } from './verdicts.js';
 
-export type FolderPlan = Effects & {
-  readonly files: readonly ComparedFile[];
-  readonly ignored: readonly string[];
-  /** The layers of each kind of live object, earliest first. */
-  readonly stacks: readonly (readonly string[])[];
-  readonly steps: readonly CheckedStep[];
-  readonly instances: readonly InstanceVerdict[];
-  /** Namespaces with changes and without a live object. */
-  readonly unchecked: readonly string[];
-  /** As `namespace/key`: settings of the files that no running instance uses. */
-  readonly unused: readonly string[];
-  /** As `namespace/key`: keys that are in no file, and override a file's value. */
-  readonly overriding: readonly string[];
-  readonly hiddenEdits: readonly HiddenEdit[];
-  readonly hiddenSecrets: readonly HiddenSecret[];
-  /** As `namespace/key`: what `--overwrite` names in vain. */
-  readonly notOverwritten: readonly string[];
-  readonly mixed: readonly MixedMap[];
-  /** The live objects that reject what is stored now. */
-  readonly rejecting: readonly ReaderStatus[];
-  readonly misspellings: readonly Misspelling[];
-  /** Files without settings, which would delete some. */
-  readonly emptied: readonly string[];
-  readonly isAccepted: boolean;
-};
+export type FolderPlan = Effects &
+  Pick<Comparison, 'whole' | 'hasRecords'> & {
+    readonly source: string | null;
+    /** The changes are stored under one revision, and not in `steps`. */
+    readonly isAtomic: boolean;
+    /** The instances accept the end state, but not every step. */
+    readonly failsMidway: boolean;
+    /** The instances whose SDK could be asked only about a part of the change. */
+    readonly inexact: readonly InstanceVerdict[];
+    readonly files: readonly ComparedFile[];
+    readonly ignored: readonly string[];
+    /** The layers of each kind of live object, earliest first. */
+    readonly stacks: readonly (readonly string[])[];
+    readonly steps: readonly CheckedStep[];
+    readonly instances: readonly InstanceVerdict[];
+    /** Namespaces with changes and without a live object. */
+    readonly unchecked: readonly string[];
+    /** As `namespace/key`: settings of the files that no running instance uses. */
+    readonly unused: readonly string[];
+    /** As `namespace/key`: keys that are in no file, and override a file's value. */
+    readonly overriding: readonly string[];
+    readonly hidden: readonly HiddenSetting[];
+    /** As `namespace/key`: what `--overwrite` names in vain. */
+    readonly notOverwritten: readonly string[];
+    readonly mixed: readonly MixedMap[];
+    /** The live objects that reject what is stored now. */
+    readonly rejecting: readonly ReaderStatus[];
+    readonly misspellings: readonly Misspelling[];
+    /** Files without settings, which would delete some. */
+    readonly emptied: readonly string[];
+    /** Warnings about the roll-outs of other authors that the sync aborts. */
+    readonly aborts?: readonly string[];
+    readonly isAccepted: boolean;
+  };
 
 /** @param checksStored also asks which of the unchanged settings are unused */
 export async function planFolder(
   job: SyncJob,
-  files: readonly ComparedFile[],
+  comparison: Comparison,
   checksStored: boolean = false,
 ): Promise<FolderPlan> {
+  const { files, whole, hasRecords } = comparison;
   const changes: Changes = new Map(files.map(({ file, changes: list }) => [file.namespace, list]));
   const fleet = await readFleet(job.latchkey, [...changes.keys()]);
-  const { timeoutMs } = job.rollout;
-  const timeout = timeoutMs === undefined ? {} : { timeoutMs };
-  const askAlone = async (step: Step): Promise<readonly InstanceVerdict[]> => {
-    const options = { dryRun: true, check: true, ...timeout, ...keysOf(step) };
-    return (await callSync(job, fileOf(files, step).file, options)).instances ?? [];
-  };
-  const steps = await checkedSteps({ latchkey: job.latchkey, fleet, timeout, askAlone }, changes);
-  const instances = mergedVerdicts(steps.flatMap(({ verdicts }) => verdicts));
+  const { steps, instances, failsMidway } = await askedSteps(job, fleet, comparison);
   const isUnused = unusedBy(fleet, instances);
   const effects = effectsOf(fleet, changes);
   const allowed = job.files.flatMap(allowedFallbacks);
-  const misspellings = misspellingsOf(changes, { effects: effects.effects, verdicts: instances, isUnused }).filter(
-    ({ removed }) => !allowed.some((key) => isWithin(removed.path, key)),
-  );
+  const misspellings = misspellingsOf(changes, {
+    effects: effects.effects,
+    verdicts: instances,
+    isUnused,
+    stacks: fleet.stacks,
+  }).filter(({ removed }) => !allowed.some((key) => isWithin(removed.path, key)));
   const emptied = files.filter((each) => each.keyCount === 0 && each.changes.length > 0 && !job.allowEmpty);
   const written = [...changes].flatMap(([namespace, list]) =>
     list.flatMap(({ key: path, type, after: value }) => (type === 'changed' ? { namespace, path, value } : [])),
   );
   const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
   for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
-  const hidden = [...hiddenEdits(job, fleet, files, changes), ...undoneDeletions(job, fleet, files, changes)];
-  const secrets = hiddenSecrets(job, fleet, changes);
-  const isInConflict =
-    files.some(hasConflict) || secrets.length > 0 || hidden.some(({ conflicts }) => conflicts.length > 0);
+  const hidden = comparison.hidden ?? hiddenInFleet(job, fleet, files);
+  const isInConflict = files.some(hasConflict) || hidden.some(isRefusal);
+  const inexact = new Set(whole?.answers?.inexact);
   return {
     ...effects,
+    whole,
+    hasRecords,
+    source: job.context.source ?? null,
+    isAtomic: whole !== null && job.rollout.stages.length === 0,
+    failsMidway,
+    inexact: instances.filter(({ lease }) => inexact.has(lease)),
     files,
     ignored: job.ignored,
     stacks: fleet.stacks.map(({ namespaces }) => namespaces),
     steps,
     instances,
-    unchecked: [...new Set(steps.map(({ namespace }) => namespace))].filter((each) => !isRead(fleet, each)),
+    unchecked: [...changes.keys()].filter((each) => changes.get(each)?.length !== 0 && !isRead(fleet, each)),
     unused: [...new Set(unused.map(({ namespace, path }) => `${namespace}/${path}`))],
     overriding: await overridingKeys(job, fleet, files),
-    hiddenEdits: hidden,
-    hiddenSecrets: secrets,
+    hidden,
     notOverwritten: files.flatMap((file) => notOverwritten(job, file)),
     mixed: mixedMaps(fleet, steps),
     rejecting: fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected')),
@@ -97,6 +102,24 @@ export async function planFolder(
   };
 }
 
+/** Steps are checked only if there will be some, and the end state has passed. */
+async function askedSteps(
+  job: SyncJob,
+  fleet: Fleet,
+  { files, whole }: Comparison,
+): Promise<Pick<FolderPlan, 'steps' | 'instances' | 'failsMidway'>> {
+  const ofEnd = whole?.answers && mergedVerdicts(whole.answers.instances);
+  if (ofEnd && (job.rollout.stages.length === 0 || ofEnd.some(hasFailed)))
+    return { steps: [], instances: ofEnd, failsMidway: false };
+  const steps = await checkedSteps(job, fleet, files);
+  const ofSteps = steps.flatMap(({ verdicts }) => verdicts);
+  if (!ofEnd) return { steps, instances: mergedVerdicts(ofSteps), failsMidway: false };
+  const failsMidway = ofSteps.some(({ verdict }) => verdict === 'rejected');
+  return { steps, instances: mergedVerdicts([...ofEnd, ...ofSteps.filter(hasFailed)]), failsMidway };
+}
+
+export const isRefusal = ({ by, kind }: HiddenSetting): boolean => by.length > 0 && kind !== 'unsynced';
+
 function notOverwritten({ overwrite }: SyncJob, { file: { namespace }, changes }: ComparedFile): readonly string[] {
   const named = overwrite.get(namespace) ?? [];
   const unmatched = named === true ? [] : named.filter((path) => !changes.some(({ key }) => isWithin(key, path)));
@@ -104,15 +127,6 @@ function notOverwritten({ overwrite }: SyncJob, { file: { namespace }, changes }
 }
 
 export const hasConflict = ({ edits }: ComparedFile): boolean => edits.some(({ state }) => state === 'conflict');
-
-export const keysOf = ({ isWhole, changes }: Step): { readonly onlyKeys?: readonly string[] } =>
-  isWhole ? {} : { onlyKeys: changes.map(({ key }) => key) };
-
-export function fileOf(files: readonly ComparedFile[], { namespace }: Step): ComparedFile {
-  const found = files.find(({ file }) => file.namespace === namespace);
-  if (found === undefined) throw new Error(`no file has the namespace ${namespace}`);
-  return found;
-}
 
 /** Whether anything stored differs from the files. */
 export const hasDrift = ({ files, overriding }: FolderPlan): boolean =>

@@ -1,7 +1,7 @@
 // A new key and a dropped key are each harmless. Together, with like names, they are probably a typing mistake.
 import type { InstanceVerdict } from '@latchkey/sdk';
 import { isFallback, overlap, type Effect } from '../effects/effects.js';
-import type { Changes } from '../effects/fleet.js';
+import { isWithin, reads, type Changes, type Stack } from '../effects/fleet.js';
 import { differingParts } from '../effects/value-parts.js';
 
 export type Place = { readonly namespace: string; readonly path: string; readonly value: unknown };
@@ -10,6 +10,7 @@ export type Misspelling = { readonly removed: Place; readonly added: Place; read
 type Evidence = {
   readonly effects: readonly Effect[];
   readonly verdicts: readonly InstanceVerdict[];
+  readonly stacks: readonly Stack[];
   readonly isUnused: (place: Place) => boolean;
 };
 
@@ -26,35 +27,48 @@ export function placesOf(changes: Changes, side: 'added' | 'removed'): readonly 
   );
 }
 
-export function misspellingsOf(changes: Changes, { effects, verdicts, isUnused }: Evidence): readonly Misspelling[] {
+export function misspellingsOf(
+  changes: Changes,
+  { effects, verdicts, stacks, isUnused }: Evidence,
+): readonly Misspelling[] {
   const all = placesOf(changes, 'added');
   const unused = new Set(all.filter(isUnused));
   const added = [...unused, ...all.filter((each) => !unused.has(each))].slice(0, MAX_COMPARED_KEYS);
   const fallbacks = effects.filter(isFallback);
+  const byLease = new Map(verdicts.map((each) => [each.lease, each]));
   return (added.length === 0 ? [] : placesOf(changes, 'removed')).flatMap((removed) => {
-    const twin = added.find((each) => each.path !== removed.path && areAlike(removed, each));
-    if (twin === undefined) return [];
-    const defaulting = verdicts.find(({ defaulted }) => defaulted.some((path) => overlap(path, removed.path)));
-    // A service that loses the old key and uses the new one has been prepared for a new name.
-    const falling = fallbacks.find(
-      ({ path, before, after, namespaces, service }) =>
-        overlap(path, removed.path) &&
-        namespaces.includes(removed.namespace) &&
-        (after === undefined
-          ? (unused.has(twin) || isFlag(removed)) &&
-            verdicts.some(({ name, verdict }) => name === service && verdict !== 'unaffected')
-          : unused.has(twin) || differingParts(path, before, after).length > 0),
-    );
-    const service = defaulting?.name ?? falling?.service;
-    return service === undefined ? [] : [{ removed, added: twin, service }];
+    const twins = added.filter((each) => each.path !== removed.path && areAlike(removed, each, unused.has(each)));
+    const falling = twins.length === 0 ? [] : fallbacks.filter(({ path }) => overlap(path, removed.path));
+    for (const twin of twins)
+      for (const { namespaces, readers } of stacks) {
+        // Only a key that the service would get can have been meant for it.
+        if (!namespaces.includes(removed.namespace) || !namespaces.includes(twin.namespace)) continue;
+        const loser = readers.find((reader) => {
+          const { verdict = 'unaffected', defaulted = [], unused: dropped = [] } = byLease.get(reader.lease) ?? {};
+          const usesTwin = reads(reader, twin.path) && !dropped.some((key) => isWithin(twin.path, key));
+          if (!reads(reader, removed.path) || !(usesTwin || unused.has(twin))) return false;
+          // A service that loses the old key and uses the new one has been prepared for a new name.
+          const isLost = ({ path, before, after }: Effect): boolean =>
+            after === undefined
+              ? (!usesTwin || isFlag(removed)) && verdict !== 'unaffected'
+              : !usesTwin || differingParts(path, before, after).length > 0;
+          return (
+            defaulted.some((path) => overlap(path, removed.path)) ||
+            falling.some((each) => each.service === reader.name && each.namespaces === namespaces && isLost(each))
+          );
+        });
+        if (loser !== undefined) return { removed, added: twin, service: loser.name };
+      }
+    return [];
   });
 }
 
 /** A provider keeps every flag, so it cannot tell whether any code asks for the new one. */
 const isFlag = ({ value }: Place): boolean => 'state' in Object(value) && 'variants' in Object(value);
 
-/** Names are alike if the part in which they differ is; or if only that part differs, and the value is the same. */
-function areAlike(one: Place, other: Place): boolean {
+/** Names are alike if the part in which they differ is. A loose likeness counts only for a key of the same file that nothing uses. */
+function areAlike(one: Place, other: Place, isUnused: boolean): boolean {
+  const isStray = isUnused && one.namespace === other.namespace;
   const [left, right] = [one.path.split('/'), other.path.split('/')];
   const bare = (names: readonly string[]): string =>
     names
@@ -63,16 +77,15 @@ function areAlike(one: Place, other: Place): boolean {
       .replaceAll(/[^\p{L}\p{N}]/gu, '');
   if (bare(left) === bare(right)) return true;
   // A wrong indentation moves a key into or out of a section.
-  if (left.length !== right.length) return left.at(-1) === right.at(-1);
+  if (left.length !== right.length) return isStray && left.at(-1) === right.at(-1);
   const differing = left.flatMap((name, at) => (name === right[at] ? [] : [[bare([name]), bare([right[at] ?? ''])]]));
   const [[old = '', now = ''] = []] = differing;
   if (differing.length > 1 || /^\d+$/.test(old + now)) return false;
-  const isSameValue = typeof one.value !== 'boolean' && differingParts('', one.value, other.value).length === 0;
   const allowed = Math.max(1, Math.floor(Math.max(old.length, now.length) / 3));
   // Flags often have the same value, and names such as `test-1` and `test-2`.
   if (isFlag(one))
     return old.replaceAll(/\d/g, '') !== now.replaceAll(/\d/g, '') && editDistance(old, now) <= Math.min(2, allowed);
-  return isSameValue || old.includes(now) || now.includes(old) || editDistance(old, now) <= allowed;
+  return (isStray && (old.includes(now) || now.includes(old))) || editDistance(old, now) <= allowed;
 }
 
 /** Insertions, deletions, replacements and swaps of neighbours count as one each. */

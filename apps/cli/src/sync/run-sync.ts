@@ -1,95 +1,90 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { InstanceVerdict } from '@latchkey/sdk';
+import { commitFiles } from '@latchkey/sdk-core';
 import { CliError } from '../cli-error.js';
 import { acceptedBy } from '../commands/config/await-acceptance.js';
-import { followRollout, type Following } from '../commands/rollouts/follow-rollout.js';
-import { phaseText } from '../commands/rollouts/rollout-text.js';
+import type { Following } from '../commands/rollouts/follow-rollout.js';
+import { acceptedText } from '../commands/rollouts/rollout-text.js';
 import { EXIT_CODE } from '../exit-code.js';
+import { instanceText } from '../output/instance-text.js';
 import { printable } from '../output/printable.js';
-import type { CheckedStep } from './checked-steps.js';
-import { EditsMeanwhile, type WrittenStep } from './edits-meanwhile.js';
-import { fileOf, hasConflict, keysOf, type FolderPlan } from './folder-plan.js';
-import { callSync, type ComparedFile, type SyncJob } from './sync-job.js';
+import type { Comparison } from './compare-folder.js';
+import { hasConflict, type FolderPlan } from './folder-plan.js';
+import { callSync, requestOf, type ComparedFile, type SyncJob } from './sync-job.js';
 
-type Run = { readonly job: SyncJob; readonly following: Following };
+export type Run = { readonly job: SyncJob; readonly following: Following };
+export type Written = { readonly namespace: string; readonly revision: number; readonly keys: readonly string[] };
 
 /**
- * Carries out an accepted plan, and adds each stored step to `written`. Returns false after Ctrl-C.
+ * Stores an accepted plan under one revision, and adds each changed namespace to `written`. Returns false after Ctrl-C.
  * @throws CliError, LatchkeyError
  */
-export async function runSync(run: Run, plan: FolderPlan, written: WrittenStep[]): Promise<boolean> {
-  const files: ComparedFile[] = [];
-  // First, so that the bases are right even if a step fails.
-  for (const planned of plan.files) files.push(await adopt(run.job, planned));
-  const syncRevisions = new Map(files.map(({ file, syncRevision }) => [file.namespace, syncRevision]));
-  for (const step of plan.steps) {
-    const { namespace } = step;
-    if (run.following.interrupt.signal.aborted) return false;
-    const edits = new EditsMeanwhile(run.job.latchkey, plan, step, written);
-    await refuseHidden(edits);
-    const revision = await write(run, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
-    if (revision === null) return false;
-    if (revision === 0) continue;
-    syncRevisions.set(namespace, revision);
-    written.push({ namespace, revision, keys: step.changes.map(({ key }) => key) });
-    await refuseHidden(edits);
-    if (!(await isApplied(run, namespace, revision))) return false;
+export async function runSync(
+  run: Run,
+  { files }: FolderPlan,
+  whole: NonNullable<Comparison['whole']>,
+  written: Written[],
+): Promise<boolean> {
+  const { job, following } = run;
+  for (const each of files) if (!whole.files.includes(each.file)) await adopt(job, each);
+  if (following.interrupt.signal.aborted) return false;
+  const isDue = files.some(({ changes, isRecorded }) => changes.length > 0 || isRecorded === false);
+  const { revision = 0, objections = [] } = isDue
+    ? await commitFiles(job.latchkey, { ...requestOf(job, whole.files), basis: whole.basis })
+    : {};
+  if (objections[0] !== undefined) throw objected(objections[0]);
+  const changed = revision === 0 ? [] : files.filter(({ changes }) => changes.length > 0);
+  for (const { file, changes } of changed)
+    written.push({ namespace: file.namespace, revision, keys: changes.map(({ key }) => key) });
+  for (const { namespace } of written) {
+    const count = await appliedCount(run, namespace, revision);
+    if (count === null) return false;
+    const outcome =
+      count === 0
+        ? 'no running instance reads this with live(); stored unchecked'
+        : `${acceptedText(count, [])}, and stored`;
+    if (!following.json) following.output.note(printable(`${namespace}: ${outcome} as revision ${revision}`));
   }
-  for (const { file, changes, syncRevision, keyCount } of files) {
-    // A rerun must still fail while instances reject what an earlier run has stored.
-    if (changes.length === 0 && syncRevision > 0 && !(await isApplied(run, file.namespace, syncRevision))) return false;
-    // A dropped key is recorded on a key that equals the file's, of which there may have been none before.
-    if (changes.length > 0 && changes.length >= keyCount) await callSync(run.job, file, { adopt: true });
+  return areUnchangedApplied(run, files);
+}
+
+/** A rerun must still fail while instances reject what an earlier run has stored. */
+export async function areUnchangedApplied(run: Run, files: readonly ComparedFile[]): Promise<boolean> {
+  for (const { file, changes, syncRevision } of files) {
+    if (changes.length > 0 || syncRevision === 0) continue;
+    if ((await appliedCount(run, file.namespace, syncRevision)) === null) return false;
   }
   return true;
 }
 
-async function refuseHidden(edits: EditsMeanwhile): Promise<void> {
-  const reason = await edits.find();
-  if (reason !== null) throw new CliError(EXIT_CODE.conditionFailed, reason, 'REVISION_MISMATCH');
-}
-
-async function adopt(job: SyncJob, planned: ComparedFile): Promise<ComparedFile> {
-  if (planned.adoptionCount === 0) return planned;
+/** Records the stored values that equal the file's, and changes none. */
+export async function adopt(job: SyncJob, planned: ComparedFile): Promise<ComparedFile> {
+  if (planned.adoptionCount === 0 && planned.isRecorded !== false) return planned;
   const adopted = await callSync(job, planned.file, { adopt: true });
   if (!isDeepStrictEqual(adopted.changes, planned.changes) || hasConflict(adopted)) throw overtaken(planned);
   return adopted;
 }
 
-/** Returns the revision; 0 if the values are stored already; null after Ctrl-C. */
-async function write(
+/** Waits for the instances that read a write, and counts them. Null after Ctrl-C. */
+export async function appliedCount(
   { job, following }: Run,
-  planned: ComparedFile,
-  step: CheckedStep,
-  ifSyncRevision: number,
+  namespace: string,
+  revision: number,
 ): Promise<number | null> {
-  // Canaries would try nothing.
-  const hasNoEffect = step.verdicts.every(({ verdict }) => verdict === 'unaffected');
-  const { timeoutMs } = job.rollout;
-  const stages = hasNoEffect ? { stages: [], ...(timeoutMs !== undefined && { timeoutMs }) } : job.rollout;
-  const result = await callSync(job, planned.file, {
-    ...keysOf(step),
-    // Not a hand edit that has come since the plan.
-    overwrite: planned.edits.flatMap(({ key, state }) => (state === 'overwritten' ? key : [])),
-    ifSyncRevision,
-    rollout: { ...stages, ifRunning: true },
-  });
-  const { rollout = null } = result;
-  if (rollout === null && (result.syncRevision !== ifSyncRevision || hasConflict(result))) throw overtaken(planned);
-  if (rollout === null) return 0;
-  const status = await followRollout(rollout, { ...following, hidesWarnings: true });
-  if (status === null) return null;
-  if (!following.json) following.output.note(printable(`${step.namespace}: `) + phaseText({ ...status, warnings: [] }));
-  return status.revision;
-}
-
-async function isApplied({ job, following }: Run, namespace: string, revision: number): Promise<boolean> {
   const wait = { timeoutMs: job.rollout.timeoutMs, allowStarting: true, advice: '; to go back, revert the commit' };
-  return (await acceptedBy(job.latchkey.config(namespace), { result: { revision } }, wait, following)) !== null;
+  const readers = await acceptedBy(job.latchkey.config(namespace), { result: { revision } }, wait, following);
+  return readers && new Set(readers.map(({ lease }) => lease)).size;
 }
 
-const overtaken = ({ file }: ComparedFile): CliError =>
+export const overtaken = ({ file }: ComparedFile): CliError =>
   new CliError(
     EXIT_CODE.conditionFailed,
     `a person or another sync has changed ${file.namespace} since this sync was planned`,
     'REVISION_MISMATCH',
   );
+
+function objected(instance: InstanceVerdict): CliError {
+  const answer = instance.reason === null ? 'did not answer in time' : `rejected the change: ${instance.reason}`;
+  const message = `the settings or the instances have changed since the plan, and ${instanceText(instance)} ${answer}`;
+  return new CliError(EXIT_CODE.aborted, message, 'ROLLOUT_ABORTED', { cause: instance.verdict, instance });
+}

@@ -7,19 +7,24 @@ import { EXIT_CODE } from '../exit-code.js';
 import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { reportOf } from '../report-error.js';
-import type { WrittenStep } from './edits-meanwhile.js';
+import { compareFolder } from './compare-folder.js';
 import { hasDrift, planFolder, type FolderPlan } from './folder-plan.js';
-import { runSync } from './run-sync.js';
-import { compareFiles, type SyncJob } from './sync-job.js';
+import { runSync, type Run, type Written } from './run-sync.js';
+import { runSteps } from './stepwise/run-steps.js';
+import type { SyncJob } from './sync-job.js';
 import { folderJson, folderMarkdown, folderText } from './sync-text.js';
-import { compareInTurn, type Waiting } from './turn.js';
+import { abortWarnings, compareInTurn, revertedIn, type Reverted, type Waiting } from './turn.js';
 
 export async function showFolderPlan(job: SyncJob, folder: string, format: PlanFormat, output: Output): Promise<void> {
-  const { compared, errors } = await compareFiles(job);
+  const comparison = await compareFolder(job, true);
+  const { files: compared, errors } = comparison;
   if (errors.length > 0) throw errors[0];
   // A pull request's plan is about its own change.
   const checksStored = format.exitCode === true || compared.every(({ changes }) => changes.length === 0);
-  const plan = await planFolder(job, compared, checksStored);
+  const plan = {
+    ...(await planFolder(job, comparison, checksStored)),
+    aborts: abortWarnings(revertedIn(compared, [])),
+  };
   if (format.json) output.json(folderJson(plan));
   else output.line(format.markdown === true ? folderMarkdown(plan, folder) : folderText(plan));
   if (!plan.isAccepted) {
@@ -32,13 +37,13 @@ export async function showFolderPlan(job: SyncJob, folder: string, format: PlanF
 /** @throws CliError, whose message says what was written */
 export async function syncFolder(job: SyncJob, following: Following, waiting: Omit<Waiting, 'note'>): Promise<void> {
   const { json, output, interrupt } = following;
-  const [written, abortedRollouts] = [new Array<WrittenStep>(), new Array<number>()];
+  const [written, aborted] = [new Array<Written>(), new Array<Reverted>()];
   const note = (text: string): void => (json ? undefined : output.note(text));
   let plan: FolderPlan | undefined;
   try {
-    plan = await planFolder(job, await compareInTurn(job, { ...waiting, note }, abortedRollouts));
+    plan = await planFolder(job, await compareInTurn(job, { ...waiting, note }, aborted));
     if (!json) output.line(folderText(plan));
-    if (plan.isAccepted && !(await runSync({ job, following }, plan, written))) interrupt.signal.throwIfAborted();
+    if (plan.isAccepted && !(await store({ job, following }, plan, written))) interrupt.signal.throwIfAborted();
   } catch (error) {
     const exitCode = interrupt.exitCode();
     if (exitCode !== null) {
@@ -50,7 +55,12 @@ export async function syncFolder(job: SyncJob, following: Following, waiting: Om
     const progress = progressText(plan, written, report.exitCode === EXIT_CODE.outcomeUnknown);
     throw new CliError(report.exitCode, `${report.message}; ${progress}`, report.code, { ...report.details, written });
   }
-  if (json) output.json({ ...folderJson(plan), written, abortedRollouts });
+  if (json)
+    output.json({
+      ...folderJson({ ...plan, aborts: abortWarnings(aborted) }),
+      written,
+      abortedRollouts: aborted.map(({ id }) => id),
+    });
   if (!plan.isAccepted) {
     note('latchkey: nothing was written');
     return output.exitWith(EXIT_CODE.aborted);
@@ -58,14 +68,17 @@ export async function syncFolder(job: SyncJob, following: Following, waiting: Om
   if (!json) output.line(`\n${written.length === 0 ? 'nothing to write' : `synced ${writtenText(written)}`}`);
 }
 
-const writtenText = (written: readonly WrittenStep[]): string =>
+const store = (run: Run, plan: FolderPlan, written: Written[]): Promise<boolean> =>
+  plan.isAtomic && plan.whole !== null ? runSync(run, plan, plan.whole, written) : runSteps(run, plan, written);
+
+const writtenText = (written: readonly Written[]): string =>
   printable(
     written
       .map(({ namespace, revision, keys }) => `${counted(keys.length, 'key')} of ${namespace} (revision ${revision})`)
       .join(', '),
   );
 
-function progressText(plan: FolderPlan | undefined, written: readonly WrittenStep[], isOpen: boolean = false): string {
+function progressText(plan: FolderPlan | undefined, written: readonly Written[], isOpen: boolean = false): string {
   const left = [...new Set(plan?.steps.slice(written.length).map(({ namespace }) => namespace))];
   if (written.length === 0) return isOpen ? 'run it again to finish' : 'nothing was written';
   const rest = left.length === 0 ? '' : `, but ${isOpen ? 'maybe ' : ''}not ${left.join(', ')}; run it again to finish`;

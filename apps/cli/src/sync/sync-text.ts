@@ -1,3 +1,11 @@
+import {
+  MAX_CHANGE_BYTES,
+  MAX_CHANGE_KEYS,
+  MAX_SYNC_FOLDER_BYTES,
+  sourceText,
+  takeOverFlag,
+  type HiddenSetting,
+} from '@latchkey/contracts';
 import type { SettingEdit } from '@latchkey/sdk-core';
 import { changeLines, type Line } from '../commands/config/change-lines.js';
 import { block, heading, serviceLines } from '../commands/config/plan-text.js';
@@ -6,12 +14,14 @@ import { counted } from '../commands/rollouts/rollout-text.js';
 import { differingParts, partText, shortJson } from '../effects/value-parts.js';
 import { printable } from '../output/printable.js';
 import { shellWord } from '../output/shell-word.js';
-import { hasFailed } from './checked-steps.js';
-import type { FolderPlan } from './folder-plan.js';
+import { isRefusal, type FolderPlan } from './folder-plan.js';
 import type { ComparedFile } from './sync-job.js';
+import { hasFailed } from './verdicts.js';
 
 const MAX_NAMED_KEYS = 20;
 const MAX_PARTS = 10;
+/** The notes of a node that a plan shows as warnings. */
+const WARNING_NOTES = ['OTHER_AUTHOR', 'BASE_ERASED'];
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]
@@ -20,10 +30,13 @@ export const folderText = (plan: FolderPlan): string =>
     .join('\n\n');
 
 export function folderMarkdown(plan: FolderPlan, folder: string): string {
-  const passed =
-    plan.steps.length === 0 ? 'no changes' : plan.instances.length === 0 ? 'no instance is running' : 'accepted';
-  const hidden = new Set(plan.hiddenEdits.map(({ edit }) => edit));
-  const kept = plan.files.flatMap(({ edits }) => edits).filter((each) => each.state === 'kept' && !hidden.has(each));
+  const passed = plan.files.every(({ changes }) => changes.length === 0)
+    ? 'no changes'
+    : plan.instances.length === 0
+      ? 'no instance is running'
+      : 'accepted';
+  const hidden = new Set(plan.hidden.map(({ namespace, key }) => `${namespace}/${key}`));
+  const kept = keysIn(plan.files, ({ state }) => state === 'kept').filter((key) => !hidden.has(key));
   const remarks = [
     kept.length > 0 && `and keeps ${counted(kept.length, 'hand edit')}`,
     hidden.size > 0 && `but a later layer hides ${counted(hidden.size, 'hand edit')}`,
@@ -61,14 +74,14 @@ const fileLines = ({ files, overriding }: FolderPlan): readonly Line[] =>
     return [{ text: title + adopted, isVital: true }, ...changeLines(changes, 'parts'), ...editLines];
   });
 
-function whoText({ state, stored, author, updatedAtMs, comment }: SettingEdit): string {
+function whoText({ author, updatedAtMs, comment }: SettingEdit | HiddenSetting, isDeleted: boolean): string {
   const by = `by ${author || 'hand'}${updatedAtMs === null ? '' : ` at ${timeText(updatedAtMs)}`}`;
-  return `${stored === undefined && state !== 'extra' ? 'deleted' : 'set'} ${by}${comment && `: ${JSON.stringify(comment)}`}`;
+  return `${isDeleted ? 'deleted' : 'set'} ${by}${comment && `: ${JSON.stringify(comment)}`}`;
 }
 
 function linesOfEdit(edit: SettingEdit): readonly string[] {
   const { key, state, file, stored, base, isBaseKnown } = edit;
-  const who = whoText(edit);
+  const who = whoText(edit, stored === undefined && state !== 'extra');
   if (state === 'extra') return [`! ${key} is in no file, and overrides a file's value; ${who}`];
   if (state === 'dropped') return [`! ${key} has left the file; it was ${who}`];
   if (state === 'overwritten') return [`! ${key} is overwritten; it was ${who}`];
@@ -85,7 +98,9 @@ function linesOfEdit(edit: SettingEdit): readonly string[] {
       ? [`! ${key} stays ${text(stored)}, although the file has ${text(file)}; ${who}`]
       : [`! ${key} stays different from the file; ${who}`, `    ${partsOf(file, stored)}`];
   if (edit.secret) return [`! ${key} is in conflict: it is a secret, so take it out of the file; ${who}`];
-  const unknown = isBaseKnown ? 'none' : 'unknown, because its history was purged or cut';
+  if (edit.source !== undefined)
+    return [`! ${key} is in conflict: ${sourceText(edit.source)} has ${text(stored)}, and the file has ${text(file)}`];
+  const unknown = isBaseKnown && !edit.isBaseErased ? 'none' : 'unknown, because its history was purged or cut';
   return [
     `! ${key} is in conflict${edit.updatedAtMs === null ? '' : `; ${who}`}`,
     `    last synced: ${base === undefined ? unknown : text(base)}`,
@@ -102,15 +117,23 @@ const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separa
 const keysIn = (files: readonly ComparedFile[], isWanted: (edit: SettingEdit) => boolean): readonly string[] =>
   files.flatMap(({ file, edits }) => edits.filter(isWanted).map(({ key }) => `${file.namespace}/${key}`));
 
-const warningLines = ({ files, rejecting, hiddenEdits, mixed, notOverwritten }: FolderPlan): readonly string[] =>
+const warningLines = ({
+  files,
+  rejecting,
+  hidden,
+  mixed,
+  notOverwritten,
+  aborts = [],
+  ...plan
+}: FolderPlan): readonly string[] =>
   [
     ...reasonLines(rejecting).map((line) => `the stored settings are ${line}`),
-    ...hiddenEdits
-      .filter(({ conflicts }) => conflicts.length === 0)
-      .map(
-        ({ namespace, edit, services }) =>
-          `${listed(services)} does not see the hand edit of ${namespace}/${edit.key}, because a later layer overrides it`,
-      ),
+    ...hidden.filter((each) => !isRefusal(each)).map(hiddenText),
+    ...files.flatMap(({ remarks }) =>
+      remarks.flatMap(({ code, message }) => (WARNING_NOTES.includes(code) ? message : [])),
+    ),
+    ...aborts,
+    ...deliveryWarnings(plan),
     ...files
       .flatMap(({ vanished }) => vanished.filter(({ hasSettings }) => hasSettings))
       .map(
@@ -123,6 +146,46 @@ const warningLines = ({ files, rejecting, hiddenEdits, mixed, notOverwritten }: 
         `between two writes, ${listed(services)} sees a mix of the old and the new ${path}; to avoid that, move it in one commit and change it in another`,
     ),
   ].map((text) => `warning: ${text}`);
+
+function deliveryWarnings({
+  inexact,
+  whole,
+  hasRecords,
+  steps,
+}: Pick<FolderPlan, 'inexact' | 'whole' | 'hasRecords' | 'steps'>): readonly string[] {
+  const older = servicesText([...new Set(inexact.map(({ name }) => name))]);
+  const why = hasRecords
+    ? `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes, from ${MAX_SYNC_FOLDER_BYTES} bytes of files`
+    : 'one change of several namespaces needs cluster version 8';
+  return [
+    ...(inexact.length === 0
+      ? []
+      : [
+          `${older} could not be asked exactly about the end state, because its SDK is older than 0.6; upgrade it, or change one of its layers at a time`,
+        ]),
+    ...(whole === null && steps.length > 1 ? [`the files are written one after the other, because ${why}`] : []),
+  ];
+}
+
+const servicesText = (services: readonly string[]): string =>
+  listed(services.map((name) => name || 'a service')) || 'every reader';
+
+function hiddenText(hidden: HiddenSetting): string {
+  const { kind, by, source = '' } = hidden;
+  const [path, services, flag] = [
+    `${hidden.namespace}/${hidden.key}`,
+    servicesText(hidden.services),
+    overwriteFlag(by),
+  ];
+  if (by.length === 0) return `${services} does not see the hand edit of ${path}, because a later layer overrides it`;
+  if (kind === 'secret')
+    return `${listed(by)} would hide the secret ${path} from ${services}. Take it out of the file, or if that is meant, sync with ${flag}`;
+  const origin =
+    kind === 'source' ? `it belongs to ${sourceText(source)}` : `it was ${whoText(hidden, kind === 'deletion')}`;
+  if (kind === 'unsynced') return `${listed(by)} overrides ${path} for ${services}; ${origin}`;
+  const harm = kind === 'deletion' ? `undo the deletion of ${path} for` : `hide ${path} from`;
+  return `${listed(by)} would ${harm} ${services}; ${origin}. If that is meant, sync with ${flag}`;
+}
 
 function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan): readonly string[] {
   const about = (names: readonly string[], text: (named: string) => string): readonly string[] =>
@@ -138,7 +201,9 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
         ? []
         : `${fileName} is not in this folder, so a sync would abort roll-out ${rolloutId} of ${namespace}, unless a sync of another folder is following it`,
     ),
-    ...files.flatMap(({ remarks }) => remarks.map(({ message }) => message)),
+    ...files.flatMap(({ remarks }) =>
+      remarks.flatMap(({ code, message }) => (WARNING_NOTES.includes(code) ? [] : message)),
+    ),
     ...files.flatMap(({ file, changes, running }) => {
       const rollout = `roll-out ${running?.id} of ${file.namespace}`;
       if (running?.isReverted === true) return `a sync would abort ${rollout}, which ${file.fileName} reverts`;
@@ -162,10 +227,16 @@ const overwriteFlag = (keys: readonly string[]): string =>
   ['--overwrite', ...keys.slice(0, MAX_NAMED_KEYS).map(shellWord)].join(' ');
 
 function refusalLines(plan: FolderPlan): readonly string[] {
-  const { files, instances, hiddenEdits, hiddenSecrets, misspellings, emptied } = plan;
+  const { files, instances, hidden, misspellings, emptied } = plan;
   const secrets = keysIn(files, ({ state, secret }) => state === 'conflict' && secret === true);
   const unknown = keysIn(files, (each) => each.state === 'conflict' && !each.secret && !each.isBaseKnown);
-  const conflicts = keysIn(files, (each) => each.state === 'conflict' && !each.secret && each.isBaseKnown);
+  const conflicts = keysIn(
+    files,
+    (each) => each.state === 'conflict' && !each.secret && each.isBaseKnown && each.source === undefined,
+  );
+  const owners = new Set(
+    files.flatMap(({ edits }) => edits.flatMap(({ state, source }) => (state === 'conflict' ? (source ?? []) : []))),
+  );
   return [
     ...(secrets.length === 0 ? [] : [`${listed(secrets)}: stored as a secret. Take it out of the file`]),
     ...(conflicts.length === 0
@@ -178,17 +249,15 @@ function refusalLines(plan: FolderPlan): readonly string[] {
       : [
           `${listed(unknown)}: differs from the file, and its history no longer tells whether that is a hand edit. Make the file agree, or sync with ${overwriteFlag(unknown)}`,
         ]),
-    ...hiddenSecrets.map(
-      ({ secret, by, services }) =>
-        `${listed(by)} would hide the secret ${secret} from ${listed(services)}. Take it out of the file, or if that is meant, sync with ${overwriteFlag(by)}`,
-    ),
-    ...hiddenEdits
-      .filter((each) => each.conflicts.length > 0)
-      .map(
-        ({ namespace, edit, services, conflicts: keys }) =>
-          `${listed(keys)} would ${edit.state !== 'extra' && edit.stored === undefined ? `undo the deletion of ${namespace}/${edit.key} for` : `hide ${namespace}/${edit.key} from`} ${listed(services)}; it was ${whoText(edit)}. If that is meant, sync with ${overwriteFlag(keys)}`,
-      ),
+    ...Array.from(owners, (owner) => {
+      const keys = keysIn(files, ({ state, source }) => state === 'conflict' && source === owner);
+      return `${listed(keys)}: belongs to ${sourceText(owner)}. Take it out of the file, or take the key with ${overwriteFlag(keys)}. If this folder replaces that source, sync once with ${takeOverFlag(owner)}`;
+    }),
+    ...hidden.filter(isRefusal).map(hiddenText),
     ...(instances.some(hasFailed) ? ['not every instance accepts the change'] : []),
+    ...(plan.failsMidway
+      ? ['the instances accept the end state, but not a step towards it. Sync this commit without --rollout']
+      : []),
     ...misspellings.map(
       ({ removed, added, service }) =>
         `${added.path} looks like a misspelling of ${removed.path}, for which ${service || 'a service'} falls back. ` +
@@ -214,5 +283,17 @@ export function folderJson(plan: FolderPlan): object {
   );
   const vanished = plan.files.flatMap((each) => each.vanished);
   const names = { unchecked, unused, overriding, ignored, vanished };
-  return { accepted, refusals, warnings, files, instances, effects, hiddenLayers, ...names };
+  return {
+    accepted,
+    refusals,
+    warnings,
+    files,
+    instances,
+    effects,
+    hiddenLayers,
+    ...names,
+    source: plan.source,
+    atomic: plan.isAtomic,
+    inexact: plan.inexact.map(({ lease }) => lease),
+  };
 }

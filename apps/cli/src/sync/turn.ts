@@ -4,7 +4,8 @@ import { randomUUID } from 'node:crypto';
 import { MAX_LABEL_VALUE_BYTES } from '@latchkey/contracts';
 import { instanceText } from '../output/instance-text.js';
 import { printable } from '../output/printable.js';
-import { compareFiles, type ComparedFile, type SyncJob } from './sync-job.js';
+import { compareFolder, type Comparison } from './compare-folder.js';
+import type { ComparedFile, SyncJob } from './sync-job.js';
 
 export const TURN_LABEL = 'latchkey/sync';
 const POLL_MS = 250;
@@ -12,7 +13,19 @@ const TIME_DIGITS = 15;
 /** No namespace has this name. */
 const ANY_NAMESPACE = '';
 
-type Reverted = { readonly id: number; readonly namespace: string; readonly by: string };
+export type Reverted = {
+  readonly id: number;
+  readonly namespace: string;
+  readonly by: string;
+  readonly otherAuthor: string | undefined;
+};
+
+export const abortWarnings = (reverted: readonly Reverted[]): readonly string[] =>
+  reverted.flatMap(({ id, namespace, otherAuthor }) =>
+    otherAuthor === undefined
+      ? []
+      : `this aborts roll-out ${id} of ${namespace}, which ${otherAuthor || 'an unnamed author'} synced; if that is another folder, give each its own --source`,
+  );
 
 export type Waiting = {
   /** The value of this session's `TURN_LABEL`. */
@@ -32,16 +45,15 @@ export function turnOf(namespaces: readonly string[], nowMs: number): string {
  * Compares the files once no earlier sync runs, and no roll-out in a namespace that they change. Aborts each roll-out that they revert,
  * also if another file is invalid: otherwise the reverted value would be stored.
  */
-export async function compareInTurn(
-  job: SyncJob,
-  waiting: Waiting,
-  aborted: number[],
-): Promise<readonly ComparedFile[]> {
-  for (let told = ''; ;) {
+export async function compareInTurn(job: SyncJob, waiting: Waiting, aborted: Reverted[]): Promise<Comparison> {
+  for (let told = '', isFree = false; ;) {
     const before = await obstacles(job, waiting.turn);
-    const { compared, errors } = await compareFiles(job);
+    // A revert must not wait for the answer of a canary that hangs.
+    const isClear = before.syncs.length === 0 && before.rollouts.every(([, isOver]) => isOver);
+    const comparison = await compareFolder(job, isClear || isFree);
+    const { files: compared, errors } = comparison;
     const reverted = revertedIn(compared, before.foreign);
-    for (const each of reverted) aborted.push(...(await abortReverted(job, each, waiting)));
+    for (const each of reverted) if (await abortReverted(job, each, waiting)) aborted.push(each);
     if (errors.length > 0) throw errors[0];
     if (reverted.length > 0) continue;
     const awaited = [
@@ -50,7 +62,9 @@ export async function compareInTurn(
         running !== null && changes.length > 0 ? `roll-out ${running.id} of ${file.namespace}` : [],
       ),
     ].join(', ');
-    if (awaited === '') return compared;
+    isFree = awaited === '';
+    if (isFree && comparison.whole?.answers !== null) return comparison;
+    if (isFree) continue;
     if (awaited !== told) waiting.note(printable(`waiting for ${awaited}`));
     told = awaited;
     // A comparison reads every file, so it is repeated only when something has started or ended.
@@ -60,13 +74,15 @@ export async function compareInTurn(
 }
 
 /** The revert of a commit that added a file takes that file away. Its roll-out is reverted too. */
-function revertedIn(compared: readonly ComparedFile[], foreign: readonly string[]): readonly Reverted[] {
+export function revertedIn(compared: readonly ComparedFile[], foreign: readonly string[]): readonly Reverted[] {
   return compared.flatMap(({ file, running, vanished }) => [
-    ...(running?.isReverted === true ? [{ id: running.id, namespace: file.namespace, by: file.fileName }] : []),
-    ...vanished.flatMap(({ namespace, fileName, rolloutId: id }) =>
+    ...(running?.isReverted === true
+      ? [{ id: running.id, namespace: file.namespace, by: file.fileName, otherAuthor: running.otherAuthor }]
+      : []),
+    ...vanished.flatMap(({ namespace, fileName, rolloutId: id, otherAuthor }) =>
       id === null || foreign.includes(namespace) || foreign.includes(ANY_NAMESPACE)
         ? []
-        : { id, namespace, by: `the removal of ${fileName}` },
+        : { id, namespace, by: `the removal of ${fileName}`, otherAuthor },
     ),
   ]);
 }
@@ -75,7 +91,7 @@ function revertedIn(compared: readonly ComparedFile[], foreign: readonly string[
 async function obstacles(
   { latchkey, files }: SyncJob,
   turn: string,
-): Promise<{ syncs: string[]; foreign: string[]; rollouts: unknown[] }> {
+): Promise<{ syncs: string[]; foreign: string[]; rollouts: [id: number, isOver: boolean][] }> {
   const namespaces = files.map(({ namespace }) => namespace);
   const [instances, rollouts] = await Promise.all([latchkey.instances(), latchkey.rollouts()]);
   const others = instances.flatMap((instance) => {
@@ -93,20 +109,18 @@ async function obstacles(
   };
 }
 
-/** None if it has ended meanwhile. The next comparison then takes back what it has stored. */
-async function abortReverted(
-  job: SyncJob,
-  { id, namespace, by }: Reverted,
-  { note }: Waiting,
-): Promise<readonly number[]> {
+/** False if it has ended meanwhile. The next comparison then takes back what it has stored. */
+async function abortReverted(job: SyncJob, reverted: Reverted, { note }: Waiting): Promise<boolean> {
+  const { id, namespace, by } = reverted;
   const rollout = await job.latchkey.config(namespace).getRollout(id);
   try {
     await rollout?.abort(`reverted by ${by}`);
   } catch (error) {
-    if (Object(error).code === 'CONFLICT') return [];
+    if (Object(error).code === 'CONFLICT') return false;
     throw error;
   }
-  if (rollout === null) return [];
+  if (rollout === null) return false;
   note(printable(`aborted roll-out ${rollout.id} of ${namespace}, which ${by} reverts`));
-  return [rollout.id];
+  for (const warning of abortWarnings([reverted])) note(printable(`warning: ${warning}`));
+  return true;
 }

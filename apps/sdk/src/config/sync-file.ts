@@ -1,10 +1,12 @@
-// The request behind `latchkey config sync`. It is not public: a sync is a sequence of these, which the CLI orders.
+// The requests behind `latchkey config sync`. They are not public.
 import type { HandEdit, RequestOf, ResultOf } from '@latchkey/contracts';
 import { CORES } from '../client-internals.js';
 import type { ReviewedDiff } from './config-changes.js';
 import { settingValue } from './config-entry.js';
 import { callOptions, reviewedDiff } from './config-writer.js';
 import type { StartedRollout } from './rollouts/rollout.js';
+import { errorFromBody, type LatchkeyError } from '../errors/latchkey-error.js';
+import type { ConfigParts } from './config-parts.js';
 
 /** `file`, `stored` and `base` are undefined where the key does not exist. */
 export type SettingEdit = HandEdit<unknown> & { readonly secret?: true };
@@ -15,10 +17,53 @@ export type SyncedFile = ReviewedDiff &
     readonly edits: readonly SettingEdit[];
   };
 
+export type PlannedFolder = Omit<ResultOf<'configFolderPlan'>, 'files'> & {
+  readonly files: readonly ((SyncedFile & { readonly isRecorded: boolean }) | LatchkeyError)[];
+};
+
 export async function syncFile(client: object, request: RequestOf<'configSync'>): Promise<SyncedFile> {
+  const parts = partsOf(client);
+  return syncedFile(
+    parts,
+    request,
+    await parts.requests.call({ ...request, op: 'configSync' }, callOptions(parts, request)),
+  );
+}
+
+export async function planFiles(client: object, request: RequestOf<'configFolderPlan'>): Promise<PlannedFolder> {
+  const parts = partsOf(client);
+  const result = await parts.requests.call({ ...request, op: 'configFolderPlan' }, folderOptions(parts, request));
+  const files = result.files.map((file, at) =>
+    'error' in file
+      ? errorFromBody(file.error)
+      : { ...syncedFile(parts, { namespace: request.files[at]?.namespace ?? '' }, file), isRecorded: file.isRecorded },
+  );
+  return { ...result, files };
+}
+
+export function commitFiles(
+  client: object,
+  request: RequestOf<'configFolderSync'>,
+): Promise<ResultOf<'configFolderSync'>> {
+  const parts = partsOf(client);
+  return parts.requests.call({ ...request, op: 'configFolderSync' }, folderOptions(parts, request));
+}
+
+/** Either request may ask the instances. */
+const folderOptions = (parts: ConfigParts, request: { readonly timeoutMs?: number }): ReturnType<typeof callOptions> =>
+  callOptions(parts, { ...request, check: true });
+
+function partsOf(client: object): ConfigParts {
   const parts = CORES.get(client)?.config;
-  if (parts === undefined) throw new TypeError('syncFile needs a client of Latchkey');
-  const result = await parts.requests.call({ ...request, op: 'configSync' }, callOptions(parts, request));
+  if (parts === undefined) throw new TypeError('a sync needs a client of Latchkey');
+  return parts;
+}
+
+function syncedFile(
+  parts: ConfigParts,
+  request: Pick<RequestOf<'configSync'>, 'namespace' | 'rollout'>,
+  result: ResultOf<'configSync'>,
+): SyncedFile {
   const { keyCount, adoptionCount, syncRevision, running, vanished } = result;
   const edits = result.edits.map((edit): SettingEdit => {
     const [file, stored, base] = [edit.file, edit.stored, edit.base].map((value) => value && settingValue({ value }));

@@ -27,6 +27,8 @@ export type ConfigFile = {
   readonly hidesValues?: boolean;
   /** The import deletes the settings that the file lacks. */
   readonly prune?: boolean;
+  /** Given for a sync: the stored keys that an earlier file has made. They have no say in how this one is read. */
+  readonly syncedKeys?: readonly string[] | undefined;
 };
 
 export type ParsedConfigFile = {
@@ -73,20 +75,22 @@ export function formatOfFileName(path: string): ConfigFormat | undefined {
  * @throws ConfigFileError
  */
 export function readConfigFile(
-  { name, format, bytes, documents, depth, prefix = '', hidesValues, prune = false }: ConfigFile,
+  { name, format, bytes, documents, depth, prefix = '', hidesValues, prune = false, syncedKeys }: ConfigFile,
   current: Settings,
   { schemas = NO_SCHEMAS, secretKeys = [], isUnchanged }: NamespaceRules = {},
 ): ParsedConfigFile {
   const file = new SourceFile(name, bytes, format === 'properties', hidesValues);
+  file.syncedKeys = syncedKeys === undefined ? null : new Set(syncedKeys);
   const areFlags = format === 'flagd';
   const syntax = areFlags ? flagdSyntax(name, file) : format;
   if (documents !== undefined && syntax !== 'yaml') throw file.error('only YAML files have documents to choose from');
   if (depth !== undefined && !['json', 'yaml', 'toml'].includes(format))
     throw file.error(`a depth applies only to the formats json, yaml and toml, not to ${format}`);
-  const whole = new WholeValues(file, { current, schemas, prefix, depth: depth ?? Infinity });
+  const shaping = syncedKeys ? new Map([...current].filter(([key]) => file.syncedKeys?.has(key) !== true)) : current;
+  const whole = new WholeValues(file, { current: shaping, schemas, prefix, depth: depth ?? Infinity });
   const settingsOf = (tree: Tree): Settings => {
     const settings = areFlags ? readFlagd(file, tree) : flatten(file, tree, (key, map) => whole.keeps(key, map));
-    if (!areFlags) hintAtFlagd(file, { tree, settings, current, schemas });
+    if (!areFlags) hintAtFlagd(file, name, { tree, settings, current, schemas });
     for (const [key, value] of settings) {
       warnOfTypeChange(file, { key, held: current.get(key), value });
       warnOfEscapedPath(file, key, value);
@@ -144,11 +148,12 @@ function flagdSyntax(name: string, { text }: SourceFile): 'json' | 'yaml' {
 }
 
 /** Suggests the flagd format: in a warning, or in an error if a schema would refuse the import and so hide it. @throws ConfigFileError */
-function hintAtFlagd(file: SourceFile, { tree, settings, current, schemas }: PlainImport): void {
+function hintAtFlagd(file: SourceFile, name: string, { tree, settings, current, schemas }: PlainImport): void {
   const hasFlagsFolder = (): boolean =>
     schemas.hasSchemaBelow('flags') || [...current.keys()].some((key) => key.startsWith('flags/'));
   if (!looksLikeFlagd(tree, hasFlagsFolder)) return;
-  const hint = 'this looks like a flagd file; use --format flagd to store each flag as one setting under its own key';
+  const renamed = name.replace(/\.\w+$/, `.flagd.${formatOfFileName(name) === 'yaml' ? 'yaml' : 'json'}`);
+  const hint = `this looks like a flagd file; ${file.advice('use --format flagd', `rename it to ${renamed}`)} to store each flag as one setting under its own key`;
   const [refused] = [...settings].find(([key, value]) => !isMask(value) && !schemas.accepts(key, value)) ?? [];
   if (refused !== undefined) throw file.error(`the schema refuses ${JSON.stringify(refused)}: ${hint}`);
   file.warn(hint);

@@ -21,6 +21,8 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
 /** The decoded text of a file, with LF line ends, and the messages that refer to it. */
 export class SourceFile {
   readonly text: string;
+  /** Null for an import. See `ConfigFile`. */
+  syncedKeys: ReadonlySet<string> | null = null;
   readonly #warnings: Warning[] = [];
   readonly #byPlace = new Map<number, Warning[]>();
 
@@ -44,6 +46,11 @@ export class SourceFile {
   /** For the part of a message that may come from a value. */
   quote(text: string, substitute: string = SECRET_MASK): string {
     return this.hidesValues ? substitute : text;
+  }
+
+  /** A sync has none of an import's options, and one file for each namespace. */
+  advice(forImport: string, forSync: string = 'give each a file of its own'): string {
+    return this.syncedKeys === null ? forImport : forSync;
   }
 
   error(cause: string, position?: Position): ConfigFileError {

@@ -13,13 +13,14 @@ import {
   type ConfigFileFormat,
   type EnvNames,
 } from '@latchkey/contracts';
-import { checkFileSchema, withEdits, type KeptEdits } from './file-schema.js';
+import { schemaProblem, withEdits, type KeptEdits } from './file-schema.js';
 import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
 import { reconcileFields } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
 import { runTogetherKeys, secretFieldKeys } from './similar-names.js';
 import { ValidatorCache } from './validator-cache.js';
+import { equalityFor, shapedKeys } from './synced-file.js';
 
 export const MAX_EXPORT_BYTES = 32 * 1024 * 1024;
 /** Below this the node applies the exact limit, and can name a value that is too large. */
@@ -50,6 +51,10 @@ export type ImportedSettings = PackedSettings & {
   readonly secretFieldKeys: readonly string[];
   /** The secrets that a key of the file runs together with a value. Those keys are left out. */
   readonly skippedSecrets: readonly string[];
+  /** For a sync: the keys that would have another name, type or extent in an empty namespace. */
+  readonly shapedKeys?: readonly string[];
+  /** Why `fileSchema` refuses the `edits`. */
+  readonly editProblem?: string;
   readonly settingCount: number;
   readonly warnings: readonly string[];
   readonly spellings: readonly string[];
@@ -78,11 +83,13 @@ export function importSettings(
   });
   // `$schema` points an editor to the file's schema.
   const settings = fileSchema === undefined ? given : new Map([...given].filter(([key]) => key !== '$schema'));
-  if (fileSchema !== undefined) checkFileSchema(file, edits ? withEdits(settings, edits) : settings, fileSchema);
+  const problem = fileSchema && schemaProblem(file, edits ? withEdits(settings, edits) : settings, fileSchema);
+  if (problem && !edits) throw new ConfigFileError(`${file.name}: refused by its schema: ${problem}`);
   const stored = new Set(current.keys);
   const compared = { file, settings, stored, heldAt: (key: string) => heldAt(indexes.get(key) ?? 0) };
   const warnings = fileWarnings.concat(reconcileFields(compared));
   const imported: { readonly key: string; readonly bytes: Buffer; readonly isSame: boolean }[] = [];
+  const isSameValue = equalityFor(file, secretKeys);
   const missing: string[] = [];
   const differing = { count: 0, bytes: 0 };
   const skipped = file.format === 'yaml' ? runTogetherKeys(compared, secretKeys) : new Map<string, string>();
@@ -94,7 +101,7 @@ export function importSettings(
       continue;
     }
     const bytes = Buffer.from(JSON.stringify(value));
-    const isSame = index !== undefined && isSameJson(heldAt(index), value);
+    const isSame = index !== undefined && isSameValue(key, heldAt(index), value);
     imported.push({ key, bytes, isSame });
     if (isSame || (index !== undefined && (value === SECRET_PLACEHOLDER || value === SECRET_MASK))) continue;
     differing.count += 1;
@@ -113,6 +120,8 @@ export function importSettings(
     wholeKeys,
     secretFieldKeys: secretFieldKeys(compared, secretKeys),
     skippedSecrets: [...skipped.values()],
+    ...(file.syncedKeys && { shapedKeys: shapedKeys(compared, namespaceSchemas(schemas, cache)) }),
+    ...(problem && { editProblem: problem }),
     settingCount: settings.size,
     spellings,
     warnings: missing.length === 0 ? warnings : [...warnings, masked],

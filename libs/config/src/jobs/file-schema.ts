@@ -24,7 +24,7 @@ export function withEdits(settings: Settings, edits: KeptEdits): Settings {
  * meant so describes each setting: that of a file of flags, or one that allows other values than objects.
  * @throws ConfigFileError
  */
-export function checkFileSchema(file: ConfigFile, settings: Settings, text: Uint8Array): void {
+export function schemaProblem(file: ConfigFile, settings: Settings, text: Uint8Array): string | undefined {
   const schema = settingJson(text);
   const isOfFile = file.format !== 'flagd' && objectStance(schema) === 'wants';
   try {
@@ -33,8 +33,9 @@ export function checkFileSchema(file: ConfigFile, settings: Settings, text: Uint
       const problem = validate(value, new WorkBudget());
       if (problem === null) continue;
       const place = (key + problem.path).replace(/^\//, '') || 'the file';
-      throw new ConfigFileError(`${file.name}: refused by its schema: ${place} ${problem.message} (${problem.rule})`);
+      return `${place} ${problem.message} (${problem.rule})`;
     }
+    return undefined;
   } catch (error) {
     throw error instanceof SchemaError ? new ConfigFileError(`the schema of ${file.name}: ${error.message}`) : error;
   }

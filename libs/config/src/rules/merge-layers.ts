@@ -18,7 +18,7 @@ export function keysAbove(key: string): string[] {
   return above;
 }
 
-const isFolder = (value: unknown): value is Folder =>
+export const isFolder = (value: unknown): value is Folder =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 const isMasked = ({ secret, value }: LayerSetting): boolean => secret === true && value === SECRET_MASK;
@@ -72,6 +72,23 @@ export class MergedLayers<Entry extends LayerSetting> {
   /** The merged setting at a key, if there is one. */
   get(key: string): readonly Entry[] {
     return atOnce(this.#get(key));
+  }
+
+  /** What a reader of this path gets, also where only the keys below it are settings. */
+  valueAt(path: string): unknown {
+    const [own, below] = [this.#ownAt(path), this.#below(path)];
+    if (below.length === 0 || (own !== null && isMasked(own))) return own?.value;
+    return atOnce(overlaid(own?.value, below, path.length + 1, { count: 0 }));
+  }
+
+  /** Whether a reader of this path gets something other than an object. */
+  hasPlainValueAt(path: string): boolean {
+    const value = this.#ownAt(path)?.value;
+    return (
+      value !== undefined &&
+      !isFolder(value) &&
+      firstFrom(this.#ordered, `${path}/`) === firstFrom(this.#ordered, `${path}0`)
+    );
   }
 
   /** The merged setting at each key with this prefix that a layer has. */

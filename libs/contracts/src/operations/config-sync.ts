@@ -4,12 +4,22 @@ import {
   MAX_SCHEMA_BYTES,
   MAX_SYNC_FILE_NAME_BYTES,
   MAX_SYNC_FILES,
+  MAX_SYNC_FOLDER_BYTES,
+  MAX_SOURCE_BYTES,
 } from '../limits.js';
-import type { ReviewOptions } from '../plan.js';
+import type { InstanceVerdict, ReviewOptions } from '../plan.js';
 import type { RolloutPlan } from '../rollout.js';
 import { checkNamespace, checkSettingKey } from '../validation/check-config.js';
 import { checkPlan } from '../validation/check-rollout.js';
-import { checkBoolean, checkBytes, checkCount, checkOneOf, checkText } from '../validation/field-checks.js';
+import {
+  checkBoolean,
+  checkBytes,
+  checkCount,
+  checkNoOthers,
+  checkObject,
+  checkOneOf,
+  checkText,
+} from '../validation/field-checks.js';
 import { refuse, refuseTooLarge } from '../validation/invalid-request.js';
 import {
   CHANGE_CONTEXT,
@@ -20,6 +30,7 @@ import {
   type ConfigFileFormat,
 } from './config.js';
 import { optional, sessionWrite, type FieldCheck } from './operation.js';
+import type { ErrorBody } from '../errors.js';
 
 /** A stored setting that a sync did not write, and that differs from the file. A value is null where the key does not exist. */
 export type HandEdit<Value> = {
@@ -38,24 +49,40 @@ export type HandEdit<Value> = {
   readonly base: Value | null;
   /** False if the history that would tell has been cut. */
   readonly isBaseKnown: boolean;
+  /** The key has a base, whose value a purge has erased. */
+  readonly isBaseErased?: true;
+  /** Another source owns the key, and its file has another value. Empty for the unnamed source. */
+  readonly source?: string;
   readonly author: string;
   readonly comment: string;
   /** Null if the history no longer has the edit. */
   readonly updatedAtMs: number | null;
 };
 
-type SyncRequest = Omit<ReviewOptions, 'strict'> &
-  Omit<ChangeContext, 'ifLockHeld'> & {
-    readonly namespace: string;
-    readonly content: Uint8Array;
-    readonly format: ConfigFileFormat;
-    readonly fileName: string;
-    /** A JSON Schema that the file must match. It is not stored. */
-    readonly schema?: Uint8Array;
+export type SyncFile = {
+  readonly namespace: string;
+  readonly content: Uint8Array;
+  readonly format: ConfigFileFormat;
+  readonly fileName: string;
+  /** A JSON Schema that the file must match. It is not stored. */
+  readonly schema?: Uint8Array;
+  /** The hand edits that give way to the file: all, or those at and below these keys. A secret must be named itself. */
+  readonly overwrite?: true | readonly string[];
+};
+
+export type SyncContext = Omit<ChangeContext, 'ifLockHeld'> &
+  Pick<ReviewOptions, 'dryRun' | 'timeoutMs'> & {
+    /** Who owns the files' keys. Default: the unnamed source. This and `takeOver` need cluster version 8. */
+    readonly source?: string;
+    /** The source that hands the files' keys over. Empty for the unnamed one. */
+    readonly takeOver?: string;
     /** The namespaces of all files of the folder. Asks for `vanished`. */
     readonly folder?: readonly string[];
-    /** The hand edits that give way to the file: all, or those at and below these keys. A secret must be named itself. */
-    readonly overwrite?: true | readonly string[];
+  };
+
+type SyncRequest = SyncFile &
+  SyncContext &
+  Pick<ReviewOptions, 'check'> & {
     /** Changes only these keys. */
     readonly onlyKeys?: readonly string[];
     /** Changes no value, and makes the base of each key that equals the file's value that value. */
@@ -75,16 +102,55 @@ type SyncResult = ConfigDiffResult & {
     readonly hasSettings: boolean;
     /** The running roll-out of that file. */
     readonly rolloutId: number | null;
+    /** Who started it, if another author of the unnamed source did. */
+    readonly otherAuthor?: string;
   }[];
   /** How many settings the file has. */
   readonly keyCount: number;
   /** How much a request with `adopt` has yet to record. */
   readonly adoptionCount: number;
-  /** The revision of the last write by a sync; 0 if the history has none. */
+  /** The revision of the last write by a sync; 0 if there was none. */
   readonly syncRevision: number;
-  /** The namespace's roll-out. It is reverted if a sync started it, and this file takes back one of its changes. */
-  readonly running: { readonly id: number; readonly isReverted: boolean } | null;
+  /** The namespace's roll-out. It is reverted if the same source started it, and this file takes back one of its changes. */
+  readonly running: { readonly id: number; readonly isReverted: boolean; readonly otherAuthor?: string } | null;
 };
+
+/** A setting that some services would not see after a sync. It has no value, and no author if the caller may not read it. */
+export type HiddenSetting = Pick<HandEdit<unknown>, 'key' | 'author' | 'comment' | 'updatedAtMs' | 'source'> & {
+  /** `source`: another source's key. `unsynced`: a plain key of a namespace that no sync has written, which refuses nothing. */
+  readonly kind: 'edit' | 'deletion' | 'secret' | 'source' | 'unsynced';
+  readonly namespace: string;
+  /** As `namespace/key`: the changes that would begin to hide it, and that `overwrite` does not allow. */
+  readonly by: readonly string[];
+  /** Empty if a change of the same namespace hides it, and so from every reader. */
+  readonly services: readonly string[];
+};
+
+/** `inexact` has the leases of the instances whose SDK could be asked only about a part of the change. */
+export type JointAnswers = { readonly instances: readonly InstanceVerdict[]; readonly inexact: readonly string[] };
+
+/** Digests of what a plan has found, and of the settings and live objects that the instances' answers rest on. */
+type PlanBasis = { readonly changes: string; readonly scene: string };
+
+type FolderRequest = Omit<SyncContext, 'dryRun'> & { readonly files: readonly SyncFile[] };
+
+type FolderPlanResult = {
+  /** `isRecorded`: the file changes no claim apart from those of its changes. */
+  readonly files: readonly ((SyncResult & { readonly isRecorded: boolean }) | { readonly error: ErrorBody })[];
+  readonly hidden: readonly HiddenSetting[];
+  readonly basis: PlanBasis;
+  /** The cluster version is 8 or later. */
+  readonly hasRecords: boolean;
+  /** `configFolderSync` can store these changes. */
+  readonly isAtomic: boolean;
+  /** With `check`, if the changes are atomic and no file has an error. */
+  readonly answers: JointAnswers | null;
+};
+
+/** `revision` is 0 if nothing was stored. `objections` are from instances that had to be asked again. */
+type FolderSyncResult = { readonly revision: number; readonly objections: readonly InstanceVerdict[] };
+
+const DIGEST_BYTES = 64;
 
 const checkKeys: FieldCheck = (list, field, request, limits) => {
   if (!Array.isArray(list)) refuse(field, 'must be a list of keys');
@@ -92,33 +158,87 @@ const checkKeys: FieldCheck = (list, field, request, limits) => {
   for (const key of list) checkSettingKey(key, field, request, limits);
 };
 
+const FILE: Readonly<Record<keyof SyncFile, FieldCheck>> = {
+  namespace: checkNamespace,
+  content: (value, field) => checkBytes(value, field, MAX_CONFIG_FILE_BYTES),
+  format: (value, field) => checkOneOf(value, field, CONFIG_FILE_FORMATS),
+  fileName: (value, field) => checkText(value, field, MAX_SYNC_FILE_NAME_BYTES),
+  schema: optional((value, field) => checkBytes(value, field, MAX_SCHEMA_BYTES)),
+  overwrite: optional((value, ...rest) => {
+    if (value !== true) checkKeys(value, ...rest);
+  }),
+};
+
+const CONTEXT = {
+  author: CHANGE_CONTEXT.author,
+  comment: CHANGE_CONTEXT.comment,
+  source: optional((value, field) => {
+    checkText(value, field, MAX_SOURCE_BYTES);
+    if (value === '') refuse(field, 'must not be empty');
+  }),
+  takeOver: optional((value, field) => checkText(value, field, MAX_SOURCE_BYTES)),
+};
+
+const checkFolder = optional((list, field) => {
+  if (!Array.isArray(list) || list.length > MAX_SYNC_FILES)
+    refuse(field, `must be a list of at most ${MAX_SYNC_FILES} namespaces`);
+  for (const namespace of list) checkNamespace(namespace, field);
+});
+
+const checkFiles: FieldCheck = (list, field, _request, limits) => {
+  if (!Array.isArray(list) || list.length === 0 || list.length > MAX_SYNC_FILES)
+    refuse(field, `must be a list of 1 to ${MAX_SYNC_FILES} files`);
+  const namespaces = new Set<unknown>();
+  let byteCount = 0;
+  for (const [index, each] of list.entries()) {
+    const path = `${field}[${index}]`;
+    const file = checkObject(each, path);
+    checkNoOthers(file, new Set(Object.keys(FILE)), `${path}.`);
+    for (const [name, check] of Object.entries(FILE)) check(file[name], `${path}.${name}`, file, limits);
+    if (namespaces.size === namespaces.add(file['namespace']).size) refuse(`${path}.namespace`, 'is given twice');
+    for (const bytes of [file['content'], file['schema']]) if (bytes instanceof Uint8Array) byteCount += bytes.length;
+  }
+  if (byteCount > MAX_SYNC_FOLDER_BYTES)
+    refuseTooLarge(field, `${byteCount} bytes; the limit is ${MAX_SYNC_FOLDER_BYTES}`);
+};
+
+const FOLDER = {
+  ...CONTEXT,
+  files: checkFiles,
+  timeoutMs: optional((timeoutMs, field, _request, limits) =>
+    REVIEW.timeoutMs(timeoutMs, field, { check: true, dryRun: true }, limits),
+  ),
+};
+
 export const SYNC_OPERATIONS = {
   /** One file of `latchkey config sync`. With a conflict, it writes nothing. Latchkey 0.4 lacks it. */
   configSync: sessionWrite<SyncRequest, SyncResult>({
-    namespace: checkNamespace,
-    content: (value, field) => checkBytes(value, field, MAX_CONFIG_FILE_BYTES),
-    format: (value, field) => checkOneOf(value, field, CONFIG_FILE_FORMATS),
-    fileName: (value, field) => checkText(value, field, MAX_SYNC_FILE_NAME_BYTES),
-    schema: optional((value, field) => checkBytes(value, field, MAX_SCHEMA_BYTES)),
-    folder: optional((list, field) => {
-      if (!Array.isArray(list) || list.length > MAX_SYNC_FILES)
-        refuse(field, `must be a list of at most ${MAX_SYNC_FILES} namespaces`);
-      for (const namespace of list) checkNamespace(namespace, field);
-    }),
-    overwrite: optional((value, ...rest) => {
-      if (value !== true) checkKeys(value, ...rest);
-    }),
+    ...FILE,
+    ...CONTEXT,
+    folder: checkFolder,
     onlyKeys: optional(checkKeys),
     adopt: optional((value, field, { dryRun, rollout }) => {
       checkBoolean(value, field);
       if (value === true && (dryRun === true || rollout !== undefined)) refuse(field, 'allows no dry run or roll-out');
     }),
     ifSyncRevision: optional(checkCount),
-    author: CHANGE_CONTEXT.author,
-    comment: CHANGE_CONTEXT.comment,
     dryRun: REVIEW.dryRun,
     check: REVIEW.check,
     timeoutMs: REVIEW.timeoutMs,
     rollout: optional(checkPlan),
+  }),
+  /** What a sync of several files would do. It stores nothing. Latchkey 0.5 lacks it. */
+  configFolderPlan: sessionWrite<FolderRequest & Pick<ReviewOptions, 'check'>, FolderPlanResult>({
+    ...FOLDER,
+    folder: checkFolder,
+    check: optional(checkBoolean),
+  }),
+  /** Stores what `configFolderPlan` has shown, under one revision. It needs cluster version 8. */
+  configFolderSync: sessionWrite<Omit<FolderRequest, 'folder'> & { readonly basis: PlanBasis }, FolderSyncResult>({
+    ...FOLDER,
+    basis: (value, field) => {
+      for (const name of ['changes', 'scene'])
+        checkText(checkObject(value, field)[name], `${field}.${name}`, DIGEST_BYTES);
+    },
   }),
 };

@@ -4,11 +4,12 @@ import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, type StateReader } from '@latchkey/state-machine';
 import { settingKey } from '../config/config-command.js';
 import { withinNamespace } from '../config/schema-findings.js';
-import { basesOf } from '../config/sync/bases.js';
+import { basesOf, type Base } from '../config/sync/bases.js';
 import { compareThreeWays } from '../config/sync/three-way.js';
 import { currentKeys } from '../kv/pages.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { previewOf } from './listing.js';
+import { ERASED } from '../config/sync/ownership.js';
 
 const MAX_EDITED_KEYS = 1_000;
 const MAX_SYNCED_KEYS = 10_000;
@@ -18,7 +19,7 @@ const MAX_MASKED_BYTES = 65_536;
 /** What a sync of the unchanged file would find: the hand edits first, then the keys that have the file's value. */
 export function* listSynced(reader: StateReader, namespace: string, prefix: string): Steps<BrowsePage<SyncedKey>> {
   const bases = yield* basesOf(reader, namespace);
-  if (bases.known.size === 0) return { total: 0, items: [] };
+  if (bases.byKey.size === 0) return { total: 0, items: [] };
   const [stored, file, secrets] = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>(), new SecretNames()];
   for (const key of currentKeys(reader, settingKey(namespace))) {
     const value = reader.get(key)?.value;
@@ -26,21 +27,35 @@ export function* listSynced(reader: StateReader, namespace: string, prefix: stri
     if (value !== undefined && isSecretValue(value)) secrets.add(withinNamespace(key));
     yield;
   }
-  for (const [key, { value }] of bases.known) {
-    file.set(key, value);
+  const own = new Map<string, Base>();
+  for (const [key, list] of bases.byKey) {
+    const base = list.find(({ isEdited }) => !isEdited) ?? list[0];
+    if (base !== undefined) own.set(key, base);
+    file.set(key, base?.value ?? ERASED);
     yield 1;
   }
   const plainAt = (key: string): Uint8Array | null => file.get(key) ?? null;
-  const { edits, equal } = yield* compareThreeWays({ file, plainAt, stored, bases, overwrite: new Set() });
+  const { edits, equal } = yield* compareThreeWays({
+    file,
+    plainAt,
+    stored,
+    bases,
+    own,
+    foreign: new Map(),
+    baseValues: file,
+    overwrite: new Set(),
+  });
   const fileNameOf = (key: string): string =>
-    bases.known.get([...keysAbove(key), key].findLast((each) => file.has(each)) ?? key)?.fileName ?? '';
+    textOfBytes(own.get([...keysAbove(key), key].findLast((each) => file.has(each)) ?? key)?.claim.fileName ?? '');
   const edited = edits.filter(({ key, file: value }) => value !== null && key.startsWith(prefix));
   const synced = equal.filter((key) => key.startsWith(prefix));
   const items: SyncedKey[] = [];
   for (const { key, file: value, stored: held } of edited.slice(0, MAX_EDITED_KEYS)) {
-    const filePreview = value && (yield* maskedPreview(secrets, key, value));
+    const filePreview = value === ERASED ? null : value && (yield* maskedPreview(secrets, key, value));
     const state = held === null ? 'deleted' : 'edited';
-    const fileRevision = bases.known.get(key)?.revision ?? null;
+    const versions = reader.configHistory.versions(toKey(settingKey(namespace, key)));
+    const fileRevision =
+      versions.find(({ modRevision }) => modRevision === own.get(key)?.claim.revision)?.modRevision ?? null;
     const handEdit = handEditOf(reader, settingKey(namespace, key), fileRevision);
     items.push({ key, fileName: fileNameOf(key), state, filePreview, fileRevision, handEdit });
     yield;

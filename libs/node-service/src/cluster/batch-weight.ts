@@ -27,6 +27,9 @@ export function batchWeight(command: Command): number {
   switch (command.type) {
     case 'put':
       return OVERHEAD_BYTES + command.key.length + command.value.byteLength;
+    case 'syncCommit':
+    case 'syncPlan':
+      return MAX_BATCH_BYTES;
     case 'configChange':
     case 'rolloutStart':
     case 'checkStart':

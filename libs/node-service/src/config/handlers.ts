@@ -6,10 +6,11 @@ import type {
   RequestOf,
   ResultOf,
   SYNC_OPERATIONS,
+  SyncContext,
 } from '@latchkey/contracts';
 import { onlyRevision } from '@latchkey/contracts';
 import { oneStep, schedulerOf } from '@latchkey/scheduler';
-import { ADMIN_ONLY, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
+import { ADMIN_ONLY, BEHAVIOURS, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { withoutRetry } from '../auth/principal.js';
 import type { Handlers, RunCall, RunHandler } from '../requests/handler.js';
@@ -27,7 +28,9 @@ import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
 import { isConditionalChange, isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { differences, snapshotAt } from './snapshots.js';
-import { syncFile } from './sync/sync-file.js';
+import { hasRecords } from './sync/bases.js';
+import { syncFile } from './sync/stepwise/sync-file.js';
+import { planFolder, syncFolder } from './sync/sync-folder.js';
 import { undoChange } from './undo-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
 
@@ -59,6 +62,9 @@ function plannedChange({
   const needs = onNamespace(namespace, 'read', 'write');
   return ifLockHeld === undefined ? needs : [...needs, queueNeed('read', 'locks', bytesOfText(ifLockHeld.name))];
 }
+
+const readsFiles = ({ files }: Pick<RequestOf<'configFolderPlan'>, 'files'>): readonly Need[] =>
+  files.flatMap(({ namespace }) => onNamespace(namespace, 'read'));
 
 const historyCut = (outcome: Outcome): ResultOf<'configPurge'> | null =>
   outcome.type === 'configChanged' ? { revision: outcome.revision, purged: outcome.count } : null;
@@ -119,7 +125,10 @@ export const CONFIG_HANDLERS = {
     needs: plannedChange,
     run: limited<'configImport'>(importFile),
   },
-  configSync: { needs: plannedChange, run: limited<'configSync'>(syncFile) },
+  configSync: { needs: plannedChange, run: withSources<'configSync'>(syncFile) },
+  // Their commands need `plan` or `write`, and only on the namespaces that change.
+  configFolderPlan: { needs: readsFiles, run: withSources<'configFolderPlan'>(planFolder) },
+  configFolderSync: { needs: readsFiles, run: withSources<'configFolderSync'>(syncFolder) },
   configExport: {
     needs: ({ namespace, reveal }) => onNamespace(namespace, reveal === true ? 'reveal' : 'read'),
     run: largeRead<'configExport'>(exportFile),
@@ -163,6 +172,21 @@ function limited<Name extends OperationName>(work: Work<Name>): RunHandler<Name>
     } finally {
       config.running.count -= 1;
     }
+  };
+}
+
+/** Like `limited`, for a sync. Without a record of sources, one that names its own would take the keys of all. */
+function withSources<Name extends keyof typeof SYNC_OPERATIONS>(work: Work<Name>): RunHandler<Name>['run'] {
+  const run = limited<Name>(work);
+  return async (parts, request, call) => {
+    const { source, takeOver }: SyncContext = request;
+    // A raise that is about to happen would come between the comparison and the write.
+    if (
+      (source ?? takeOver) !== undefined ||
+      (!hasRecords(parts.reader) && parts.status().laggingMembers?.length === 0)
+    )
+      await parts.requireUpgrade('a source of settings', BEHAVIOURS.sources);
+    return run(parts, request, call);
   };
 }
 

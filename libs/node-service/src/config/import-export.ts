@@ -42,7 +42,7 @@ const MAX_SMALL_FILE_BYTES = 256 * 1024;
 const MAX_SMALL_NAMESPACE_BYTES = 2 * 1024 * 1024;
 const MAX_SMALL_NAMESPACE_KEYS = 20_000;
 
-type Import = {
+export type Import = {
   readonly request: RequestOf<'configImport'>;
   readonly mayReveal: boolean;
   /** The file may hold secrets. */
@@ -50,9 +50,12 @@ type Import = {
   /** What the file was compared with. */
   readonly stored: Snapshot;
   readonly imported: ImportedSettings;
+  readonly shapedKeys: ReadonlySet<string>;
 };
 
 type Reading = {
+  /** Given for a sync; see `ConfigFile`. */
+  readonly syncedKeys?: readonly string[];
   readonly stored: Snapshot;
   readonly call: RunCall;
   readonly schema?: Uint8Array | undefined;
@@ -126,7 +129,7 @@ export const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly
 export async function parseFile(
   parts: ConfigParts,
   request: RequestOf<'configImport'> & { readonly format: ConfigFileFormat; readonly fileName: string },
-  { stored, call, schema, edits }: Reading,
+  { stored, call, schema, edits, syncedKeys }: Reading,
 ): Promise<Import> {
   const { namespace, content: bytes, fileName: name, format, documents, depth, prefix, prune = false } = request;
   const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
@@ -136,7 +139,7 @@ export async function parseFile(
     name: 'importSettings',
     isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
     input: async () => ({
-      file: { name, format, bytes, documents, depth, prefix, hidesValues, prune },
+      file: { name, format, bytes, documents, depth, prefix, hidesValues, prune, syncedKeys },
       schemas: schemasOf(parts, namespace),
       fileSchema: schema,
       edits,
@@ -154,7 +157,7 @@ export async function parseFile(
   });
   if ('tooLarge' in imported) throw wireError('TOO_LARGE', `changes: ${imported.tooLarge}`, { field: 'changes' });
   const mayReveal = call.guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
-  return { request, mayReveal, hidesValues, stored, imported };
+  return { request, mayReveal, hidesValues, stored, imported, shapedKeys: new Set(imported.shapedKeys) };
 }
 
 /** Refuses to prune with an empty file, which is more often a failed export than a wish to delete everything. */

@@ -35,13 +35,21 @@ export function answerBytes(result: ClientResult): number {
       ownerBytes(result.instances) +
       ('edits' in result ? sum(result.edits, editBytes) : 0)
     );
+  if ('files' in result)
+    return (
+      sum(result.files, (file) => ('error' in file ? 0 : answerBytes(file))) +
+      ownerBytes([result.hidden, result.answers])
+    );
+  if ('objections' in result) return ownerBytes(result.objections);
   if ('instances' in result) return sum(result.instances, listedBytes);
   if ('schemas' in result) return sum(result.schemas, ({ schema }) => schema.length);
   if ('secrets' in result)
     return sum(result.secrets, (secret) => ('value' in secret ? secret.value.length : RECORD_OVERHEAD_BYTES));
   if ('assignments' in result)
-    return sum(result.assignments, ({ changes }) =>
-      sum(changes, ({ key, value }) => key.length + (value?.length ?? 0)),
+    return sum(
+      result.assignments,
+      ({ changes, otherLayers }) =>
+        ownerBytes(otherLayers) + sum(changes, ({ key, value }) => key.length + (value?.length ?? 0)),
     );
   if ('rollouts' in result) return sum(result.rollouts, ownerBytes);
   if ('rollout' in result) return ownerBytes([result.rollout, result.candidate]);

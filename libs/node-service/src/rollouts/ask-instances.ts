@@ -8,6 +8,7 @@ import { eachInSteps, schedulerOf, sortInSteps, type Steps } from '@latchkey/sch
 import {
   ChangedNames,
   CONFIG_PREFIX,
+  layerCandidates,
   mayStillRead,
   namesOf,
   type ConfigChangeCommand,
@@ -28,7 +29,7 @@ import { shownReason } from './shown-reason.js';
 import { rolloutCommandOf, startRollout } from './start-rollout.js';
 
 /** Time for the entries that start and end a plan, and for an election. */
-const PLAN_MARGIN_MS = 5_000;
+export const PLAN_MARGIN_MS = 5_000;
 const MAX_UNASKED_INSTANCES = 10_000;
 
 type Answers = { readonly instances: readonly InstanceVerdict[]; readonly findings: readonly ConfigWarning[] };
@@ -85,17 +86,18 @@ function* withEvidence(
   return { ...findings, unused, hasNoEffect };
 }
 
-function* verdicts(
+export function* verdicts(
   { reader, clock }: ConfigParts,
   prefix: string,
   plan: RunningRollout | null,
   may: Guard['may'],
 ): Steps<readonly InstanceVerdict[]> {
   const unasked = new Set<LeaseId>();
-  yield* eachInSteps(reader.readers.inNamespace(prefix), (each) => {
-    const isConcerned = plan !== null && (plan.participants.has(each.leaseId) || namesOf(plan.candidate).touches(each));
-    if (!isConcerned && mayStillRead(reader.auth, each, clock.wallTimeMs())) unasked.add(each.leaseId);
-  });
+  for (const [layer, candidate] of layerCandidates(prefix, plan?.candidate ?? new Map()))
+    yield* eachInSteps(reader.readers.inNamespace(layer), (each) => {
+      const isConcerned = plan?.participants.has(each.leaseId) === true || namesOf(candidate).touches(each);
+      if (!isConcerned && mayStillRead(reader.auth, each, clock.wallTimeMs())) unasked.add(each.leaseId);
+    });
   const list: InstanceVerdict[] = [];
   const add = (leaseId: LeaseId, participant?: Participant): void => {
     const { name = '', host = '', pid = 0 } = lastInstanceOf(reader, leaseId) ?? {};

@@ -3,7 +3,12 @@ import { eachInSteps, mapInSteps, type Steps } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
   key,
+  layerCandidates,
   namesOf,
+  folderOf,
+  namesOutsideFolder,
+  prefixRange,
+  type Reader,
   singleKey,
   type Candidate,
   type LeaseId,
@@ -14,8 +19,9 @@ import type { Guard } from '../auth/principal.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { roleOf } from './rollout-watches.js';
 import { namespaceOfPrefix } from './wire-rollout.js';
+import { checksJointly, foldedCandidate, layersFor } from './folded-candidate.js';
 
-type Assigned = Required<Omit<RolloutAssignment, 'changes'>> & {
+type Assigned = Required<Omit<RolloutAssignment, 'namespace' | 'changes' | 'otherLayers'>> & {
   readonly prefix: string;
   readonly candidate: Candidate;
 };
@@ -31,23 +37,48 @@ export function* assignmentsOf(
   const takesFindings = reader.clusterVersion >= BEHAVIOURS.plans;
   const assignments: RolloutAssignment[] = [];
   for (const { prefix, candidate, timeoutMs, ...assignment } of assigned) {
-    const index = namesOf(candidate);
-    const names = new Set<string>();
-    for (const readerId of assignment.readers) {
-      const view = reader.readers.get(leaseId, readerId);
-      if (view !== undefined) yield* eachInSteps(index.within(view), (name) => names.add(name));
-      yield;
+    const views = assignment.readers.flatMap((readerId) => reader.readers.get(leaseId, readerId) ?? []);
+    const all = layerCandidates(prefix, candidate);
+    let layers = all.size === 1 ? [...all] : layersFor(all, views);
+    if (layers.length > 1 && !checksJointly(reader, leaseId)) {
+      const folded = yield* foldedCandidate(reader, all, views);
+      layers = [[folded.prefix, folded.candidate]];
     }
-    let isAllowed = true;
-    const changes = yield* mapInSteps(names, (name) => {
-      isAllowed &&= may({ permission: 'read', range: singleKey(key(prefix + name)) });
-      return { key: textOfBytes(name), value: candidate.get(name) ?? null };
-    });
+    // A folded candidate holds values of every layer.
+    let isAllowed = all.size === 1 || views.every((view) => mayRead(view, may));
+    const parts: Pick<RolloutAssignment, 'namespace' | 'changes'>[] = [];
+    for (const [layer, values] of layers) {
+      const names = new Set<string>();
+      for (const view of views) {
+        if (view.prefixes.includes(layer)) yield* eachInSteps(namesOf(values).within(view), (name) => names.add(name));
+        yield;
+      }
+      const changes = yield* mapInSteps(names, (name) => {
+        isAllowed &&= may({ permission: 'read', range: singleKey(key(layer + name)) });
+        return { key: textOfBytes(name), value: values.get(name) ?? null };
+      });
+      parts.push({ namespace: namespaceOfPrefix(layer), changes });
+    }
+    const [first, ...otherLayers] = parts;
     // An instance that has lost a permission must not accept part of a change.
-    if (isAllowed) assignments.push({ ...assignment, ...(takesFindings && { timeoutMs }), changes });
+    if (isAllowed && first !== undefined)
+      assignments.push({
+        ...assignment,
+        ...(takesFindings && { timeoutMs }),
+        ...first,
+        ...(otherLayers.length > 0 && { otherLayers }),
+      });
   }
   return { revision, assignments };
 }
+
+const mayRead = (view: Reader, may: Guard['may']): boolean =>
+  view.prefixes
+    .flatMap((prefix) => [
+      prefixRange(prefix + folderOf(view.path)),
+      ...namesOutsideFolder(view).map((name) => singleKey(key(prefix + name))),
+    ])
+    .every((range) => may({ permission: 'read', range }));
 
 function assignedBy(running: RunningRollout, leaseId: LeaseId): Assigned | null {
   const participant = running.participants.get(leaseId);
@@ -57,7 +88,6 @@ function assignedBy(running: RunningRollout, leaseId: LeaseId): Assigned | null 
   return {
     id,
     prefix,
-    namespace: namespaceOfPrefix(prefix),
     role,
     isAnswered: participant.state === 'accepted' || participant.state === 'canary',
     startRevision,

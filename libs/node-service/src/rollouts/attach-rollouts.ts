@@ -4,7 +4,7 @@ import { CLUSTER_IDENTITY, leaseId, type LeaseId } from '@latchkey/state-machine
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import type { Proposer } from '../cluster/proposer.js';
-import { HidingRollouts } from '../config/sync/hiding-rollouts.js';
+import { HidingRollouts } from '../config/sync/stepwise/hiding-rollouts.js';
 import type { Lessor } from '../lessor/index.js';
 import { PlanWaits } from './plan-waits.js';
 import { RollCall } from './roll-call.js';

@@ -1,5 +1,5 @@
 import { DEFAULT_BAKE_MS, DEFAULT_ROLLOUT_TIMEOUT_MS, type RolloutPlan } from '@latchkey/contracts';
-import type { CommandOrigin, ConfigChangeCommand, StartCommand } from '@latchkey/state-machine';
+import type { ChangeCommand, CommandOrigin, ConfigChangeCommand, StartCommand } from '@latchkey/state-machine';
 import type { ConfigParts } from '../config/config-parts.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { usedBefore } from '../wire/recalled-outcome.js';
@@ -36,7 +36,7 @@ export function rolloutCommandOf(
  */
 export async function startRollout(
   { proposer }: ConfigParts,
-  command: StartCommand,
+  command: ChangeCommand,
   origin: CommandOrigin,
 ): Promise<{ readonly revision: number; readonly rolloutId?: number } | null> {
   const [outcome] = (await proposer.propose([command], origin)).outcomes;

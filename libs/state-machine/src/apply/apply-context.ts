@@ -8,7 +8,7 @@ import { Queues } from '../locks/queues.js';
 import { Sessions } from '../sessions/sessions.js';
 import { StateHash } from '../state-hash.js';
 import { ClusterSettings } from '../cluster/cluster-settings.js';
-import type { ChangeNote } from '../config/command-types.js';
+import type { RevisionNote } from '../config/command-types.js';
 import { ConfigHistory, NO_NOTE } from '../config/config-history.js';
 import { ConfigSchemas } from '../config/config-schemas.js';
 import { Instances } from '../instances/instances.js';
@@ -22,6 +22,8 @@ import { AuthState, type Actor } from '../auth/auth-state.js';
 import { stepsOf, Unfinished, UNPACED, type Pace, type Work } from './steps.js';
 import { Readers } from '../rollouts/readers.js';
 import { Rollouts } from '../rollouts/rollouts.js';
+import { followEdit } from '../sync/claim-changes.js';
+import { SyncRecords } from '../sync/sync-records.js';
 
 /** Everything that is replicated, by section. */
 export type ReplicatedState = {
@@ -37,6 +39,7 @@ export type ReplicatedState = {
   readonly cluster: ClusterSettings;
   readonly configHistory: ConfigHistory;
   readonly configSchemas: ConfigSchemas;
+  readonly syncRecords: SyncRecords;
   readonly auth: AuthState;
   readonly hash: StateHash;
 };
@@ -55,6 +58,7 @@ export const emptyState = (maxHotHistoryBytes?: number): ReplicatedState => ({
   cluster: new ClusterSettings(),
   configHistory: new ConfigHistory(),
   configSchemas: new ConfigSchemas(),
+  syncRecords: new SyncRecords(),
   auth: new AuthState(),
   hash: new StateHash(),
 });
@@ -86,13 +90,14 @@ export type ApplyContext = {
  */
 export function commitRevision(
   context: ApplyContext,
-  note: ChangeNote = NO_NOTE,
+  note: RevisionNote = NO_NOTE,
   reason: EndReason = 'forced',
 ): Work<undefined> {
   const written = context.state.keySpace.commit(context.proposedAtMs);
   if (written === null) return undefined;
   context.revisions.push(written);
-  const attributedNote = context.actor === null ? note : { author: context.actor.identity, comment: note.comment };
+  const attributedNote =
+    context.actor === null ? note : { author: context.actor.identity, comment: note.comment, comments: note.comments };
   const commit: Commit = { written, note: attributedNote, reason };
   if (context.pace !== UNPACED) return new Unfinished(commitInSteps(context, commit));
   for (const event of written.events) follow(context, event, commit);
@@ -104,7 +109,7 @@ export function commitRevision(
 export const committed = <Result>(context: ApplyContext, outcome: Result): Work<Result> =>
   commitRevision(context)?.map(() => outcome) ?? outcome;
 
-type Commit = { readonly written: RevisionEvents; readonly note: ChangeNote; readonly reason: EndReason };
+type Commit = { readonly written: RevisionEvents; readonly note: RevisionNote; readonly reason: EndReason };
 
 function* commitInSteps(context: ApplyContext, commit: Commit): Steps<undefined> {
   const { pace, state } = context;
@@ -132,6 +137,7 @@ function follow(context: ApplyContext, event: KeyEvent, { written, note, reason 
   const ended = queues.follow(event);
   if (ended !== null) endHold(context, ended, written, reason);
   if (context.behaviour >= BEHAVIOURS.clusterVersion) configHistory.follow(event, written, note);
+  if (context.behaviour >= BEHAVIOURS.sources) followEdit(context.state, event, written.revision);
 }
 
 function grantLocks(context: ApplyContext, written: RevisionEvents, maxWork: number): void {

@@ -12,6 +12,7 @@ const freezableSections = (state: ReplicatedState): readonly { freeze(): void; t
   state.rollouts,
   state.lockHistory,
   state.configHistory,
+  state.syncRecords,
   state.auth,
 ];
 

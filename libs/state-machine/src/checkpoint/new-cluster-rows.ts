@@ -94,6 +94,8 @@ export class NewClusterRows {
       case SECTIONS.roles:
       case SECTIONS.administrationAudit:
       case SECTIONS.dataAudit:
+      case SECTIONS.syncHeads:
+      case SECTIONS.syncClaims:
       case SECTIONS.lockHolds:
       case SECTIONS.idempotencyKeys:
         output.push(row);

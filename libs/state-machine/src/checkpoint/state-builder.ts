@@ -70,6 +70,9 @@ export class StateBuilder {
         return this.#state.configHistory.restore(row);
       case SECTIONS.configSchemas:
         return this.#state.configSchemas.restore(row);
+      case SECTIONS.syncHeads:
+      case SECTIONS.syncClaims:
+        return this.#state.syncRecords.restore(row);
       case SECTIONS.readers:
         return this.#state.readers.restore(row);
       case SECTIONS.rollouts:

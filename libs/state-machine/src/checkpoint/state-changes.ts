@@ -43,6 +43,7 @@ type CapturedChanges = {
   readonly configSchemas: readonly StateRowChange[];
   readonly instances: Iterable<StateRowChange>;
   readonly rollouts: readonly (() => StateRowChange)[];
+  readonly syncRecords: readonly (() => StateRowChange)[];
   readonly auth: Iterable<StateRowChange>;
   readonly cluster: readonly StateRowChange[];
 };
@@ -67,6 +68,7 @@ export function takeStateChanges(state: ReplicatedState, position: AppliedPositi
     configSchemas: state.configSchemas.takeChanges(),
     instances: state.instances.takeChanges(),
     rollouts: state.readers.takeChanges().concat(state.rollouts.takeChanges()),
+    syncRecords: state.syncRecords.takeChanges(),
     auth: state.auth.takeChanges(),
     cluster: state.cluster.takeChanges(),
   };
@@ -104,6 +106,7 @@ function* rowsOf(changes: CapturedChanges, versions: TakenVersions): IterableIte
   yield* changes.instances;
   for (const encode of changes.rollouts) yield encode();
   yield* changes.auth;
+  for (const encode of changes.syncRecords) yield encode();
 }
 
 function* leaseRows({ leases, ended, forgotten }: LeaseChanges): IterableIterator<StateRowChange> {

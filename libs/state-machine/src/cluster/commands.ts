@@ -7,6 +7,7 @@ import { invariant } from '../invariant.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { unsupportedVersion } from './cluster-settings.js';
+import { migrateComments } from '../sync/comment-claims.js';
 
 export const CLUSTER_COMMANDS: CommandTable<'clusterUpdate'> = {
   clusterUpdate: {
@@ -35,6 +36,7 @@ function executeClusterUpdate(
   if (version < BEHAVIOURS.clusterVersion) return refusal('MALFORMED');
   invariant(isBehaviour(version), unsupportedVersion(version));
   if (state.cluster.version < BEHAVIOURS.clusterVersion) state.configHistory.begin(state.keySpace.revision);
+  if (state.cluster.version < BEHAVIOURS.sources && version >= BEHAVIOURS.sources) migrateComments(state);
   state.cluster.update(version, quotaBytes, proposedAtMs);
   state.hash.mixText('clusterUpdated');
   state.hash.mixNumber(state.cluster.version);

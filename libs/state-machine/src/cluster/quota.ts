@@ -11,6 +11,7 @@ export function dataBytes(state: ReplicatedState): number {
     state.keySpace.liveBytes +
     state.configHistory.byteCount +
     state.configSchemas.byteCount +
+    state.syncRecords.byteCount +
     state.instances.byteCount +
     state.readers.byteCount +
     state.rollouts.byteCount

@@ -2,6 +2,10 @@ import type { Revision } from '../ids.js';
 
 /** Settings are the keys `config/<namespace>/<name>`. */
 export const CONFIG_PREFIX = 'config/';
+export const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
+
+/** `config/<namespace>/` of a setting's key; empty if it has none. */
+export const namespacePrefixOf = (key: string): string => key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
 
 export type SettingWrite = {
   /** The key after the change's `prefix`. */
@@ -15,6 +19,9 @@ export type SettingWrite = {
 
 /** Who made a change and why, as UTF-8 bytes; empty when not given. */
 export type ChangeNote = { readonly author: string; readonly comment: string };
+
+/** The note of a revision. `comments` replaces `comment` in some namespaces, by their prefixes. */
+export type RevisionNote = ChangeNote & { readonly comments?: ReadonlyMap<string, string> | undefined };
 
 /** Writes many settings under one revision, or none. */
 export type ConfigChangeCommand = ChangeNote & {

@@ -14,6 +14,7 @@ import { ROLLOUT_COMMANDS } from '../rollouts/commands.js';
 import { decodeChange, encodeChange } from './change-codec.js';
 import { executeConfigChange, executeHistoryTrim, needsOfChange } from './config-change.js';
 import { executeConfigSchema } from './schema-guard.js';
+import { SYNC_COMMANDS } from '../sync/commands.js';
 
 export const CONFIG_COMMANDS: CommandTable<ConfigCommand['type'] | 'schemaChecked'> = {
   configChange: {
@@ -107,6 +108,7 @@ const VALUE_COMMANDS: CommandTable<ValueCommand['type']> = {
   configChange: CONFIG_COMMANDS.configChange,
   rolloutStart: ROLLOUT_COMMANDS.rolloutStart,
   checkStart: ROLLOUT_COMMANDS.checkStart,
+  ...SYNC_COMMANDS,
 };
 
 const wrapped = <Type extends ValueCommand['type']>(type: Type): CommandDefinition<Type> => VALUE_COMMANDS[type];

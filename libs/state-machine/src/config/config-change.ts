@@ -10,13 +10,14 @@ import type { Outcome, Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import {
   CONFIG_PREFIX,
-  type ChangeNote,
+  type RevisionNote,
   type ConfigChangeCommand,
   type ConfigCommand,
   type SettingsChange,
   type SettingWrite,
 } from './command-types.js';
 import { isDelayed } from '../locks/queue.js';
+import { eraseBases } from '../sync/claim-changes.js';
 
 export const configChanged = ({ keySpace }: ReplicatedState, count: number): Outcome => ({
   type: 'configChanged',
@@ -37,7 +38,7 @@ export function* executeConfigChange(context: ApplyContext, command: ConfigChang
   return refuseChange(context.state, command) ?? (yield* writeSettings(context, command));
 }
 
-type Writes = ChangeNote & {
+type Writes = RevisionNote & {
   readonly prefix: string;
   readonly writes: readonly Pick<SettingWrite, 'name' | 'value'>[];
 };
@@ -75,6 +76,11 @@ export function* executeHistoryTrim(
     const dropped = history.trim(each, isPurge ? Number(keySpace.get(each) !== null) : keptVersions);
     count += dropped;
     if (pace.isDue(1 + dropped)) yield;
+  }
+  for (const each of isPurge ? state.syncRecords.keysWithCopy(prefix) : []) {
+    if (command.type === 'configPurge' && (command.name === '' || each === prefix + command.name))
+      eraseBases(state, each);
+    if (pace.isDue()) yield;
   }
   if (isPurge) state.rollouts.forgetTried(prefix, command.name);
   hash.mixText(prefix);

@@ -7,7 +7,7 @@ import { prefixRange, rangeAfter } from '../mvcc/key-range.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
 import { decodeWhole } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
-import { CONFIG_PREFIX, type ChangeNote } from './command-types.js';
+import { CONFIG_PREFIX, namespacePrefixOf, type ChangeNote, type RevisionNote } from './command-types.js';
 import { namedKey, nameOfKey, rowValue } from './config-rows.js';
 import { isSecretValue } from './secret-marker.js';
 import { decodeSettingVersion, settingVersionKey, settingVersionRow, type SettingVersion } from './setting-version.js';
@@ -47,8 +47,6 @@ type SecretKeys = { readonly keys: Set<Key>; list: readonly Key[] | null };
 const NO_KEYS: readonly Key[] = [];
 const NO_VERSIONS: readonly SettingVersion[] = [];
 
-const namespaceOf = (key: string): string => key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
-
 /**
  * The most recent versions of each setting. They are stored outside the key space, so compaction does not affect them.
  * A value that is attached to a lease counts as absent.
@@ -78,7 +76,7 @@ export class ConfigHistory {
         const secrets = this.#secrets.get(namespacePrefix);
         return secrets === undefined ? NO_KEYS : (secrets.list ??= [...secrets.keys]);
       },
-      retentionOf: (key) => this.#frozen?.retentions.get(namespaceOf(key)) ?? this.retentionOf(key),
+      retentionOf: (key) => this.#frozen?.retentions.get(namespacePrefixOf(key)) ?? this.retentionOf(key),
       get sinceRevision() {
         return retentions.get(WHOLE_CLUSTER)?.sinceRevision ?? 0;
       },
@@ -106,7 +104,20 @@ export class ConfigHistory {
   }
 
   retentionOf(key: string): Retention {
-    return this.#retentions.get(namespaceOf(key)) ?? DEFAULT_RETENTION;
+    return this.#retentions.get(namespacePrefixOf(key)) ?? DEFAULT_RETENTION;
+  }
+
+  latest(key: Key): SettingVersion | undefined {
+    return this.#versionsOf(key).at(-1);
+  }
+
+  hasSecrets(namespacePrefix: string): boolean {
+    return this.#secrets.has(namespacePrefix);
+  }
+
+  /** The namespaces that were purged or given a retention, in no fixed order. */
+  trimmedPrefixes(): readonly string[] {
+    return [...this.#retentions.keys()].filter((prefix) => prefix !== WHOLE_CLUSTER);
   }
 
   begin(sinceRevision: number): void {
@@ -120,7 +131,7 @@ export class ConfigHistory {
     this.#changedRetentions.set(namespacePrefix, retention);
   }
 
-  follow(event: KeyEvent, { revision: modRevision, proposedAtMs }: RevisionEvents, note: ChangeNote): void {
+  follow(event: KeyEvent, { revision: modRevision, proposedAtMs }: RevisionEvents, note: RevisionNote): void {
     const key = event.type === 'put' ? event.record.key : event.key;
     if (!key.startsWith(CONFIG_PREFIX)) return;
     const before = event.previous?.leaseId === null ? event.previous : null;
@@ -135,7 +146,8 @@ export class ConfigHistory {
       version: 0,
       updatedAtMs: proposedAtMs,
     };
-    this.#append(versionOf(after ?? deletion, note, this.#versionsOf(key).length === 0));
+    const comment = note.comments?.get(namespacePrefixOf(key)) ?? note.comment;
+    this.#append(versionOf(after ?? deletion, { author: note.author, comment }, this.#versionsOf(key).length === 0));
     this.trim(key, this.retentionOf(key).keptVersions);
   }
 
@@ -211,10 +223,10 @@ export class ConfigHistory {
   }
 
   #toggleSecret(key: Key): void {
-    const keys = this.#secrets.get(namespaceOf(key))?.keys ?? new Set<Key>();
+    const keys = this.#secrets.get(namespacePrefixOf(key))?.keys ?? new Set<Key>();
     if (!keys.delete(key)) keys.add(key);
-    if (keys.size === 0) this.#secrets.delete(namespaceOf(key));
-    else this.#secrets.set(namespaceOf(key), { keys, list: null });
+    if (keys.size === 0) this.#secrets.delete(namespacePrefixOf(key));
+    else this.#secrets.set(namespacePrefixOf(key), { keys, list: null });
   }
 }
 

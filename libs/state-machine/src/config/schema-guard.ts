@@ -21,6 +21,8 @@ export function settingValuesOf(command: Command | Operation): readonly SettingV
     case 'configChange':
     case 'rolloutStart':
     case 'checkStart':
+    case 'syncCommit':
+    case 'syncPlan':
       return command.writes.flatMap(({ name, value }) => (value === null ? [] : { key: command.prefix + name, value }));
     default:
       return NO_VALUES;
@@ -38,7 +40,8 @@ export function enforceSchemas(state: ReplicatedState, command: Command): Refusa
   }
   if (command.schemaRevision !== schemas.revision) return refusal('SCHEMA_CHANGED');
   if (command.verdict === 'invalid') return refusal('SCHEMA_VIOLATION');
-  const isPlan = command.command.type === 'checkStart' && command.command.isPlan;
+  const isPlan =
+    command.command.type === 'syncPlan' || (command.command.type === 'checkStart' && command.command.isPlan);
   if (command.verdict === 'breaksCandidate' && !isPlan)
     withdrawCandidateSchemas(
       state,

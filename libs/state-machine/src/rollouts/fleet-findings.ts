@@ -5,6 +5,7 @@ import { folderOf, foldersOf, namesOf, type ReaderView } from './reader-view.js'
 import type { Findings, FleetFindings } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
 import { takesPart } from './trust.js';
+import { CONFIG_PREFIX } from '../config/command-types.js';
 
 const MAX_KEPT_PATHS = 20;
 const MAX_CHECKED_PATHS = 1_000;
@@ -24,6 +25,9 @@ export const hasFindings = ({ unused, defaulted, masked, hasNoEffect }: FleetFin
 export function* fleetFindings(context: ApplyContext, running: RunningRollout): Steps<FleetFindings> {
   const { state, pace } = context;
   const { candidate, participants, rollout } = running;
+  // A finding names no namespace, so those of a joint plan stay with their instances.
+  if (rollout.prefix === CONFIG_PREFIX)
+    return { unused: [], defaulted: [], masked: [], isCut: false, hasNoEffect: false };
   const groups = new Map<string, Group>();
   let isAffected = false;
   for (const [leaseId, participant] of participants) {

@@ -4,7 +4,7 @@ import type { ApplyContext } from '../apply/apply-context.js';
 import { stepsOf, type Work } from '../apply/steps.js';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { Command } from '../commands.js';
-import { CONFIG_PREFIX } from '../config/command-types.js';
+import { CONFIG_PREFIX, namespacePrefixOf } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
 import { isSingleKey, type KeyRange } from '../mvcc/key-range.js';
 import type { Outcome } from '../outcomes.js';
@@ -79,8 +79,6 @@ function abortDeleted(context: ApplyContext, range: KeyRange): void {
     if (name !== undefined) abortOverwritten(context, rollout.prefix + name);
   }
 }
-
-const namespacePrefixOf = (key: string): string => key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
 
 function abortOverwritten(context: ApplyContext, key: string): void {
   if (!key.startsWith(CONFIG_PREFIX)) return;

@@ -22,6 +22,7 @@ import {
   type RolloutExtras,
   type RolloutPlan,
 } from './rollout.js';
+import { PENDING_CLAIMS } from '../sync/claims.js';
 
 export function encodePlan(sink: ByteSink, { stages, bakeMs, timeoutMs, labels }: RolloutPlan): void {
   sink.varint(stages.length);
@@ -99,9 +100,9 @@ export const decodeFindings = (source: ByteSource): Findings => ({
 
 function encodeExtras(sink: ByteSink, extras: RolloutExtras): void {
   const { isPlan, isStrict, isAuthenticated, joinCount, renewedCount, relapseCount } = extras;
-  const { vacancies, findings, tried, audience } = extras;
+  const { vacancies, findings, tried, audience, sync } = extras;
   const numbers = [isPlan, isStrict, isAuthenticated, joinCount, renewedCount, relapseCount].map(Number);
-  if (![...numbers, vacancies.length, findings, tried.length, audience].some(Boolean)) return;
+  if (![...numbers, vacancies.length, findings, tried.length, audience, sync].some(Boolean)) return;
   for (const number of [...numbers, vacancies.length]) sink.varint(number);
   for (const { identity, count, leaseId } of vacancies) {
     sink.text(identity);
@@ -118,6 +119,7 @@ function encodeExtras(sink: ByteSink, extras: RolloutExtras): void {
     for (const value of [before, after]) if (encodePresence(sink, value)) sink.bytes(value);
   }
   encodeAudience(sink, audience);
+  if (sync !== null) PENDING_CLAIMS.encode(sink, sync);
 }
 
 /** Copies the value, because the row may be a view that keeps a whole page in memory. */
@@ -143,6 +145,7 @@ const decodeExtras = (source: ByteSource): RolloutExtras => ({
     after: decodeValue(source),
   })),
   audience: decodeAudience(source),
+  sync: source.remaining === 0 ? null : PENDING_CLAIMS.decode(source),
 });
 
 function encodeAbort(sink: ByteSink, { cause, detail, instance }: RolloutAbort): void {

@@ -1,6 +1,7 @@
 import type { ChangeNote, ConfigChangeCommand } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
 import type { Audience } from './audience.js';
+import type { PendingClaims } from '../sync/claims.js';
 
 // Logs and checkpoints store indexes into these lists, so never reorder them. All strings hold UTF-8 bytes.
 export const ROLLOUT_PHASES = ['check', 'stage', 'bake', 'promoted', 'aborted'] as const;
@@ -92,6 +93,8 @@ export type RolloutExtras = {
   readonly tried: readonly TriedValue[];
   /** Who may read the reason that an instance gave for the abort. */
   readonly audience: Audience;
+  /** From cluster version 8 on, and only while the roll-out of a sync runs. */
+  readonly sync: PendingClaims | null;
 };
 
 export const NO_EXTRAS: RolloutExtras = {
@@ -105,6 +108,7 @@ export const NO_EXTRAS: RolloutExtras = {
   findings: null,
   tried: [],
   audience: null,
+  sync: null,
 };
 
 /** Each count includes those after it. */
@@ -120,7 +124,7 @@ export type Rollout = ChangeNote &
   ParticipantCounts &
   RolloutExtras & {
     readonly id: number;
-    /** `config/<namespace>/` */
+    /** `config/<namespace>/`, or `config/` for a plan of several namespaces. */
     readonly prefix: string;
     readonly plan: RolloutPlan;
     readonly lock: ConfigChangeCommand['lock'];

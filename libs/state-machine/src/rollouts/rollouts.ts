@@ -147,7 +147,7 @@ export class Rollouts implements RolloutsReader {
 
   /** Drops the candidate and the participants. The record stays, with the counts that it had. */
   end(of: RunningRollout, outcome: Partial<Rollout>): void {
-    this.update(of, outcome);
+    this.update(of, { ...outcome, sync: null });
     const { id } = of.rollout;
     for (const [index, [name, value]] of [...of.candidate].entries()) {
       this.#tables.writes.delete(rowName(id) + rowName(index));

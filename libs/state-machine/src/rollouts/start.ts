@@ -9,7 +9,7 @@ import { refusal } from '../refusal.js';
 import { hasLabels, type Entry } from './canary-choice.js';
 import type { CheckStartCommand, StartCommand } from './command-types.js';
 import { fleetFindings, hasFindings } from './fleet-findings.js';
-import { ChangedNames } from './reader-view.js';
+import { namesOf } from './reader-view.js';
 import { ASKED, NO_EXTRAS, type Rollout, type TriedValue } from './rollout.js';
 import {
   MAX_PLANS_PER_NAMESPACE,
@@ -21,13 +21,16 @@ import {
 } from './rollouts.js';
 import { abort, asCluster, auditRollout, inBatches, formatWrites, promote } from './transitions.js';
 import { takesPart } from './trust.js';
+import { CONFIG_PREFIX, NAMESPACE_PREFIX, namespacePrefixOf, type SettingsChange } from '../config/command-types.js';
+import type { PendingClaims } from '../sync/claims.js';
+import type { SyncPlanCommand } from '../sync/command-types.js';
+import { layerCandidates } from './layer-candidates.js';
 
 export const KEPT_KEYS = 20;
 const KEPT_VALUE_BYTES = 8_192;
-const NAMESPACE_PREFIX = /^config\/[^/]+\/$/;
 const NO_OPTIONS = { isPlan: false, isStrict: false, ifRunning: false };
 
-type Start = Omit<CheckStartCommand, 'type'>;
+type Start = Omit<CheckStartCommand, 'type'> & Pick<SyncPlanCommand, 'stack'> & Pick<Rollout, 'sync'>;
 
 export const rolloutChanged = ({ keySpace }: ReplicatedState, id: number): Outcome => ({
   type: 'rolloutChanged',
@@ -35,13 +38,25 @@ export const rolloutChanged = ({ keySpace }: ReplicatedState, id: number): Outco
   id,
 });
 
-export function* executeStart(context: ApplyContext, command: StartCommand): Steps<Outcome> {
+export function* executeStart(
+  context: ApplyContext,
+  command: StartCommand,
+  sync: PendingClaims | null = null,
+): Steps<Outcome> {
+  // The command's prefix may be a folder inside the namespace.
+  const prefix = namespacePrefixOf(command.prefix);
+  if (!NAMESPACE_PREFIX.test(prefix)) return refusal('MALFORMED');
+  return yield* begin(context, command, { ...NO_OPTIONS, ...command, prefix, sync, stack: [] });
+}
+
+export function* executeJointPlan(context: ApplyContext, command: SyncPlanCommand): Steps<Outcome> {
+  return yield* begin(context, command, { ...NO_OPTIONS, ...command, prefix: CONFIG_PREFIX, isPlan: true, sync: null });
+}
+
+function* begin(context: ApplyContext, command: SettingsChange, start: Start): Steps<Outcome> {
   const { state } = context;
   const { rollouts, hash } = state;
-  // The command's prefix may be a folder inside the namespace.
-  const prefix = command.prefix.slice(0, command.prefix.indexOf('/', 'config/'.length) + 1);
-  const start: Start = { ...NO_OPTIONS, ...command, prefix };
-  if (!NAMESPACE_PREFIX.test(prefix)) return refusal('MALFORMED');
+  const { prefix } = start;
   const refused = refuseChange(state, command);
   if (refused !== null) return refused;
   if (command.writes.length === 0) return rolloutChanged(state, 0);
@@ -50,7 +65,8 @@ export function* executeStart(context: ApplyContext, command: StartCommand): Ste
   const folder = command.prefix.slice(prefix.length);
   // Copies: a value may be a view that keeps a whole log entry in memory.
   const candidate = new Map(command.writes.map(({ name, value }) => [folder + name, value && new Uint8Array(value)]));
-  const participants = yield* participantsOf(context, prefix, new ChangedNames(candidate.keys()));
+  const layers = layerCandidates(prefix, candidate);
+  const participants = yield* participantsOf(context, layers, start.stack);
   const unfit =
     refuseInstances(state, start, participants) ?? refuseSize(state, start, candidate.size + participants.length);
   if (unfit !== null) return unfit;
@@ -59,7 +75,9 @@ export function* executeStart(context: ApplyContext, command: StartCommand): Ste
   yield* inBatches(context, participants, (some) => rollouts.setParticipants(running, some));
   const { id } = running.rollout;
   for (const number of [id, candidate.size, participants.length]) hash.mixNumber(number);
-  if (start.isPlan) auditRollout(context, running.rollout, 'config.plan', formatWrites(running));
+  if (start.isPlan)
+    for (const [layer, own] of layers)
+      auditRollout(context, { prefix: layer }, 'config.plan', formatWrites({ candidate: own }));
   else auditRollout(context, running.rollout, 'rollout.start', `${id}: ${formatWrites(running)}`);
   if (participants.length === 0 && !start.isPlan) yield* storeUnchecked(context, running);
   return rolloutChanged(state, id);
@@ -84,22 +102,29 @@ function refuseSize({ rollouts }: ReplicatedState, { isPlan, prefix }: Start, pa
   const others = [...rollouts.running.values()].filter(({ rollout }) => rollout.isPlan === isPlan);
   const isFull =
     others.length >= (isPlan ? MAX_RUNNING_PLANS : MAX_RUNNING_ROLLOUTS) ||
-    others.filter(({ rollout }) => rollout.prefix === prefix).length >= MAX_PLANS_PER_NAMESPACE ||
+    others.filter(({ rollout }) => rollout.prefix === prefix && prefix !== CONFIG_PREFIX).length >=
+      MAX_PLANS_PER_NAMESPACE ||
     others.reduce((sum, each) => sum + each.candidate.size + each.participants.size, partCount) > MAX_ROLLOUT_PARTS;
   return isFull ? refusal(isPlan ? 'PLANS_FULL' : 'ROLLOUTS_FULL') : null;
 }
 
-function* participantsOf(context: ApplyContext, prefix: string, changed: ChangedNames): Steps<readonly Entry[]> {
-  const touched = new Map<LeaseId, number[]>();
-  for (const reader of context.state.readers.inNamespace(prefix)) {
-    if (context.pace.isDue()) yield;
-    if (!changed.touches(reader) || !takesPart(context, reader)) continue;
-    const readerIds = touched.get(reader.leaseId) ?? [];
-    readerIds.push(reader.readerId);
-    touched.set(reader.leaseId, readerIds);
+function* participantsOf(
+  context: ApplyContext,
+  layers: ReadonlyMap<string, Candidate>,
+  stack: readonly string[],
+): Steps<readonly Entry[]> {
+  const touched = new Map<LeaseId, Set<number>>();
+  for (const [prefix, candidate] of layers) {
+    const changed = namesOf(candidate);
+    for (const reader of context.state.readers.inNamespace(prefix)) {
+      if (context.pace.isDue()) yield;
+      if (stack.length > 0 && reader.prefixes.join('') !== stack.join('')) continue;
+      if (!changed.touches(reader) || !takesPart(context, reader)) continue;
+      touched.set(reader.leaseId, (touched.get(reader.leaseId) ?? new Set<number>()).add(reader.readerId));
+    }
   }
   // Sorted, because a node that has restored a checkpoint iterates over the readers in another order.
-  return Array.from(touched, ([leaseId, ids]) => [leaseId, { ...ASKED, readerIds: ids.sort((a, b) => a - b) }]);
+  return Array.from(touched, ([leaseId, ids]) => [leaseId, { ...ASKED, readerIds: [...ids].sort((a, b) => a - b) }]);
 }
 
 function recordOf(context: ApplyContext, start: Start, candidate: Candidate): Rollout {
@@ -113,6 +138,7 @@ function recordOf(context: ApplyContext, start: Start, candidate: Candidate): Ro
     ...(hasExtras && { isAuthenticated: actor !== null, tried: triedValues(state, prefix, keys, candidate) }),
     isPlan,
     isStrict,
+    sync: start.sync,
     id: state.rollouts.nextId,
     prefix,
     plan,

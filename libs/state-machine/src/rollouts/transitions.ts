@@ -11,6 +11,7 @@ import { fleetFindings, hasFindings } from './fleet-findings.js';
 import { overriddenKey } from './overridden-key.js';
 import type { Rollout, RolloutAbort } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
+import { claimWrites } from '../sync/claim-changes.js';
 
 const PARTICIPANTS_AT_ONCE = 1_024;
 
@@ -21,12 +22,17 @@ export const asCluster = (context: ApplyContext): ApplyContext => ({
   credential: CLUSTER_IDENTITY,
 });
 
-export function auditRollout(context: ApplyContext, { prefix }: Rollout, action: string, detail: string): void {
+export function auditRollout(
+  context: ApplyContext,
+  { prefix }: Pick<Rollout, 'prefix'>,
+  action: string,
+  detail: string,
+): void {
   if (context.state.auth.isEnabled)
     audit(context, 'data', { action, target: SETTING_KEY.exec(prefix)?.[1] ?? '', detail });
 }
 
-export const formatWrites = ({ candidate }: RunningRollout): string =>
+export const formatWrites = ({ candidate }: Pick<RunningRollout, 'candidate'>): string =>
   formatDetailList(Array.from(candidate, ([name, value]) => `${value === null ? 'delete' : 'set'} ${name}`));
 
 /** Changes many participants, with pauses. */
@@ -79,15 +85,16 @@ function endPlan(context: ApplyContext, running: RunningRollout): undefined {
  */
 export function* promote(context: ApplyContext, running: RunningRollout): Steps<undefined> {
   const { state } = context;
-  const { id, prefix, author, comment, lock } = running.rollout;
+  const { id, prefix, author, comment, lock, sync } = running.rollout;
   if (lock !== null && !isHeld(state, lock))
     return abort(asCluster(context), running, { cause: 'lockLost', detail: lock.name });
-  const writes = Array.from(running.candidate, ([name, value]) => ({ name, value }));
+  const writes = Array.from(running.candidate, ([name, value], at) => ({ name, value, stamp: sync?.stamps[at] }));
   // These values were never checked against a schema that is only announced.
   withdrawCandidateSchemas(
     state,
     writes.flatMap(({ name, value }) => (value === null ? [] : prefix + name)),
   );
+  if (sync !== null) yield* claimWrites(context, prefix, { ...sync, author }, writes);
   // Without an actor, so that the history names who started the roll-out.
   yield* writeSettings({ ...context, actor: null }, { prefix, writes, author, comment });
   state.rollouts.end(running, { ...phaseChange(context, running, 'promoted'), revision: state.keySpace.revision });

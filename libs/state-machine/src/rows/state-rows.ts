@@ -44,6 +44,8 @@
  *   Value (internal): see `rollouts/rollout-rows.ts`.
  * - 24 to 29, access control. Key: the name of a mark, credential, role, lease or audit entry.
  *   Value (internal): see `auth/auth-state.ts`.
+ * - 30 and 31, syncs. Key: `config/<namespace>/`; or a source with its length, then the key of a setting.
+ *   Value (internal): see `sync/claims.ts`.
  *
  * Values in sections 6 and 7 can be large. They start with their length, and are split into parts of at most
  * `MAX_PART_BYTES`.
@@ -95,6 +97,8 @@ export const SECTIONS = {
   leaseOwners: 27,
   administrationAudit: 28,
   dataAudit: 29,
+  syncHeads: 30,
+  syncClaims: 31,
 } as const;
 
 export type StateRow = { readonly key: Uint8Array; readonly value: Uint8Array };

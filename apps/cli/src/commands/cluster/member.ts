@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { MembersResult } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { requestJson, type HttpRequest } from '../../client/http-client.js';
-import { ServiceError } from '../../client/service-error.js';
+import { RequestFailure, ServiceError } from '../../client/service-error.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import { globalOptions } from '../arguments/global-options.js';
@@ -73,8 +73,7 @@ async function promoteWhenReady(id: string, command: Command, output: Output): P
       return await askForMembers(command, { method: 'POST', path: `${memberPath(id)}/promote` });
     } catch (error) {
       // A node's own refusal; endpoints that are down fail at once.
-      const mayPass =
-        error instanceof ServiceError && error.retry === 'safe' && !error.message.startsWith('request to ');
+      const mayPass = error instanceof ServiceError && error.retry === 'safe' && !(error instanceof RequestFailure);
       if (!mayPass || performance.now() >= deadlineMs) throw error;
       if (isFirst && !json) output.note(`${error.message}; still waiting`);
     }

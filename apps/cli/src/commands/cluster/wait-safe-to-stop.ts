@@ -4,7 +4,7 @@ import { Option, type Command } from 'commander';
 import { STOP_KEY_HEADER, stopKeyOf } from '@latchkey/tls';
 import { CliError, usageError } from '../../cli-error.js';
 import { requestJson } from '../../client/http-client.js';
-import { ServiceError } from '../../client/service-error.js';
+import { RequestFailure, ServiceError } from '../../client/service-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
@@ -109,10 +109,10 @@ function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {
   if (refusal?.code === 'NOT_FOUND') return usageError('a node is too old for this command, which needs 0.4');
   if (refusal !== undefined) return refusal;
   if (unexplained.length === 0) return usageError(`the endpoints lead to ${otherNodes.join(', ')}, but not to ${node}`);
-  const causes = [...new Set(unexplained.map(({ message }) => message.replace(/; the write may have.*/, '')))].join(
-    '; ',
-  );
-  const problem = unexplained.every(({ message }) => message.startsWith('request to '))
+  const causes = [
+    ...new Set(unexplained.map((each) => (each instanceof RequestFailure ? each.problem : each.message))),
+  ].join('; ');
+  const problem = unexplained.every((each) => each instanceof RequestFailure)
     ? 'does not respond'
     : 'cannot give a verdict';
   return new CliError(EXIT_CODE.unavailable, `${node} ${problem}: ${causes}`);

@@ -73,7 +73,7 @@ function addPlan(parent: Command, output: Output): void {
       const { markdown = false, exitCode = false, ...rest } = given;
       const options = globalOptions(command);
       if (markdown && options.json) throw usageError('--markdown cannot be combined with --json');
-      const misplaced = (fileName === undefined ? FILE_FLAGS : ['overwrite', 'allowEmpty']).find(
+      const misplaced = (fileName === undefined ? FILE_FLAGS : ['overwrite', 'allowEmpty', 'source', 'takeOver']).find(
         (name) => name in rest,
       );
       if (misplaced !== undefined) {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Option, type Command } from 'commander';
-import { MAX_COMMENT_BYTES } from '@latchkey/contracts';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { MAX_COMMENT_BYTES, MAX_SOURCE_BYTES } from '@latchkey/contracts';
 import type { Latchkey } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { listenForInterrupt } from '../../client/interrupt.js';
@@ -24,6 +24,8 @@ import type { PlanFormat } from './show-plan.js';
 
 export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'instanceTimeout'> & {
   readonly overwrite?: true | readonly string[];
+  readonly source?: string;
+  readonly takeOver?: true | string;
   readonly allowEmpty?: true;
   readonly author?: string;
   readonly comment?: string;
@@ -31,6 +33,12 @@ export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'in
 
 export const withFolderFlags = (command: Command): Command =>
   command
+    .option(
+      '--source <id>',
+      'who owns the keys, such as the repository; syncs without it share one source',
+      parseSource,
+    )
+    .option('--take-over [source]', "take the files' keys from another source, by default the unnamed one", parseSource)
     .option('--overwrite [keys...]', "replace hand edits with the files' values: all, or those of <namespace>/<key>")
     .option('--allow-empty', 'let a file without settings delete those that it had');
 
@@ -78,7 +86,9 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
     ...given,
     ...(given.rollout === undefined && { ifAccepted: true as const }),
   });
-  const { overwrite = [], allowEmpty = false, author, comment } = flags;
+  const { overwrite = [], allowEmpty = false, author, comment, source } = flags;
+  const takeOver = flags.takeOver === true ? '' : flags.takeOver;
+  if (takeOver === (source ?? '')) throw usageError('--take-over needs a --source other than the one that hands over');
   const namespaces = folder.files.map(({ namespace }) => namespace);
   const byNamespace = new Map<string, true | readonly string[]>();
   for (const path of overwrite === true ? namespaces : overwrite) {
@@ -90,10 +100,19 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
   }
   const rollout = delivery.type === 'rollout' ? delivery.plan : { stages: [] };
   const context = {
+    ...(source !== undefined && { source }),
+    ...(takeOver !== undefined && { takeOver }),
     ...(author !== undefined && { author }),
     ...(comment !== undefined && { comment: shortened(comment) }),
   };
   return (latchkey) => ({ ...folder, latchkey, overwrite: byNamespace, allowEmpty, context, rollout });
+}
+
+/** A variable that is not set must not stand for the unnamed source. */
+function parseSource(text: string): string {
+  if (text === '' || Buffer.byteLength(text) > MAX_SOURCE_BYTES)
+    throw new InvalidArgumentError(`expected a name of 1 to ${MAX_SOURCE_BYTES} bytes`);
+  return text;
 }
 
 /** A long commit message must not stop a pipeline. */

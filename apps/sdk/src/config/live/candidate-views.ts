@@ -69,8 +69,10 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
     await this.parts.value.idle;
   }
 
-  async check(candidate: Candidate): Promise<Validation> {
+  async check(given: Candidate): Promise<Validation> {
     const { source, hooks, sleeps } = this.parts;
+    const layers = source.layersOf(given);
+    const candidate = { id: given.id, namespace: given.namespace, changes: layers.flatMap(({ changes }) => changes) };
     const pace = sleeps.pacer();
     // A roll-out in another layer may end either way.
     const others = this.#candidates;
@@ -82,8 +84,8 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
         return views(candidates);
       };
       stored = await viewOf([]);
-      alone = await viewOf([candidate]);
-      combined = others.length > 0 && (await viewOf([...others, candidate]));
+      alone = await viewOf(layers);
+      combined = others.length > 0 && (await viewOf([...others, ...layers]));
       await pace();
     } catch (error) {
       if (isOutage(error)) throw error;
@@ -98,7 +100,10 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
       return {
         reason: null,
         isAffected,
-        findings: (signal) => hooks.findings({ candidate, stored, state: alone, output }, signal),
+        findings: async (signal) => ({
+          ...(await hooks.findings({ candidate, stored, state: alone, output }, signal)),
+          ...(given.otherLayers && { written: new Set(candidate.changes.map(({ key }) => key)) }),
+        }),
       };
     } catch (error) {
       return { reason: hooks.reasonOf(error) };

@@ -46,6 +46,13 @@ export class LiveSource {
       : new NamespaceFeed(this.#feedParts, this.#only);
   }
 
+  /** One candidate for each of this object's namespaces that the given one changes. */
+  layersOf({ id, namespace, changes, otherLayers = [] }: Candidate): readonly Candidate[] {
+    return [{ namespace, changes }, ...otherLayers]
+      .filter((layer) => this.#namespaces.includes(layer.namespace))
+      .map((layer) => ({ ...layer, id }));
+  }
+
   /** Reads the stored settings. The read is linearizable, so its revision is at least that of any earlier response. */
   async read(): Promise<Views> {
     const parts = this.#feedParts;

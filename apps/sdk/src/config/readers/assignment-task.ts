@@ -39,6 +39,10 @@ export class AssignmentTask implements CanaryCandidate {
     return this.assignment.changes;
   }
 
+  get otherLayers(): RolloutAssignment['otherLayers'] {
+    return this.assignment.otherLayers;
+  }
+
   get isActive(): boolean {
     return !this.#hasFailed && !this.#ended.signal.aborted;
   }

@@ -1,3 +1,4 @@
+import { keysAbove } from '@latchkey/config/rules';
 import { MAX_FINDINGS_BYTES, MAX_KEY_BYTES, type RequestOf } from '@latchkey/contracts';
 import { folderOf, isWithin } from '../live/settings-object.js';
 import type { Findings } from './reader.js';
@@ -6,8 +7,10 @@ import type { Findings } from './reader.js';
 export function mergeFindings(
   all: readonly Findings[],
 ): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'masked' | 'isCut'> {
-  const keeps = ({ path, unused }: Findings, key: string): boolean =>
-    (isWithin(path, key) || isWithin(key, folderOf(path))) && !unused.some((each) => isWithin(each, key));
+  const keeps = ({ path, unused, written }: Findings, key: string): boolean =>
+    (written === undefined || [key, ...keysAbove(key)].some((each) => written.has(each))) &&
+    (isWithin(path, key) || isWithin(key, folderOf(path))) &&
+    !unused.some((each) => isWithin(each, key));
   const unused = all.flatMap((own) =>
     own.unused.filter((key) => !all.some((each) => each !== own && keeps(each, key))),
   );

@@ -3,7 +3,9 @@ import type { RequestOf, RolloutAssignment } from '@latchkey/contracts';
 export type ReaderReport = Omit<RequestOf<'configReport'>, 'lease' | 'reader'>;
 
 /** The changes of one roll-out. */
-export type Candidate = Pick<RolloutAssignment, 'id' | 'namespace' | 'changes'>;
+export type Candidate = Pick<RolloutAssignment, 'id' | 'namespace' | 'changes'> & {
+  readonly otherLayers?: RolloutAssignment['otherLayers'];
+};
 
 /** A candidate for which this instance is a canary. */
 export interface CanaryCandidate extends Candidate {
@@ -23,6 +25,8 @@ export type Findings = {
   readonly unused: readonly string[];
   readonly defaulted: readonly string[];
   readonly masked: readonly string[];
+  /** If the candidate spans namespaces: the keys that it writes in this live object's. */
+  readonly written?: ReadonlySet<string>;
 };
 
 export type Validation =

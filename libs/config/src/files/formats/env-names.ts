@@ -28,11 +28,12 @@ export function exportedNames(keys: Iterable<string>, names: EnvNames): (key: st
 export function withExistingKeys(
   file: SourceFile,
   entries: readonly TextEntry[],
-  keys: readonly string[],
+  stored: readonly string[],
 ): TextEntry[] {
+  const names = new Set(entries.map(({ key }) => key));
+  const keys = stored.filter((key) => names.has(key) || file.syncedKeys?.has(key) !== true);
   const byStoredName = groupedBy(storedName, keys);
   const byVariableName = groupedBy(variableName, keys);
-  const names = new Set(entries.map(({ key }) => key));
   const spellings = groupedBy(variableName, names);
   const keyOf = ({ key: name, position }: TextEntry): string => {
     const exact = byStoredName.get(name) ?? [];

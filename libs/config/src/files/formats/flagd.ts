@@ -29,7 +29,8 @@ export function readFlagd(file: SourceFile, root: Tree): Settings {
   for (const [key, flag] of flagEntries(file, root['flags'])) {
     const name = `the flag ${JSON.stringify(key)}`;
     if (key === '') throw file.error('a flag has an empty key');
-    if (settings.has(key)) throw file.error(`${name} is given twice; import each flag set into its own namespace`);
+    if (settings.has(key))
+      throw file.error(`${name} is given twice; ${file.advice('import each flag set into its own namespace')}`);
     if (isMask(flag)) {
       settings.set(key, flag);
       continue;

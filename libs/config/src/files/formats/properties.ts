@@ -66,7 +66,7 @@ function refuseProfiles(file: SourceFile, nodes: Properties['nodes']): void {
   const condition = nodes.find((node) => node.type === 'property' && CONDITION.test(node.key));
   if (separator?.type === 'comment' && condition?.type === 'property')
     throw file.error(
-      `the line starts another document, and ${condition.key} makes one conditional; import each from its own file, or remove the line to merge them`,
+      `the line starts another document, and ${condition.key} makes one conditional; ${file.advice('import each from its own file')}, or remove the line to merge them`,
       { line: separator.lineNumber },
     );
 }

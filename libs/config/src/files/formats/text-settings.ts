@@ -22,13 +22,13 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
   for (const { key, text, position } of entries) {
     if (key === '') throw file.error('the key is empty', position);
     const held = current.get(key);
-    const value = typedLike(held, text);
+    const value = file.syncedKeys?.has(key) === true ? text : typedLike(held, text);
     warnOfTypeChange(file, { key, held, value }, position);
     // A version such as 1.10 looks like a number.
     if (typeof value === 'number' && String(value) !== text.trim()) {
       const change = file.quote(`${text.trim()} is stored as ${value}`, 'its spelling changes');
       file.warn(
-        `${JSON.stringify(key)} is a number, so ${change}; to keep the text, first store it with config set --string`,
+        `${JSON.stringify(key)} is a number, so ${change}; to keep the text, ${file.advice('first store it with config set --string', 'write the file as YAML, with that value in quotes')}`,
         position,
       );
     }

@@ -12,7 +12,7 @@ export function readYaml(file: SourceFile, chosen: readonly number[] | undefined
   // Further documents are usually profiles that exclude each other, so merging them would be a guess.
   if (chosen === undefined && documents[1] !== undefined)
     throw file.error(
-      `the file has ${documents.length} YAML documents; choose one (--documents 1) or merge several in order (--documents 1,2)`,
+      `the file has ${documents.length} YAML documents; ${file.advice('choose one (--documents 1) or merge several in order (--documents 1,2)', 'keep one, or give each a file of its own')}`,
       documents[1].offset,
     );
   let tree = emptyTree();

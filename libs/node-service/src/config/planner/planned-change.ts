@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
 import { eachInSteps, oneStep, schedulerOf } from '@latchkey/scheduler';
-import { isSecretValue, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { isSecretValue, type ChangeCommand, type ConfigChangeCommand } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
 import { WireError } from '../../wire/wire-error.js';
 import { changeCommandOf } from '../config-command.js';
@@ -23,6 +23,8 @@ export type Plan = {
   readonly targetOf: (current: Snapshot) => Snapshot | Promise<Snapshot>;
   /** Whether the request decides the value of a key, even if that stays as it is. */
   readonly names: (key: string) => boolean;
+  /** Replaces the command that stores the change or starts its roll-out. */
+  readonly toProposal?: (command: ChangeCommand) => Promise<ChangeCommand>;
   readonly fileWarnings?: readonly string[];
   /** Those of the last target. */
   readonly conflicts?: () => SettingsWrite['conflicts'];
@@ -34,7 +36,7 @@ export type Plan = {
 
 /** Writes the difference between the present settings and a target, under one revision. @throws WireError */
 export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffResult> {
-  const { request, call, isExact, targetOf, names, fileWarnings = [] } = plan;
+  const { request, call, isExact, targetOf, names, toProposal, fileWarnings = [] } = plan;
   const { namespace } = request;
   return untilUndisturbed(async () => {
     const { revision } = parts.reader;
@@ -61,7 +63,7 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
       return { namespace, writes, kept, deletedSecrets, fileWarnings, conflicts: plan.conflicts?.() ?? [] };
     };
     const store = async (): Promise<ConfigDiffResult | null> => {
-      const outcome = await commit(parts, command, call.origin);
+      const outcome = await commit(parts, toProposal ? await toProposal(command) : command, call.origin);
       if (outcome === null) return null;
       if (outcome.count === 0) return { revision: outcome.revision, changes: [] };
       const isRepeat = outcome.revision <= revision;
@@ -70,14 +72,24 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
         changes: isRepeat ? await changesAt(parts, request, outcome.revision) : changes,
       };
     };
-    return submit(parts, { request, call, settings: settingsOf(changes), settingsOf, changes, command, names, store });
+    return submit(parts, {
+      request,
+      call,
+      settings: settingsOf(changes),
+      settingsOf,
+      changes,
+      command,
+      names,
+      store,
+      toProposal,
+    });
   });
 }
 
 /** Builds the command for a planned change, under the same limits as a change that a client sends. */
-function commandOf(
+export function commandOf(
   { limits }: ConfigParts,
-  { request, ifRevisions }: Plan,
+  { request, ifRevisions }: Pick<Plan, 'request' | 'ifRevisions'>,
   planned: readonly { readonly key: string; readonly after: Uint8Array | null }[],
 ): ConfigChangeCommand {
   // A rollback or undo may restore a version from before the setting became a secret.

@@ -7,7 +7,7 @@ import {
   type RolloutPlan,
 } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
-import { key as toKey, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { key as toKey, type ChangeCommand, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { withoutRetry } from '../../auth/principal.js';
 import type { RunCall } from '../../requests/handler.js';
 import { askInstances } from '../../rollouts/ask-instances.js';
@@ -37,6 +37,8 @@ type Submission = {
   readonly notes?: readonly ConfigNote[];
   /** The command to propose. It is a `configChange` if the request has `check` or `rollout`. */
   readonly command: Command;
+  /** Replaces the command that starts its roll-out. */
+  readonly toProposal?: ((command: ChangeCommand) => Promise<ChangeCommand>) | undefined;
   /** Writes it. Null if the state that it was computed from has changed. */
   readonly store: () => Promise<ConfigDiffResult | null>;
 };
@@ -118,17 +120,14 @@ export function contestedWrites(
 
 async function rollOut(
   parts: ConfigParts,
-  { request, call, settings, names, changes, command }: Submission,
+  { request, call, settings, names, changes, command, toProposal }: Submission,
   plan: RolloutPlan,
 ): Promise<ConfigDiffResult | null> {
   const { namespace, writes } = settings;
   const contested = writes.length === 0 ? contestedWrites(parts, namespace, names) : [];
   const change = asChange(command);
-  const started = await startRollout(
-    parts,
-    rolloutCommandOf(change, plan, { isStrict: request.strict === true }),
-    call.origin,
-  );
+  const start = rolloutCommandOf(change, plan, { isStrict: request.strict === true });
+  const started = await startRollout(parts, toProposal ? await toProposal(start) : start, call.origin);
   if (started === null) return null;
   if (started.rolloutId !== undefined && writes.length === 0) {
     // A repeated request, whose first attempt has been promoted.

@@ -1,43 +1,77 @@
 import type { ResultOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { CONFIG_PREFIX, key as toKey, prefixRange, type StateReader } from '@latchkey/state-machine';
+import { CONFIG_PREFIX, key as toKey, prefixRange, type StateReader, type SyncRecord } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
-import { basesOf, fileNameIn, isSyncComment } from './bases.js';
+import { recordOf, syncOf } from './bases.js';
+import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+
+type Vanished = ResultOf<'configSync'>['vanished'][number];
+type Search = {
+  readonly folder: readonly string[];
+  /** As UTF-8 bytes. */
+  readonly source: string;
+  readonly author: string;
+  readonly isOther: (author: string) => boolean;
+};
 
 /**
- * The files that a folder seems to have lost: their namespaces still have synced settings or a sync's roll-out, by the same author as
- * one of the folder's. Another repository's folder normally has another identity.
+ * The files that a folder has lost: their namespaces still have settings or a roll-out of its source. Several folders may share the
+ * unnamed source, so there only those count that have the same author as one of the folder's.
  */
 export function* vanishedFiles(
   reader: StateReader,
-  { folder, author }: { readonly folder: readonly string[]; readonly author: string },
+  { folder, source, author, isOther }: Search,
   may: Guard['may'],
-): Steps<ResultOf<'configSync'>['vanished']> {
-  const rollouts = new Map(
-    [...reader.rollouts.running]
-      .filter(([, { rollout }]) => isSyncComment(rollout.comment))
-      .map(([prefix, { rollout }]) => [textOfBytes(prefix.slice(CONFIG_PREFIX.length, -1)), rollout]),
+): Steps<readonly Vanished[]> {
+  const rolling = [...reader.rollouts.running.values()].flatMap(({ rollout }) =>
+    syncOf(reader, rollout) ? namespaceOfPrefix(rollout.prefix) : [],
   );
-  const readable = [...new Set([...namespacesOf(reader), ...rollouts.keys()])].filter((each) =>
+  const readable = [...new Set([...namespacesOf(reader), ...rolling])].filter((each) =>
     may({ permission: 'read', range: prefixRange(settingKey(each)) }),
   );
   const others = readable.filter((each) => !folder.includes(each));
-  const authors = new Set<string | null>();
-  for (const namespace of others.length === 0 ? [] : readable.filter((each) => folder.includes(each)))
-    authors.add((yield* basesOf(reader, namespace)).syncAuthor);
-  const vanished: ResultOf<'configSync'>['vanished'][number][] = [];
+  const authors = new Set<string>();
+  for (const namespace of others.length === 0 ? [] : readable.filter((each) => folder.includes(each))) {
+    const { head } = yield* recordOf(reader, namespace);
+    if (head.revision > 0) authors.add(head.author);
+  }
+  const isOfFolder = (name: string): boolean => source !== '' || authors.has(name);
+  const vanished: Vanished[] = [];
   for (const namespace of others) {
-    const { known, syncAuthor } = yield* basesOf(reader, namespace);
-    const [, base] = [...known].find(([key]) => reader.get(toKey(settingKey(namespace, key))) !== null) ?? [];
-    const hasSettings = base !== undefined && authors.has(syncAuthor);
-    const rollout = rollouts.get(namespace);
-    if (rollout !== undefined && (authors.has(rollout.author) || textOfBytes(rollout.author) === author))
-      vanished.push({ namespace, fileName: fileNameIn(rollout.comment), hasSettings, rolloutId: rollout.id });
-    else if (hasSettings) vanished.push({ namespace, fileName: base.fileName, hasSettings, rolloutId: null });
+    const record = yield* recordOf(reader, namespace);
+    const fileName = isOfFolder(record.head.author) ? yield* storedFile(reader, namespace, record, source) : null;
+    const hasSettings = fileName !== null;
+    const { rollout } = reader.rollouts.running.get(settingKey(namespace)) ?? {};
+    const [sync, otherAuthor] = [rollout && syncOf(reader, rollout), textOfBytes(rollout?.author ?? '')];
+    if (rollout && sync?.source === source && (isOfFolder(rollout.author) || otherAuthor === author))
+      vanished.push({
+        namespace,
+        fileName: textOfBytes(sync.fileName),
+        hasSettings,
+        rolloutId: rollout.id,
+        ...(isOther(otherAuthor) && { otherAuthor }),
+      });
+    else if (hasSettings) vanished.push({ namespace, fileName, hasSettings, rolloutId: null });
+    yield;
   }
   return vanished;
+}
+
+/** The name of the source's file, if one of its settings is stored. */
+function* storedFile(
+  reader: StateReader,
+  namespace: string,
+  { claims }: SyncRecord,
+  source: string,
+): Steps<string | null> {
+  for (const [name, list] of claims) {
+    const claim = list.find((each) => each.source === source && each.stamp.form !== 'doubtful');
+    if (claim && reader.get(toKey(settingKey(namespace) + name)) !== null) return textOfBytes(claim.fileName);
+    yield 1;
+  }
+  return null;
 }
 
 function* namespacesOf(reader: StateReader): Generator<string> {

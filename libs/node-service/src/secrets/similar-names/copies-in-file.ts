@@ -60,6 +60,7 @@ export class FileSecrets {
 
   *maskedChanges(
     given: readonly WireDifference[],
+    remedy: string = 'store it with --secret too',
   ): Steps<{ readonly changes: readonly WireDifference[]; readonly notes: readonly ConfigNote[] }> {
     if (this.isEmpty) return { changes: given, notes: [] };
     const [changes, copies] = [new Array<WireDifference>(), new Array<string>()];
@@ -69,7 +70,7 @@ export class FileSecrets {
       changes.push(markedChange(change, { before: change.before, after }));
       yield;
     }
-    const advice = 'holds in plain text the value that the file gives for a secret; store it with --secret too';
+    const advice = `holds in plain text the value that the file gives for a secret; ${remedy}`;
     return { changes, notes: warningAbout('PLAIN_COPY', copies, (named) => `${named}: ${advice}`) };
   }
 }

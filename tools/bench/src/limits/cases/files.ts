@@ -111,6 +111,30 @@ export const FILE_CASES: readonly LimitCase[] = [
       };
     },
   },
+  {
+    name: 'sync-folder',
+    drives: ['configFolderPlan', 'configFolderSync'],
+    unit: 'keys of ten files, planned and stored twice',
+    sizes: { tenfold: 500, limit: 10_000 },
+    prepare: async ({ caller }, size) => {
+      const wire = await caller.wire();
+      return async () => {
+        for (const letter of 'xy') {
+          const content = Buffer.from(
+            times(Math.ceil(size / 10), (index) => `key${index}: ${letter.repeat(100)}`).join('\n'),
+          );
+          const files = times(10, (index) => ({
+            namespace: `app${index}`,
+            fileName: 'app.yaml',
+            format: 'yaml' as const,
+            content,
+          }));
+          const { basis } = await wire.ask({ op: 'configFolderPlan', files });
+          await wire.ask({ op: 'configFolderSync', files, basis });
+        }
+      };
+    },
+  },
   importsCase('imports-large-values', { tenfold: 190, limit: 256 }, (caller, mib) =>
     putKeys(caller, 'data/', 2 * mib, 512 * 1024),
   ),

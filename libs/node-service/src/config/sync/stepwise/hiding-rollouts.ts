@@ -1,12 +1,13 @@
 import { keysAbove } from '@latchkey/config/jobs';
 import {
   CONFIG_PREFIX,
+  isSyncComment,
   type ApplyResult,
   type Key,
   type RunningRollout,
   type StateReader,
 } from '@latchkey/state-machine';
-import { isSyncComment } from './bases.js';
+import { hasRecords, syncOf } from '../bases.js';
 
 type Candidate = RunningRollout['candidate'];
 
@@ -19,7 +20,7 @@ const FOLDERS = new WeakMap<Candidate, ReadonlySet<string>>();
 export class HidingRollouts {
   readonly #reasons = new Map<number, string>();
 
-  constructor(private readonly reader: Pick<StateReader, 'rollouts' | 'readers' | 'configHistory'>) {}
+  constructor(private readonly reader: StateReader) {}
 
   /** Why the roll-out must not go on, as UTF-8 bytes. */
   reasonOf(id: number): string | undefined {
@@ -28,23 +29,26 @@ export class HidingRollouts {
 
   applied({ revisions }: ApplyResult): void {
     if (this.reader.rollouts.running.size === 0) return;
-    const running = [...this.reader.rollouts.running.values()].filter(({ rollout }) => isSyncComment(rollout.comment));
+    const running = [...this.reader.rollouts.running.values()].filter(({ rollout }) => syncOf(this.reader, rollout));
     for (const id of this.#reasons.keys())
       if (!running.some(({ rollout }) => rollout.id === id)) this.#reasons.delete(id);
-    for (const { events } of running.length === 0 ? [] : revisions) {
+    for (const { events, revision } of running.length === 0 ? [] : revisions) {
       for (const event of events) {
         const key = event.type === 'put' ? event.record.key : event.key;
         if (!key.startsWith(CONFIG_PREFIX)) continue;
-        for (const each of running) this.#check(each, key);
+        for (const each of running) this.#check(each, key, revision);
       }
     }
   }
 
-  #check({ rollout, candidate }: RunningRollout, key: Key): void {
+  #check({ rollout, candidate }: RunningRollout, key: Key, revision: number): void {
     const layer = key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
     if (this.#reasons.has(rollout.id) || layer === rollout.prefix || !overrides(candidate, key.slice(layer.length)))
       return;
-    if (isSyncComment(this.reader.configHistory.versions(key).at(-1)?.comment ?? '')) return;
+    const isSynced = hasRecords(this.reader)
+      ? this.reader.syncRecords.get(layer)?.head.revision === revision
+      : isSyncComment(this.reader.configHistory.versions(key).at(-1)?.comment ?? '');
+    if (isSynced) return;
     for (const readers of this.reader.readers.byView(rollout.prefix)) {
       const [{ prefixes = [] } = {}] = readers.values();
       if (!prefixes.slice(0, prefixes.indexOf(rollout.prefix)).includes(layer)) continue;

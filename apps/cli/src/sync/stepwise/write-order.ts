@@ -1,7 +1,7 @@
 // A change is atomic within one namespace only. This orders the namespaces so that no service sees a third value in between.
 import { keysAbove } from '@latchkey/config/rules';
 import type { ConfigDifference } from '@latchkey/sdk';
-import type { Changes, Stack } from '../effects/fleet.js';
+import type { Changes, Stack } from '../../effects/fleet.js';
 
 /** One atomic change. `isWhole`: it has all changes of its file. */
 export type Step = {

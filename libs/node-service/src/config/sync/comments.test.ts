@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { adoptionComment, isSyncComment, syncComment } from './bases.js';
+import { isSyncComment } from '@latchkey/state-machine';
+import { adoptionComment, syncComment } from './comments.js';
 
 it.each([
   syncComment('orders.yaml'),

@@ -1,11 +1,10 @@
 // A sync with roll-outs takes minutes. The cluster protects a hand edit from the step that is running, but it does not
 // know that a later step would hide the edit.
 import type { Latchkey } from '@latchkey/sdk';
-import { overlap } from '../effects/effects.js';
-import type { FolderPlan } from './folder-plan.js';
+import { overlap } from '../../effects/effects.js';
+import type { FolderPlan } from '../folder-plan.js';
 import type { Step } from './write-order.js';
-
-export type WrittenStep = { readonly namespace: string; readonly revision: number; readonly keys: readonly string[] };
+import type { Written } from '../run-sync.js';
 
 /** Looks for writes since the plan that one step would override from a later layer. */
 export class EditsMeanwhile {
@@ -17,7 +16,7 @@ export class EditsMeanwhile {
     private readonly latchkey: Latchkey,
     { stacks, files }: FolderPlan,
     private readonly step: Step,
-    private readonly written: readonly WrittenStep[],
+    private readonly written: readonly Written[],
   ) {
     this.#keys = step.changes.flatMap(({ key, type }) => (type === 'removed' ? [] : key));
     const earlier = stacks.flatMap((layers) => layers.slice(0, Math.max(0, layers.indexOf(step.namespace))));

@@ -1,7 +1,9 @@
 // Asks the instances about every step of a sync before the first is written.
 import { LatchkeyError, type ConfigWrite, type InstanceVerdict, type Latchkey } from '@latchkey/sdk';
-import { hasMask, viewOf, type Changes, type Fleet, type Stack } from '../effects/fleet.js';
+import { hasMask, viewOf, type Changes, type Fleet, type Stack } from '../../effects/fleet.js';
 import { changesOf, WriteOrder, type Step } from './write-order.js';
+import { callSync, planTimeout, type ComparedFile, type SyncJob } from '../sync-job.js';
+import { mergedVerdicts } from '../verdicts.js';
 
 export type CheckedStep = Step & { readonly verdicts: readonly InstanceVerdict[] };
 
@@ -13,13 +15,19 @@ type Asking = {
   readonly askAlone: (step: Step) => Promise<readonly InstanceVerdict[]>;
 };
 
-/** From the worst to the least telling. */
-const VERDICTS: readonly InstanceVerdict['verdict'][] = ['rejected', 'silent', 'accepted', 'validated', 'unaffected'];
-
-export const hasFailed = ({ verdict }: InstanceVerdict): boolean => verdict === 'rejected' || verdict === 'silent';
-
 /** Where the order is free, a step that the instances reject waits for the others: it may need one, as a minimum needs its maximum. */
-export async function checkedSteps(asking: Asking, changes: Changes): Promise<readonly CheckedStep[]> {
+export async function checkedSteps(
+  job: SyncJob,
+  fleet: Fleet,
+  files: readonly ComparedFile[],
+): Promise<readonly CheckedStep[]> {
+  const timeout = planTimeout(job);
+  const askAlone = async (step: Step): Promise<readonly InstanceVerdict[]> => {
+    const options = { dryRun: true, check: true, ...timeout, ...keysOf(step) };
+    return (await callSync(job, fileOf(files, step).file, options)).instances ?? [];
+  };
+  const asking = { latchkey: job.latchkey, fleet, timeout, askAlone };
+  const changes: Changes = new Map(files.map(({ file, changes: list }) => [file.namespace, list]));
   const order = new WriteOrder(changes, asking.fleet.stacks);
   const done: CheckedStep[] = [];
   for (let steps = order.next(); steps.length > 0; steps = order.next()) {
@@ -40,18 +48,6 @@ export async function checkedSteps(asking: Asking, changes: Changes): Promise<re
 
 const shareStack = ({ stacks }: Fleet, one: Step, other: Step): boolean =>
   stacks.some(({ namespaces }) => namespaces.includes(one.namespace) && namespaces.includes(other.namespace));
-
-/** One verdict for each instance: its worst, with all of its findings. */
-export function mergedVerdicts(verdicts: readonly InstanceVerdict[]): readonly InstanceVerdict[] {
-  const byLease = new Map<string, InstanceVerdict>();
-  for (const verdict of verdicts) {
-    const known = byLease.get(verdict.lease) ?? verdict;
-    const all = (list: 'unused' | 'defaulted' | 'masked'): string[] => [...new Set([...known[list], ...verdict[list]])];
-    const worst = VERDICTS.indexOf(verdict.verdict) < VERDICTS.indexOf(known.verdict) ? verdict : known;
-    byLease.set(verdict.lease, { ...worst, unused: all('unused'), defaulted: all('defaulted'), masked: all('masked') });
-  }
-  return [...byLease.values()];
-}
 
 async function askAfter(asking: Asking, done: readonly Step[], step: Step): Promise<readonly InstanceVerdict[]> {
   const stacks = asking.fleet.stacks.filter(({ namespaces }) => namespaces.includes(step.namespace));
@@ -100,4 +96,13 @@ async function askCombined(
     const isRefused = error instanceof LatchkeyError && ['SCHEMA_VIOLATION', 'TOO_LARGE'].includes(error.code);
     return isRefused ? { verdicts: [], isExact: false } : Promise.reject(error);
   }
+}
+
+export const keysOf = ({ isWhole, changes }: Step): { readonly onlyKeys?: readonly string[] } =>
+  isWhole ? {} : { onlyKeys: changes.map(({ key }) => key) };
+
+export function fileOf(files: readonly ComparedFile[], { namespace }: Step): ComparedFile {
+  const found = files.find(({ file }) => file.namespace === namespace);
+  if (found === undefined) throw new Error(`no file has the namespace ${namespace}`);
+  return found;
 }

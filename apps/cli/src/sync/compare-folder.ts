@@ -1,0 +1,97 @@
+import { MAX_SYNC_FOLDER_BYTES, type HiddenSetting } from '@latchkey/contracts';
+import { LatchkeyError, planFiles, type PlannedFolder } from '@latchkey/sdk-core';
+import type { SettingsFile } from './settings-folder.js';
+import { compareOneByOne } from './stepwise/older-nodes.js';
+import {
+  comparedFile,
+  errorOfFile,
+  isUnknownOperation,
+  requestOf,
+  type ComparedFile,
+  type SyncJob,
+} from './sync-job.js';
+
+export type Comparison = {
+  readonly files: readonly ComparedFile[];
+  /** One file that cannot be read leaves the others' comparisons, which a revert needs. */
+  readonly errors: readonly unknown[];
+  /** Null from a node of 0.5, which does not look across layers. */
+  readonly hidden: readonly HiddenSetting[] | null;
+  readonly hasRecords: boolean;
+  /** How to store all changes at once; null if that is not possible. */
+  readonly whole: (Pick<PlannedFolder, 'basis' | 'answers'> & { readonly files: readonly SettingsFile[] }) | null;
+};
+
+/** @param check also asks the instances about the end state */
+export async function compareFolder(job: SyncJob, check: boolean): Promise<Comparison> {
+  const groups = groupsOf(job.files);
+  try {
+    return groups.length === 1 ? await compareGroup(job, job.files, check) : await compareGroups(job, groups, check);
+  } catch (error) {
+    if (isRefused(error)) {
+      // One file's name, size or namespace fails the whole request, so ask about each.
+      const single = await compareOneByOne(job);
+      if (single.errors.length > 0) return { ...single, hidden: null, hasRecords: false, whole: null };
+    }
+    if (!isUnknownOperation(error)) throw error;
+    if ((job.context.source ?? job.context.takeOver) !== undefined)
+      throw new LatchkeyError('UPGRADE_REQUIRED', 'a source of settings needs Latchkey 0.6 on every node');
+    return { ...(await compareOneByOne(job)), hidden: null, hasRecords: false, whole: null };
+  }
+}
+
+const isRefused = (error: unknown): boolean =>
+  error instanceof LatchkeyError &&
+  ['INVALID_ARGUMENT', 'TOO_LARGE', 'PERMISSION_DENIED'].includes(error.code) &&
+  !isUnknownOperation(error);
+
+async function compareGroup(job: SyncJob, group: readonly SettingsFile[], check: boolean): Promise<Comparison> {
+  const folder = group[0] === job.files[0] && { folder: job.files.map(({ namespace }) => namespace) };
+  const planned = await planFiles(job.latchkey, { ...requestOf(job, group), ...folder, check });
+  const [files, errors] = [new Array<ComparedFile>(), new Array<unknown>()];
+  for (const [at, file] of group.entries()) {
+    const result = planned.files[at];
+    if (result instanceof LatchkeyError) errors.push(errorOfFile(result, file));
+    else if (result !== undefined) files.push(comparedFile(result, file));
+  }
+  const { hidden, hasRecords, isAtomic, basis, answers } = planned;
+  return { files, errors, hidden, hasRecords, whole: isAtomic ? { files: group, basis, answers } : null };
+}
+
+/** A folder that is too large for one request is still one change if the files that change are not. */
+async function compareGroups(
+  job: SyncJob,
+  groups: readonly (readonly SettingsFile[])[],
+  check: boolean,
+): Promise<Comparison> {
+  const parts: Comparison[] = [];
+  for (const group of groups) parts.push(await compareGroup(job, group, false));
+  const [files, errors] = [parts.flatMap((each) => each.files), parts.flatMap((each) => each.errors)];
+  const hidden = parts.flatMap((each) => each.hidden ?? []);
+  const [changed, ...more] = groupsOf(files.flatMap(({ file, changes }) => (changes.length > 0 ? file : [])));
+  if (changed === undefined || more.length + errors.length > 0)
+    return { files, errors, hidden, hasRecords: parts.every((each) => each.hasRecords), whole: null };
+  const joint = await compareGroup(job, changed, check);
+  const isUnchanged = ({ namespace, by }: HiddenSetting): boolean =>
+    by.length === 0 && !changed.some((each) => each.namespace === namespace);
+  return {
+    ...joint,
+    files: files.map((each) => joint.files.find(({ file }) => file === each.file) ?? each),
+    hidden: [...hidden.filter(isUnchanged), ...(joint.hidden ?? [])],
+  };
+}
+
+function groupsOf(files: readonly SettingsFile[]): readonly (readonly SettingsFile[])[] {
+  const groups: SettingsFile[][] = [];
+  let room = -1;
+  for (const file of files) {
+    const byteCount = file.content.length + (file.schema?.length ?? 0);
+    if (byteCount > room) {
+      groups.push([]);
+      room = MAX_SYNC_FOLDER_BYTES;
+    }
+    room -= byteCount;
+    groups.at(-1)?.push(file);
+  }
+  return groups;
+}

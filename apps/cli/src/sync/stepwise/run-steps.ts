@@ -1,0 +1,92 @@
+// Writes a folder file by file: for roll-outs, a change above the limit, and a cluster at version 7.
+import { isDeepStrictEqual } from 'node:util';
+import { CliError } from '../../cli-error.js';
+import { followRollout } from '../../commands/rollouts/follow-rollout.js';
+import { phaseText } from '../../commands/rollouts/rollout-text.js';
+import { EXIT_CODE } from '../../exit-code.js';
+import { printable } from '../../output/printable.js';
+import { fileOf, keysOf, type CheckedStep } from './checked-steps.js';
+import { EditsMeanwhile } from './edits-meanwhile.js';
+import { hasConflict, isRefusal, type FolderPlan } from '../folder-plan.js';
+import { callSync, type ComparedFile, type SyncJob } from '../sync-job.js';
+import { compareFolder } from '../compare-folder.js';
+import { adopt, appliedCount, areUnchangedApplied, overtaken, type Run, type Written } from '../run-sync.js';
+
+/**
+ * Carries out an accepted plan, and adds each stored step to `written`. Returns false after Ctrl-C.
+ * @throws CliError, LatchkeyError
+ */
+export async function runSteps(run: Run, plan: FolderPlan, written: Written[]): Promise<boolean> {
+  const files: ComparedFile[] = [];
+  // First, so that the bases are right even if a step fails.
+  for (const planned of plan.files) files.push(await adopt(run.job, planned));
+  const syncRevisions = new Map(files.map(({ file, syncRevision }) => [file.namespace, syncRevision]));
+  for (const step of plan.steps) {
+    const { namespace } = step;
+    if (run.following.interrupt.signal.aborted) return false;
+    const edits = new EditsMeanwhile(run.job.latchkey, plan, step, written);
+    await refuseHidden(edits);
+    await refuseHiddenElsewhere(run.job, plan, step);
+    const revision = await write(run, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
+    if (revision === null) return false;
+    if (revision === 0) continue;
+    syncRevisions.set(namespace, revision);
+    written.push({ namespace, revision, keys: step.changes.map(({ key }) => key) });
+    await refuseHidden(edits);
+    if ((await appliedCount(run, namespace, revision)) === null) return false;
+  }
+  // At cluster version 7, a dropped key is recorded on a key that equals the file's, of which there may have been none before.
+  for (const { file, changes, keyCount } of plan.hasRecords ? [] : files)
+    if (changes.length > 0 && changes.length >= keyCount) await callSync(run.job, file, { adopt: true });
+  return areUnchangedApplied(run, files);
+}
+
+/** Only the node sees the edits that were made meanwhile in the layers of other folders. */
+async function refuseHiddenElsewhere(job: SyncJob, { files, stacks }: FolderPlan, step: CheckedStep): Promise<void> {
+  const isElsewhere = (namespace: string): boolean => !files.some(({ file }) => file.namespace === namespace);
+  if (!stacks.some((layers) => layers.includes(step.namespace) && layers.some(isElsewhere))) return;
+  const found = (await compareFolder(job, false)).hidden?.find(
+    (each) => isRefusal(each) && isElsewhere(each.namespace),
+  );
+  if (found === undefined) return;
+  const reason = `${found.namespace}/${found.key} was changed during this sync, and ${found.by[0]} would hide that`;
+  throw new CliError(EXIT_CODE.conditionFailed, reason, 'REVISION_MISMATCH');
+}
+
+async function refuseHidden(edits: EditsMeanwhile): Promise<void> {
+  const reason = await edits.find();
+  if (reason !== null) throw new CliError(EXIT_CODE.conditionFailed, reason, 'REVISION_MISMATCH');
+}
+
+/** Returns the revision; 0 if the values are stored already; null after Ctrl-C. */
+async function write(
+  { job, following }: Run,
+  planned: ComparedFile,
+  step: CheckedStep,
+  ifSyncRevision: number,
+): Promise<number | null> {
+  // Canaries would try nothing.
+  const hasNoEffect = step.verdicts.every(({ verdict }) => verdict === 'unaffected');
+  const { timeoutMs } = job.rollout;
+  const stages = hasNoEffect ? { stages: [], ...(timeoutMs !== undefined && { timeoutMs }) } : job.rollout;
+  const named = job.overwrite.get(step.namespace);
+  const isNamed = (key: string): boolean => named !== true && named?.includes(key) === true;
+  // A value that 0.5 stored gets the file's order only if it is named.
+  const reordered = step.changes.flatMap(({ key, before, after, secret }) =>
+    !secret && isNamed(key) && isDeepStrictEqual(before, after) ? key : [],
+  );
+  const result = await callSync(job, planned.file, {
+    ...keysOf(step),
+    // Not a hand edit that has come since the plan.
+    overwrite: [...planned.edits.flatMap(({ key, state }) => (state === 'overwritten' ? key : [])), ...reordered],
+    ifSyncRevision,
+    rollout: { ...stages, ifRunning: true },
+  });
+  const { rollout = null } = result;
+  if (rollout === null && (result.syncRevision !== ifSyncRevision || hasConflict(result))) throw overtaken(planned);
+  if (rollout === null) return 0;
+  const status = await followRollout(rollout, { ...following, hidesWarnings: true });
+  if (status === null) return null;
+  if (!following.json) following.output.note(printable(`${step.namespace}: `) + phaseText({ ...status, warnings: [] }));
+  return status.revision;
+}

@@ -1,0 +1,72 @@
+import { valueAt, type KeptEdits } from '@latchkey/config/jobs';
+import type { SyncContext, SyncFile } from '@latchkey/contracts';
+import { schedulerOf } from '@latchkey/scheduler';
+import type { RunCall } from '../../requests/handler.js';
+import type { KeptSecrets } from '../../secrets/keep-secrets.js';
+import type { FileSecrets } from '../../secrets/similar-names/copies-in-file.js';
+import { bytesOfText } from '../../wire/key-text.js';
+import type { ConfigParts } from '../config-parts.js';
+import { importTarget, parseFile, type Import } from '../import-export.js';
+import { snapshotAt } from '../snapshots.js';
+import { basesOf } from './bases.js';
+import { Fingerprints } from './fingerprints.js';
+import type { Value } from './json-values.js';
+import { ownershipOf, shapeOf, type Ownership, type Viewer } from './ownership.js';
+import { compareThreeWays, type Comparison, type Sides } from './three-way.js';
+
+export type FileRequest = SyncFile & SyncContext;
+
+/** One file, compared with its namespace as of `revision`. */
+export type Compared = Comparison &
+  Sides &
+  Ownership & {
+    readonly request: FileRequest;
+    readonly revision: number;
+    readonly fingerprints: Fingerprints;
+    readonly parsed: Import;
+    readonly kept: KeptSecrets;
+    readonly secrets: FileSecrets;
+    /** Reads the file again, with these edits in it. */
+    readonly parse: (edits: KeptEdits) => Promise<Import>;
+    /** Compares the same reading of the file with the present settings. */
+    readonly again: () => Promise<Compared>;
+  };
+
+export const viewerOf = ({ source = '', takeOver = source }: SyncContext): Viewer => ({
+  source: bytesOfText(source),
+  former: bytesOfText(takeOver),
+});
+
+export const hasConflict = ({ edits }: Comparison): boolean => edits.some(({ state }) => state === 'conflict');
+
+/** @throws WireError */
+export async function compareFile(parts: ConfigParts, request: FileRequest, call: RunCall): Promise<Compared> {
+  const { namespace, format, schema } = request;
+  const [scheduler, viewer] = [schedulerOf(parts.clock), viewerOf(request)];
+  const read = async (): Promise<Pick<Compared, 'revision' | 'stored' | 'bases'>> => {
+    const { revision } = parts.reader;
+    const bases = await scheduler.run(basesOf(parts.reader, namespace));
+    return { revision, bases, stored: await snapshotAt(parts, { namespace }, revision) };
+  };
+  const first = await read();
+  const { settings, syncedKeys } = await scheduler.run(shapeOf(first.stored, first.bases, viewer));
+  // With `prune`, the target holds the file's keys and no others. `strict` sets harmless spellings apart.
+  const parse = (edits?: KeptEdits): Promise<Import> =>
+    parseFile(parts, { ...request, prune: true, strict: true }, { stored: settings, syncedKeys, call, schema, edits });
+  const parsed = await parse();
+  const { keys, values } = parsed.imported;
+  const { target: file, kept, secrets } = await scheduler.run(importTarget(parts, parsed, settings));
+  const reading = {
+    ...{ request, file, parsed, kept, secrets, parse },
+    plainAt: (key: string): Value => (keys.includes(key) ? valueAt(values, keys.indexOf(key)) : null),
+    overwrite: request.overwrite === true || new Set(request.overwrite),
+    isText: format === 'env' || format === 'properties',
+    fingerprints: new Fingerprints(parts.sealer, namespace),
+  } as const;
+  const compare = async (state: typeof first): Promise<Compared> => {
+    const known = { ...reading, ...state };
+    const sides = { ...known, ...(await scheduler.run(ownershipOf(state.bases, viewer, known))) };
+    return { ...sides, ...(await scheduler.run(compareThreeWays(sides))), again: async () => compare(await read()) };
+  };
+  return compare(first);
+}

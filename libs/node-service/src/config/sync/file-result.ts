@@ -1,0 +1,212 @@
+// What the caller of a sync is told about one file.
+import {
+  sourceText,
+  takeOverFlag,
+  warned,
+  type ConfigDiffResult,
+  type ConfigNote,
+  type HandEdit,
+  type ResultOf,
+  type WireDifference,
+} from '@latchkey/contracts';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
+import { key as toKey, prefixRange, type StateReader } from '@latchkey/state-machine';
+import type { RunCall } from '../../requests/handler.js';
+import { unmarkedSides } from '../../secrets/marked-change.js';
+import { maskedChanges } from '../../secrets/masked-changes.js';
+import { textOfBytes } from '../../wire/key-text.js';
+import { settingKey } from '../config-command.js';
+import type { ConfigParts } from '../config-parts.js';
+import { notesOf, schemasOf } from '../import-export.js';
+import { authorOf } from '../planner/replaced-values.js';
+import { warningAbout } from '../planner/warning-text.js';
+import { hasRecords, syncOf } from './bases.js';
+import { viewerOf, type Compared } from './compare-file.js';
+import { isSame, isSecret } from './json-values.js';
+import { adoptionsOf } from './stepwise/adopt-by-comment.js';
+import { formOf } from './sync-command.js';
+import { vanishedFiles } from './vanished-files.js';
+
+type Result = ResultOf<'configSync'>;
+/** Whether this author is another than the caller, and shares the unnamed source with it. */
+type IsOther = (author: string) => boolean;
+
+export async function fileResult(
+  parts: ConfigParts,
+  compared: Compared,
+  result: ConfigDiffResult,
+  call: RunCall,
+): Promise<Result> {
+  const { request, secrets, parsed, bases } = compared;
+  const { namespace, folder } = request;
+  const scheduler = schedulerOf(parts.clock);
+  const { changes, notes } = await scheduler.run(
+    secrets.maskedChanges(result.changes, 'take it out of the file, and use "config set --secret"'),
+  );
+  const isOther = otherAuthors(parts, compared, call);
+  const all = [result.notes ?? [], notes, notesOf(parsed.imported, compared.kept), await schemaNotes(parts, compared)];
+  const search = { source: viewerOf(request).source, author: authorOf(parts, request, call), isOther };
+  return {
+    ...result,
+    changes,
+    ...warned(
+      [],
+      [...all.flat(), ...ownerNotes(compared, isOther), ...(hasRecords(parts.reader) ? baseNotes(compared) : [])],
+    ),
+    vanished: folder ? await scheduler.run(vanishedFiles(parts.reader, { ...search, folder }, call.guard.may)) : [],
+    edits: await scheduler.run(describedEdits(parts, compared)),
+    keyCount: parsed.imported.settingCount,
+    adoptionCount: hasRecords(parts.reader)
+      ? new Set([
+          ...compared.adopted,
+          ...compared.inherited,
+          ...compared.edits.flatMap(({ key, state }) => (state === 'dropped' ? key : [])),
+        ]).size
+      : adoptionsOf(parts, namespace, compared).reduce((sum, { keys }) => sum + keys.length, 0),
+    syncRevision: bases.head.revision,
+    running: runningRollout(parts, compared, isOther),
+  };
+}
+
+function otherAuthors(parts: ConfigParts, { request, own, file }: Compared, call: RunCall): IsOther {
+  if (request.source !== undefined) return () => false;
+  // A token that only plans is not the one that will sync. That one has synced the keys which stay in the file.
+  const authors = call.guard.may({ permission: 'write', range: prefixRange(settingKey(request.namespace)) })
+    ? new Set([authorOf(parts, request, call)])
+    : new Set([...own].flatMap(([key, { claim }]) => (file.has(key) ? textOfBytes(claim.author) : [])));
+  return (author) => !authors.has(author);
+}
+
+function ownerNotes({ changes, own, foreign, released, adopted, request }: Compared, isOther: IsOther): ConfigNote[] {
+  const grouped = (code: string, keys: readonly string[], textOf: (key: string) => string | false): ConfigNote[] => {
+    const groups = new Map<string, string[]>();
+    for (const key of keys) {
+      const text = textOf(key);
+      if (text !== false && groups.get(text)?.push(key) === undefined) groups.set(text, [key]);
+    }
+    return [...groups].flatMap(([text, some]) =>
+      warningAbout(code, some, (named) => `${request.fileName}: ${named}: ${text}`),
+    );
+  };
+  const shared = (verb: string) => (key: string) => {
+    const source = foreign.get(key)?.[0]?.claim.source;
+    if (source === undefined) return false;
+    const name = textOfBytes(source);
+    return `${verb} ${sourceText(name)}, whose file has it too; if this folder replaces that one, sync the key once with ${takeOverFlag(name)}`;
+  };
+  const deleted = [...changes.keys()].filter((key) => changes.get(key) === null && own.has(key));
+  return [
+    ...grouped('OTHER_AUTHOR', deleted, (key) => {
+      const author = textOfBytes(own.get(key)?.claim.author ?? '');
+      return (
+        isOther(author) &&
+        `this deletes what ${author || 'an unnamed author'} synced; if that is another folder, give each its own --source`
+      );
+    }),
+    ...grouped('SHARED', adopted, shared('shared with')),
+    ...grouped('SHARED', released, shared('stays for')),
+  ];
+}
+
+function baseNotes(compared: Compared): readonly ConfigNote[] {
+  const { edits, assumed, equal, stored, request } = compared;
+  return [
+    ...warningAbout(
+      'BASE_ERASED',
+      edits.flatMap(({ key, state }) => (state === 'kept' && assumed.has(key) ? key : [])),
+      (named) =>
+        `${request.fileName}: ${named}: the last synced value was purged, so the hand edit stays even if the file has changed`,
+    ),
+    ...warningAbout(
+      'ORDER_KEPT',
+      equal.filter((key) => formOf(compared, key, stored.get(key) ?? null) === 'unordered'),
+      (named) =>
+        `${request.fileName}: ${named}: keeps the order of fields that Latchkey 0.5 stored; for the file's order, name the key in --overwrite`,
+    ),
+  ];
+}
+
+/**
+ * A file's schema cannot be stored: it describes a whole file, and storing one takes the right to reveal secrets. So the plan checks
+ * the hand edits against it.
+ */
+async function schemaNotes(
+  parts: ConfigParts,
+  { request, edits, stored, bases, parse }: Compared,
+): Promise<readonly ConfigNote[]> {
+  const { namespace, fileName, schema, dryRun } = request;
+  if (schema === undefined || dryRun !== true) return [];
+  const staying = edits
+    .filter(({ state }) => state === 'kept' || state === 'extra')
+    .map(({ key, stored: field }) => ({ key, value: stored.get(key) ?? field }))
+    .filter(({ value }) => !isSecret(value));
+  const problem = staying.length === 0 ? undefined : (await parse(staying)).imported.editProblem;
+  if (problem !== undefined)
+    return [
+      { code: 'EDIT_BREAKS_SCHEMA', keys: [], message: `a hand edit breaks the schema of ${fileName}: ${problem}` },
+    ];
+  const message = `the schema of ${fileName} does not stop a hand edit, but a plan names one that breaks it; to stop them, use "config schema set"`;
+  // Not in every pull request: only at first, and while there are hand edits.
+  const isNews = bases.head.revision === 0 || staying.length > 0;
+  return !isNews || schemasOf(parts, namespace).length > 0 ? [] : [{ code: 'SCHEMA_NOT_STORED', keys: [], message }];
+}
+
+function runningRollout(
+  { reader }: ConfigParts,
+  { request, changes, stored }: Compared,
+  isOther: IsOther,
+): Result['running'] {
+  const running = reader.rollouts.running.get(settingKey(request.namespace));
+  if (running === undefined) return null;
+  const isTakenBack = ([name, value]: readonly [string, Uint8Array | null]): boolean =>
+    !changes.has(textOfBytes(name)) && !isSame(value, stored.get(textOfBytes(name)) ?? null);
+  const isReverted =
+    syncOf(reader, running.rollout)?.source === viewerOf(request).source && [...running.candidate].some(isTakenBack);
+  const otherAuthor = textOfBytes(running.rollout.author);
+  return { id: running.rollout.id, isReverted, ...(isReverted && isOther(otherAuthor) && { otherAuthor }) };
+}
+
+export function lastEditOf(
+  reader: StateReader,
+  namespace: string,
+  key: string,
+): Pick<HandEdit<unknown>, 'author' | 'comment' | 'updatedAtMs'> {
+  const {
+    author = '',
+    comment = '',
+    updatedAtMs = null,
+  } = reader.configHistory.versions(toKey(settingKey(namespace, key))).at(-1) ?? {};
+  return { author: textOfBytes(author), comment: textOfBytes(comment), updatedAtMs };
+}
+
+/** Adds who made each edit, and masks its values as a diff would. */
+function* describedEdits(
+  parts: ConfigParts,
+  { request: { namespace }, edits: given, secrets, own }: Compared,
+): Steps<Result['edits']> {
+  const edits = given.map((edit) => ({
+    ...edit,
+    file: secrets.masked(edit.file),
+    ...(own.get(edit.key)?.value === null && { base: null, isBaseErased: true as const }),
+  }));
+  const masked = (side: 'file' | 'base'): Steps<readonly WireDifference[]> =>
+    maskedChanges(
+      parts,
+      settingKey(namespace),
+      edits.map((edit) => ({ key: edit.key, before: edit.stored, after: edit[side] })),
+    );
+  const [toFile, toBase] = [(yield* masked('file')).map(unmarkedSides), (yield* masked('base')).map(unmarkedSides)];
+  const described: HandEdit<Uint8Array>[] = [];
+  for (const [index, edit] of edits.entries()) {
+    const { before: stored = null, after: file = null } = toFile[index] ?? {};
+    described.push({
+      ...edit,
+      stored,
+      file,
+      base: toBase[index]?.after ?? null,
+      ...lastEditOf(parts.reader, namespace, edit.key),
+    });
+    yield;
+  }
+  return described.sort((one, other) => (one.key < other.key ? -1 : 1));
+}
