@@ -27,7 +27,7 @@ export async function becomeNode(entryOverride?: string): Promise<void> {
     const args = [process.execPath, ...process.execArgv, '--enable-source-maps', entry];
     process.execve(process.execPath, args, withRuntimeSettings(variables));
   }
-  process.setSourceMapsEnabled(true);
+  // Without those settings, source maps would cost about 10 MiB.
   await import(pathToFileURL(entry).href);
 }
 
