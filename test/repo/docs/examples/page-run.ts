@@ -95,7 +95,7 @@ export class PageRun {
     copyFileSync(join(import.meta.dirname, 'launch.mjs'), join(this.folder, 'node_modules/launch.mjs'));
     // `up` and `init` would otherwise choose the default ports.
     const withFlags = page.replace(
-      /\blatchkey (up|init)\b(?!.*--client-port)(?!`)/g,
+      /\blatchkey (up|init)\b(?!.*--(?:client-port|env))(?!`)/g,
       '$& --client-port 7301 --peer-port 7401',
     );
     return read(withPorts(withFlags));

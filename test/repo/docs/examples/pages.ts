@@ -14,7 +14,7 @@ const GROUPS = {
   reference: /^docs\/reference\/(?!sdk\/).*\.md$/,
 };
 
-const NEEDED = ['linux', 'postgres', 'bash', 'curl', 'git', 'openssl', 'psql', 'python3'];
+const NEEDED = ['linux', 'postgres', 'bash', 'curl', 'git', 'haproxy', 'openssl', 'psql', 'python3'];
 /** Some pages start several nodes and services, beside the other test files. */
 const PAGE_TIMEOUT_MS = 300_000;
 
