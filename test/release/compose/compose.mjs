@@ -1,14 +1,18 @@
 // The compose stack, really run: a lock and a key from outside, the leader's container killed, everything taken down and brought up
-// again with its data, the dashboard, and the example profile. Needs a Docker engine; says that it skipped when there is none.
+// again with its data, the dashboard, and the example profile. Then the example for one Postgres.
+// Needs a Docker engine; says that it skipped when there is none.
 // Run by `npm run test:compose`.
 //
 //   node test/release/compose/compose.mjs [--keep]        --keep: leave the stack running
 import { execFileSync, spawnSync } from 'node:child_process';
 import { strict as assert } from 'node:assert';
 import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { parseEnv } from 'node:util';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url);
@@ -16,6 +20,7 @@ const PROJECT = 'latchkey-compose-test';
 /** Beside those of a running `npm start` or `docker compose up`. */
 const PORTS = { n1: 17_391, n2: 17_392, n3: 17_393 };
 const ORDERS_PORTS = [17_394, 17_395];
+const PAIR_PORTS = { 'latchkey-a': 17_396, 'latchkey-b': 17_397 };
 const READY_LIMIT_MS = 180_000;
 const POLL_MS = 250;
 /** While the containers start, the engine's proxy takes connections that nobody answers. */
@@ -165,6 +170,59 @@ async function checkExample(replicas) {
   await until('the order shipped', async () => (await ask(`/orders/${id}`, replicas[1])).body.state === 'shipped');
 }
 
+/** Ends the active process in three ways, under one lock. The first service is active at the start, and the two then alternate. */
+async function surviveTakeovers(composeRun, token) {
+  const urlOf = (service) => `http://127.0.0.1:${PAIR_PORTS[service]}`;
+  const ready = (service) => until(`${service} ready`, async () => (await ask('/readyz', urlOf(service))).ok);
+  const services = Object.keys(PAIR_PORTS);
+  const containers = [];
+  for (const service of services) {
+    composeRun('up', '-d', 'db', service);
+    await ready(service);
+    containers.push(composeRun('ps', '-q', service).trim());
+    checkHardening(containers.at(-1));
+    await checkDashboard(urlOf(service));
+    assert.equal((await fetch(`${urlOf(service)}/v1/locks`)).status, 401);
+  }
+  const { connect } = await import(SDK);
+  const latchkey = await connect({ endpoints: services.map(urlOf), token });
+  try {
+    const lock = await latchkey.lock(LOCK).acquire();
+    for (const [index, fault] of ['stop', 'kill', 'pause'].entries()) {
+      run(['docker', fault, containers[index % 2]]);
+      await latchkey.config('compose').set('password', fault, { secret: true });
+      run(['docker', fault === 'pause' ? 'unpause' : 'start', containers[index % 2]]);
+      await ready(services[index % 2]);
+      assert.equal((await latchkey.lock(LOCK).inspect()).holders[0]?.fencingToken, lock.fencingToken);
+      lock.assertHeld();
+      say(`one Postgres: the lock outlived a ${fault} of the active container`);
+    }
+  } finally {
+    await latchkey.close();
+  }
+}
+
+async function checkOnePostgres(compose, image) {
+  const folder = mkdtempSync(join(tmpdir(), 'latchkey-compose-'));
+  const secrets = run(['docker', 'run', '--rm', '--read-only', image, 'latchkey', 'init', '--env']);
+  writeFileSync(join(folder, '.env'), secrets);
+  copyFileSync(join(ROOT, 'deploy/one-postgres/compose.yaml'), join(folder, 'compose.yaml'));
+  // The caller's variables would override the file, and might name a real database.
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('LATCHKEY_'));
+  const [PORT_A, PORT_B] = Object.values(PAIR_PORTS);
+  const env = { ...Object.fromEntries(inherited), IMAGE: image, PORT_A, PORT_B };
+  const composeRun = (...args) => run([...compose, '--project-name', `${PROJECT}-pair`, ...args], { cwd: folder, env });
+  try {
+    await surviveTakeovers(composeRun, parseEnv(secrets).LATCHKEY_BOOTSTRAP_TOKEN);
+  } catch (error) {
+    say(composeRun('logs', '--tail', '40'));
+    throw error;
+  } finally {
+    composeRun('down', '-v');
+    rmSync(folder, { recursive: true });
+  }
+}
+
 async function main() {
   const compose = composeCommand();
   const reason = whySkipped(compose);
@@ -196,6 +254,8 @@ async function main() {
     composeRun('--profile', 'example', 'up', '-d', '--build');
     await checkExample(ORDERS_PORTS.map((port) => `http://127.0.0.1:${port}`));
     say('two replicas of the example paid and shipped an order once');
+    const [{ Config }] = JSON.parse(run(['docker', 'inspect', composeRun('ps', '-q', 'n1').trim()]));
+    await checkOnePostgres(compose, Config.Image);
     say('passed');
   } catch (error) {
     spawnSync(

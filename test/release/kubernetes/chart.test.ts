@@ -2,27 +2,18 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { CHART } from '../helm/chart.js';
-import { execute, imageValues, Release, setting } from './release.js';
+import { execute, imageValues, type Release, setting, useRelease } from './release.js';
 
 const EMBEDDED = '--set=storage.type=embedded';
 const SMALL = '--set=resources.requests.cpu=100m';
-
-function useRelease(): Release {
-  const release = new Release();
-  beforeAll(async () => void (await release.kubectl('create', 'namespace', release.namespace)));
-  // Also a check: the deletion ends only if no pod keeps waiting.
-  afterAll(async () => void (await release.kubectl('delete', 'namespace', release.namespace, '--timeout=110s')));
-  return release;
-}
 
 const install = (release: Release, ...flags: string[]) =>
   release.helm('install', 'latchkey', CHART, imageValues(setting('TEST_IMAGE')), SMALL, ...flags);
 
 describe('on the embedded store', () => {
   const release = useRelease();
-  const machineOf = async (pod: string): Promise<string> => (await release.get(`pod/${pod}`)).spec.nodeName;
   const uids = async () => (await release.pods()).map(({ metadata }) => metadata.uid);
   const scenario = (name: string, act: () => Promise<unknown>, count = 3) =>
     it(name, async () => {
@@ -30,12 +21,6 @@ describe('on the embedded store', () => {
       await release.settled(count);
       await release.expectUndisturbed();
     });
-
-  async function drain(machine: string): Promise<void> {
-    onTestFinished(async () => void (await release.kubectl('uncordon', machine)));
-    const onlyNodes = '--pod-selector=app.kubernetes.io/name=latchkey';
-    await release.kubectl('drain', machine, onlyNodes, '--ignore-daemonsets', '--delete-emptydir-data');
-  }
 
   beforeAll(async () => {
     await install(release, EMBEDDED, '--wait');
@@ -50,8 +35,8 @@ describe('on the embedded store', () => {
 
   scenario('consecutive drains', async () => {
     for (const pod of ['latchkey-1', 'latchkey-0', 'latchkey-2']) {
-      const machine = await machineOf(pod);
-      await drain(machine);
+      const machine = await release.machineOf(pod);
+      await release.drain(machine);
       await release.kubectl('uncordon', machine);
     }
   });
@@ -68,8 +53,8 @@ describe('on the embedded store', () => {
   });
 
   scenario('an upgrade while one node is down', async () => {
-    const machine = await machineOf('latchkey-1');
-    await drain(machine);
+    const machine = await release.machineOf('latchkey-1');
+    await release.drain(machine);
     await release.upgrade('--set=podAnnotations.upgrade=second');
     await release.logs('latchkey-2', 'latchkey-1 is not connected');
     await expect(release.kubectl('rollout', 'status', 'statefulset/latchkey', '--timeout=10s')).rejects.toThrow(
@@ -90,15 +75,9 @@ describe('on the embedded store', () => {
   });
 
   scenario("the death of the leader's machine", async () => {
-    const machine = await machineOf('latchkey-2');
+    const machine = await release.machineOf('latchkey-2');
     await release.cli('transfer-leader', '--to', 'latchkey-2');
-    await execute(setting('TEST_MACHINE_COMMAND'), ['stop', machine]);
-    try {
-      await release.kubectl('wait', `node/${machine}`, '--for=condition=Ready=Unknown', '--timeout=3m');
-      await release.expectUndisturbed();
-    } finally {
-      await execute(setting('TEST_MACHINE_COMMAND'), ['start', machine]);
-    }
+    await release.outliveMachine(machine);
   });
 
   scenario('a lost volume', async () => {

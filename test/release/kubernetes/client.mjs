@@ -9,7 +9,7 @@ process.once('SIGTERM', () => process.exit(0));
 const latchkey = await connect({
   endpoints: process.env.ENDPOINTS.split(','),
   token: process.env.TOKEN,
-  tls: { ca: readFileSync('/tls/ca.crt') },
+  ...(process.env.ENDPOINTS.startsWith('https:') && { tls: { ca: readFileSync('/tls/ca.crt') } }),
 });
 const lock = await latchkey.lock('held').acquire();
 lock.signal.addEventListener('abort', () => say(`FAILED lock: ${lock.signal.reason}`));

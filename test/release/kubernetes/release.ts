@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { build } from 'rolldown';
-import { expect } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, vi } from 'vitest';
 import { waitFor } from '../../support/wait-for.js';
 import { CHART, type Manifest } from '../helm/chart.js';
 
@@ -38,6 +38,25 @@ export async function execute(command: string, args: readonly string[], input = 
 
 export const imageValues = (image: string): string =>
   `--set-string=${image.replace(/^(.*):([^:]*)$/, 'image.repository=$1,image.tag=$2')}`;
+
+export function useRelease(release: Release = new Release()): Release {
+  beforeAll(async () => void (await release.kubectl('create', 'namespace', release.namespace)));
+  // Also a check that no pod keeps waiting. After pods with a long grace period, Kubernetes takes minutes to remove the namespace itself.
+  afterAll(async () => {
+    await release.kubectl('delete', 'namespace', release.namespace, '--wait=false');
+    await vi.waitFor(async () => expect(await release.kubectl('get', 'pods', '-o', 'name')).toBe(''), {
+      interval: 1_000,
+      timeout: 110_000,
+    });
+  });
+  return release;
+}
+
+type ClientOptions = {
+  readonly nodeName: string;
+  readonly endpoints: string;
+  readonly token: { readonly name: string; readonly key: string };
+};
 
 /** The Helm release `latchkey` in a namespace of its own, with a client that writes and holds a lock. */
 export class Release {
@@ -97,12 +116,38 @@ export class Release {
     return this.until(`${count} current pods`, () => this.areCurrent(count));
   }
 
+  async machineOf(pod: string): Promise<string> {
+    return (await this.get(`pod/${pod}`)).spec.nodeName;
+  }
+
+  /** Until the end of the test. */
+  async drain(machine: string): Promise<void> {
+    onTestFinished(async () => void (await this.kubectl('uncordon', machine)));
+    const onlyNodes = '--pod-selector=app.kubernetes.io/name=latchkey';
+    await this.kubectl('drain', machine, onlyNodes, '--ignore-daemonsets', '--delete-emptydir-data');
+  }
+
+  async outliveMachine(machine: string): Promise<void> {
+    await execute(setting('TEST_MACHINE_COMMAND'), ['stop', machine]);
+    try {
+      await this.kubectl('wait', `node/${machine}`, '--for=condition=Ready=Unknown', '--timeout=3m');
+      await this.expectUndisturbed();
+    } finally {
+      await execute(setting('TEST_MACHINE_COMMAND'), ['start', machine]);
+    }
+  }
+
   /** On the machine of `latchkey-0`, which the tests never stop. */
   async startClient(): Promise<void> {
     const { nodeName, containers } = (await this.get('pod/latchkey-0')).spec;
+    const endpoints = containers[0].env.find(({ name }: Manifest) => name === 'LATCHKEY_ENDPOINTS').value;
+    await this.runClient({ nodeName, endpoints, token: { name: 'latchkey-secrets', key: 'bootstrap-token' } });
+  }
+
+  async runClient({ nodeName, endpoints, token }: ClientOptions): Promise<void> {
     const env = [
-      { name: 'ENDPOINTS', value: containers[0].env.find(({ name }: Manifest) => name === 'LATCHKEY_ENDPOINTS').value },
-      { name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'latchkey-secrets', key: 'bootstrap-token' } } },
+      { name: 'ENDPOINTS', value: endpoints },
+      { name: 'TOKEN', valueFrom: { secretKeyRef: token } },
     ];
     const command = ['node', '/client/client.js'];
     const volumeMounts = [
@@ -115,7 +160,7 @@ export class Release {
       enableServiceLinks: false,
       containers: [{ name: 'client', image: setting('TEST_IMAGE'), command, env, volumeMounts }],
       volumes: [
-        { name: 'tls', secret: { secretName: 'latchkey-0-tls' } },
+        { name: 'tls', secret: { secretName: 'latchkey-0-tls', optional: !endpoints.startsWith('https:') } },
         { name: 'client', configMap: { name: 'client' } },
       ],
     };

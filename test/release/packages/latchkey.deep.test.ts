@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packedTarballs } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
+import { createDatabase } from '../../support/postgres.js';
 import { emptyProject, expectWorking, INSTALL, installedFiles, up, type Cluster } from './installed-latchkey.js';
 
 describe('latchkey installed from its tarball, alone and without install scripts', () => {
@@ -80,6 +81,18 @@ describe('latchkey installed from its tarball, alone and without install scripts
     const onPostgres = await up(project, ['--storage', 'postgres', '--data', 'postgres'], 1);
     await project.run('latchkey', ['kv', 'put', 'key', 'stored'], onPostgres);
     expect((await project.run('latchkey', ['kv', 'get', 'key'], onPostgres)).stdout).toContain('stored');
+  });
+
+  it('runs a node from variables alone', { tags: ['postgres'] }, async () => {
+    const variables = {
+      LATCHKEY_DATABASE_URL: await createDatabase(),
+      LATCHKEY_STANDBY: 'true',
+      LATCHKEY_CLIENT_PORT: '0',
+    };
+    const node = project.start('latchkey', ['node'], variables);
+    const [, url = ''] = await node.printed(/"url":"([^"]+)"/);
+    await project.run('latchkey', ['lock', 'job', '--', 'true'], { LATCHKEY_ENDPOINTS: url });
+    expect(await node.stop()).toBe(0);
   });
 
   it(
