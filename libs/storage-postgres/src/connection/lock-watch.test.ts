@@ -111,6 +111,13 @@ describe('a session that blocks a call', () => {
     await reader.query('COMMIT');
   });
 
+  it('is ended by the first check if its transaction has long been idle', async () => {
+    await loadedStoreAt(url);
+    await session('latchkey n1 checkpoints', 'BEGIN; UPDATE latchkey.checkpoint SET epoch = epoch');
+    // The load's lock time-out comes before a fourth check.
+    expect((await storeAt(url, { ...QUICK_CHECKS, lockCheckIntervalMs: 2_600 }).load()).entries).toEqual([]);
+  });
+
   it('is recognized even if the URL sets application_name', async () => {
     const renamed = `${await createPlainDatabase()}?application_name=shop`;
     await sweepCutPoints({ url: renamed, call: 'append', next: 'reload', stride: 3 });

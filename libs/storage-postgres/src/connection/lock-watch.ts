@@ -11,6 +11,8 @@ import type { StoreConnection } from './store-connection.js';
 const CHECK_INTERVAL_MS = 500;
 /** A session is stalled once this many checks in a row have found it in the same wait for its client. */
 const STALLED_AFTER_CHECKS = 4;
+/** A transaction that has already been idle for as long needs only one check. */
+const STALLED_AFTER_MS = STALLED_AFTER_CHECKS * CHECK_INTERVAL_MS;
 /** The link has dropped a call's bytes if both ends have waited for each other this long. */
 const SILENT_AFTER_MS = 2_000;
 
@@ -76,8 +78,9 @@ export class LockWatch {
     const blockers = sessions.filter(({ isBlocker }) => isBlocker);
     if (blockers.length > 0) this.finding = `blocked by ${blockers.map(({ description }) => description).join(', ')}`;
     this.countWaits(sessions.filter(({ isOwn }) => isOwn));
-    for (const { clientWait } of blockers) {
-      if (clientWait === null || (this.checkCounts.get(clientWait) ?? 0) < STALLED_AFTER_CHECKS) continue;
+    for (const { clientWait, idleMs } of blockers) {
+      const neededChecks = (idleMs ?? 0) >= STALLED_AFTER_MS ? 1 : STALLED_AFTER_CHECKS;
+      if (clientWait === null || (this.checkCounts.get(clientWait) ?? 0) < neededChecks) continue;
       await endSession(client, clientWait, this.caller.owner());
     }
   }

@@ -12,6 +12,8 @@ export type ServerSession = {
   readonly isBlocker: boolean;
   /** Identifies a wait for the session's client. Null if the server is at work, or does not show this role the state. */
   readonly clientWait: string | null;
+  /** How long it has been idle in a transaction, or null. */
+  readonly idleMs: number | null;
   readonly holdsMigrationLock: boolean;
   readonly changesSchema: boolean;
 };
@@ -31,6 +33,7 @@ const SESSIONS = `
            ${hasLock(`locktype = 'advisory' AND objsubid = 2 AND classid = ${MARK_CLASS} AND objid = ANY ($3)`)} AS "isOwn",
          pid IN (SELECT pid FROM blockers) AS "isBlocker",
          ${CLIENT_WAIT} AS "clientWait",
+         CASE WHEN state = 'idle in transaction' THEN 1000 * extract(epoch FROM now() - state_change)::float8 END AS "idleMs",
          ${hasLock(`locktype = 'advisory' AND objsubid = 1 AND objid = ${MIGRATION_LOCK} AND granted`)} AS "holdsMigrationLock",
          ${hasLock(`locktype = 'relation' AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'AccessExclusiveLock')`)} AS "changesSchema"
   FROM pg_stat_activity

@@ -51,16 +51,27 @@ export const SET_TIMEOUTS = `SET statement_timeout = ${STATEMENT_TIMEOUT_MS}; SE
  * Sorting is off, because every ordered read has a matching index. Without statistics, as for a table that was vacuumed
  * but never analyzed, the planner would read and sort all remaining rows for each page. JIT is off, because compiling
  * takes longer than any of these statements runs, and before Postgres 18 an unavoidable sort would trigger it.
+ *
+ * An administrator's limits on transactions and idle sessions are off. A checkpoint, a snapshot and the sum of all rows
+ * each take one transaction of any length, so they could time out on every attempt.
  */
-const SESSION_SETTINGS = `
-  SET enable_sort = off;
-  SET jit = off;
-  SET synchronous_commit = on;
-  SET default_transaction_isolation = 'read committed';
-  ${SET_TIMEOUTS};
-  SET client_min_messages = warning;
-  ${withoutLimit('transaction_timeout')};
-  ${withoutLimit('idle_session_timeout')}`;
+const SESSION_SETTINGS = {
+  enable_sort: 'off',
+  jit: 'off',
+  synchronous_commit: 'on',
+  default_transaction_isolation: 'read committed',
+  statement_timeout: STATEMENT_TIMEOUT_MS,
+  lock_timeout: LOCK_TIMEOUT_MS,
+  client_min_messages: 'warning',
+  transaction_timeout: 0,
+  idle_session_timeout: 0,
+};
+
+/**
+ * TypeORM would ask for these in three round trips on each connection. It omits the search schema from table names, so
+ * this one makes it qualify them all.
+ */
+const DRIVER_FACTS = { version: '13.0', database: 'unused', searchSchema: 'pg_catalog' };
 
 type SessionOptions = { readonly applicationName: string; readonly maxIdleInTransactionMs: number };
 
@@ -137,6 +148,7 @@ export class StoreConnection {
       poolErrorHandler: () => undefined,
       extra: { keepAlive: true, query_timeout: ANSWER_TIMEOUT_MS, stream: () => tracked(sockets), ...config },
     });
+    Object.assign(dataSource.driver, DRIVER_FACTS);
     try {
       await dataSource.initialize();
       const runner = dataSource.createQueryRunner();
@@ -195,21 +207,15 @@ async function prepareSession(
   client: ClientBase,
   { applicationName, maxIdleInTransactionMs }: SessionOptions,
 ): Promise<number> {
-  await client.query(`${SESSION_SETTINGS}; SET idle_in_transaction_session_timeout = ${maxIdleInTransactionMs}`);
+  const settings = { ...SESSION_SETTINGS, idle_in_transaction_session_timeout: maxIdleInTransactionMs };
+  // Older servers lack some of the settings.
   const { rows } = await client.query<{ readonly pid: number }>(
-    `SELECT pg_backend_pid() AS pid, pg_try_advisory_lock_shared(${MARK_CLASS}, ${markOf(applicationName)})`,
+    `SELECT pg_backend_pid() AS pid, pg_try_advisory_lock_shared(${MARK_CLASS}, ${markOf(applicationName)}),
+            array_agg(set_config(key, value, false))
+     FROM json_each_text('${JSON.stringify(settings)}') WHERE current_setting(key, true) IS NOT NULL`,
   );
   invariant(rows[0] !== undefined, 'the database returned no process id');
   return rows[0].pid;
-}
-
-/**
- * Returns SQL that disables a timeout which an administrator may have set for interactive sessions. A checkpoint, a
- * snapshot and the sum of all rows each take one transaction of any length, so they could time out on every attempt.
- * Does nothing on older servers that lack the setting.
- */
-function withoutLimit(setting: string): string {
-  return `SELECT set_config('${setting}', '0', false) WHERE current_setting('${setting}', true) IS NOT NULL`;
 }
 
 function tracked(sockets: Set<Socket>): Socket {

@@ -40,13 +40,17 @@ export async function migrate({ client, dataSource, runner }: StoreConnection): 
     `SELECT to_regclass('${SCHEMA}.${MIGRATIONS_TABLE}')::text AS found`,
   );
   // Usually no migration is pending, and the lock is not needed.
-  if (known.rows[0]?.found !== null && !(await executor.showMigrations())) return;
+  if (known.rows[0]?.found !== null) {
+    // TypeORM's own check reads `information_schema`, which is slow in a new session.
+    const { rows } = await client.query<{ readonly name: string }>(`SELECT name FROM ${SCHEMA}.${MIGRATIONS_TABLE}`);
+    if (dataSource.migrations.every(({ name }) => rows.some((row) => row.name === name))) return;
+  }
   await client.query('SELECT pg_advisory_lock($1)', [MIGRATION_LOCK]);
   // IF NOT EXISTS needs CREATE on the database even when the schema exists.
   const schemas = await client.query('SELECT FROM pg_namespace WHERE nspname = $1', [SCHEMA]);
   if (schemas.rowCount === 0) await client.query(`CREATE SCHEMA ${SCHEMA}`);
   // A migration may take longer than the statements of a running node.
-  await client.query('RESET statement_timeout; RESET lock_timeout');
+  await client.query('SET statement_timeout = 0; RESET lock_timeout');
   await executor.executePendingMigrations();
   await client.query(`${SET_TIMEOUTS}; SELECT pg_advisory_unlock(${MIGRATION_LOCK})`);
 }
