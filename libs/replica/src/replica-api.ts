@@ -75,6 +75,8 @@ export type ReplicaOptions<Outcome> = {
    * messages per commit. Defaults to always true.
    */
   readonly awaitsCommits?: () => boolean;
+  /** Halves the writes of an idle node. For a process that also learns in another way that it has been replaced. */
+  readonly halvesIdleChecks?: boolean;
   /**
    * 48 random bits that identify this process. An incarnation is one process of a node, from its start to its exit.
    * Request ids are derived from it, so that a late response to an earlier incarnation matches no request of this one.

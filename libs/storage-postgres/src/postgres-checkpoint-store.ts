@@ -7,7 +7,7 @@ import {
   type SnapshotInstallation,
   type SnapshotStaging,
 } from '@latchkey/replica';
-import type { ClientBase } from 'pg';
+import type { ClientBase, QueryConfig, QueryResultRow } from 'pg';
 import { refusalOf, writeCheckpoint, type Writer } from './checkpoint/checkpoint-save.js';
 import { readRecord } from './checkpoint/checkpoint-record.js';
 import { BEGIN_VIEW, PostgresCheckpointView } from './checkpoint/checkpoint-view.js';
@@ -21,7 +21,7 @@ import { GENERATION_SEQUENCE } from './schema-names.js';
 import { PostgresStaging, type RunStatements } from './checkpoint/snapshot-staging.js';
 import { dropOtherGenerations, GenerationSweep } from './checkpoint/state-garbage.js';
 import { openWithSpares } from './connection/spare-connections.js';
-import { sessionName } from './connection/session-names.js';
+import { sessionName, sessionNames } from './connection/session-names.js';
 import { StoreConnection } from './connection/store-connection.js';
 
 /** Each view holds a connection, and keeps the database from reusing the space of rows deleted while it is open. */
@@ -80,6 +80,15 @@ export class PostgresCheckpointStore implements CheckpointStore {
     return this.lookups.read(keys, this.writer());
   }
 
+  /** Runs a short query between checkpoints, which saves its caller a connection. */
+  async select<Row extends QueryResultRow>(query: QueryConfig): Promise<readonly Row[]> {
+    let rows: readonly Row[] = [];
+    await this.onConnection(async (client) => {
+      ({ rows } = await client.query<Row>(query));
+    });
+    return rows;
+  }
+
   async openView(): Promise<CheckpointView | null> {
     const writer = this.writer();
     const { url, nodeId } = this.logStore.options;
@@ -91,7 +100,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     this.openingCount += 1;
     try {
       const connection = await StoreConnection.open(url, sessionName(nodeId, 'view'), this.maxIdleInTransactionMs);
-      return await this.viewOn(connection, writer, database);
+      return await this.logStore.unblocked(connection, () => this.viewOn(connection, writer, database));
     } catch (error) {
       throw await this.logStore.explain(storeFailure(error, { stage: 'reading', database }));
     } finally {
@@ -103,7 +112,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     await this.onConnection(async (client, writer, willWrite) => {
       willWrite();
       const through = await moveBase(client, base, writer);
-      await this.logStore.segments.dropGarbage(client, through, writer);
+      await this.logStore.segments.dropGarbage(client, through, writer, sessionNames(this.logStore.options.nodeId));
       await this.dropRows(client, signal);
     });
     // What a view might still see cannot be reclaimed.

@@ -4,6 +4,7 @@ import { PostgresCheckpointStore } from './postgres-checkpoint-store.js';
 import { PostgresIdentityStore } from './postgres-identity-store.js';
 import { PostgresLogStore, type PostgresLogStoreOptions } from './postgres-log-store.js';
 import { PostgresVerifier } from './postgres-verifier.js';
+import { StoreUpkeep } from './upkeep/store-upkeep.js';
 
 export type PostgresStores = {
   readonly logStore: LogStore & Pick<PostgresLogStore, 'claim'>;
@@ -11,6 +12,8 @@ export type PostgresStores = {
   readonly identity: IdentityStore;
   readonly verifier: StoreVerifier;
   readonly durabilityWaivers: readonly string[];
+  /** Describes space that the store cannot free. */
+  readonly bloat: () => readonly string[];
 };
 
 /** Log, checkpoints and identity of one node in one database, under one claim. Closing the log store closes all. */
@@ -19,6 +22,8 @@ export function createPostgresStores(options: PostgresLogStoreOptions): Postgres
   const checkpoints = new PostgresCheckpointStore(logStore);
   const identity = new PostgresIdentityStore(logStore, checkpoints);
   const verifier = new PostgresVerifier(logStore);
-  logStore.setCompanions(checkpoints, identity, verifier);
-  return { logStore, checkpoints, identity, verifier, durabilityWaivers: durabilityWaivers(options.url) };
+  const upkeep = new StoreUpkeep(logStore, checkpoints);
+  logStore.setCompanions(checkpoints, identity, verifier, ...(options.claimedAs === undefined ? [] : [upkeep]));
+  const bloat = (): readonly string[] => upkeep.problems();
+  return { logStore, checkpoints, identity, verifier, bloat, durabilityWaivers: durabilityWaivers(options.url) };
 }

@@ -8,6 +8,7 @@ import { refusalOf } from './checkpoint/checkpoint-save.js';
 import { shownAddress } from './connection/database-address.js';
 import { readPeers, readSelf } from './identity/identity-record.js';
 import { verifyLogPage, type LogPage, type VerifiedRow } from './log/log-verifier.js';
+import { countStatements } from './connection/pg-internals.js';
 import { storeFailure } from './connection/postgres-failure.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
 import { BATCH_TABLE, IDENTITY_TABLE, PAGE_TABLE, ROW_TABLE } from './schema-names.js';
@@ -29,16 +30,16 @@ export class PostgresVerifier implements StoreVerifier {
 
   async *verify({ maxBytesPerPage }: { readonly maxBytesPerPage: number }): AsyncIterable<VerifiedPage> {
     invariant(!this.isClosed, 'a closed store was used');
-    const { url, nodeId } = this.logStore.options;
+    const { url, nodeId, claimedAs } = this.logStore.options;
     const connection = await this.guarded('the database', () =>
       StoreConnection.open(url, sessionName(nodeId, 'verify')),
     );
     this.connections.add(connection);
     try {
       if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed during the operation');
-      yield await this.identity(connection.runner.manager);
-      yield* this.log(connection.client, maxBytesPerPage);
-      yield* this.state(connection.client, maxBytesPerPage);
+      const takeCount = countStatements(connection.client);
+      for await (const page of this.pages(connection, maxBytesPerPage))
+        yield claimedAs === undefined ? page : { ...page, statementCount: takeCount() };
     } finally {
       this.connections.delete(connection);
       await connection.end();
@@ -49,6 +50,12 @@ export class PostgresVerifier implements StoreVerifier {
   async close(): Promise<void> {
     this.isClosed = true;
     for (const connection of this.connections) connection.destroy();
+  }
+
+  private async *pages({ runner, client }: StoreConnection, maxBytes: number): AsyncIterable<VerifiedPage> {
+    yield await this.identity(runner.manager);
+    yield* this.log(client, maxBytes);
+    yield* this.state(client, maxBytes);
   }
 
   private identity(manager: EntityManager): Promise<VerifiedPage> {

@@ -60,7 +60,10 @@ export type ClusterNodeParts = {
   readonly events: NodeEvents;
   readonly logger: PartLogger;
   /** The Postgres store also describes the durability checks that the operator turned off. */
-  readonly stores: Stores & { readonly durabilityWaivers?: readonly string[] };
+  readonly stores: Stores & {
+    readonly durabilityWaivers?: readonly string[];
+    readonly bloat?: () => readonly string[];
+  };
   readonly witness?: StoreWitness | undefined;
   readonly transport: PeerTransport;
   readonly random: RandomSource;
@@ -119,6 +122,7 @@ export class ClusterNode {
       raft: raftConfig(settings, random),
       ...REPLICA_LIMITS,
       logStore: stores.logStore,
+      halvesIdleChecks: settings.standbys !== undefined,
       identity: { store: stores.identity, newStoreId: () => random.uuid(), witness: parts.witness },
       transport,
       configuredPeers: [...knownPeers(settings).keys()],
@@ -214,6 +218,10 @@ export class ClusterNode {
 
   get durabilityWaivers(): readonly string[] {
     return this.parts.stores.durabilityWaivers ?? [];
+  }
+
+  get storeBloat(): readonly string[] {
+    return this.parts.stores.bloat?.() ?? [];
   }
 
   /** Call when a row that was read differs from what was written. */

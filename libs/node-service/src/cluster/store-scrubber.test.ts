@@ -94,6 +94,19 @@ describe('the look for damage in the store', () => {
     scrubber.stop();
   });
 
+  it.each([
+    [30_000, 2_000],
+    [3_600_000, 2_000],
+    [3_000, 200],
+  ])('with an interval of %i ms, pauses %i ms for each statement that a store reports', async (intervalMs, pauseMs) => {
+    const { clock, scrubber } = scrubbed({ steps: () => [{ ...PAGE, statementCount: 7 }, 'page'], intervalMs });
+    await clock.advance(intervalMs + 7 * pauseMs);
+    expect(scrubber.verifiedPages).toBe(1);
+    await clock.advance(2 * PAGE_MS);
+    expect(scrubber.verifiedPages).toBe(2);
+    scrubber.stop();
+  });
+
   it('tells the replica of damage, and gives back what it holds of the store', async () => {
     const { clock, scrubber, state } = scrubbed({ steps: () => ['page', DAMAGE] });
     await clock.advance(INTERVAL_MS + 3 * PAUSED_PAGE_MS);

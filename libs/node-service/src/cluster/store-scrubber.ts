@@ -21,6 +21,9 @@ export const SCRUB_PAUSE_FACTOR = 49;
  */
 export const SCRUB_PAUSE_MAX_MS = 2_000;
 export const SCRUB_ROWS_PER_PAUSE = 50_000;
+/** A store that counts its statements gets this many per interval, and at least one per `MAX_STATEMENT_PAUSE_MS`. */
+const STATEMENTS_PER_INTERVAL = 15;
+const MAX_STATEMENT_PAUSE_MS = 2_000;
 /** A failure to scrub is logged at most this often, because the database may be down for long. */
 const FAILURE_LOG_INTERVAL_MS = 60_000;
 
@@ -100,13 +103,15 @@ export class StoreScrubber {
 
   /** Checks one page and then pauses. Returns false at the end of the pass. */
   private async nextPage(pages: AsyncIterator<VerifiedPage>): Promise<boolean> {
-    const { clock } = this.options;
+    const { clock, intervalMs } = this.options;
     const startedAtMs = clock.nowMs();
     const { done, value } = await pages.next();
     if (done === true) return false;
     this.pages += 1;
     const maxPauseMs = SCRUB_PAUSE_MAX_MS * Math.max(1, value.rowCount / SCRUB_ROWS_PER_PAUSE);
-    await this.pause(Math.min(maxPauseMs, (clock.nowMs() - startedAtMs) * SCRUB_PAUSE_FACTOR));
+    const pauseMs = Math.min(maxPauseMs, (clock.nowMs() - startedAtMs) * SCRUB_PAUSE_FACTOR);
+    const statementPauseMs = Math.min(MAX_STATEMENT_PAUSE_MS, intervalMs / STATEMENTS_PER_INTERVAL);
+    await this.pause(Math.max(pauseMs, (value.statementCount ?? 0) * statementPauseMs));
     return true;
   }
 

@@ -134,6 +134,7 @@ export class ReplicaDriver<Outcome> {
     const run = new RaftRun({
       core,
       logStore: this.options.logStore,
+      halvesIdleChecks: this.options.halvesIdleChecks === true,
       clock: this.options.clock,
       transport: { send: (to, message) => this.sendUnlessSilent(to, this.identity?.withStoreTag(message) ?? message) },
       onDurable: (from, batch) => this.enqueue({ type: 'durable', run: from, batch }),

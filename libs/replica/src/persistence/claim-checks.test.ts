@@ -52,6 +52,15 @@ describe.each(['readBarrier', 'confirmLeadership'] as const)('%s at a sole voter
 });
 
 describe('the check of an idle node', () => {
+  it.each([
+    [false, 10],
+    [true, 5],
+  ])('with halvesIdleChecks %s writes %i times in ten intervals', async (halvesIdleChecks, count) => {
+    const node = await startedReplica({ halvesIdleChecks });
+    await node.clock.advance(10 * CLAIM_CHECK_INTERVAL_MS);
+    expect(node.store.writtenBatches).toHaveLength(count);
+  });
+
   it('is followed at once by a write that arrived during it', async () => {
     const node = await startedReplica();
     node.store.stall();

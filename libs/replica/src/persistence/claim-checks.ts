@@ -7,6 +7,7 @@ export const EMPTY_BATCH: PersistBatch = { hardState: null, truncateFrom: null, 
 
 export type ClaimChecksOptions = {
   readonly logStore: LogStore;
+  readonly halvesIdleChecks: boolean;
   readonly clock: Clock;
   readonly persists: PersistPipeline;
   readonly onFailed: (error: unknown) => void;
@@ -59,6 +60,7 @@ export class ClaimChecks {
       this.hasWritten = false;
       if (isKnown) return;
       this.isIdleCheckPending = true;
+      this.hasWritten = this.options.halvesIdleChecks;
       this.queueEmptyWrite(() => {
         this.isIdleCheckPending = false;
         // No turn follows this check, so nothing else would start what has queued behind it.

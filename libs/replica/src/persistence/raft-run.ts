@@ -14,6 +14,7 @@ export type ConfirmClaimEffect = Extract<Effect, { readonly type: 'confirmClaim'
 export type RaftRunOptions = {
   readonly core: RaftCore;
   readonly logStore: LogStore;
+  readonly halvesIdleChecks: boolean;
   readonly clock: Clock;
   readonly transport: PeerSender;
   readonly onDurable: (run: RaftRun, batch: DurableBatch) => void;
@@ -50,6 +51,7 @@ export class RaftRun {
       logStore: options.logStore,
       clock: options.clock,
       persists: this.persists,
+      halvesIdleChecks: options.halvesIdleChecks,
       onFailed: (error) => options.onPersistFailed(this, error),
     });
   }

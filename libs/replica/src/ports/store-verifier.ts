@@ -4,6 +4,8 @@ export type VerifiedPage = {
   readonly rowCount: number;
   /** The size of the verified rows. May be 0 for a page that checks only the identity, or row counts and totals. */
   readonly byteCount: number;
+  /** The statements that the page took. A store that shares its database gives this to have them spread over time. */
+  readonly statementCount?: number;
 };
 
 /** Scrubs the store for corruption that would otherwise go unnoticed until the next restart (FAILURE-MODES 29, 34). */

@@ -75,6 +75,7 @@ export type ScriptedReplicaOptions = {
   readonly checkpointPatience?: CheckpointPatience;
   readonly initialMembership?: Membership;
   readonly maxPendingProposals?: number;
+  readonly halvesIdleChecks?: boolean;
 };
 
 /** The driver of node n1 on a scripted core. */
@@ -191,6 +192,7 @@ export class ScriptedReplica {
       proposalTimeoutMs: PROPOSAL_TIMEOUT_MS,
       readTimeoutMs: READ_TIMEOUT_MS,
       logStore: this.store,
+      halvesIdleChecks: this.given.halvesIdleChecks === true,
       transport: this.transport,
       configuredPeers: [N1, N2, N3],
       stateMachine: this.machine,

@@ -17,6 +17,8 @@ export const MAX_WAITING_LOOKUPS = 1_024;
 /** The most rows in a statement that combines several lookups: 32 MiB at the maximum value size. */
 const MAX_SHARED_ROWS = 64;
 const IDLE_CONNECTION_MS = 60_000;
+/** With standbys, the connection that a start opens must be gone before the first scrub needs one. */
+const SHARED_IDLE_CONNECTION_MS = 15_000;
 
 /** The only page that can hold a key is the first that does not end before it. */
 const LOOKUP = {
@@ -53,7 +55,7 @@ type Lookup = {
 
 /**
  * Implements `CheckpointStore.readRows`, which reads single rows of the latest checkpoint. Uses a dedicated connection,
- * opened on demand and closed after a minute without use.
+ * opened on demand and closed when it is idle.
  */
 export class RowLookups {
   private connection: StoreConnection | null = null;
@@ -62,7 +64,7 @@ export class RowLookups {
   private idle: NodeJS.Timeout | null = null;
   private isClosed = false;
 
-  constructor(private readonly options: Pick<PostgresLogStoreOptions, 'url' | 'nodeId'>) {}
+  constructor(private readonly options: Pick<PostgresLogStoreOptions, 'url' | 'nodeId' | 'claimedAs'>) {}
 
   /** @throws LogStoreError */
   async read(keys: readonly Uint8Array[], writer: Writer): Promise<readonly (Uint8Array | null)[]> {
@@ -136,11 +138,12 @@ export class RowLookups {
 
   private closeWhenIdle(): void {
     if (this.isClosed || this.connection === null) return;
+    const idleMs = this.options.claimedAs === undefined ? IDLE_CONNECTION_MS : SHARED_IDLE_CONNECTION_MS;
     this.idle = setTimeout(() => {
       const { connection } = this;
       this.connection = null;
       void connection?.end();
-    }, IDLE_CONNECTION_MS);
+    }, idleMs);
     this.idle.unref();
   }
 }

@@ -76,6 +76,42 @@ class CopyOut implements Submittable {
   }
 }
 
+/** Returns a function that tells how many statements the client has completed since its last call. */
+export function countStatements(client: ClientBase): () => number {
+  let count = 0;
+  (client as ClientBase & { readonly connection: Connection }).connection.on('commandComplete', () => (count += 1));
+  return () => {
+    const counted = count;
+    count = 0;
+    return counted;
+  };
+}
+
+/**
+ * Runs statements that end with a `COPY … FROM STDIN`. The data follows at once, because no time-out ends a server's
+ * wait for it. After an error the server ignores it.
+ */
+export function copyIn(client: ClientBase, text: string, bytes: Buffer): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const statement = {
+      callback: (error: Error | null): void => (error === null ? resolve() : reject(error)),
+      submit(connection: Connection): void {
+        const copying = connection as Connection & { sendCopyFromChunk(chunk: Buffer): void; endCopyFrom(): void };
+        connection.stream.cork();
+        connection.query(text);
+        copying.sendCopyFromChunk(bytes);
+        copying.endCopyFrom();
+        connection.stream.uncork();
+      },
+      handleCopyInResponse: (): void => undefined,
+      handleCommandComplete: (): void => undefined,
+      handleReadyForQuery: (): void => statement.callback(null),
+      handleError: (error: Error): void => statement.callback(error),
+    };
+    client.query(statement);
+  });
+}
+
 /** A prepared statement that returns at most one row with one column, as text. */
 export type StatementText = { readonly name: string; readonly text: string };
 

@@ -19,7 +19,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /^42501/,
     `the role needs CONNECT on the database and must own the schema and its tables: have an administrator run ` +
-      `CREATE SCHEMA ${SCHEMA} AUTHORIZATION <role>, or change the owner if the schema exists`,
+      `CREATE SCHEMA ${SCHEMA} AUTHORIZATION <role> (after GRANT <role> TO CURRENT_USER), or change the owner if the schema exists`,
   ],
 ];
 

@@ -4,6 +4,7 @@ import { refusalOf, type Writer } from '../checkpoint/checkpoint-save.js';
 import { LOG_SEGMENTS, type LogSegment } from './log-writer.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { BATCH_TABLE, CHECKPOINT_TABLE, SEGMENT_TABLES } from '../schema-names.js';
+import { horizonOfReaders } from '../upkeep/snapshot-holders.js';
 
 /**
  * How long to wait for the lock on a segment that is still in use, by a log write in flight or a user's query. Short,
@@ -11,6 +12,10 @@ import { BATCH_TABLE, CHECKPOINT_TABLE, SEGMENT_TABLES } from '../schema-names.j
  */
 const EMPTY_LOCK_TIMEOUT_MS = 50;
 const LOCK_NOT_AVAILABLE = '55P03';
+const INSUFFICIENT_PRIVILEGE = '42501';
+
+/** A cut of the log, which every snapshot sees whose horizon has reached `xid`. */
+type Cut = { readonly through: number; readonly xid: number };
 
 /** Older releases wrote to the parent table, so it is emptied like a segment. */
 const TABLES = [BATCH_TABLE, ...SEGMENT_TABLES];
@@ -33,6 +38,8 @@ const isGarbage = (table: string): string => `coalesce((SELECT max(first_index) 
  */
 export class LogSegments {
   private inUse = firstOf(LOG_SEGMENTS);
+  /** The first cut that made each table garbage. On a busy database, some snapshot always predates the latest. */
+  private readonly cuts = new Map<string, Cut>();
 
   /** The segment that receives new rows. */
   get current(): LogSegment {
@@ -41,6 +48,7 @@ export class LogSegments {
 
   /** Selects the segment that holds the last row. Call after a load. */
   async findCurrent(client: ClientBase): Promise<void> {
+    this.cuts.clear();
     const { rows } = await client.query<{ readonly segment: number }>(
       `SELECT segment FROM (${LAST_ROWS}) AS s WHERE last_row IS NOT NULL ORDER BY last_row DESC LIMIT 1`,
     );
@@ -49,19 +57,54 @@ export class LogSegments {
 
   /**
    * Switches to an empty segment, if any, and truncates the others that have no row after `through`, the log's durable
-   * cut.
+   * cut. TRUNCATE also takes rows from open snapshots, and `pg_dump` locks tables only after it has taken its own, so a
+   * segment stays while a reader may see an earlier cut.
+   * @param ownSessions the names of the node's sessions, which lock first
    * @throws LogStoreError fenced; any error of the client
    */
-  async dropGarbage(client: ClientBase, through: number, writer: Writer): Promise<void> {
+  async dropGarbage(
+    client: ClientBase,
+    through: number,
+    writer: Writer,
+    ownSessions: readonly string[] = [],
+  ): Promise<void> {
     const { rows } = await client.query<{ readonly name: string }>(UNUSED);
     const unused = new Set(rows.map(({ name }) => name));
     const next = LOG_SEGMENTS.find(({ table }) => unused.has(table));
     if (next !== undefined && !unused.has(this.inUse.table)) this.inUse = next;
     for (const table of TABLES) {
       if (table === this.inUse.table || unused.has(table)) continue;
-      await truncateIfGarbage(client, { table, through }, writer);
+      const cut = this.cuts.get(table) ?? (await cutIfGarbage(client, table, through));
+      if (cut === null) continue;
+      this.cuts.set(table, cut);
+      const horizon = await horizonOfReaders(client, ownSessions).catch((error: unknown) => {
+        if (!hasCode(error, INSUFFICIENT_PRIVILEGE)) throw error;
+        return null;
+      });
+      if (horizon !== null && horizon < cut.xid) continue;
+      this.cuts.delete(table);
+      if (horizon === null) await deleteGarbage(client, table);
+      else await truncateIfGarbage(client, { table, through: Math.min(through, cut.through) }, writer);
     }
   }
+}
+
+async function cutIfGarbage(client: ClientBase, table: string, through: number): Promise<Cut | null> {
+  const { rows } = await client.query<{ readonly xid: string }>(
+    `SELECT pg_snapshot_xmax(pg_current_snapshot())::text AS xid WHERE ${isGarbage(table)}`,
+    [through],
+  );
+  return rows[0] === undefined ? null : { through, xid: safeIntegerFrom(rows[0].xid, 'a transaction id') };
+}
+
+/** Slower, but safe with any snapshot. For a server that hides its sessions from this role. */
+async function deleteGarbage(client: ClientBase, table: string): Promise<void> {
+  await client.query(`DELETE FROM ONLY ${table} WHERE first_index <= (SELECT cut_index FROM ${CHECKPOINT_TABLE})`);
+  await client.query(`VACUUM (SKIP_LOCKED) ${table}`);
+}
+
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof Error && 'code' in error && error.code === code;
 }
 
 async function truncateIfGarbage(
@@ -69,13 +112,11 @@ async function truncateIfGarbage(
   { table, through }: { readonly table: string; readonly through: number },
   writer: Writer,
 ): Promise<void> {
-  const seen = await client.query<{ readonly is_waste: boolean }>(`SELECT ${isGarbage(table)} AS is_waste`, [through]);
-  if (seen.rows[0]?.is_waste !== true) return;
   await client.query(`BEGIN; SET LOCAL lock_timeout = ${EMPTY_LOCK_TIMEOUT_MS}`);
   try {
     await client.query(`LOCK TABLE ONLY ${table} IN ACCESS EXCLUSIVE MODE`);
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === LOCK_NOT_AVAILABLE)) throw error;
+    if (!hasCode(error, LOCK_NOT_AVAILABLE)) throw error;
     await client.query('ROLLBACK');
     return;
   }

@@ -140,9 +140,12 @@ export async function fenced(
   return writtenThere;
 }
 
-/** Returns the location of the store row, or null if the store has been claimed again. */
+/**
+ * Returns the location of the store row, or null if the store has been claimed again. Also makes the session use
+ * locations: a plan made for a table of one page would scan it, even after a long transaction has added thousands.
+ */
 export async function locateStoreRow(client: ClientBase, epoch: number): Promise<RowLocation | null> {
-  const text = `SELECT ctid AS place FROM ${STORE_ROW} AND epoch = $1`;
+  const text = `SELECT ctid AS place, set_config('enable_seqscan', 'off', false) FROM ${STORE_ROW} AND epoch = $1`;
   const { rows } = await client.query<{ readonly place: RowLocation }>(text, [epoch]);
   return rows[0]?.place ?? null;
 }
