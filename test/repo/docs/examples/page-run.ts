@@ -4,7 +4,10 @@ import { delimiter, dirname, join } from 'node:path';
 import ts from 'typescript';
 import { expect, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../../../support/launcher/free-ports.js';
-import { createDatabase, queryOnce } from '../../../support/postgres.js';
+import { createAdministrator } from '../../../support/managed-postgres.js';
+import { createDatabase, queryOnce, startNewPostgres } from '../../../support/postgres.js';
+import { discardPostgres } from '../../../support/run-postgres.js';
+import { scratchDirectory } from '../../../support/scratch.js';
 import { ServerCluster } from '../../../support/server-cluster.js';
 import { readSource, ROOT } from '../../rules/source-files.js';
 import { codeBlocks } from '../documents.js';
@@ -82,7 +85,7 @@ export class PageRun {
       for (const port of ['7301', '7302', '7303']) ports.set(port, cluster.clientPort('n1'));
     }
     if (running.some(({ language, text }) => language === 'sql' || /\bpool\b|DATABASE_URL/.test(text)))
-      this.variables['DATABASE_URL'] = await createDatabase();
+      this.variables['DATABASE_URL'] = await (page.includes('CREATE ROLE') ? startManagedServer() : createDatabase());
     const endpoints = ['7301', '7302', '7303'].map((port) => `http://127.0.0.1:${ports.get(port)}`);
     Object.assign(this.variables, {
       LATCHKEY_ENDPOINTS: [...new Set(endpoints)].join(),
@@ -166,6 +169,13 @@ export class PageRun {
   private allOutput(): string {
     return this.outputs.map(([, read]) => read()).join('\n');
   }
+}
+
+/** Roles belong to the whole server. @returns the URL of an administrator who is no superuser */
+async function startManagedServer(): Promise<string> {
+  const server = await startNewPostgres(join(scratchDirectory(), 'postgres'));
+  onTestFinished(() => discardPostgres(server));
+  return createAdministrator(server.url);
 }
 
 function timeout(message: string, terminal: Terminal): Promise<never> {
