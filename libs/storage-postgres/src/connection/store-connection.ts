@@ -58,6 +58,8 @@ export const SET_TIMEOUTS = `SET statement_timeout = ${STATEMENT_TIMEOUT_MS}; SE
 const SESSION_SETTINGS = {
   enable_sort: 'off',
   jit: 'off',
+  // The penalty of an unavoidable sort also hides the cost of starting workers, which then slow every load.
+  max_parallel_workers_per_gather: 0,
   synchronous_commit: 'on',
   default_transaction_isolation: 'read committed',
   statement_timeout: STATEMENT_TIMEOUT_MS,
