@@ -38,6 +38,14 @@ export function checkDisk({ nodes }: Evidence): Finding[] {
   });
 }
 
+export function checkBloat(evidence: Evidence): Finding[] {
+  return findingsOfWarnings(evidence, ['STORE_BLOATED'], {
+    severity: 'warning',
+    action:
+      'Let the long transactions in its database finish, or end them with pg_terminate_backend. The node then frees the space by itself.',
+  });
+}
+
 /** The opt-out is deliberate, so it does not fail the run. */
 export function checkDurability(evidence: Evidence): Finding[] {
   return findingsOfWarnings(evidence, ['DURABILITY_WAIVED'], {

@@ -49,8 +49,8 @@ export function addHealthGauges(registry: Registry, seen: ObservedHealth): void 
   if (seen.standby !== undefined) addStandbyGauges(registry, seen.standby, seen.isReady);
   gauge('latchkey_build_info', 'Always 1', 'node_id', 'version').labels(seen.nodeId, seen.version).set(1);
   const warnings = gauge('latchkey_warning', '1 while /v1/status has a warning with this code', 'code');
-  for (const code of WARNING_CODES)
-    warnings.labels(code).set(Number(seen.warnings?.some((warning) => warning.code === code) === true));
+  for (const code of WARNING_CODES) warnings.labels(code).set(0);
+  for (const { code } of seen.warnings ?? []) warnings.labels(code).set(1);
   const peers = gauge('latchkey_peer_connected', '1 while this node is connected to the peer', 'peer');
   for (const { id, connected } of seen.members) if (id !== seen.nodeId) peers.labels(id).set(Number(connected));
 }

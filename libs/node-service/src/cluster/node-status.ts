@@ -92,6 +92,7 @@ export class NodeStatus {
       ...coded('ENCRYPTION_KEYS_DIFFER', missingPeerKeys(this.node.peers, this.node.replica.status().connectedPeers)),
       ...coded('ENCRYPTION_KEYS_DIFFER', this.processes?.keyProblems() ?? []),
       ...coded('SECRET_FILE_LOST', secretFiles?.problems() ?? []),
+      ...coded('STORE_BLOATED', this.node.storeBloat),
       ...coded('DURABILITY_WAIVED', this.node.durabilityWaivers),
       ...coded('STATE_DIFFERS', this.node.stateMismatches.problems()),
     ];
