@@ -70,6 +70,16 @@ export class PostgresServer implements AsyncDisposable {
     return PostgresServer.startOn(await this.baseBackup('--write-recovery-conf'));
   }
 
+  /** Starts a server on an earlier `baseBackup`, and replays this one's WAL up to a `pg_create_restore_point`. */
+  async recover(backup: string, restorePoint: string): Promise<PostgresServer> {
+    await run('cp', ['-a', join(this.directory, 'pg_wal'), join(backup, 'archive')]);
+    await appendFile(join(backup, 'recovery.signal'), '');
+    const target = `recovery_target_name = '${restorePoint}'\nrecovery_target_action = promote\n`;
+    const recovered = await PostgresServer.startOn(backup, `restore_command = 'cp archive/%f %p'\n${target}`);
+    await recovered.untilPrimary();
+    return recovered;
+  }
+
   /** From now on, a commit waits until a replica has it. */
   async commitSynchronously(): Promise<void> {
     await this.set('synchronous_standby_names', '*');

@@ -57,7 +57,7 @@ export type {
   TransactionOutcome,
 } from './outcomes.js';
 export { raiseRevisions, RESTORE_REVISION_STEP } from './checkpoint/raise-revisions.js';
-export { decodeMeta, type StateMeta } from './rows/section-rows.js';
+export { decodeMeta, metaRow, type StateMeta } from './rows/section-rows.js';
 export type {
   ApplyResult,
   LeaseInfo,

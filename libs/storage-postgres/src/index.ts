@@ -2,3 +2,4 @@ export { createPostgresLogStore } from './postgres-log-store.js';
 export { createPostgresStores } from './postgres-stores.js';
 export { openStoppedPostgresStore } from './open-stopped-store.js';
 export { PostgresRoster } from './standby/postgres-roster.js';
+export { CopyWatch, type FoundCopy, type Renew } from './copies/copy-watch.js';

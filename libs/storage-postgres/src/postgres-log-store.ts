@@ -19,6 +19,7 @@ import { LockWatch } from './connection/lock-watch.js';
 import { openWithSpares } from './connection/spare-connections.js';
 import { sessionName } from './connection/session-names.js';
 import { StoreConnection } from './connection/store-connection.js';
+import type { CopyChecks } from './copies/copy-checks.js';
 import { raiseStoreFormat } from './identity/store-format.js';
 
 export type PostgresLogStoreOptions = {
@@ -35,6 +36,7 @@ export type PostgresLogStoreOptions = {
   readonly lockCheckIntervalMs?: number;
   /** The id under which a standby has claimed the store. A load then fails as `fenced` if another process has it. */
   readonly claimedAs?: string | undefined;
+  readonly copies?: CopyChecks;
 };
 
 const PERSIST_TIMEOUT_MS = 6_000;
@@ -85,7 +87,7 @@ export class PostgresLogStore implements LogStore {
 
   constructor(readonly options: PostgresLogStoreOptions) {
     this.owner = options.claimedAs ?? randomUUID();
-    this.confirmed = new ConfirmedState(options, this.owner);
+    this.confirmed = new ConfirmedState(options, this.owner, options.copies);
   }
 
   /** The current claim. Null before the first `load` and after a failure. */
@@ -155,7 +157,7 @@ export class PostgresLogStore implements LogStore {
     };
     this.confirming = this.confirming.then(() => this.inTurn('confirmation', select));
     return withSpareAttempts(this.confirming, async () => {
-      const isOwner = await commitsAsOwner(url, nodeId, this.owner);
+      const isOwner = await commitsAsOwner(url, nodeId, this.owner, this.options.copies);
       if (isOwner !== false) return isOwner === true;
       throw await this.explain(new LogStoreError('fenced', 'another process has claimed the database'));
     });
@@ -258,6 +260,7 @@ export class PostgresLogStore implements LogStore {
     // Check for a rollback first. Any other error could end this process, the only one that can detect it.
     await this.confirmed.assertNotRolledBack(connection.client);
     await checkServer(connection.client, this.options.url);
+    await this.options.copies?.admit(connection.client, this.owner, this.confirmed);
     await migrate(connection);
     const previousOwner = this.hasClaimed ? this.owner : undefined;
     const claim = await claimStore(connection, this.options, { owner: this.owner, previousOwner });

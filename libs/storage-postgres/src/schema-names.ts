@@ -17,8 +17,9 @@ export const PAGE_TABLE = `${SCHEMA}.state_page`;
 export const IDENTITY_TABLE = `${SCHEMA}.identity`;
 export const PEER_TABLE = `${SCHEMA}.peer`;
 export const CLAIM_TABLE = `${SCHEMA}.claim`;
-/** Exists only once a process with standbys has used the store. */
+/** These two exist only once a process with standbys has used the store. */
 export const PROCESS_TABLE = `${SCHEMA}.process`;
+export const ORIGIN_TABLE = `${SCHEMA}.origin`;
 export const GENERATION_SEQUENCE = `${SCHEMA}.state_generation`;
 export const MIGRATIONS_TABLE = 'migrations';
 

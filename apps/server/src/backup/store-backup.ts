@@ -1,5 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
 import { BackupEncoder, MAX_FRAME_ROW_BYTES, type BackupHeader, type StoreFindings } from '@latchkey/backup';
-import type { LogEntry } from '@latchkey/raft';
+import type { LogEntry, Membership } from '@latchkey/raft';
 import {
   commandOfEnvelope,
   proposedAtMsOfEnvelope,
@@ -12,6 +13,19 @@ import { StateMachine } from '@latchkey/state-machine';
 
 export type StoreBackup = { readonly findings: StoreFindings; readonly chunks: AsyncIterable<Uint8Array> };
 
+type StoreContents = Pick<StoppedStore, 'durable' | 'checkpointPages'>;
+
+type ReplayedStore = {
+  readonly committedRevision: number;
+  readonly revision: number;
+  readonly membership: Membership;
+  /** The rows of the state in key order. Each call reads the checkpoint again. */
+  readonly pages: () => AsyncIterable<readonly StateRow[]>;
+};
+
+/** A process with standbys must keep its heartbeat going during a replay. */
+const ENTRIES_PER_TURN = 100;
+
 /**
  * Makes a backup of a stopped node's checkpoint and its whole log. A store does not record the commit index, and an entry
  * may have been acknowledged before this node learnt of its commit, so leaving any entry out could lose a write.
@@ -22,31 +36,45 @@ export async function backUpStore(
   origin: Pick<BackupHeader, 'createdAt' | 'programVersion'>,
 ): Promise<StoreBackup> {
   const { nodeId, clusterId, lost, durable } = store;
-  const { checkpoint } = durable;
-  const tail = durable.entries.filter(({ index }) => index > (checkpoint?.index ?? 0));
-  const last = tail.at(-1) ?? checkpoint;
+  const last = durable.entries.at(-1) ?? durable.checkpoint;
   if (last === null) throw new Error(`the store of ${nodeId} contains no data; use the store of another node`);
-  const machine = await loadCheckpoint(store);
-  const committedRevision = machine.revision;
-  for (const entry of tail) apply(machine, entry);
-  const membership = tail.findLast((entry) => entry.type === 'membership')?.membership ?? checkpoint?.membership;
-  const { voters = [], votersOutgoing = [], learners = [] } = membership ?? {};
+  const { committedRevision, revision, membership, pages } = await replayStore(store);
   const header: BackupHeader = {
     clusterId,
     nodeId,
-    revision: machine.revision,
+    revision,
     appliedIndex: last.index,
     term: last.term,
-    membership: { voters, votersOutgoing, learners },
+    membership,
     ...origin,
   };
   const lastCommand = durable.entries.findLast((entry) => entry.type === 'command');
   const lastEntryAt = lastCommand && new Date(proposedAtMsOfEnvelope(lastCommand.data)).toISOString();
-  const pages = withChanges(store.checkpointPages(MAX_FRAME_ROW_BYTES), machine.takeChanges());
-  return { findings: { committedRevision, lastEntryAt: lastEntryAt ?? null, lost }, chunks: encode(header, pages) };
+  return { findings: { committedRevision, lastEntryAt: lastEntryAt ?? null, lost }, chunks: encode(header, pages()) };
 }
 
-async function loadCheckpoint(store: StoppedStore): Promise<StateMachine> {
+/** Applies the whole log to the checkpoint. @throws LogStoreError, CorruptStateRows */
+export async function replayStore(store: StoreContents): Promise<ReplayedStore> {
+  const { checkpoint, entries } = store.durable;
+  const tail = entries.filter(({ index }) => index > (checkpoint?.index ?? 0));
+  const machine = await loadCheckpoint(store);
+  const committedRevision = machine.revision;
+  for (const entry of tail) {
+    apply(machine, entry);
+    if (entry.index % ENTRIES_PER_TURN === 0) await setImmediate();
+  }
+  const membership = tail.findLast((entry) => entry.type === 'membership')?.membership ?? checkpoint?.membership;
+  const { voters = [], votersOutgoing = [], learners = [] } = membership ?? {};
+  const changes = machine.takeChanges();
+  return {
+    committedRevision,
+    revision: machine.revision,
+    membership: { voters, votersOutgoing, learners },
+    pages: () => withChanges(store.checkpointPages(MAX_FRAME_ROW_BYTES), changes),
+  };
+}
+
+async function loadCheckpoint(store: StoreContents): Promise<StateMachine> {
   const machine = new StateMachine();
   const { checkpoint } = store.durable;
   if (checkpoint === null) return machine;

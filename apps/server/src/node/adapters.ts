@@ -5,6 +5,7 @@ import { createPluginStores, createPluginTransport } from '../plugins/load-plugi
 import { createEmbeddedStores, createMemoryStores } from '../plugins/stock-adapters.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { SettingsError } from '../settings/settings-error.js';
+import type { CopyWatch } from './postgres-log-store.js';
 
 /**
  * A write that hangs for this many election timeouts is given up, and the node is silent until its database works. That
@@ -15,7 +16,11 @@ const PERSIST_ELECTION_TIMEOUTS = 10;
 const MIN_PERSIST_TIMEOUT_MS = 5_000;
 
 /** The only place that chooses the stores and the transport. Those that are not chosen are not loaded. */
-export async function createStores(settings: NodeSettings, logger?: PartLogger, claimedAs?: string): Promise<Stores> {
+export async function createStores(
+  settings: NodeSettings,
+  logger?: PartLogger,
+  standby?: { readonly claimedAs: string; readonly copies?: CopyWatch },
+): Promise<Stores> {
   const { nodeId, clusterId, dataDir, databaseUrl } = settings;
   switch (settings.storage) {
     case 'memory':
@@ -25,7 +30,7 @@ export async function createStores(settings: NodeSettings, logger?: PartLogger, 
     case 'postgres': {
       const { createPostgresStores } = await import('./postgres-log-store.js');
       const persistTimeoutMs = Math.max(MIN_PERSIST_TIMEOUT_MS, PERSIST_ELECTION_TIMEOUTS * settings.electionTimeoutMs);
-      return createPostgresStores({ url: databaseUrl, nodeId, clusterId, persistTimeoutMs, claimedAs });
+      return createPostgresStores({ url: databaseUrl, nodeId, clusterId, persistTimeoutMs, ...standby });
     }
     default:
       return createPluginStores(settings.storage, settings, logger);

@@ -1,2 +1,9 @@
 // See memory-log-store.ts: loaded on demand.
-export { createPostgresStores, openStoppedPostgresStore, PostgresRoster } from '@latchkey/storage-postgres';
+export {
+  CopyWatch,
+  createPostgresStores,
+  openStoppedPostgresStore,
+  PostgresRoster,
+  type FoundCopy,
+  type Renew,
+} from '@latchkey/storage-postgres';

@@ -3,13 +3,14 @@ import { setTimeout } from 'node:timers/promises';
 import type { CandidateNode, ClusterNode, Loggers } from '@latchkey/node-service';
 import { LogStoreError } from '@latchkey/replica';
 import { buildNode, type BuiltNode } from '../node-process.js';
-import { createStores } from '../node/adapters.js';
 import type { NodeSettings } from '../settings/settings.js';
+import type { CopyGuard } from './copies/copy-guard.js';
 
 export type CandidateParts = {
   readonly id: string;
   readonly settings: NodeSettings;
   readonly loggers: Loggers;
+  readonly copies: CopyGuard;
   readonly onFailed: (error: unknown) => void;
   readonly onStarted: (node: ClusterNode) => void;
   readonly onStopped: () => void;
@@ -32,7 +33,10 @@ export class Candidate implements CandidateNode {
   }
 
   start(): Promise<void> {
-    return (this.starting ??= this.load());
+    const { id, copies } = this.parts;
+    return (this.starting ??= this.load().catch(async (error: unknown) => {
+      throw await copies.explain(id, error);
+    }));
   }
 
   async stop(): Promise<void> {
@@ -48,8 +52,9 @@ export class Candidate implements CandidateNode {
   }
 
   private async build(): Promise<BuiltNode> {
-    const { id, settings, loggers, onFailed } = this.parts;
-    const stores = await createStores(settings, loggers.part('store'), id);
+    const { id, settings, loggers, copies } = this.parts;
+    const stores = await copies.stores(id);
+    const onFailed = (cause: unknown): void => void copies.explain(id, cause).then(this.parts.onFailed);
     const onRemoved = (): void => onFailed(new Error('this node was removed from its cluster'));
     const node = await buildNode(settings, loggers, { onFailed, onRemoved }, stores);
     await node.app.init();
@@ -59,6 +64,7 @@ export class Candidate implements CandidateNode {
 
   private async load(): Promise<void> {
     const node = await this.built;
+    await this.parts.copies.prepare(this.parts.id);
     await node.start();
     while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);
     refuseOtherMembers(node.clusterNode);

@@ -14,6 +14,7 @@ import { PostgresRoster } from '../node/postgres-log-store.js';
 import { SYSTEM_RANDOM } from '../node/system-random.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { Candidate } from './candidate.js';
+import { CopyGuard } from './copies/copy-guard.js';
 import { Front } from './front/front.js';
 
 export type StandbyProcessParts = {
@@ -37,7 +38,7 @@ export class StandbyProcess {
   private lookup: { readonly atMs: number; readonly done: Promise<unknown> } | null = null;
 
   private constructor(
-    parts: StandbyProcessParts,
+    parts: StandbyProcessParts & { readonly copies: CopyGuard },
     private readonly front: Front,
     roster: Roster,
   ) {
@@ -72,9 +73,10 @@ export class StandbyProcess {
       metrics: () => standbyMetrics(started?.front.isReady ?? false),
     });
     const { databaseUrl: url, nodeId, clusterId } = settings;
-    const roster = new PostgresRoster({ url, nodeId, clusterId });
+    const copies = new CopyGuard(settings, loggers);
+    const roster = new PostgresRoster({ url, nodeId, clusterId, copies: copies.watch });
     await roster.checkSetup();
-    started = new StandbyProcess(parts, front, roster);
+    started = new StandbyProcess({ ...parts, copies }, front, roster);
     started.election.start();
     await started.candidate?.built;
     return started;

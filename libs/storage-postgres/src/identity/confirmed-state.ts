@@ -1,6 +1,8 @@
 import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
+import { isACopy, type CopyChecks } from '../copies/copy-checks.js';
+import type { LogEnd } from '../copies/sighting.js';
 import { CHECKPOINT_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 import { isBeingWritten } from './store-activity.js';
 import type { StoreClaim, StoreOwnership } from './store-claim.js';
@@ -42,7 +44,12 @@ export class ConfirmedState {
   constructor(
     private readonly ownership: StoreOwnership,
     private readonly owner: string,
+    private readonly copies?: CopyChecks,
   ) {}
+
+  get logEnd(): LogEnd | null {
+    return this.claim && { storeId: this.claim.storeId, ...this.confirmed };
+  }
 
   /** Call after the database has confirmed a write. */
   raise(confirmed: Partial<Confirmed>): void {
@@ -63,10 +70,12 @@ export class ConfirmedState {
     this.confirmed = NOTHING;
   }
 
-  /** @throws LogStoreError `corrupt` with `isRollback`; any error of the client */
+  /** @throws LogStoreError `corrupt` with `isRollback`, or with standbys `fenced`; any error of the client */
   async assertNotRolledBack(client: ClientBase): Promise<void> {
+    await this.copies?.assertSameTables(client);
     const loss = await this.findLoss(client);
     if (loss === null) return;
+    if (this.copies !== undefined) throw isACopy(loss);
     const message = `the database was replaced or rolled back: ${loss}`;
     throw new LogStoreError('corrupt', message, { isRollback: true, summary: 'the database has lost data' });
   }

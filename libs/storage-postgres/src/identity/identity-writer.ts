@@ -92,6 +92,13 @@ export function writeLoss(runner: QueryRunner, owner: string, reason: LossReason
   });
 }
 
+/** For a store that has started a new history. @throws LogStoreError fenced, corrupt; any error of the client */
+export function eraseLoss(runner: QueryRunner, owner: string): Promise<void> {
+  return asOwner(runner, owner, async () =>
+    writeSelf(runner, owner, { ...(await readSelf(runner.manager)), lost: null }),
+  );
+}
+
 /**
  * Atomically sets `wantsVoteBack` and deletes the peer record of `node`.
  * @throws LogStoreError fenced, corrupt; any error of the client

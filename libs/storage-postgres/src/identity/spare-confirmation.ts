@@ -2,6 +2,7 @@
 // sole voter could renew no lease meanwhile. So a confirmation that takes long is also tried on a new connection.
 import { sessionName } from '../connection/session-names.js';
 import { StoreConnection } from '../connection/store-connection.js';
+import type { CopyChecks } from '../copies/copy-checks.js';
 import { IDENTITY_TABLE } from '../schema-names.js';
 
 const FIRST_ATTEMPT_AFTER_MS = 500;
@@ -31,10 +32,17 @@ export function withSpareAttempts(first: Promise<void>, attempt: () => Promise<b
  * Whether `owner` has the claim; null if the database cannot tell. It commits a write, because the log's connection may
  * hang for a good reason: a primary that has lost its synchronous replica still serves reads.
  */
-export async function commitsAsOwner(url: string, nodeId: string, owner: string): Promise<boolean | null> {
+export async function commitsAsOwner(
+  url: string,
+  nodeId: string,
+  owner: string,
+  copies?: CopyChecks,
+): Promise<boolean | null> {
   let connection: StoreConnection | null = null;
   try {
     connection = await StoreConnection.open(url, sessionName(nodeId, 'claim'));
+    // A stale replica may still name an owner that was replaced on the old primary.
+    if ((await copies?.isOriginal(connection.client)) === false) return null;
     const { rowCount } = await connection.client.query(`UPDATE ${IDENTITY_TABLE} SET owner = $1 WHERE owner = $1`, [
       owner,
     ]);

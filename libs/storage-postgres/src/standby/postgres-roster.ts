@@ -9,11 +9,14 @@ import { sessionName } from '../connection/session-names.js';
 import { isSetupMistake } from '../connection/setup-advice.js';
 import { openWithSpares } from '../connection/spare-connections.js';
 import type { StoreConnection } from '../connection/store-connection.js';
+import type { CopyWatch } from '../copies/copy-watch.js';
+import { createOriginTable } from '../copies/origin.js';
+import { refusePartialStore } from '../copies/restore-progress.js';
 import { claimStore, migrate, type StoreOwnership } from '../identity/store-claim.js';
 import { RosterSession } from './roster-session.js';
 import { checkStore, createRosterTable } from './roster-table.js';
 
-export type PostgresRosterOptions = StoreOwnership & { readonly url: string };
+export type PostgresRosterOptions = StoreOwnership & { readonly url: string; readonly copies?: CopyWatch };
 
 /** The owner has been silent for seconds by the time of a claim, so its sessions need little further proof. */
 const CLAIM_LOCK_CHECK_MS = 100;
@@ -56,6 +59,7 @@ export class PostgresRoster implements Roster {
       const view = await session.beat(own);
       if (view === null || (view.owner === null && this.hasSeenStore)) throw storeIsGone();
       this.hasSeenStore ||= view.owner !== null;
+      this.options.copies?.saw(view.sighting, view.processes);
       return view;
     } catch (error) {
       this.session?.connection.destroy();
@@ -75,6 +79,7 @@ export class PostgresRoster implements Roster {
       );
       await watch
         .during(connection, async () => {
+          await refusePartialStore(connection.client);
           await checkStore(connection, options);
           await claimStore(connection, options, { owner, previousOwner });
         })
@@ -117,9 +122,12 @@ export class PostgresRoster implements Roster {
 
   private async prepareTables(connection: StoreConnection): Promise<void> {
     await checkServer(connection.client, this.options.url);
+    await refusePartialStore(connection.client);
     if (!this.hasSeenStore) await migrate(connection);
     if (!(await checkStore(connection, this.options)) && this.hasSeenStore) throw storeIsGone();
     await createRosterTable(connection);
+    await createOriginTable(connection.client);
+    await this.options.copies?.testify(connection.client);
   }
 
   private failure(error: unknown): Error {

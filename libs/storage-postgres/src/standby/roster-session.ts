@@ -5,7 +5,10 @@ import type { ProcessEntry, RosterView } from '@latchkey/replica';
 import type { QueryConfig, QueryResultRow } from 'pg';
 import { withTimeout } from '../connection/pg-internals.js';
 import { ANSWER_TIMEOUT_MS, type StoreConnection } from '../connection/store-connection.js';
-import { IDENTITY_TABLE, PROCESS_TABLE, STORE_ROW } from '../schema-names.js';
+import { SIGHTING, type Sighting } from '../copies/sighting.js';
+import { IDENTITY_TABLE, PROCESS_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
+
+type Beat = RosterView & { readonly sighting: Sighting };
 
 const CHANNEL = 'latchkey_process';
 const KEY_RANGE = 2 ** 31;
@@ -13,9 +16,11 @@ const KEY_RANGE = 2 ** 31;
 const MIN_TIMEOUT_MS = 2_000;
 const TIMEOUT_FACTOR = 4;
 
+/** Adds no row to emptied tables, where it would collide with the one that a restore is about to load. */
 const PUBLISH = `
   WITH published AS (
-    INSERT INTO ${PROCESS_TABLE} (id, heartbeat_key, entry) VALUES ($1, $2, $3)
+    INSERT INTO ${PROCESS_TABLE} (id, heartbeat_key, entry) SELECT $1::uuid, $2::integer, $3::jsonb
+    WHERE EXISTS (SELECT FROM ${IDENTITY_TABLE} WHERE owner IS NULL) OR pg_relation_size('${STORE_TABLE}') > 0
     ON CONFLICT (id) DO UPDATE SET heartbeat_key = $2, entry = $3)
   SELECT pg_notify('${CHANNEL}', $1::text)`;
 
@@ -28,6 +33,7 @@ const BEAT = `
     GROUP BY classid)
   SELECT CASE WHEN pg_try_advisory_lock_shared($1, $3) THEN pg_advisory_unlock_shared($1, $2) END AS advanced,
          owner,
+         ${SIGHTING} AS sighting,
          CASE WHEN owner NOT IN (SELECT id FROM ${PROCESS_TABLE}) THEN (SELECT xmin::text FROM ${STORE_ROW}) END
            AS "unlistedHeartbeat",
          (SELECT coalesce(jsonb_agg(entry || jsonb_build_object('heartbeat', heartbeat) ORDER BY entry ->> 'name'), '[]')
@@ -57,13 +63,13 @@ export class RosterSession {
   }
 
   /** Returns null if the tables have lost a row, as they do while a dump is restored. */
-  async beat(own: ProcessEntry): Promise<RosterView | null> {
+  async beat(own: ProcessEntry): Promise<Beat | null> {
     if (own.id !== this.id) await this.takeKey(own.id);
     const entry = JSON.stringify(own);
     if (entry !== this.published) await this.query({ text: PUBLISH, values: [own.id, this.key, entry] });
     this.published = entry;
     const values = [this.key, this.count, (this.count = (this.count + 1) % KEY_RANGE)];
-    const [view] = await this.query<RosterView>({ name: 'latchkey-beat-1', text: BEAT, values });
+    const [view] = await this.query<Beat>({ name: 'latchkey-beat-1', text: BEAT, values });
     return view?.processes.some(({ id, heartbeat }) => id === own.id && heartbeat !== null) === true ? view : null;
   }
 

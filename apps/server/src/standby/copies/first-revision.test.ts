@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest';
+import { firstRevision, MAX_CLOCK_DIFFERENCE_MS, type RevisionBounds } from './first-revision.js';
+
+const at = (nowMs: number): RevisionBounds => ({
+  issued: 42,
+  processNowMs: nowMs,
+  databaseNowMs: nowMs,
+  declaredRevision: null,
+});
+const NOW_MS = Date.UTC(2027, 0, 1);
+
+describe('the first revision of a new history', () => {
+  it('follows the later clock, by a formula that no release may change', () => {
+    expect(firstRevision(at(NOW_MS))).toBe(47_347_200_000_000);
+    expect(firstRevision({ ...at(NOW_MS), processNowMs: NOW_MS + 1_000 })).toBe(47_347_200_500_000);
+    expect(firstRevision({ ...at(NOW_MS), databaseNowMs: NOW_MS + 1_000 })).toBe(47_347_200_500_000);
+  });
+
+  it.each([
+    ['differ by 60 s', { ...at(NOW_MS), processNowMs: NOW_MS - MAX_CLOCK_DIFFERENCE_MS - 1 }],
+    ['is ahead of the clock', at(0)],
+    ['is above 990000000000000', at(Date.UTC(2087, 0, 1))],
+  ])('is refused with "%s", unless an operator names it', (reason, bounds) => {
+    expect(() => firstRevision(bounds)).toThrow(reason);
+    expect(firstRevision({ ...bounds, declaredRevision: 1_000 })).toBe(1_000);
+  });
+});

@@ -1,0 +1,41 @@
+// A copy cannot know how far the original or another copy has got. So a new history starts at a revision that follows
+// from the time, and rises faster than any node writes: every earlier history is still below it.
+import { LogStoreError } from '@latchkey/replica';
+
+/** These two can never change, or a later release would start below an earlier one. */
+const EPOCH_MS = Date.UTC(2024, 0, 1);
+export const REVISIONS_PER_MS = 500;
+
+/** The HTTP API and the CLI take revisions of 15 digits. The clock reaches this in 2086. */
+const MAX_FIRST_REVISION = 990_000_000_000_000;
+export const MAX_CLOCK_DIFFERENCE_MS = 60_000;
+
+export type RevisionBounds = {
+  /** The highest revision that the copy shows to have been issued. */
+  readonly issued: number;
+  readonly processNowMs: number;
+  readonly databaseNowMs: number;
+  /** An operator's word, which replaces the clocks. */
+  readonly declaredRevision: number | null;
+};
+
+/** @throws LogStoreError unavailable if the clocks visibly cannot be trusted */
+export function firstRevision({ issued, processNowMs, databaseNowMs, declaredRevision }: RevisionBounds): number {
+  if (declaredRevision !== null) return withinLimit(Math.max(declaredRevision, issued + 1));
+  const differenceMs = Math.abs(processNowMs - databaseNowMs);
+  if (differenceMs > MAX_CLOCK_DIFFERENCE_MS)
+    refuse(`the clocks of this machine and the database differ by ${Math.round(differenceMs / 1_000)} s`);
+  const first = (Math.max(processNowMs, databaseNowMs) - EPOCH_MS) * REVISIONS_PER_MS;
+  if (first <= issued) refuse(`its revision ${issued} is ahead of the clock, which gives ${first}`);
+  return withinLimit(first);
+}
+
+function withinLimit(revision: number): number {
+  return revision <= MAX_FIRST_REVISION ? revision : refuse(`revision ${revision} is above ${MAX_FIRST_REVISION}`);
+}
+
+function refuse(reason: string): never {
+  const summary = 'the database is a copy, and cannot start a new history';
+  const advice = `Correct the clocks, or name a revision above all issued tokens: UPDATE latchkey.store SET store_id = 'copy above <revision>'`;
+  throw new LogStoreError('unavailable', `${summary}: ${reason}. ${advice}`, { summary });
+}

@@ -1,0 +1,17 @@
+import { LogStoreError } from '@latchkey/replica';
+import type { ClientBase } from 'pg';
+import type { LogEnd } from './sighting.js';
+
+/** What a store with standbys checks. Each call throws a `LogStoreError` `fenced` for a copy, or any error of the client. */
+export interface CopyChecks {
+  /** Lets a store that has found all its writes load from this server. After a failover, that takes a roll call. */
+  admit(client: ClientBase, owner: string, confirmed: { readonly logEnd: LogEnd | null }): Promise<void>;
+  /** A restore can replace the tables under an open session. */
+  assertSameTables(client: ClientBase): Promise<void>;
+  /** Whether a new connection has reached the original. */
+  isOriginal(client: ClientBase): Promise<boolean>;
+}
+
+/** The code makes the process stand by, and the next claim deals with the copy. */
+export const isACopy = (reason: string): LogStoreError =>
+  new LogStoreError('fenced', `the database is a copy: ${reason}`, { summary: 'the database is a copy' });

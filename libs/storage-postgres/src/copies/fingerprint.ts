@@ -1,0 +1,53 @@
+// What Postgres knows about a store, and a copy does not take along. None of it needs a superuser.
+import type { ClientBase } from 'pg';
+import { MIGRATIONS_TABLE, SCHEMA, CLAIM_TABLE, STORE_TABLE } from '../schema-names.js';
+
+/** The transaction that wrote a row which Latchkey never changes. Freezing and VACUUM FULL keep it. */
+const FIRST_WRITER = `(SELECT xmin FROM ${SCHEMA}.${MIGRATIONS_TABLE} ORDER BY id LIMIT 1)`;
+
+/** SQL for a text that differs in a clone of the database, in restored tables, and in tables that were filled again. */
+export const TABLES_FINGERPRINT = `
+  concat_ws(' ', (SELECT oid FROM pg_database WHERE datname = current_database()),
+            '${STORE_TABLE}'::regclass::oid, ${FIRST_WRITER})`;
+
+/**
+ * SQL that tells a restored dump without an earlier fingerprint. Latchkey writes the first migration's row in the
+ * transaction that creates the tables, and each claim in a later one. A restore uses one transaction for all, or one each.
+ */
+export const WAS_CREATED_IN_PLACE = `
+  EXISTS (SELECT FROM pg_depend
+          WHERE classid = 'pg_class'::regclass AND objid = '${STORE_TABLE}'::regclass AND xmin = ${FIRST_WRITER})
+  AND NOT EXISTS (SELECT FROM ${CLAIM_TABLE} WHERE xmin = ${FIRST_WRITER})`;
+
+/** A function that is denied, missing, unsupported, or not usable with this server's storage. */
+const NOT_OFFERED = /^(42501|42883|0A000|55000)$/;
+
+export type ServerFingerprint = {
+  /** Differs after a promotion or a point-in-time recovery, and on another installation. */
+  readonly text: string;
+  readonly wasNeverPromoted: boolean;
+};
+
+/** Must run on a primary, outside a transaction. */
+export async function readServerFingerprint(client: ClientBase): Promise<ServerFingerprint> {
+  const system = await ifOffered(client, '(pg_control_system()).system_identifier');
+  // `pg_control_checkpoint` has the old timeline until the first checkpoint after a promotion.
+  const timeline = await ifOffered(client, 'left(pg_walfile_name(pg_current_wal_lsn()), 8)');
+  const wasNeverPromoted = timeline === '00000001';
+  if (system !== null && timeline !== null) return { text: `system ${system} timeline ${timeline}`, wasNeverPromoted };
+  // Such a server cannot tell a restart from a failover, so each restart counts as one.
+  const startedAt = await valueOf(client, 'extract(epoch FROM pg_postmaster_start_time())');
+  return { text: `started at ${startedAt}`, wasNeverPromoted };
+}
+
+function ifOffered(client: ClientBase, expression: string): Promise<string | null> {
+  return valueOf(client, expression).catch((error: unknown) => {
+    if (error instanceof Error && 'code' in error && NOT_OFFERED.test(String(error.code))) return null;
+    throw error;
+  });
+}
+
+async function valueOf(client: ClientBase, expression: string): Promise<string | null> {
+  const { rows } = await client.query<{ readonly value: string | null }>(`SELECT (${expression})::text AS value`);
+  return rows[0]?.value ?? null;
+}

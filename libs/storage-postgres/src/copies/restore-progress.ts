@@ -1,0 +1,45 @@
+import { LogStoreError } from '@latchkey/replica';
+import type { ClientBase } from 'pg';
+import * as names from '../schema-names.js';
+
+const TABLES: readonly string[] = [
+  names.STORE_TABLE,
+  names.CHECKPOINT_TABLE,
+  names.IDENTITY_TABLE,
+  names.PEER_TABLE,
+  names.CLAIM_TABLE,
+  names.BATCH_TABLE,
+  ...names.SEGMENT_TABLES,
+  names.ROW_TABLE,
+  names.PAGE_TABLE,
+  names.PROCESS_TABLE,
+  names.ORIGIN_TABLE,
+];
+
+const READ_TABLES = `
+  SELECT name, EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary) AS has_key
+  FROM unnest($1::text[]) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)`;
+
+/** The store's row is created by the first claim, which also raises the epoch. */
+const HAS_ROWS = `
+  SELECT FROM ${names.CHECKPOINT_TABLE}, ${names.IDENTITY_TABLE}
+  WHERE (epoch = 0 OR EXISTS (SELECT FROM ${names.STORE_ROW})) AND EXISTS (SELECT FROM ${names.SCHEMA}.${names.MIGRATIONS_TABLE})`;
+
+/**
+ * A restore drops the primary keys first and adds them last, and one of data alone fills the store's table last. A
+ * write before that could make the restore fail. Checksums find whatever else is missing.
+ */
+export async function restoreProgress(client: ClientBase): Promise<'empty' | 'partial' | 'whole'> {
+  const { rows } = await client.query<{ readonly name: string; readonly has_key: boolean }>(READ_TABLES, [TABLES]);
+  if (rows.length === 0) return 'empty';
+  const hasTables = rows.every(({ has_key }) => has_key) && rows.some(({ name }) => name === names.STORE_TABLE);
+  return hasTables && (await client.query(HAS_ROWS)).rowCount === 1 ? 'whole' : 'partial';
+}
+
+/** @throws LogStoreError unavailable; any error of the client */
+export async function refusePartialStore(client: ClientBase): Promise<void> {
+  if ((await restoreProgress(client)) !== 'partial') return;
+  const summary = 'the store is incomplete';
+  const message = `${summary}: it lacks tables, primary keys or rows. Finish its restore, or run it again`;
+  throw new LogStoreError('unavailable', message, { summary });
+}

@@ -1,0 +1,131 @@
+import { randomUUID } from 'node:crypto';
+import type { RosterView } from '@latchkey/replica';
+import { PostgresRoster } from '@latchkey/storage-postgres';
+import { expect, onTestFinished, vi } from 'vitest';
+import { createLoggers } from '../../../../apps/server/src/logging/part-logger.js';
+import { buildNode, type BuiltNode } from '../../../../apps/server/src/node-process.js';
+import { readSettings } from '../../../../apps/server/src/settings/read-settings.js';
+import type { NodeSettings } from '../../../../apps/server/src/settings/settings.js';
+import { CopyGuard } from '../../../../apps/server/src/standby/copies/copy-guard.js';
+import { callNode } from '../../../../apps/server/src/test-support/http-call.js';
+import { eventually } from '../../../support/eventually.js';
+import type { Variables } from '../../../support/launcher/program.js';
+import { scratchDirectory } from '../../../support/scratch.js';
+
+export type Hold = { readonly lease: string; readonly token: number };
+
+/** A node, its roster and its guard without the election, so that a test decides the order of heartbeats and claims. */
+export class ManualProcess {
+  readonly settings: NodeSettings;
+  readonly guard: CopyGuard;
+  id: string = randomUUID();
+  url = '';
+  failure: unknown = null;
+  private readonly publicKey = randomUUID();
+  private readonly roster: PostgresRoster;
+  private readonly loggers: ReturnType<typeof createLoggers>;
+  private node: BuiltNode | null = null;
+
+  /** @param machine the directory for the note of what the store had confirmed */
+  constructor(
+    url: string,
+    variables: Variables = {},
+    readonly machine: string = scratchDirectory(),
+  ) {
+    const own = { LATCHKEY_STANDBY: 'true', LATCHKEY_DATABASE_URL: url, LATCHKEY_LOG_LEVEL: 'silent' };
+    const settings = (this.settings = readSettings({ ...own, ...variables }));
+    this.loggers = createLoggers({ nodeId: settings.nodeId, levels: settings.logLevels });
+    vi.stubEnv('XDG_STATE_HOME', machine);
+    this.guard = new CopyGuard(settings, this.loggers);
+    this.roster = new PostgresRoster({ ...settings, url, copies: this.guard.watch });
+    onTestFinished(() => this.stop().finally(() => vi.unstubAllEnvs()));
+  }
+
+  /** The first attempt may find that its connection is gone. */
+  beat(): Promise<RosterView> {
+    const { id, publicKey } = this;
+    const build = { version: '0.6.0', maxClusterVersion: 7 };
+    const entry = {
+      id,
+      name: id,
+      contact: { addresses: [], publicKey },
+      build,
+      state: 'standby',
+      reachesActive: true,
+    } as const;
+    return this.roster.beat(entry).catch(() => this.roster.beat(entry));
+  }
+
+  async claim(): Promise<void> {
+    await this.node?.stop();
+    this.id = randomUUID();
+    await this.roster.claim(this.id, (await this.beat()).owner);
+    await this.beat();
+  }
+
+  async serve(): Promise<this> {
+    const { guard, settings } = this;
+    if (settings.standby === true) await this.claim().then(() => guard.prepare(this.id));
+    const stores = settings.standby === true ? await guard.stores(this.id) : undefined;
+    const onFailed = (error?: unknown): void => void (this.failure = error);
+    this.failure = null;
+    vi.stubEnv('XDG_STATE_HOME', this.machine);
+    this.node = await buildNode(settings, this.loggers, { onFailed, onRemoved: onFailed }, stores);
+    await this.node.app.listen(0, '127.0.0.1');
+    await this.node.start();
+    this.url = await this.node.app.getUrl();
+    await eventually(() => this.call('GET', '/readyz'));
+    if (settings.standby === true) await this.beat();
+    return this;
+  }
+
+  async call(method: string, path: string, body?: unknown): Promise<Record<string, unknown>> {
+    const response = await callNode(this.url, method, path, body);
+    expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
+    return response.body;
+  }
+
+  /** Takes a new lock, with a lease that outlasts the test. */
+  async lock(): Promise<Hold> {
+    const lease = String((await this.call('POST', '/v1/leases', { ttlMs: 600_000 }))['id']);
+    const { fencingToken } = await this.call('POST', `/v1/locks/${lease}/acquire`, { lease });
+    return { lease, token: Number(fencingToken) };
+  }
+
+  async holds({ lease }: Hold): Promise<boolean> {
+    const { status } = await callNode(this.url, 'PUT', `/v1/leases/${lease}/keepalive`);
+    expect([200, 404]).toContain(status);
+    return status === 200;
+  }
+
+  /** Asks for a lock, and expects the node to stand down instead of granting it. */
+  async refusesAsCopy(): Promise<void> {
+    const attempt = this.lock().catch(() => null);
+    await eventually(() => expect(this.failure).toMatchObject({ code: 'fenced' }));
+    await this.node?.stop();
+    expect(await attempt).toBeNull();
+  }
+
+  async stop(): Promise<void> {
+    await this.node?.stop();
+    await this.roster.close();
+  }
+}
+
+export const serve = (...args: ConstructorParameters<typeof ManualProcess>): Promise<ManualProcess> =>
+  new ManualProcess(...args).serve();
+
+/** `kept` is a lock that the copy contains, and `last` the last one that was granted anywhere. */
+export async function expectNewHistory(process: ManualProcess, kept: Hold, last: Hold): Promise<Hold> {
+  const next = await process.lock();
+  expect(next.token).toBeGreaterThan(last.token);
+  expect(await process.holds(kept)).toBe(false);
+  return next;
+}
+
+export async function expectSameHistory(process: ManualProcess, last: Hold): Promise<Hold> {
+  await eventually(async () => expect(await process.holds(last)).toBe(true));
+  const next = await process.lock();
+  expect(next.token).toBe(last.token + 1);
+  return next;
+}

@@ -1,0 +1,143 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { codeBlocks } from '../../../repo/docs/documents.js';
+import { readSource } from '../../../repo/rules/source-files.js';
+import { IS_GATE, outsideGate } from '../../../support/gate.js';
+import type { Variables } from '../../../support/launcher/program.js';
+import { createManagedDatabase } from '../../../support/managed-postgres.js';
+import { queryOnce } from '../../../support/postgres.js';
+import { TcpProxy } from '../../../support/tcp-proxy.js';
+import { dump, restore } from './dumps.js';
+import { expectNewHistory, expectSameHistory, ManualProcess, serve } from './manual-process.js';
+
+const PLAIN = { LATCHKEY_STANDBY: 'false' };
+const CRASH_STRIDE = IS_GATE ? 41 : 1;
+
+/** A database that has issued the tokens up to 42, and its dump from after token 3. */
+async function dumpedEarly(variables: Variables = {}) {
+  const database = await createManagedDatabase();
+  const process = await serve(database.url, variables);
+  await process.call('PUT', '/v1/config/app/limit', { value: 5 });
+  const kept = await process.lock();
+  const path = await dump(database);
+  let last = kept;
+  while (last.token < 42) last = await process.lock();
+  return { database, process, kept, last, path };
+}
+
+async function restoredEarly(variables: Variables = {}, ...flags: readonly string[]) {
+  const story = await dumpedEarly(variables);
+  await story.process.stop();
+  await restore(story.database, story.path, '--clean', ...flags);
+  return story;
+}
+
+describe('a restored dump', { tags: ['postgres'] }, () => {
+  it('issues token 4 after 42 without the setting, and larger ones with it, however often it is restored', async () => {
+    const { database, path, kept, last } = await restoredEarly();
+    const plain = await serve(database.url, PLAIN);
+    expect((await plain.lock()).token).toBe(4);
+    await plain.stop();
+    const first = await serve(database.url);
+    const next = await expectNewHistory(first, kept, last);
+    await first.stop();
+    await restore(database, path, '--clean');
+    await expectNewHistory(await serve(database.url), kept, next);
+  });
+
+  it.each(['--single-transaction', ...outsideGate(['--jobs=2'])])(
+    'is noticed if it predates the setting: %s',
+    async (flag) => {
+      const { database, kept, last } = await restoredEarly(PLAIN, flag);
+      await expectNewHistory(await serve(database.url), kept, last);
+    },
+  );
+
+  it('is not suspected when the setting is turned on for the original', async () => {
+    const { database, last } = await dumpedEarly(PLAIN);
+    await queryOnce(database.url, 'VACUUM (FULL, FREEZE)');
+    await expectSameHistory(await serve(database.url), last);
+  });
+
+  it('loses the mark that a process without the setting has left', async () => {
+    const { database, process, path, kept, last } = await dumpedEarly(PLAIN);
+    await restore(database, path, '--clean');
+    await process.stop();
+    const marks = () => queryOnce(database.url, 'SELECT lost FROM latchkey.identity');
+    expect(await marks()).toEqual([{ lost: 'corrupt' }]);
+    await expectNewHistory(await serve(database.url), kept, last);
+    expect(await marks()).toEqual([{ lost: null }]);
+  });
+
+  it('is left alone until its restore has finished', async () => {
+    const { database, process, path, kept, last } = await dumpedEarly();
+    await queryOnce(database.adminUrl, 'DROP SCHEMA latchkey CASCADE');
+    await process.refusesAsCopy();
+    for (const section of ['pre-data', 'data']) {
+      await restore(database, path, `--section=${section}`);
+      for (const each of [process, new ManualProcess(database.url)])
+        await expect(each.claim()).rejects.toMatchObject({ code: 'unavailable', summary: 'the store is incomplete' });
+    }
+    await restore(database, path, '--section=post-data');
+    await expectNewHistory(await process.serve(), kept, last);
+  });
+
+  it('is waited for while it lacks rows, which in the original are damage', async () => {
+    const { database, process, path, kept, last } = await dumpedEarly();
+    const failureWithoutLog = async (): Promise<unknown> => {
+      await queryOnce(database.url, 'TRUNCATE latchkey.log_batch');
+      await process.claim();
+      const { logStore } = await process.guard.stores(process.id);
+      const loading = process.guard.prepare(process.id).then(() => logStore.load());
+      onTestFinished(() => logStore.close());
+      return loading.catch((error: unknown) => process.guard.explain(process.id, error));
+    };
+    await process.claim();
+    expect(await failureWithoutLog()).toMatchObject({ code: 'corrupt' });
+    await restore(database, path, '--clean');
+    expect(await failureWithoutLog()).toMatchObject({ code: 'unavailable' });
+    await restore(database, path, '--data-only', '--table=log_segment_1');
+    await expectNewHistory(await process.serve(), kept, last);
+  });
+
+  it('starts its new history wherever the first attempt is cut off', { timeout: 900_000 }, async () => {
+    const { database, path, kept, ...story } = await restoredEarly();
+    let { last } = story;
+    const url = new URL(database.url);
+    await using wire = await TcpProxy.into(url);
+    for (let replies = CRASH_STRIDE, isCut = true; isCut; replies += CRASH_STRIDE) {
+      wire.pass();
+      const dying = new ManualProcess(url.href);
+      await dying.claim();
+      let count = 0;
+      wire.loseReplies(() => (count += 1) >= replies);
+      isCut = await dying.guard.prepare(dying.id).then(
+        () => false,
+        () => true,
+      );
+      await dying.stop();
+      const successor = await serve(database.url);
+      last = await expectNewHistory(successor, kept, last);
+      expect(await successor.call('GET', '/v1/config/app/limit')).toMatchObject({ value: 5 });
+      await successor.stop();
+      await restore(database, path, '--clean', '--single-transaction');
+    }
+    expect(wire.lostReplies).toBeGreaterThan(0);
+  });
+});
+
+describe('a declared copy', { tags: ['postgres'] }, () => {
+  it('stops the active process, and is refused while its revision is ahead of the clock', async () => {
+    const { url } = await createManagedDatabase();
+    const path = 'docs/reference/database-copies.md';
+    const [copy = '', copyAbove = ''] = codeBlocks({ path, text: readSource(path) }, /^sql/).map(({ text }) => text);
+    const process = await serve(url);
+    await queryOnce(url, copyAbove);
+    await process.refusesAsCopy();
+    const ahead = await (await process.serve()).lock();
+    expect(ahead.token).toBe(900_000_000_000_001);
+    await queryOnce(url, copy);
+    await expect(process.serve()).rejects.toThrow('its revision 900000000000001 is ahead of the clock');
+    await queryOnce(url, copyAbove);
+    await expectNewHistory(await process.serve(), ahead, ahead);
+  });
+});
