@@ -46,7 +46,7 @@ export type ConfigWarning = {
  * - `SHARED`: another source's file has a key that a sync adopts or drops.
  * - `OTHER_AUTHOR`: a sync without a source deletes what another author synced.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
- * - `ORDER_KEPT`: a value keeps the order of fields that Latchkey 0.5 stored.
+ * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that Latchkey 0.5 stored.
  */
 export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 

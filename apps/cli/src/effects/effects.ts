@@ -63,28 +63,24 @@ function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[
   const secrets = new Set(changed.filter(({ secret, storedPlain }) => secret && !storedPlain).map(({ key }) => key));
   const stored = namespaces.flatMap((namespace) => fleet.layers.get(namespace) ?? []);
   // The node has masked the changes, but a plain copy of a secret may come to light in another layer.
-  const names = new SecretNames([...secrets, ...stored.flatMap(({ key, secret }) => (secret ? key : []))]);
+  const secretKeys = [...secrets, ...stored.filter(({ secret }) => secret).map(({ key }) => key)];
+  const names = new SecretNames(secretKeys);
+  const shown = (key: string, value: unknown): unknown =>
+    secretKeys.length === 0 ? value : names.maskedAtOnce(key, value);
   const parts = new Map<string, Omit<Effect, 'service'>>();
   // A key below a value that has no fields replaces all of it.
-  const hasNoFields = (key: string): boolean => [old, now].some((view) => view.hasPlainValueAt(key));
-  const widened = (key: string): string => keysAbove(key).find(hasNoFields) ?? key;
-  for (const key of new Set(changed.map((change) => widened(change.key)))) {
-    const [before, after] = [old, now].map((view) => names.maskedAtOnce(key, view.valueAt(key)));
-    const differing = [...differingParts(key, before, after), ...reorderedParts(key, before, after)];
+  const hasNoFields = (key: string): boolean => old.hasPlainValueAt(key) || now.hasPlainValueAt(key);
+  for (const key of new Set(changed.map((change) => keysAbove(change.key).find(hasNoFields) ?? change.key))) {
+    const before = shown(key, old.valueAt(key));
+    const after = shown(key, now.valueAt(key));
+    const differing = differingParts(key, before, after).concat(reorderedParts(key, before, after));
     // The mask hides whether a secret changes.
-    const isShown = after !== undefined && !hasMask(after);
-    for (const part of differing.length === 0 && isShown ? [{ path: key, before, after }] : differing) {
-      const [previousNamespace = null, namespace = null] = [old, now].map(
-        (view) =>
-          (view.get(part.path)[0] ?? view.sourcesOf(part.path)[0] ?? view.get(key)[0] ?? view.sourcesOf(key)[0])
-            ?.namespace,
-      );
-      parts.set(part.path, {
-        ...part,
-        namespace: after === undefined ? null : namespace,
-        previousNamespace,
-        namespaces,
-      });
+    if (differing.length === 0 && after !== undefined && !hasMask(after)) differing.push({ path: key, before, after });
+    for (const part of differing) {
+      const { path } = part;
+      const namespace = after === undefined ? null : (now.namespaceAt(path) ?? now.namespaceAt(key) ?? null);
+      const previousNamespace = old.namespaceAt(path) ?? old.namespaceAt(key) ?? null;
+      parts.set(path, { path, before: part.before, after: part.after, namespace, previousNamespace, namespaces });
     }
   }
   return servicesOf(stack).flatMap((service) => {

@@ -65,7 +65,7 @@ export async function settingsOf(
     if (error instanceof LatchkeyError && error.code === 'INVALID_ARGUMENT') return [await config.getAll()];
     throw error;
   });
-  return [...new Map(lists.flat().map((entry) => [entry.key, { ...entry, namespace }])).values()];
+  return [...new Map(lists.flat().map((entry) => [entry.key, { namespace, ...entry }])).values()];
 }
 
 /** What a reader of these layers sees once the changes are stored. */

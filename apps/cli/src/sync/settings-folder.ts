@@ -85,6 +85,6 @@ function namesIn(folder: string): readonly string[] {
 /** The keys that a comment such as `# latchkey: allow-fallback limits/max` names. */
 export function allowedFallbacks({ content }: SettingsFile): readonly string[] {
   // Without its zero bytes, ASCII text in UTF-16 reads the same.
-  const text = Buffer.from(content.filter((byte) => byte !== 0)).toString();
+  const text = Buffer.from(content.includes(0) ? content.filter((byte) => byte !== 0) : content).toString();
   return Array.from(text.matchAll(ALLOWED_FALLBACK), ([, key = '']) => key);
 }

@@ -1,5 +1,6 @@
 // The requests behind `latchkey config sync`. They are not public.
 import type { HandEdit, RequestOf, ResultOf } from '@latchkey/contracts';
+import type { CallOptions } from '../requests/request-port.js';
 import { CORES } from '../client-internals.js';
 import type { ReviewedDiff } from './config-changes.js';
 import { settingValue } from './config-entry.js';
@@ -7,6 +8,9 @@ import { callOptions, reviewedDiff } from './config-writer.js';
 import type { StartedRollout } from './rollouts/rollout.js';
 import { errorFromBody, type LatchkeyError } from '../errors/latchkey-error.js';
 import type { ConfigParts } from './config-parts.js';
+
+/** A request of many files has small ones. */
+const MAX_EXTRA_TIMEOUTS = 4;
 
 /** `file`, `stored` and `base` are undefined where the key does not exist. */
 export type SettingEdit = HandEdit<unknown> & { readonly secret?: true };
@@ -49,9 +53,16 @@ export function commitFiles(
   return parts.requests.call({ ...request, op: 'configFolderSync' }, folderOptions(parts, request));
 }
 
-/** Either request may ask the instances. */
-const folderOptions = (parts: ConfigParts, request: { readonly timeoutMs?: number }): ReturnType<typeof callOptions> =>
-  callOptions(parts, { ...request, check: true });
+/** Either request may ask the instances, and each file gets the time of a request. */
+function folderOptions(
+  parts: ConfigParts,
+  request: Pick<RequestOf<'configFolderPlan'>, 'files' | 'timeoutMs'>,
+): CallOptions {
+  const { deadlineMs = 0 } = callOptions(parts, { ...request, check: true });
+  return {
+    deadlineMs: deadlineMs + Math.min(request.files.length - 1, MAX_EXTRA_TIMEOUTS) * parts.requests.requestTimeoutMs,
+  };
+}
 
 function partsOf(client: object): ConfigParts {
   const parts = CORES.get(client)?.config;

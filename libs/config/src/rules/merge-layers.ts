@@ -33,6 +33,8 @@ export class MergedLayers<Entry extends LayerSetting> {
   readonly #standing = new Map<string, Entry>();
   /** The same entries, in key order. */
   readonly #ordered: Entry[] = [];
+  /** The paths that have one of them below. */
+  readonly #folders = new Set<string>();
 
   constructor(settings: readonly Entry[], namespaces: readonly string[]) {
     atOnce(this.#merge(settings, namespaces));
@@ -58,7 +60,9 @@ export class MergedLayers<Entry extends LayerSetting> {
       if (entry.value !== null || entry.secret === true) replacingRanks.set(entry.key, rankOf(entry));
       if (sorted[index + 1]?.key === entry.key) continue;
       this.#keys.add(entry.key);
-      if (keysAbove(entry.key).some((key) => (replacingRanks.get(key) ?? -1) > rankOf(entry))) continue;
+      const above = keysAbove(entry.key);
+      if (above.some((key) => (replacingRanks.get(key) ?? -1) > rankOf(entry))) continue;
+      for (const key of above) this.#folders.add(key);
       this.#standing.set(entry.key, entry);
       this.#ordered.push(entry);
     }
@@ -76,19 +80,22 @@ export class MergedLayers<Entry extends LayerSetting> {
 
   /** What a reader of this path gets, also where only the keys below it are settings. */
   valueAt(path: string): unknown {
-    const [own, below] = [this.#ownAt(path), this.#below(path)];
-    if (below.length === 0 || (own !== null && isMasked(own))) return own?.value;
-    return atOnce(overlaid(own?.value, below, path.length + 1, { count: 0 }));
+    const holder = this.#holderOf(path);
+    const own = holder && fieldOf(holder, path);
+    if (!this.#folders.has(path) || (holder && isMasked(holder))) return own;
+    return atOnce(overlaid(own, this.#below(path), path.length + 1, { count: 0 }));
   }
 
   /** Whether a reader of this path gets something other than an object. */
   hasPlainValueAt(path: string): boolean {
-    const value = this.#ownAt(path)?.value;
-    return (
-      value !== undefined &&
-      !isFolder(value) &&
-      firstFrom(this.#ordered, `${path}/`) === firstFrom(this.#ordered, `${path}0`)
-    );
+    const value = this.#folders.has(path) ? undefined : this.valueAt(path);
+    return value !== undefined && !isFolder(value);
+  }
+
+  /** The layer that the value at a path comes from, or else that of its first field. */
+  namespaceAt(path: string): string | undefined {
+    const holder = this.#holderOf(path);
+    return (holder && fieldOf(holder, path) !== undefined ? holder : (this.#below(path)[0] ?? holder))?.namespace;
   }
 
   /** The merged setting at each key with this prefix that a layer has. */
@@ -129,6 +136,7 @@ export class MergedLayers<Entry extends LayerSetting> {
 
   /** The standing settings below a key. `0` follows `/`. */
   #below(key: string): readonly Entry[] {
+    if (!this.#folders.has(key)) return [];
     return this.#ordered.slice(firstFrom(this.#ordered, `${key}/`), firstFrom(this.#ordered, `${key}0`));
   }
 

@@ -60,6 +60,7 @@ export class SecretWrites {
   }
 
   private *prepareOne(command: Command, origin: CommandOrigin): Steps<Command | WireError> {
+    if (this.isSyncWithoutSecrets(command)) return command;
     try {
       const isUpgraded = this.reader.clusterVersion >= BEHAVIOURS.clusterVersion;
       if (isUpgraded) yield* this.checkCiphertexts(command);
@@ -72,6 +73,16 @@ export class SecretWrites {
       if (error instanceof WireError) return error;
       throw error;
     }
+  }
+
+  /** The planner of a sync has applied these rules already, and only a secret that has come since could add to that. */
+  private isSyncWithoutSecrets(command: Command): boolean {
+    if (command.type !== 'syncCommit' && command.type !== 'syncPlan') return false;
+    const { prefix, writes } = command;
+    const folders = new Set(
+      prefix === CONFIG_PREFIX ? writes.map(({ name }) => name.slice(0, name.indexOf('/') + 1)) : [''],
+    );
+    return [...folders].every((folder) => this.reader.configHistory.secretKeys(prefix + folder).length === 0);
   }
 
   /**

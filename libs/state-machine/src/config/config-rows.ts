@@ -2,8 +2,12 @@ import { ByteCounter, ByteWriter, type ByteSink } from '../codec/byte-sink.js';
 import { textAt } from '../codec/byte-source.js';
 
 /** The section byte, then the bytes of `name`. */
-export const namedKey = (section: number, name: string): Uint8Array =>
-  Uint8Array.of(section, ...Array.from(name, (character) => character.charCodeAt(0)));
+export function namedKey(section: number, name: string): Uint8Array {
+  const key = new Uint8Array(1 + name.length);
+  key[0] = section;
+  for (let at = 0; at < name.length; at += 1) key[at + 1] = name.charCodeAt(at);
+  return key;
+}
 
 export const nameOfKey = (key: Uint8Array, start: number = 1): string => textAt(key, start, key.length - start);
 

@@ -23,7 +23,9 @@ export function settingValuesOf(command: Command | Operation): readonly SettingV
     case 'checkStart':
     case 'syncCommit':
     case 'syncPlan':
-      return command.writes.flatMap(({ name, value }) => (value === null ? [] : { key: command.prefix + name, value }));
+      return command.writes
+        .map(({ name, value }) => value && { key: command.prefix + name, value })
+        .filter((each) => each !== null);
     default:
       return NO_VALUES;
   }

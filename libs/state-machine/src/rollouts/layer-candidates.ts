@@ -8,10 +8,14 @@ export function layerCandidates(prefix: string, candidate: Candidate): ReadonlyM
   const known = prefix === CONFIG_PREFIX ? splits.get(candidate) : new Map([[prefix, candidate]]);
   if (known !== undefined) return known;
   const layers = new Map<string, Map<string, Uint8Array | null>>();
+  let [folder, layer] = ['', new Map<string, Uint8Array | null>()];
   for (const [path, value] of candidate) {
-    const start = path.indexOf('/') + 1;
-    const layer = prefix + path.slice(0, start);
-    layers.set(layer, (layers.get(layer) ?? new Map<string, Uint8Array | null>()).set(path.slice(start), value));
+    if (folder === '' || !path.startsWith(folder)) {
+      folder = path.slice(0, path.indexOf('/') + 1);
+      layer = layers.get(prefix + folder) ?? new Map();
+      layers.set(prefix + folder, layer);
+    }
+    layer.set(path.slice(folder.length), value);
   }
   splits.set(candidate, layers);
   return layers;

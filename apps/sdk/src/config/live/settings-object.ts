@@ -63,9 +63,10 @@ function setPath(
   define(node, path.at(-1) ?? '', value);
 }
 
-/** Defines the property instead of assigning it, so that `__proto__` is a key like any other. */
+/** Defines an inherited name instead of assigning it, so that `__proto__` is a key like any other. */
 function define(node: Folder, name: string, value: unknown): void {
-  Object.defineProperty(node, name, { value, enumerable: true, configurable: true, writable: true });
+  if (!(name in Object.prototype)) node[name] = value;
+  else Object.defineProperty(node, name, { value, enumerable: true, configurable: true, writable: true });
 }
 
 function isRecord(value: unknown): value is Folder {

@@ -37,7 +37,7 @@ type Scene = { readonly parts: ConfigParts; readonly files: ReadonlyMap<string, 
 const NAMING = { edit: 'nothing', deletion: 'nothing', unsynced: 'nothing', source: 'folder', secret: 'key' } as const;
 
 /** Settings affect each other only if this is the same. */
-const topOf = (key: string): string => key.split('/', 1)[0] ?? '';
+const topOf = (key: string): string => (key.includes('/') ? key.slice(0, key.indexOf('/')) : key);
 
 export function* stacksOf({ reader, clock }: ConfigParts, namespaces: readonly string[]): Steps<readonly Stack[]> {
   const [stacks, seen] = [new Map<string, Stack>(), new Set<Reader>()];
@@ -111,9 +111,9 @@ function* layerOf({ parts, files }: Scene, namespace: string): Steps<Layer> {
   const conflicts = file?.edits.flatMap(({ key, state }) => (state === 'conflict' ? key : [])) ?? [];
   const [settled, released] = [new Set([...(file?.equal ?? []), ...conflicts]), new Set(file?.released)];
   const guarded: Protected[] = [];
-  for (const key of new Set([...stored.keys(), ...byKey.keys()])) {
+  const isOpen = (key: string): boolean => file?.changes.has(key) !== true && !settled.has(key);
+  for (const key of new Set([...stored.keys(), ...byKey.keys()].filter(isOpen))) {
     yield 1;
-    if (file?.changes.has(key) === true || settled.has(key)) continue;
     const [value, bases] = [stored.get(key) ?? null, byKey.get(key) ?? []];
     const owner = isSecret(value) ? undefined : bases.find((each) => isIntact(each, value));
     const [other] = file?.foreign.get(key) ?? [];

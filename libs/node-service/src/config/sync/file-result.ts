@@ -109,7 +109,7 @@ function ownerNotes({ changes, own, foreign, released, adopted, request }: Compa
 }
 
 function baseNotes(compared: Compared): readonly ConfigNote[] {
-  const { edits, assumed, equal, stored, request } = compared;
+  const { edits, assumed, equal, stored, own, parsed, request } = compared;
   return [
     ...warningAbout(
       'BASE_ERASED',
@@ -118,7 +118,13 @@ function baseNotes(compared: Compared): readonly ConfigNote[] {
         `${request.fileName}: ${named}: the last synced value was purged, so the hand edit stays even if the file has changed`,
     ),
     ...warningAbout(
-      'ORDER_KEPT',
+      'FORM_KEPT',
+      [...parsed.shapedKeys].filter((key) => own.get(key)?.claim.stamp.form === 'unordered'),
+      (named) =>
+        `${request.fileName}: ${named}: keeps the name, type or whole map that Latchkey 0.5 stored; for the file's own, sync once without the key`,
+    ),
+    ...warningAbout(
+      'FORM_KEPT',
       equal.filter((key) => formOf(compared, key, stored.get(key) ?? null) === 'unordered'),
       (named) =>
         `${request.fileName}: ${named}: keeps the order of fields that Latchkey 0.5 stored; for the file's order, name the key in --overwrite`,

@@ -1,20 +1,23 @@
 import { createHash } from 'node:crypto';
-import type { RequestOf, ResultOf, WireDifference } from '@latchkey/contracts';
+import { warned, type RequestOf, type ResultOf, type WireDifference } from '@latchkey/contracts';
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
-import { keysWithHistory } from '../../kv/pages.js';
 import type { RunCall } from '../../requests/handler.js';
 import { askJointly } from '../../rollouts/joint-plan.js';
+import { maskedChanges } from '../../secrets/masked-changes.js';
+import { copiesAfterWrites } from '../../secrets/similar-names/plain-copies.js';
 import { wireError, WireError } from '../../wire/wire-error.js';
 import { settingKey } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
+import { schemasOf } from '../import-export.js';
 import { commandOf } from '../planner/planned-change.js';
-import { submit } from '../planner/submit.js';
+import { firstOf } from '../planner/warning-text.js';
 import { hiddenBySync, stacksOf, type Stack } from './across-layers.js';
 import { hasRecords } from './bases.js';
 import { compareFile, hasConflict, type Compared } from './compare-file.js';
 import { fileResult } from './file-result.js';
 import { isSecret } from './json-values.js';
+import { LastPlan, lastWriteIn } from './last-plan.js';
 import { changeOf, commitMarks, commitOf, fitsOneCommand, marksOf, type Part } from './sync-command.js';
 
 type PlanRequest = RequestOf<'configFolderPlan'>;
@@ -32,10 +35,12 @@ type Survey = Pick<PlanResult, 'hidden' | 'basis'> & {
 
 /** A child process reads one file while the node compares another. */
 const FILES_AT_ONCE = 4;
+const LAST_PLANS = new WeakMap<ConfigParts, LastPlan<PlannedFile>>();
 
 /** What a sync of these files would do. @throws WireError */
 export async function planFolder(parts: ConfigParts, request: PlanRequest, call: RunCall): Promise<PlanResult> {
   const { files: given, folder, check, ...context } = request;
+  const schemaRevision = parts.reader.configSchemas.revision;
   const outcomes = await forEachFile(given, async (file) => {
     try {
       const own = { ...context, ...file, dryRun: true, ...(folder && file === given[0] && { folder }) };
@@ -50,6 +55,7 @@ export async function planFolder(parts: ConfigParts, request: PlanRequest, call:
   const { hidden, basis, stacks } = await surveyOf(parts, files, call);
   const isAtomic = hasRecords(parts.reader) && fitsOneCommand(valuesOf(files));
   const asks = check === true && isAtomic && files.length === given.length;
+  if (asks) lastPlanOf(parts).keep(call.sink, { request, schemaRevision, files });
   const answers = asks
     ? await askJointly(parts, { ...request, change: changeOf(valuesOf(files)), stacks }, call)
     : null;
@@ -70,13 +76,16 @@ export async function syncFolder(
   call: RunCall,
 ): Promise<ResultOf<'configFolderSync'>> {
   const { files: given, basis: planned, ...context } = request;
+  const first = async (): Promise<readonly PlannedFile[]> =>
+    (await schedulerOf(parts.clock).run(lastPlanOf(parts).take(call.sink, request, parts.reader))) ??
+    forEachFile(given, async (file) =>
+      plannedFile(parts, await compareFile(parts, { ...context, ...file }, call), call),
+    );
   let files: readonly PlannedFile[] = [];
   let askedScene = planned.scene;
   return untilUndisturbed(async () => {
     files = await (files.length === 0
-      ? forEachFile(given, async (file) =>
-          plannedFile(parts, await compareFile(parts, { ...context, ...file }, call), call),
-        )
+      ? first()
       : forEachFile(files, async ({ compared }) => plannedFile(parts, await compared.again(), call)));
     const { hidden, basis, stacks, layers } = await surveyOf(parts, files, call);
     const isRefused =
@@ -104,6 +113,12 @@ export async function syncFolder(
   });
 }
 
+function lastPlanOf(parts: ConfigParts): LastPlan<PlannedFile> {
+  const last = LAST_PLANS.get(parts) ?? new LastPlan<PlannedFile>();
+  LAST_PLANS.set(parts, last);
+  return last;
+}
+
 const mayWrite = ({ compared }: Pick<Part, 'compared'>, { guard }: RunCall): boolean =>
   guard.may({ permission: 'write', range: prefixRange(settingKey(compared.request.namespace)) });
 
@@ -127,7 +142,7 @@ async function recalled(
     return { revision: 0, objections: [] };
   throw wireError(
     'REVISION_MISMATCH',
-    'a person or another sync has changed these settings since this sync was planned',
+    `a person or another sync has changed ${firstOf(files.map(({ compared }) => compared.request.namespace))}, or another of the services' layers, since this sync was planned`,
   );
 }
 
@@ -169,25 +184,27 @@ async function plannedFile(parts: ConfigParts, compared: Compared, call: RunCall
   );
 }
 
-/** Checks a file's change as every other write of settings is checked. @throws WireError */
+/** Checks a file's change against the stored schemas and secrets, and describes it. @throws WireError */
 async function rehearse(
   parts: ConfigParts,
   { compared, changes, command, isRecorded }: PlannedFile,
   call: RunCall,
 ): Promise<PlanResult['files'][number]> {
   const { request, parsed, revision } = compared;
+  const prefix = settingKey(request.namespace);
+  if (parsed.hidesValues || schemasOf(parts, request.namespace).length > 0) await parts.proposer.rehearse(command);
+  const scheduler = schedulerOf(parts.clock);
   const writes = changes.map(({ key, after }) => ({ key, value: after }));
-  const settings = { namespace: request.namespace, writes, fileWarnings: parsed.imported.warnings };
-  const result = await submit(parts, {
-    request: { dryRun: true },
-    call,
-    settings,
-    changes,
-    command,
-    names: () => false,
-    store: async () => null,
-  });
-  return { ...(await fileResult(parts, compared, { changes: [], ...result, revision }, call)), isRecorded };
+  const copies = await scheduler.run(
+    copiesAfterWrites({ ...parts, namespace: request.namespace, may: call.guard.may }, writes),
+  );
+  const warnings = parsed.imported.warnings.map((message) => ({ code: 'FILE' as const, keys: [], message }));
+  const diff = {
+    revision,
+    changes: await scheduler.run(maskedChanges(parts, prefix, changes)),
+    ...warned(warnings, copies),
+  };
+  return { ...(await fileResult(parts, compared, diff, call)), isRecorded };
 }
 
 async function surveyOf(
@@ -227,11 +244,7 @@ function* digestOfChanges(files: readonly PlannedFile[]): Steps<string> {
 /** Changes when the instances' answers may: with a new live object, or a write to one of their layers. */
 function* digestOfScene({ reader }: ConfigParts, stacks: readonly Stack[], layers: readonly string[]): Steps<string> {
   let lastWrite = 0;
-  for (const layer of layers)
-    for (const key of keysWithHistory(reader, settingKey(layer))) {
-      lastWrite = Math.max(lastWrite, reader.configHistory.versions(key).at(-1)?.modRevision ?? 0);
-      yield 1;
-    }
+  for (const layer of layers) lastWrite = Math.max(lastWrite, yield* lastWriteIn(reader, layer));
   const readers = stacks.flatMap((stack) => stack.readers.map(({ leaseId, readerId }) => `${leaseId}${readerId}`));
   return createHash('sha256')
     .update([lastWrite, ...readers.sort()].join())

@@ -42,7 +42,10 @@ export function* compareThreeWays(sides: Sides): Steps<Comparison> {
   const comparison: Comparison = { changes: new Map(), edits: [], equal: [], adopted: [], released: [] };
   for (const key of new Set([...file.keys(), ...own.keys(), ...stored.keys()])) {
     compareKey(sides, key, comparison);
-    yield;
+    // A field of an object takes as long as that object.
+    yield file.has(key) && own.get(key)?.isEdited === false
+      ? 4 + (((file.get(key)?.length ?? 0) + (stored.get(key)?.length ?? 0)) >> 4)
+      : undefined;
   }
   yield* deleteRepeatedFields(sides, comparison);
   return comparison;

@@ -1,0 +1,50 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { RequestOf } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
+import type { StateReader } from '@latchkey/state-machine';
+import { keysWithHistory } from '../../kv/pages.js';
+import { settingKey } from '../config-command.js';
+import type { Compared } from './compare-file.js';
+
+type Request = Omit<RequestOf<'configFolderSync'>, 'basis'>;
+type Kept<File> = { readonly request: Request; readonly schemaRevision: number; readonly files: readonly File[] };
+
+const FIELDS = ['files', 'source', 'takeOver', 'author', 'comment'] as const;
+
+/**
+ * Spares a sync reading its files a second time. A plan holds whole namespaces, so a node keeps only its last one, and only while that
+ * connection lasts.
+ */
+export class LastPlan<File extends { readonly compared: Compared }> {
+  #byConnection = new WeakMap<object, Kept<File>>();
+
+  keep(connection: object, plan: Kept<File>): void {
+    this.#byConnection = new WeakMap([[connection, plan]]);
+  }
+
+  /** Null unless a new comparison would be the same. */
+  *take(connection: object, request: Request, reader: StateReader): Steps<readonly File[] | null> {
+    const kept = this.#byConnection.get(connection);
+    this.#byConnection.delete(connection);
+    if (kept?.schemaRevision !== reader.configSchemas.revision) return null;
+    if (!FIELDS.every((field) => isDeepStrictEqual(kept.request[field], request[field]))) return null;
+    for (const { compared } of kept.files) {
+      const { namespace } = compared.request;
+      const serial = reader.syncRecords.get(settingKey(namespace))?.head.serial ?? 0;
+      if (serial !== compared.bases.head.serial) return null;
+      if (reader.revision > compared.revision && (yield* lastWriteIn(reader, namespace)) > compared.revision)
+        return null;
+    }
+    return kept.files;
+  }
+}
+
+/** A purge counts as a write, because it may have removed the trace of one. */
+export function* lastWriteIn(reader: StateReader, namespace: string): Steps<number> {
+  let last = reader.configHistory.retentionOf(settingKey(namespace)).sinceRevision;
+  for (const key of keysWithHistory(reader, settingKey(namespace))) {
+    last = Math.max(last, reader.configHistory.versions(key).at(-1)?.modRevision ?? 0);
+    yield 1;
+  }
+  return last;
+}
