@@ -15,6 +15,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['History: Age', COMPACTOR, 'goes, and what is younger stays'],
   ['History: Keys and values', COMPACTOR, 'is cut by its bytes'],
   ['Config: Encryption keys', 'test/contracts/limits/start', '32 encryption keys'],
+  ['Config: Changed files', 'test/e2e/sync/one-change', 'a folder above the limit'],
   ['Config: Exported file', 'libs/config/src/jobs/config-jobs', 'indentation makes huge'],
   ['Config: Values that wait', 'libs/node-service/src/config/schema-checker', 'a limited amount of values'],
   ['Config: Reading or writing', 'apps/server/src/config/forked-config-jobs', 'names the time limit'],
