@@ -1,14 +1,13 @@
-import { withRuntimeSettings } from '../../../../apps/cli/src/supervisor/node-runtime.js';
+import { builtFile } from '../../../../test/support/launcher/built-file.js';
 import { freePorts } from '../../../../test/support/launcher/free-ports.js';
-import { launchNode } from '../../../../test/support/launcher/nodes.js';
-import type { Program, Variables } from '../../../../test/support/launcher/program.js';
+import { Program, type Variables } from '../../../../test/support/launcher/program.js';
 import { waitFor } from '../../../../test/support/wait-for.js';
 
 const READY_LIMIT_MS = 120_000;
 
 type PairMember = { readonly program: Program; readonly url: string };
 
-/** An active process and its standby, started as `latchkey node` starts them. */
+/** An active process and its standby, each started by `latchkey node`. */
 export class ProcessPair implements AsyncDisposable {
   private constructor(
     private readonly settings: Variables,
@@ -17,7 +16,7 @@ export class ProcessPair implements AsyncDisposable {
   ) {}
 
   static async start(databaseUrl: URL, own: Variables): Promise<ProcessPair> {
-    const settings = withRuntimeSettings({ LATCHKEY_STANDBY: 'true', LATCHKEY_DATABASE_URL: databaseUrl.href, ...own });
+    const settings = ({ LATCHKEY_STANDBY: 'true', LATCHKEY_DATABASE_URL: databaseUrl.href, ...own });
     return new ProcessPair(settings, await startMember(settings), await startMember(settings));
   }
 
@@ -42,7 +41,8 @@ export class ProcessPair implements AsyncDisposable {
 async function startMember(settings: Variables): Promise<PairMember> {
   const [port] = await freePorts(1);
   const url = `http://127.0.0.1:${port}`;
-  const program = launchNode({ ...settings, LATCHKEY_CLIENT_PORT: String(port) });
+  const env = { PATH: process.env['PATH'], ...settings, LATCHKEY_CLIENT_PORT: String(port) };
+  const program = Program.node([builtFile('cli/apps/cli/src/main.js'), 'node'], { env });
   const kill = (): void => void program.child.kill('SIGKILL');
   process.once('exit', kill);
   program.child.once('exit', () => process.off('exit', kill));
