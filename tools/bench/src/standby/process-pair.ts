@@ -16,13 +16,12 @@ export class ProcessPair implements AsyncDisposable {
   ) {}
 
   static async start(databaseUrl: URL, own: Variables): Promise<ProcessPair> {
-    const settings = ({ LATCHKEY_STANDBY: 'true', LATCHKEY_DATABASE_URL: databaseUrl.href, ...own });
+    const settings = { LATCHKEY_STANDBY: 'true', LATCHKEY_DATABASE_URL: databaseUrl.href, ...own };
     return new ProcessPair(settings, await startMember(settings), await startMember(settings));
   }
 
-  /** Call it once the standby has taken over. */
+  /** Call it once the standby has taken over, and the other has ended. */
   async replaceActive(): Promise<void> {
-    await this.active.program.stop('SIGKILL');
     this.active = this.standby;
     this.standby = await startMember(this.settings);
   }

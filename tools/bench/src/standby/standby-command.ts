@@ -18,7 +18,7 @@ import { StatementCounter } from './statement-counter.js';
 const MIB = 1024 * 1024;
 const KEYS = 10_000;
 const VALUE_BYTES = 256;
-const LARGER_KEY_COUNTS = [100_000, 300_000, 1_000_000];
+const LARGER_KEY_COUNTS = [50_000, 150_000, 300_000];
 const WARM_UP_MS = 4_000;
 const LATENCY_ROUNDS = 20;
 const LATENCY_ROUND_MS = 250;
@@ -30,9 +30,10 @@ const FAULTS = [
 const FAULT_ROUNDS = 3;
 const WRITE_INTERVAL_MS = 5;
 const AROUND_FAULT_MS = 500;
-/** As in the comparison's figure of memory at rest. */
-const REST_MS = 75_000;
-const IDLE_SAMPLES = 10;
+/** Until a node has come to rest after the keys were written. */
+const SETTLE_MS = 45_000;
+/** One a second, over two of a node's periodic checks of its store. */
+const IDLE_SAMPLES = 60;
 const PATIENT = { requestTimeoutMs: 120_000 };
 
 export function standbyCommand(): Command {
@@ -54,39 +55,40 @@ export function standbyCommand(): Command {
 async function measure(sheet: ResultSheet, hasSizes: boolean): Promise<void> {
   await using cluster = await ProcessCluster.start();
   const server = cluster.member('n1').databaseUrl;
-  const startPair = async (name: string, port = new URL(server).port, settings = {}): Promise<ProcessPair> => {
+  const startPair = async (name: string, keyCount = KEYS, port = new URL(server).port): Promise<ProcessPair> => {
     await query(server, `CREATE DATABASE ${name}`);
     const url = Object.assign(new URL(server), { pathname: name, port });
-    const pair = await ProcessPair.start(url, { XDG_STATE_HOME: join(cluster.directory, name), ...settings });
-    await fill(pair.active.url, KEYS);
+    const pair = await ProcessPair.start(url, { XDG_STATE_HOME: join(cluster.directory, name) });
+    await fill(pair.active.url, keyCount);
     return pair;
   };
   {
-    // One pair comes to rest while the other is measured.
+    // One pair comes to rest while the others are measured.
     await using counter = await StatementCounter.to(Number(new URL(server).port));
-    await using idle = await startPair('idle', String(counter.port));
-    const restedAtMs = performance.now() + REST_MS;
-    {
-      await using busy = await startPair('busy');
-      await measureLatency(sheet, busy, cluster);
-      await Promise.all(cluster.ids.map((id) => cluster.member(id).endNode('SIGKILL')));
-      await measurePauses(sheet, busy);
-    }
-    await sleep(Math.max(0, restedAtMs - performance.now()));
-    await measureIdle(sheet, idle, counter, server);
+    await using idle = await startPair('idle', KEYS, String(counter.port));
+    const measureOthers = async (): Promise<void> => {
+      {
+        await using busy = await startPair('busy');
+        await measureLatency(sheet, busy, cluster);
+        await Promise.all(cluster.ids.map((id) => cluster.member(id).endNode('SIGKILL')));
+        await noteTakeover(sheet, busy, `${KEYS} keys and the history of those lock pairs`);
+      }
+      await using failing = await startPair('failing');
+      await measurePauses(sheet, failing);
+    };
+    await Promise.all([measureOthers(), measureIdleLoad(sheet, counter, server)]);
+    await measureMemory(sheet, idle);
   }
   if (!hasSizes) return;
-  await using large = await startPair('large', undefined, { LATCHKEY_QUOTA_BYTES: '0' });
   for (const count of LARGER_KEY_COUNTS) {
-    await fill(large.active.url, count);
-    const { pauseMs, keptLock } = await takeOver(large, 'SIGKILL');
-    const values = `${((count * VALUE_BYTES) / MIB).toFixed(0)} MiB of values`;
-    note(
-      sheet,
-      `pause after SIGKILL with ${count} keys, ${values}`,
-      `${pauseMs.toFixed(0)} ms, lock ${keptLock ? 'kept' : 'lost'}`,
-    );
+    await using large = await startPair(`keys_${count}`, count);
+    await noteTakeover(sheet, large, `${count} keys, ${((count * VALUE_BYTES) / MIB).toFixed(0)} MiB of values`);
   }
+}
+
+async function noteTakeover(sheet: ResultSheet, pair: ProcessPair, data: string): Promise<void> {
+  const { pauseMs, keptLock } = await takeOver(pair, 'SIGKILL');
+  note(sheet, `pause after SIGKILL with ${data}`, `${pauseMs.toFixed(0)} ms, lock ${keptLock ? 'kept' : 'lost'}`);
 }
 
 /** The three take short turns, so that a change in the machine's load meets them alike. */
@@ -123,6 +125,7 @@ async function measurePauses(sheet: ResultSheet, pair: ProcessPair): Promise<voi
       const { pauseMs, keptLock } = await takeOver(pair, signal);
       if (!keptLock) throw new Error(`a lock was lost through ${name}`);
       pauses.push(Math.round(pauseMs));
+      await pair.replaceActive();
     }
     note(sheet, `pauses of writes, ${name}`, `${pauses.join(', ')} ms`);
     sheet.atMost(`longest pause of writes, ${name}`, { measured: Math.max(...pauses), limit: limitMs, unit: 'ms' });
@@ -153,16 +156,12 @@ async function takeOver(pair: ProcessPair, signal: NodeJS.Signals): Promise<{ pa
     endMs = performance.now() + AROUND_FAULT_MS;
   };
   const [, ...pauses] = await Promise.all([fault(), write(direct), write(forwarded)]);
-  await pair.replaceActive();
+  await active.program.stop('SIGKILL');
   return { pauseMs: Math.max(...pauses), keptLock: !lock.signal.aborted };
 }
 
-async function measureIdle(
-  sheet: ResultSheet,
-  pair: ProcessPair,
-  counter: StatementCounter,
-  server: string,
-): Promise<void> {
+async function measureIdleLoad(sheet: ResultSheet, counter: StatementCounter, server: string): Promise<void> {
+  await sleep(SETTLE_MS);
   const [before, fromMs] = [counter.statements, performance.now()];
   let connections = 0;
   for (let sample = 0; sample < IDLE_SAMPLES; sample += 1) {
@@ -173,11 +172,15 @@ async function measureIdle(
     );
     connections = Math.max(connections, rows.length);
   }
-  pair.assertRoles();
   if (counter.statements === before) throw new Error('no heartbeat was counted');
   const perSecond = (1_000 * (counter.statements - before)) / (performance.now() - fromMs);
   sheet.atMost('statements of an idle pair', { measured: perSecond, limit: 5, unit: 'a second' });
   sheet.atMost('connections of an idle pair', { measured: connections, limit: 6, unit: '' });
+}
+
+/** RSS includes the pages of Node's own executable, which all Node processes of a machine share. */
+async function measureMemory(sheet: ResultSheet, pair: ProcessPair): Promise<void> {
+  pair.assertRoles();
   for (const role of ['active', 'standby'] as const) {
     const pid = pair[role].program.child.pid ?? NaN;
     sheet.atMost(`idle memory (RSS), ${role}`, {
