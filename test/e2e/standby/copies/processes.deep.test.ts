@@ -102,6 +102,22 @@ describe('running processes and their clients', { tags: ['postgres'] }, () => {
     },
   );
 
+  it.each(outsideGate(['a pair']))('keep locks and watches through a synchronous failover under %s', async () => {
+    await using primary = await PostgresServer.start();
+    await using replica = await primary.replica();
+    const { url, failOver } = await replicatedDatabase(primary, replica);
+    const client = await clientOf(await PairProcess.start(url), await PairProcess.start(url));
+    await primary.commitSynchronously();
+    const watch = client.kv.watch('after');
+    await watch.opened;
+    const held = await client.lock('job').acquire();
+    await failOver();
+    expect((await client.kv.put('after', 'yes')).revision).toBe(held.fencingToken + 1);
+    expect((await watch.next()).done).toBe(false);
+    expect(held.signal.aborted).toBe(false);
+    await client.close();
+  });
+
   it('never contact production from its clone', async () => {
     let contacts = 0;
     const advertised = (await loopbackServer()).on('connection', (socket) => {

@@ -5,12 +5,29 @@ import { IS_GATE, outsideGate } from '../../../support/gate.js';
 import type { Variables } from '../../../support/launcher/program.js';
 import { createManagedDatabase } from '../../../support/managed-postgres.js';
 import { queryOnce } from '../../../support/postgres.js';
-import { TcpProxy } from '../../../support/tcp-proxy.js';
+import { loopbackServer, TcpProxy, type Side } from '../../../support/tcp-proxy.js';
 import { dump, restore } from './dumps.js';
 import { expectNewHistory, expectSameHistory, ManualProcess, serve } from './manual-process.js';
 
 const PLAIN = { LATCHKEY_STANDBY: 'false' };
-const CRASH_STRIDE = IS_GATE ? 41 : 1;
+const CRASH_STRIDE = IS_GATE ? 4 : 1;
+
+/** Lets a number of writes reach the database, and nothing after the last, not even its response. */
+class DyingWire extends TcpProxy {
+  writesLeft = Infinity;
+
+  static override async to(port: number): Promise<DyingWire> {
+    return new DyingWire(await loopbackServer(), port);
+  }
+
+  protected override filter(): (side: Side, bytes: Buffer) => boolean {
+    return (side, bytes) => {
+      if (this.writesLeft === 0) return false;
+      if (side === 'request' && /INSERT|UPDATE|COMMIT/.test(bytes.toString('latin1'))) this.writesLeft -= 1;
+      return true;
+    };
+  }
+}
 
 /** A database that has issued the tokens up to 42, and its dump from after token 3. */
 async function dumpedEarly(variables: Variables = {}) {
@@ -99,17 +116,18 @@ describe('a restored dump', { tags: ['postgres'] }, () => {
     await expectNewHistory(await process.serve(), kept, last);
   });
 
-  it('starts its new history wherever the first attempt is cut off', { timeout: 900_000 }, async () => {
+  it('starts its new history after whichever write the first attempt is cut off', async () => {
     const { database, path, kept, ...story } = await restoredEarly();
     let { last } = story;
     const url = new URL(database.url);
-    await using wire = await TcpProxy.into(url);
-    for (let replies = CRASH_STRIDE, isCut = true; isCut; replies += CRASH_STRIDE) {
-      wire.pass();
+    await using wire = await DyingWire.to(Number(url.port));
+    url.port = String(wire.port);
+    let writes = 0;
+    for (let isCut = true; isCut;) {
+      wire.writesLeft = Infinity;
       const dying = new ManualProcess(url.href);
       await dying.claim();
-      let count = 0;
-      wire.loseReplies(() => (count += 1) >= replies);
+      wire.writesLeft = writes += CRASH_STRIDE;
       isCut = await dying.guard.prepare(dying.id).then(
         () => false,
         () => true,
@@ -121,7 +139,7 @@ describe('a restored dump', { tags: ['postgres'] }, () => {
       await successor.stop();
       await restore(database, path, '--clean', '--single-transaction');
     }
-    expect(wire.lostReplies).toBeGreaterThan(0);
+    expect(writes).toBeGreaterThan(CRASH_STRIDE);
   });
 });
 
