@@ -174,14 +174,17 @@ function attachReports(
   const { standbys } = options;
   const logger = loggers.part('node');
   const keysInUse = (): ReadonlySet<string> => node.unreadableSecrets.keysInUse();
-  const processes = standbys ? new ProcessHealth({ standbys, reader: node.state.reader, keysInUse, clock }) : null;
+  const isReady = (): boolean => node.isReady;
+  const processes = standbys
+    ? new ProcessHealth({ standbys, reader: node.state.reader, keysInUse, isReady, clock })
+    : null;
   const status = new NodeStatus(node, options, processes);
   const health = new ClusterHealth({ node, events, status, clock });
   return {
     status,
     health,
     safeStop: new SafeStop({ node, health, clock, logger }),
-    processStop: processes && new ProcessStop({ health: processes, isReady: () => node.isReady, clock, logger }),
+    processStop: processes && new ProcessStop({ health: processes, clock, logger }),
   };
 }
 

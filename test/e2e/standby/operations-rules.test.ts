@@ -134,6 +134,13 @@ describe('asking to stop', () => {
     expect(service.status.status().standby?.toleratedProcessFailures).toBe(0);
   });
 
+  it('keeps the active process while a standby that was let go may only be reconnecting', async () => {
+    const { standbys, settle, mayStop } = await start([KINDS.healthy, KINDS.healthy]);
+    expect(await settle(mayStop(1))).toBe(true);
+    await standbys.set(KINDS.crashed, KINDS.healthy);
+    expect(await settle(mayStop(0))).toBe(false);
+  });
+
   it('lets the last one go in a shutdown, but none without the database', async () => {
     const { standbys, settle, mayStop } = await start([KINDS.healthy]);
     standbys.cutOffBy = 'no answer';
@@ -157,6 +164,15 @@ describe('the reports', () => {
     await standbys.set(KINDS[kind]);
     expect(service.status.status().standby?.toleratedProcessFailures).toBe(count);
     expect(findings()).toEqual(expected.map((text) => expect.stringContaining(text)));
+  });
+
+  it('claim no tolerance while the active process does not serve', async () => {
+    const { service } = await start([KINDS.healthy]);
+    service.node.beginStop();
+    expect(service.status.status().standby).toMatchObject({
+      toleratedProcessFailures: 0,
+      processes: [{ problem: 'is not ready' }, {}],
+    });
   });
 
   it('find another key under the same id, but not a rotation in progress', async () => {

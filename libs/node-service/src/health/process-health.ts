@@ -10,11 +10,15 @@ export type ProcessHealthParts = {
   readonly reader: Pick<StateReader, 'clusterVersion' | 'retained'>;
   /** The ids of the encryption keys with which this process decrypts current secrets. */
   readonly keysInUse: () => ReadonlySet<string>;
+  readonly isReady: () => boolean;
   readonly clock: Pick<Clock, 'nowMs'>;
 };
 
 /** Includes a frozen process, which may wake. */
 export const isRunning = ({ state, liveness }: KnownProcess): boolean => state !== 'stopping' && liveness !== 'absent';
+
+/** For decisions that cannot be undone: a process without a connection to the database may only be reconnecting. */
+export const mayReturn = ({ state }: KnownProcess): boolean => state !== 'stopping';
 
 /** Judges which processes could take over from this one. Every report and `wait-safe-to-stop` rest on it. */
 export class ProcessHealth {
@@ -33,7 +37,7 @@ export class ProcessHealth {
     const isLeaving = this.processes().some((process) => process.isSelf && this.isAboutToStop(process));
     return {
       processes,
-      toleratedProcessFailures: Math.max(0, spareCount - Number(isLeaving)),
+      toleratedProcessFailures: this.parts.isReady() ? Math.max(0, spareCount - Number(isLeaving)) : 0,
       takeoverSize: takeoverSizeOf(this.parts.reader.retained),
     };
   }
@@ -52,6 +56,7 @@ export class ProcessHealth {
     const { clusterVersion } = this.parts.reader;
     if (this.standbys.cutOffBy !== null)
       return isSelf ? 'cannot reach the database' : 'cannot be checked without the database';
+    if (isSelf && !this.parts.isReady()) return 'is not ready';
     if (state === 'stopping') return 'is stopping';
     if (liveness === 'absent') return 'has no connection to the database';
     if (liveness === 'silent') return 'sends no heartbeat';

@@ -8,7 +8,7 @@ import {
   type CommandOrigin,
 } from '@latchkey/state-machine';
 import { commit, untilUndisturbed, type ConfigParts } from '../config/config-parts.js';
-import { isRunning } from '../health/process-health.js';
+import { mayReturn } from '../health/process-health.js';
 import { currentKeys, keysWithHistory } from '../kv/pages.js';
 import type { Standbys } from '../standby/standbys.js';
 import { WireError, wireError } from '../wire/wire-error.js';
@@ -74,12 +74,12 @@ export function reencrypt(parts: ConfigParts, origin: CommandOrigin): Promise<Re
 /** A client cannot compare the keys through the endpoints, because the active process answers for all. @throws WireError */
 async function requireSharedKey(standbys: Standbys, keyId: string): Promise<void> {
   if (!(await standbys.refresh())) throw wireError('UNAVAILABLE', 'the keys of the standbys cannot be checked');
-  const processes = standbys.processes().filter(isRunning);
+  const processes = standbys.processes().filter(mayReturn);
   const active = processes.find(({ isSelf }) => isSelf)?.build.keys?.[0];
   for (const { name, build } of processes) {
     const cause = whyKeyIsMissing(build.keys, active);
     if (cause === null) continue;
-    const message = `${name} ${cause}, so it could read no secret after a takeover; restart it with the same keys`;
+    const message = `${name} ${cause}, so it could read no secret after a takeover; restart it with the same keys, or wait until it is no longer listed`;
     throw wireError('SECRET_UNAVAILABLE', message, { reason: 'unknownKey', keyId });
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '@latchkey/replica';
-import { isRunning, type ProcessHealth } from '../health/process-health.js';
+import { isRunning, mayReturn, type ProcessHealth } from '../health/process-health.js';
 import type { PartLogger } from '../ports/loggers.js';
 import { QUICK_BEAT_MS, SILENCE_MS } from '../standby/election-times.js';
 import type { KnownProcess } from '../standby/standbys.js';
@@ -9,7 +9,6 @@ import type { StopVerdict } from './stop-verdict.js';
 
 type ProcessStopParts = {
   readonly health: ProcessHealth;
-  readonly isReady: () => boolean;
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly logger: Pick<PartLogger, 'info'>;
 };
@@ -82,14 +81,14 @@ export class ProcessStop {
   }
 
   private judgeStandby(active: KnownProcess): StopVerdict {
-    const problem = this.parts.health.problemOf(active) ?? (this.parts.isReady() ? null : 'is not ready');
+    const problem = this.parts.health.problemOf(active);
     return { safe: problem === null, reason: `${active.name} ${problem ?? 'goes on serving'}` };
   }
 
   private judgeActive(others: readonly KnownProcess[], hasBeaten: (other: KnownProcess) => boolean): StopVerdict {
     const { health } = this.parts;
     // The successor would not know of that verdict, and might count on the process.
-    const leaving = others.find((other) => isRunning(other) && health.isAboutToStop(other));
+    const leaving = others.find((other) => mayReturn(other) && health.isAboutToStop(other));
     if (leaving !== undefined) return unsafe(`${leaving.name} is about to stop`);
     const successor = others.find((other) => health.problemOf(other) === null && hasBeaten(other));
     if (successor !== undefined) return { safe: true, reason: `${successor.name} can take over` };

@@ -7,6 +7,7 @@ import {
   type Behaviour,
   type StateReader,
 } from '@latchkey/state-machine';
+import { mayReturn } from '../health/process-health.js';
 import type { KnownProcess, Standbys } from '../standby/standbys.js';
 import { errorBodyOfReplica, WireError, wireError } from '../wire/wire-error.js';
 import type { BuildVersion, PeerVersions } from './peer-versions.js';
@@ -88,10 +89,9 @@ export class ClusterVersion {
     }
   }
 
-  /** A process that is frozen or has lost the database counts, because it may return. */
   private laggingProcesses(version: number): KnownProcess[] {
     const processes = this.parts.standbys?.processes() ?? [];
-    return processes.filter(({ state, build }) => state !== 'stopping' && build.maxClusterVersion < version);
+    return processes.filter((process) => mayReturn(process) && process.build.maxClusterVersion < version);
   }
 
   private refusal(feature: string, requiredVersion: number, laggingMembers: readonly NodeId[]): WireError {

@@ -87,15 +87,11 @@ async function askNodes(options: GlobalOptions, output: Output | null): Promise<
 
 /** The active process answers at every endpoint, so the keys of the others come from its status. */
 function keysOfProcesses(uses: NodeKeys['encryptionKeys'], processes: readonly ProcessStatus[]): NodeKeys[] {
-  return processes
-    .filter(({ liveness }) => liveness !== 'absent')
-    .map(({ name, encryptionKeyIds: ids }) => {
-      const unused = ids
-        .filter((id) => !uses.some((use) => use.id === id))
-        .map((id) => ({ id, current: 0, history: 0 }));
-      const encryptionKeys = [...uses, ...unused].map((use) => ({ ...use, loaded: ids.includes(use.id) }));
-      return { nodeId: name, activeKeyId: ids[0] ?? null, encryptionKeys };
-    });
+  return processes.map(({ name, encryptionKeyIds: ids }) => {
+    const unused = ids.filter((id) => !uses.some((use) => use.id === id)).map((id) => ({ id, current: 0, history: 0 }));
+    const encryptionKeys = [...uses, ...unused].map((use) => ({ ...use, loaded: ids.includes(use.id) }));
+    return { nodeId: name, activeKeyId: ids[0] ?? null, encryptionKeys };
+  });
 }
 
 function statusOf(nodes: readonly NodeKeys[]): readonly KeyStatus[] {

@@ -1,0 +1,131 @@
+// @module-tag postgres
+// @module-tag posix
+import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { expect, it } from 'vitest';
+import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
+import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
+import { run, runCli } from '../../support/cli.js';
+import { outsideGate } from '../../support/gate.js';
+import { freePorts } from '../../support/launcher/free-ports.js';
+import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
+import { PairProcess, startPair } from './pair.js';
+
+const nameOf = ({ port }: PairProcess): string => `${hostname()}:${port}`;
+const textOf = async ({ url }: PairProcess, path: string): Promise<string> => (await fetch(url + path)).text();
+
+/** The output, and then the exit code. */
+async function cli(command: string, ...processes: PairProcess[]): Promise<string> {
+  const { stdout, stderr, code } = await runCli(
+    processes.map(({ url }) => url),
+    command.split(' '),
+  );
+  return `${stdout}${stderr}exit ${code}`;
+}
+
+it('reports a pair and a frozen standby, and lets the processes stop one at a time', async () => {
+  const { database, active, standby } = await startPair();
+  const tolerance = `the failure of 1 process: ${nameOf(standby)} can take over. It does not tolerate a failure of the database.`;
+  expect(await cli('status', active, standby)).toContain(`${tolerance}\nexit 0`);
+  const report = await cli('doctor', standby, active);
+  expect(report).toContain(tolerance);
+  // A busy machine may have a slow disk.
+  expect(report).not.toMatch(/^(ERROR|WARNING|UNKNOWN)(?!.*slow disk)/m);
+  expect(await cli('member add n2 http://127.0.0.1:1', standby)).toContain('docs/operate/grow.md');
+
+  const rules = ['alerts.yml', 'grafana-dashboard.json'].map((file) =>
+    readFileSync(new URL(`../../../deploy/monitoring/${file}`, import.meta.url), 'utf8'),
+  );
+  const metrics = await textOf(active, '/metrics');
+  expect(new Set(metrics.match(/^latchkey_standby_\w+/gm))).toEqual(
+    new Set(rules.join().match(/latchkey_standby_\w+/g)),
+  );
+  expect(metrics).toMatch(/\nlatchkey_standby_active 1.*\nlatchkey_standby_tolerated_failures 1/s);
+  expect(await textOf(standby, '/metrics')).toMatch(/\nlatchkey_has_leader 1.*\nlatchkey_standby_active 0/s);
+
+  standby.program.child.kill('SIGSTOP');
+  await expect.poll(() => textOf(active, '/metrics')).toContain('\nlatchkey_standby_tolerated_failures 0');
+  expect(await cli('doctor', active)).toMatch(/it sends no heartbeat.*tolerates no failure of a process.*exit 1/s);
+  standby.program.child.kill('SIGCONT');
+
+  expect(await cli('wait-safe-to-stop --process other', active)).toContain('must name exactly one of');
+  expect(await cli(`wait-safe-to-stop --process ${nameOf(active)}`, standby)).toContain(
+    `${nameOf(active)} may stop: ${nameOf(standby)} can take over`,
+  );
+  const verdictOfStandby = async (): Promise<unknown> =>
+    (await fetch(`${standby.url}/v1/safe-to-stop`, { method: 'POST' })).json();
+  expect(await verdictOfStandby()).toMatchObject({ process: nameOf(standby), safe: false });
+  expect(await cli('wait-safe-to-stop --node-id n1', standby, active)).toMatch(/name one with --process.*exit 2/s);
+  const waiting = cli('wait-safe-to-stop', standby);
+  await active.program.stop();
+  await expect.poll(verdictOfStandby).toMatchObject({ safe: false, reason: expect.stringContaining('no standby') });
+  const next = await PairProcess.start(database.url);
+  expect(await waiting).toContain(`${nameOf(standby)} may stop: ${nameOf(next)} can take over`);
+});
+
+it.each(outsideGate(['the database']))('says that no process serves without %s', async () => {
+  const url = new URL((await createManagedDatabase()).url);
+  await using proxy = await TcpProxy.into(url);
+  const pair = [await PairProcess.start(url.href), await PairProcess.start(url.href)];
+  proxy.close();
+  const late = await PairProcess.launch(url.href);
+  for (const each of [...pair, late]) {
+    await expect.poll(() => textOf(each, '/metrics')).toMatch(/\nlatchkey_ready 0.*\nlatchkey_has_leader 0/s);
+    expect(await cli('status', each)).toMatch(/no process serves.*exit 3/s);
+    const report = await cli('doctor', each);
+    expect(report).toMatch(/Check that the database runs.*exit 3/s);
+    expect(report).not.toMatch(/majority|can take over/);
+  }
+});
+
+it.each(outsideGate(['a link']))('names the processes that lose %s', async () => {
+  const { url } = await createManagedDatabase();
+  const [port] = await freePorts(1);
+  await using proxy = await TcpProxy.to(port);
+  const address = `127.0.0.1:${proxy.port}`;
+  const active = await PairProcess.start(url, {
+    LATCHKEY_CLIENT_PORT: String(port),
+    LATCHKEY_ADVERTISE_ADDRESS: address,
+  });
+  const standby = await PairProcess.start(url);
+  proxy.close();
+  await expect.poll(() => textOf(active, '/metrics')).toContain('\nlatchkey_standby_unlinked_processes 1');
+  expect(await cli('doctor', active, standby)).toContain(
+    `${nameOf(standby)} cannot reach the active process ${nameOf(active)} at ${address}`,
+  );
+});
+
+it.each(outsideGate(['keys, tokens and versions']))('follows the %s of a standby', async () => {
+  const { url } = await createManagedDatabase();
+  const [old, next] = [newEncryptionKey('old'), newEncryptionKey('next')];
+  const behind = { LATCHKEY_ENCRYPTION_KEYS: old, LATCHKEY_MAX_CLUSTER_VERSION: String(CURRENT_BEHAVIOUR - 1) };
+  const ahead = { LATCHKEY_ENCRYPTION_KEYS: `${next},${old}` };
+  const first = await PairProcess.start(url, behind);
+  const active = await PairProcess.start(url, ahead);
+  expect(await cli('config set shop/before a --secret', active)).toContain('exit 0');
+  expect(await cli('doctor', active)).toContain(`waits for ${nameOf(first)}`);
+  expect(await textOf(first, '/readyz')).not.toContain(nameOf(first));
+  first.program.child.kill('SIGSTOP');
+  await active.active();
+  first.program.child.kill('SIGCONT');
+
+  expect(await cli('secrets reencrypt', active)).toContain(`${nameOf(first)}: old`);
+  const refusal = await fetch(`${active.url}/v1/secrets/reencrypt`, { method: 'POST', body: '{}' });
+  expect(await refusal.json()).toMatchObject({ code: 'SECRET_UNAVAILABLE' });
+  await cli('config set shop/after b --secret', active);
+  await expect
+    .poll(() => cli('status', active))
+    .toContain(`no failure of a process: ${nameOf(first)} lacks the encryption key "next"`);
+  expect(await textOf(active, '/v1/status')).toContain(`"clusterVersion":${CURRENT_BEHAVIOUR - 1}`);
+  await first.ready();
+  await first.program.stop();
+  await expect.poll(() => textOf(active, '/v1/status')).toContain(`"clusterVersion":${CURRENT_BEHAVIOUR}`);
+
+  const token = 'the-bootstrap-token-of-the-standby-alone';
+  const standby = await PairProcess.start(url, { ...ahead, LATCHKEY_BOOTSTRAP_TOKEN: token });
+  await expect.poll(() => active.statusOf('/v1/status')).toBe(401);
+  const { stdout } = await run(['secrets', 'reencrypt'], { LATCHKEY_ENDPOINTS: standby.url, LATCHKEY_TOKEN: token });
+  expect(stdout).toContain('secrets re-encrypted: 1');
+  expect(stdout).toContain(`encrypts on ${nameOf(active)},${nameOf(standby)}`);
+});
