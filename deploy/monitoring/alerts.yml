@@ -200,6 +200,14 @@ groups:
           summary: '{{ $labels.instance }} cannot write to its store'
           description: Check that its database runs and allows writes, and that its disk has space.
 
+      - alert: LatchkeyStoreBloated
+        expr: latchkey_warning{code="STORE_BLOATED"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot free space in its database'
+          description: Run "latchkey doctor" to see which transaction is in the way.
+
       - alert: LatchkeySecretsUnreadable
         expr: latchkey_warning{code="SECRETS_UNREADABLE"} == 1
         for: 5m

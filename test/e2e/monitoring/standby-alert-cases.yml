@@ -105,3 +105,12 @@ tests:
       - expr: group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 65m
         exp_samples: [{ labels: '{alertname="LatchkeyVersionSkew"}', value: 1 }]
+
+  - name: a transaction keeps old rows
+    interval: 1m
+    input_series:
+      - { series: 'latchkey_warning{job="latchkey",instance="a",code="STORE_BLOATED"}', values: 1x70 }
+    promql_expr_test:
+      - expr: group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 65m
+        exp_samples: [{ labels: '{alertname="LatchkeyStoreBloated"}', value: 1 }]
