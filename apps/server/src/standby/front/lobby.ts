@@ -133,6 +133,7 @@ export class Lobby {
 
   private async answerItself(name: string, visitor: Visitor, response: ServerResponse): Promise<void> {
     const refusal = name === 'metrics' ? await this.refusalOf(visitor, response.req) : null;
+    if (refusal === 'lost') return this.respond.lost(response);
     if (refusal !== null) return sendBack(refusal, response);
     if (name === 'metrics') return this.respond.metrics(response, await this.host.metrics());
     const problem = name === 'readyz' ? this.host.whyNotReady() : null;
@@ -141,13 +142,14 @@ export class Lobby {
   }
 
   /** Asks the active process whether it admits the caller. Without one, all are admitted: a standby's metrics hold no data, and are needed most then. */
-  private async refusalOf(visitor: Visitor, request: IncomingMessage): Promise<Answer | null> {
+  private async refusalOf(visitor: Visitor, request: IncomingMessage): Promise<Answer | 'lost' | null> {
     const destination = await visitor.destination(() => {
       const route = this.host.routeOf(request);
       return route.kind === 'wait' ? { ...route, kind: 'refuse' } : route;
     });
-    const answer = destination.kind === 'tunnel' ? await sendOn(request, destination.tunnel, ACCESS_CHECK_PATH) : null;
-    if (answer === null || answer.incoming.statusCode !== HttpStatus.OK) return answer;
+    if (destination.kind !== 'tunnel') return this.host.routeOf(request).kind === 'target' ? 'lost' : null;
+    const answer = await sendOn(request, destination.tunnel, ACCESS_CHECK_PATH);
+    if (answer?.incoming.statusCode !== HttpStatus.OK) return answer ?? 'lost';
     await finished(answer.incoming.resume()).catch(() => undefined);
     if (!answer.outgoing.writableFinished) answer.outgoing.destroy();
     return null;
