@@ -1,3 +1,4 @@
+// @module-tag posix
 import { expect, it, onTestFinished } from 'vitest';
 import { PairProcess, startPair } from '../../e2e/standby/pair.js';
 import { narrowInGate } from '../../support/gate.js';

@@ -1,3 +1,4 @@
+// @module-tag posix
 import { Agent } from 'node:http';
 import { expect, it } from 'vitest';
 import { narrowInGate } from '../../../support/gate.js';
