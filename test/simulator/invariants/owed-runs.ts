@@ -44,17 +44,13 @@ export class OwedRuns {
     else if (nowMs - this.owed.sinceMs > START_MS) this.report(`${what} does not start`);
   }
 
-  /**
-   * Without `timeoutMs`, a replica waits for its function until a request. With it, a replica that has lost its session waits
-   * until the next fire time or request. After a lost session, both wait at least 10 s.
-   */
+  /** After a lost session, a replica waits for its function at least 10 s, and until a request or, with `timeoutMs`, a fire time. */
   private isOccupied(replica: Replica): boolean {
-    const { runs, nowMs, slackMs, keys, awaited } = this.truth;
-    if (awaited.get(replica)?.call?.end === null && !keys.has(KEYS.request)) return true;
+    const { runs, nowMs, slackMs, keys } = this.truth;
     const run = runs.findLast((each) => each.replica === replica && each.call !== null);
     if (run?.call?.end !== null || replica.wasWellAt(run.lockEndedAtMs)) return false;
     const nextMs = replica.release.timetable.next(Math.max(run.fireMs, run.call.startedAtMs + slackMs));
-    const isAsked = keys.has(KEYS.request) || nowMs > nextMs - slackMs - 1_000;
+    const isAsked = keys.has(KEYS.request) || (replica.release.timeoutMs !== null && nowMs > nextMs - slackMs - 1_000);
     return !isAsked || !replica.wasWellAt(nowMs - LOST_SESSION_WAIT_MS);
   }
 

@@ -99,6 +99,7 @@ export class JobTruth {
   /** How far the time of a change may be off in the records. */
   readonly slackMs: number;
   clusterWellSinceMs = Infinity;
+  readonly unlockedTokens: Set<number> = new Set();
   /** When a request was last stored or deleted. */
   requestedAtMs: number = -Infinity;
   /** The last run whose function each replica without `timeoutMs` has called. A removal of the job does not end it. */
@@ -164,7 +165,8 @@ export class JobTruth {
   }
 
   /** Whether an operator may have allowed the run's replica to go on beside it. A replica that is unwell hears of that late. */
-  mayBeGivenUp({ grantedAtMs, replica }: Run): boolean {
+  mayBeGivenUp({ token, grantedAtMs, replica }: Run): boolean {
+    if (this.unlockedTokens.has(token)) return true;
     return (
       this.keys.has(KEYS.request) || this.requestedAtMs > (replica.wasWellAt(grantedAtMs) ? grantedAtMs - REPORT_MS : 0)
     );

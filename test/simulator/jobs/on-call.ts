@@ -43,6 +43,7 @@ export class OnCall {
     if (holder === undefined) return;
     const { key, createRevision } = holder;
     this.context.exclusion.forced(createRevision);
+    this.context.truth.unlockedTokens.add(createRevision);
     await this.command('unlock', ({ kv }) =>
       kv.txn().if(compare(key).createRevision.equals(createRevision)).then(operation.delete(key)).commit(),
     );

@@ -104,24 +104,22 @@ describe('a run that loses its lock', () => {
     expect(await fleet.shown()).toBe('interrupted: interrupted');
   });
 
-  it.each([true, false])(
-    'and hangs does not end the schedule after an unlock, with timeoutMs (catchUp: %s)',
-    async (catchUp) => {
-      await fleet.add({ catchUp, timeoutMs: 3_600_000 });
-      await fleet.goTo('01T03:00');
-      await fleet.unlock();
-      await expect(fleet.calls[0]?.save(1)).rejects.toMatchObject({ code: 'LOCK_NOT_HELD' });
-      if (catchUp) await fleet.finish();
-      await fleet.goTo('02T03:00');
-      expect(fleet.starts).toEqual([...(catchUp ? ['01T03:00'] : []), '01T03:00', '02T03:00']);
-      expect(fleet.logged.join()).toContain('has not returned');
-    },
-  );
-
-  it('and hangs makes way for a requested run', async () => {
-    await fleet.add({});
+  it.each([true, false])('and hangs does not end the schedule after an unlock (catchUp: %s)', async (catchUp) => {
+    await fleet.add({ catchUp });
     await fleet.goTo('01T03:00');
     await fleet.unlock();
+    await expect(fleet.calls[0]?.save(1)).rejects.toMatchObject({ code: 'LOCK_NOT_HELD' });
+    if (catchUp) await fleet.finish();
+    await fleet.goTo('02T03:00');
+    expect(fleet.starts).toEqual([...(catchUp ? ['01T03:00'] : []), '01T03:00', '02T03:00']);
+    expect(fleet.logged.join()).toContain('has not returned');
+  });
+
+  it('with its session makes way for a requested run', async () => {
+    const { client } = await fleet.add({});
+    await fleet.goTo('01T03:00');
+    await fleet.cluster.expireSession(client);
+    await fleet.pass(20_000);
     expect(await fleet.shown()).toBe('stuck: stuck crashed');
     const result = fleet.controls.run();
     await fleet.pass();

@@ -245,8 +245,8 @@ export class CronRun {
 
   /**
    * Resolves to true if the replica should go on although the function has not returned. Programs rely on a function not
-   * overlapping itself in one process, so only `timeoutMs` or an operator's request allows that. After a lost session the
-   * function may just be slow, and even with `timeoutMs` the replica waits until a later fire time.
+   * overlapping itself in one process, so only `timeoutMs` or an operator's unlock or request allows that. After a lost
+   * session the function may just be slow, and even with `timeoutMs` the replica waits until a later fire time.
    */
   async #isAbandoned(): Promise<boolean> {
     const { host, job, hold, fireTimeMs } = this.parts;
@@ -257,7 +257,7 @@ export class CronRun {
       await (job.timeoutMs === undefined ? whenAborted(signal) : host.clock.sleep(job.timeoutMs, signal));
     const isUnlocked = hold?.parts.lease.isLive === true;
     await host.clock.sleep(isUnlocked ? UNLOCKED_WAIT_MS : LOST_WAIT_MS, signal);
-    if (job.timeoutMs === undefined) await this.#waitAsStuck();
+    if (!isUnlocked && job.timeoutMs === undefined) await this.#waitAsStuck();
     else if (!isUnlocked) await untilAborted(whenAborted(this.#isInTheWay.signal), signal);
     if (signal.aborted) return false;
     this.#watching.abort();
@@ -273,7 +273,7 @@ export class CronRun {
     const { signal } = this.#watching;
     if (signal.aborted || this.#isInTheWay.signal.aborted) return;
     host.log.warn(
-      `${job.name} does not run on this replica while its run for ${timeOf(fireTimeMs)}, which lost its lock, has not returned; restart the process, or set timeoutMs to go on beside such a run`,
+      `${job.name} does not run on this replica while its run for ${timeOf(fireTimeMs)}, which lost its session, has not returned; restart the process, or set timeoutMs to go on beside such a run`,
     );
     presence.showStuck(fireTimeMs);
     await untilAborted(whenAborted(this.#isInTheWay.signal), signal);

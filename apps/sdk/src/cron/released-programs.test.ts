@@ -99,16 +99,11 @@ it.each([
   ]);
 });
 
-describe.each([
-  ['its lock', true],
-  ['its lock', false],
-  ['its session', true],
-  ['its session', false],
-])('a function that ignores the loss of %s (catchUp: %s)', (lost, catchUp) => {
+describe.each([true, false])('a function that ignores the loss of its session (catchUp: %s)', (catchUp) => {
   beforeEach(async () => {
     const { client } = await fleet.add({ catchUp });
     await fleet.goTo('01T03:00');
-    await (lost === 'its lock' ? fleet.unlock() : fleet.cluster.expireSession(client));
+    await fleet.cluster.expireSession(client);
     await fleet.goTo('02T03:00');
     await fleet.pass(20_000);
   });
