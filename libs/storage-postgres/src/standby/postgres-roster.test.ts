@@ -56,6 +56,14 @@ describe('the roster on Postgres', { tags: ['postgres'] }, () => {
     expect((await a.beat()).owner).toBe(b.id);
   });
 
+  it('keeps its session while a load blocks the thread during a beat', async () => {
+    const { a, heartbeatOfA } = await twoProcesses();
+    const beat = a.roster.beat({ ...a.entry, state: 'loading' });
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_100);
+    await beat;
+    expect(await heartbeatOfA()).toEqual(expect.any(String));
+  });
+
   it("keeps the owner's entry after its session has ended", async () => {
     const { a, b, heartbeatOfA } = await twoProcesses();
     await a.roster.claim(a.id, null);

@@ -50,6 +50,8 @@ export class RosterSession {
   private count = 0;
   private published = '';
   private timeoutMs = ANSWER_TIMEOUT_MS;
+  /** A load can block the thread, after which a timeout fires before the waiting response is read. */
+  private isLoading = false;
 
   constructor(readonly connection: StoreConnection) {}
 
@@ -64,6 +66,7 @@ export class RosterSession {
 
   /** Returns null if the tables have lost a row, as they do while a dump is restored. */
   async beat(own: ProcessEntry): Promise<Beat | null> {
+    this.isLoading = own.state === 'loading';
     if (own.id !== this.id) await this.takeKey(own.id);
     const entry = JSON.stringify(own);
     if (entry !== this.published) await this.query({ text: PUBLISH, values: [own.id, this.key, entry] });
@@ -87,7 +90,9 @@ export class RosterSession {
 
   private async query<Row extends QueryResultRow>(query: QueryConfig): Promise<Row[]> {
     const startedAtMs = performance.now();
-    const { rows } = await this.connection.client.query<Row>(withTimeout(query, this.timeoutMs));
+    const { rows } = await this.connection.client.query<Row>(
+      withTimeout(query, this.isLoading ? ANSWER_TIMEOUT_MS : this.timeoutMs),
+    );
     const durationMs = performance.now() - startedAtMs;
     this.timeoutMs = Math.min(ANSWER_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, Math.ceil(TIMEOUT_FACTOR * durationMs)));
     return rows;
