@@ -123,7 +123,7 @@ function cutVoters(
   return voters.filter((node) => node !== leader);
 }
 
-function calmDown(world: World): void {
+export function calmDown(world: World): void {
   world.areFaultsOver = true;
   world.behaviour = world.calmNetwork();
   world.network.healAll();

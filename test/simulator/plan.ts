@@ -1,4 +1,5 @@
 import { MAX_VOTERS } from '@latchkey/raft';
+import { DEFAULT_SESSION_TTL_MS } from '../../apps/sdk/src/connect-options.js';
 import { Random } from './world/random.js';
 
 /** The kinds of faults. Each can be switched off, to see whether a failure depends on it. */
@@ -54,7 +55,7 @@ export type FaultClass = (typeof FAULT_CLASSES)[number];
 /** A node recovers from these faults by rejoining with an empty store. */
 const REJOIN_CLASSES: readonly FaultClass[] = ['amnesia', 'bitRot', 'divergedState'];
 
-const IDENTITY_PROFILES: readonly Profile[] = ['stores', 'secure', 'sole', 'duplicates'];
+const IDENTITY_PROFILES: readonly Profile[] = ['stores', 'secure', 'sole', 'duplicates', 'standbys'];
 
 /** Whether nodes check the identity of each other's stores, and rejoin with an empty store after a data loss. */
 export function checksStoreIdentity({ profile, faults }: Pick<SimulationPlan, 'profile' | 'faults'>): boolean {
@@ -66,6 +67,10 @@ export const hasAuthentication = ({ profile }: SimulationPlan): boolean => profi
 
 /** Whether a cron job is the only load of one healthy node. */
 export const hasOnlyJobs = ({ profile }: SimulationPlan): boolean => profile === 'nightly' || profile === 'frequent';
+
+/** Whether standbys meet one incident at a time, with default settings. Those of odd seeds overlap, and come with other faults. */
+export const hasSingleIncidents = ({ profile, seed }: Pick<SimulationPlan, 'profile' | 'seed'>): boolean =>
+  profile === 'standbys' && seed % 2 === 0;
 
 export const PROFILES = [
   'swarm',
@@ -84,6 +89,7 @@ export const PROFILES = [
   'frequent',
   'sole',
   'duplicates',
+  'standbys',
 ] as const;
 export type Profile = (typeof PROFILES)[number];
 
@@ -112,6 +118,21 @@ const CLASSES_OF: Readonly<Record<Profile, readonly FaultClass[]>> = {
   frequent: [],
   sole: SWARM_CLASSES,
   duplicates: SWARM_CLASSES,
+  // Its processes have incidents of their own.
+  standbys: [
+    'drop',
+    'writeError',
+    'commitUnknown',
+    'diskFull',
+    'slowDisk',
+    'clockDrift',
+    'tinyBatches',
+    'clientDuplicate',
+    'clientPause',
+    'shortTimeout',
+    'compaction',
+    'smallCheckpoints',
+  ],
   calm: [],
   benchmark: [],
   network: [
@@ -229,6 +250,16 @@ const BENCHMARK_CLIENTS = 10;
 /** One client keeps the leader committing; the time goes to roll-outs. */
 const BESIDE_A_FLEET = { clientCount: 1, lockClientCount: 0, thinkMs: 50 };
 const BESIDE_A_GROUP = { nodeCount: 3, clientCount: 1, lockClientCount: 0, thinkMs: 500 };
+/** A server's default timing, and a light load, because a takeover takes seconds. */
+const WITH_STANDBYS = {
+  nodeCount: 1,
+  spareCount: 0,
+  electionTimeoutMs: 600,
+  heartbeatIntervalMs: 150,
+  clientCount: 3,
+  lockClientCount: 3,
+  thinkMs: 600,
+};
 /** The cheapest cluster, so that the time goes to schedules. */
 const BESIDE_A_CALENDAR = {
   nodeCount: 1,
@@ -251,11 +282,12 @@ export function planFor({
   const faults: Partial<Record<FaultClass, number>> = {};
   // Some runs have very frequent faults, but most let clients make progress between them.
   const intensityScale = random.pick([0.1, 0.3, 1]);
+  const classes = hasSingleIncidents({ profile, seed }) ? [] : CLASSES_OF[profile];
   for (const name of FAULT_CLASSES) {
     // Each class has its own random stream, so that adding a class does not change the runs without it.
     const own = new Random(seed, `fault ${STREAM_LABELS[name] ?? name}`);
     const [isOn, intensity] = [own.chance(0.5), intensityScale * own.between(0.05, 1)];
-    const isDrawn = isOn && (name === 'tinySteps' || CLASSES_OF[profile].includes(name));
+    const isDrawn = isOn && (name === 'tinySteps' || classes.includes(name));
     if ((isDrawn || including.includes(name)) && !without.includes(name)) faults[name] = intensity;
   }
   const electionTimeoutMs = random.pick([150, 300, 500, 1_000]);
@@ -277,6 +309,8 @@ export function planFor({
   };
   const plan = { seed, profile, safetyMs: seconds * 1_000, ...drawn, faults, hasLyingDisks, without, including };
   if (profile === 'fleet') return { ...plan, ...BESIDE_A_FLEET };
+  if (hasSingleIncidents(plan)) return { ...plan, ...WITH_STANDBYS, leaseTtlMs: DEFAULT_SESSION_TTL_MS };
+  if (profile === 'standbys') return { ...plan, ...WITH_STANDBYS };
   if (hasOnlyJobs(plan)) return { ...plan, ...BESIDE_A_CALENDAR };
   if (profile === 'partitions' || profile === 'jobs') return { ...plan, ...BESIDE_A_GROUP };
   return profile === 'benchmark' ? { ...plan, ...benchmark() } : plan;

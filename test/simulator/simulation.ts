@@ -6,6 +6,7 @@ import type { Violation } from './invariants/all-invariants.js';
 import { checkLiveness } from './liveness.js';
 import { planFor, type PlanOptions, type SimulationPlan } from './plan.js';
 import type { OperationCounts } from './scenarios/scenario-run.js';
+import { Standbys } from './standbys/standbys.js';
 import type { TraceLine } from './world/trace.js';
 import { World } from './world/world.js';
 
@@ -46,11 +47,14 @@ export async function simulate(
   const world = new World(plan, listener);
   const workload = new Workload(world);
   const nemesis = new Nemesis(world);
+  const standbys = plan.profile === 'standbys' ? new Standbys(world) : null;
+  standbys?.begin();
   for (const node of world.nodes) if (node.isSupervised) node.start();
   nemesis.begin();
   workload.begin();
   await world.runUntil(plan.safetyMs);
   nemesis.stop();
+  if (standbys !== null) await standbys.finish();
   if (world.violation === null) await checkLiveness(world, workload, nemesis.operator);
   if (world.violation === null) checkDisks(world);
   if (world.violation === null) checkHistory(world, workload);

@@ -1,7 +1,7 @@
 import { parseFrame, type NodeAnnouncement, type RequestFrame, type ResponseFrame } from '@latchkey/contracts';
 import type { ClientConnection, ClientLink, Principal, SharedMessage } from '@latchkey/node-service';
 import type { Connection, ConnectionListener, Connector } from '@latchkey/sdk-core';
-import type { ConnectedClient, Incarnation } from '../node/incarnation.js';
+import type { ConnectedClient, Incarnation, Visitor } from '../node/incarnation.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
 import type { EventQueue } from '../world/event-queue.js';
 import type { Random } from '../world/random.js';
@@ -62,12 +62,13 @@ type Ends = {
   readonly principal: Principal;
 };
 
-class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
+class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Visitor {
   /** The simulated wire has no send buffer. */
   readonly unsentBytes = 0;
+  isClosedByClient = false;
+  relay = (pass: () => void): void => pass();
   private incarnation: Incarnation | null = null;
   private server: ClientConnection | null = null;
-  private isClosedByClient = false;
   /** Nothing gets through any more, in either direction. */
   private isDead = false;
   private readonly isAnnouncing: boolean;
@@ -89,7 +90,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
     const isLost = random.chance(loss);
     if (!isLost || random.chance(0.5)) {
       const extraMs = random.chance(late) ? random.exponential(MEAN_LATE_MS) : 0;
-      this.arrive('atNode', () => this.toNode(frame), extraMs);
+      this.arrive('atNode', () => this.relay(() => this.toNode(frame)), extraMs);
     }
     if (isLost) this.die();
   }
@@ -129,9 +130,13 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
     else this.isDead = true;
   }
 
-  private reachNode(): void {
+  drop(clientLearns: boolean): void {
+    this.closeAtNode();
+    this.nodeGone(clientLearns);
+  }
+
+  attach(incarnation: Incarnation | null): void {
     const { node } = this.ends;
-    const incarnation = node.anyIncarnation(this.world.random);
     if (incarnation === null || !this.ends.machine.isReachable) return this.tellClosed('connection refused');
     incarnation.process.run(() => {
       if (this.isClosedByClient) return;
@@ -141,6 +146,12 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
       incarnation.clients.add(this);
       this.announce([node.id, incarnation.service.node.servingLeaderId]);
     });
+  }
+
+  private reachNode(): void {
+    const { node } = this.ends;
+    if (node.balancer === null) this.attach(node.anyIncarnation(this.world.random));
+    else node.balancer(this);
   }
 
   private toNode(frame: RequestFrame): void {
@@ -156,7 +167,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient {
     const { random, rates } = this.world;
     if (this.isDead || this.incarnation?.process.isAlive !== true) return;
     if (!this.ends.machine.isReachable || random.chance(rates().loss)) return this.die();
-    this.arrive('atClient', () => this.atClient(deliver));
+    this.relay(() => this.arrive('atClient', () => this.atClient(deliver)));
   }
 
   private atClient(deliver: () => void): void {

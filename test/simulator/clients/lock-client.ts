@@ -1,5 +1,6 @@
 import type { ClientCore, Lock } from '@latchkey/sdk-core';
 import type { LockBelief } from '../invariants/client-beliefs.js';
+import { hasSingleIncidents } from '../plan.js';
 import { SdkClient, type ClientWorld } from './sdk-client.js';
 
 const HOLD_MS = { min: 5, max: 1_500 };
@@ -64,7 +65,11 @@ export class LockClient {
   /** Returns null if the attempt failed or was aborted. */
   private async acquired(core: ClientCore, name: string): Promise<Lock | null> {
     const { world, random } = this.context;
-    const waitMs = random.chance(TRY_CHANCE) ? 0 : Math.round(random.between(PATIENCE_MS.min, PATIENCE_MS.max));
+    // A wait that runs out during a takeover rightly fails.
+    const extraMs = hasSingleIncidents(world.plan) ? this.sdk.options.requestTimeoutMs : 0;
+    const waitMs = random.chance(TRY_CHANCE)
+      ? 0
+      : extraMs + Math.round(random.between(PATIENCE_MS.min, PATIENCE_MS.max));
     const abort = random.chance(ABORT_CHANCE) ? new AbortController() : null;
     if (abort !== null) {
       const { machine } = this.sdk;

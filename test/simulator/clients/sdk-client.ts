@@ -100,6 +100,7 @@ export class SdkClient {
 
   /** Returns the error's code if it is expected. Otherwise reports a violation and returns null. */
   expect(error: unknown, expected: readonly LatchkeyErrorCode[]): LatchkeyErrorCode | null {
+    if (error instanceof LatchkeyError) this.context.world.onClientFailed(this.options.name, error.code);
     if (error instanceof LatchkeyError && expected.includes(error.code)) return error.code;
     const text = error instanceof LatchkeyError ? `${error.code}: ${error.message}` : String(error);
     this.context.world.violate({ invariant: 'sdkAnswer', message: `${this.options.name} was told ${text}` });
@@ -137,7 +138,10 @@ export class SdkClient {
     };
     core.events.on('connected', ({ endpoint }) => note('client connected', endpoint));
     core.events.on('disconnected', ({ reason }) => note('client disconnected', reason));
-    core.events.on('sessionLost', () => note('client session lost'));
+    core.events.on('sessionLost', () => {
+      note('client session lost');
+      context.world.onClientFailed(name, 'SESSION_LOST');
+    });
     return core;
   }
 }

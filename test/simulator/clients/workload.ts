@@ -1,11 +1,12 @@
 import { encodeCommandBatch, revision } from '@latchkey/state-machine';
+import { DEFAULT_REQUEST_TIMEOUT_MS } from '../../../apps/sdk/src/connect-options.js';
 import { Fleet } from '../fleet/fleet.js';
 import type { NewClient } from '../fleet/fleet-world.js';
 import type { ClientBeliefs, LockBelief, SessionBelief } from '../invariants/client-beliefs.js';
 import { UNIQUE_VALUES_PREFIX } from '../invariants/effect-once.js';
 import { Jobs } from '../jobs/jobs.js';
 import { Group } from '../partitions/group.js';
-import { hasOnlyJobs } from '../plan.js';
+import { hasOnlyJobs, hasSingleIncidents } from '../plan.js';
 import { CommittedState } from '../scenarios/committed-state.js';
 import { ScenarioClient } from '../scenarios/scenario-client.js';
 import type { OperationCounts } from '../scenarios/scenario-run.js';
@@ -86,7 +87,10 @@ export class Workload implements ClientBeliefs {
       counts: this.checkedOperations,
     };
     // These profiles have loads of their own.
-    const scenarioNames = this.jobs || ['benchmark', 'fleet', 'partitions'].includes(plan.profile) ? [] : ['s1', 's2'];
+    const scenarioNames =
+      this.jobs || hasSingleIncidents(plan) || ['benchmark', 'fleet', 'partitions'].includes(plan.profile)
+        ? []
+        : ['s1', 's2'];
     this.scenarioClients = scenarioNames.map((name) => new ScenarioClient(scenarios, name));
     world.beliefs = this;
     const numbers = (count: number, first: number) => Array.from({ length: count }, (_, position) => first + position);
@@ -178,6 +182,7 @@ export class Workload implements ClientBeliefs {
   }
 
   private requestTimeoutMs(): number {
+    if (hasSingleIncidents(this.world.plan)) return DEFAULT_REQUEST_TIMEOUT_MS;
     const isShort = this.world.plan.faults.shortTimeout !== undefined && this.rates.chance(0.5);
     return isShort ? SHORT_REQUEST_TIMEOUT_MS : this.rates.pick(REQUEST_TIMEOUTS_MS);
   }

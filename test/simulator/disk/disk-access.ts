@@ -41,6 +41,14 @@ export type DiskWorld = {
   readonly committedChainAt: (index: number) => number | null;
 };
 
+/** A store that standbys share. Its claim is made before a process loads it. */
+export type SharedStore = {
+  readonly hasClaim: () => boolean;
+  readonly isDown: () => boolean;
+  /** Added to the disk's latency. */
+  readonly delayMs: () => number;
+};
+
 const STALL_POLL_MS = 200;
 
 /** A pending write. `run` applies it to the disk atomically. */
@@ -53,6 +61,7 @@ export class DiskAccess {
   claim: { readonly owner: object | null; readonly historyCount: number } | null = null;
   /** Until this time, the calls of this process alone get no response, as on a link that drops bytes. */
   cutUntilMs = 0;
+  shared: SharedStore | undefined;
   private readonly inFlight = new Set<Write>();
   private isClosed = false;
 
@@ -64,13 +73,14 @@ export class DiskAccess {
 
   /** Whether another process has claimed the disk since this one did. */
   get isFenced(): boolean {
+    if (this.shared !== undefined) return !this.shared.hasClaim();
     const { owner } = this.disk.image.memory;
     return this.claim !== null && owner !== null && owner !== this.claim.owner;
   }
 
   /** Whether a later process has emptied the disk to rejoin. */
   get isEmptiedByAnother(): boolean {
-    return this.isFenced && this.claim?.historyCount !== this.disk.image.historyCount;
+    return this.isFenced && this.shared === undefined && this.claim?.historyCount !== this.disk.image.historyCount;
   }
 
   get isFull(): boolean {
@@ -83,7 +93,7 @@ export class DiskAccess {
       if (!this.process.portCalled() || this.isClosed) return;
       this.afterLatency(() => {
         this.process.run(() => {
-          if (this.world.random.chance(this.disk.health.errorRate)) {
+          if (this.shared?.isDown() || this.world.random.chance(this.disk.health.errorRate)) {
             reject(new LogStoreError('unavailable', 'the simulated store cannot be read now'));
           } else run().then(resolve, reject);
         });
@@ -97,10 +107,11 @@ export class DiskAccess {
       if (!this.process.portCalled() || this.isClosed) return;
       if (!this.isAlone(kind)) return reject(new InvariantViolation(`${kind} while another write is under way`));
       const write = { kind, run };
+      const isRefused = this.shared?.isDown() === true;
       this.inFlight.add(write);
       this.afterLatency(() => {
         if (!this.inFlight.delete(write)) return;
-        this.end(write).then(
+        this.end(write, isRefused).then(
           () => this.process.run(resolve),
           (error: unknown) => this.process.run(() => reject(error)),
         );
@@ -124,15 +135,15 @@ export class DiskAccess {
     this.inFlight.clear();
   }
 
-  private async end(write: Write): Promise<void> {
+  private async end(write: Write, isRefused: boolean): Promise<void> {
     const { random } = this.world;
     const { health } = this.disk;
-    if (this.isFull || random.chance(health.errorRate)) {
+    if (isRefused || this.isFull || random.chance(health.errorRate)) {
       throw new LogStoreError('unavailable', 'the simulated disk refuses to write');
     }
     const mayLie = health.liesAboutLog || write.kind !== 'persist';
     if (mayLie && random.chance(health.lieRate)) return;
-    const isUnknown = random.chance(health.unknownRate);
+    const isUnknown = this.shared?.isDown() || random.chance(health.unknownRate);
     try {
       if (!isUnknown || random.chance(0.5)) await write.run();
     } catch (error) {
@@ -162,6 +173,6 @@ export class DiskAccess {
       if (queue.nowMs < stalledUntilMs) queue.schedule(Math.min(stalledUntilMs, queue.nowMs + STALL_POLL_MS), finish);
       else callback();
     };
-    queue.schedule(queue.nowMs + this.disk.health.latencyMs(), finish);
+    queue.schedule(queue.nowMs + this.disk.health.latencyMs() + (this.shared?.delayMs() ?? 0), finish);
   }
 }

@@ -40,8 +40,8 @@ function faultyLog(access: DiskAccess, store: MemoryLogStore): LogStore {
   const confirmClaim = (): Promise<void> =>
     access.read(() => store.confirmClaim()).then(() => access.read(async () => undefined));
   return {
-    // Every other process does without the optional method, as with an older plug-in.
-    ...(image.identity.epoch % 2 === 0 && { confirmClaim }),
+    // Every other process does without the optional method, as with an older plug-in. Standbys need Postgres, which has it.
+    ...((image.identity.epoch % 2 === 0 || access.shared !== undefined) && { confirmClaim }),
     load: () =>
       access.read(async () => {
         // Like the durable stores, and unlike the memory store, it never goes back to a replaced process.

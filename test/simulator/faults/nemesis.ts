@@ -114,7 +114,7 @@ export class Nemesis {
   stop(): void {
     this.isStopped = true;
     this.operator.isOver = true;
-    for (const node of this.world.nodes) node.killReplaced();
+    for (const node of this.world.nodes) if (node.balancer === null) node.killReplaced();
   }
 
   private strikeLater(name: FaultClass, intensity: number): void {

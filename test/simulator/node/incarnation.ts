@@ -13,6 +13,16 @@ export interface ConnectedClient {
   nodeGone(peersLearn: boolean): void;
 }
 
+/** A client connection, as a load balancer or a standby sees it. */
+export interface Visitor {
+  readonly isClosedByClient: boolean;
+  /** Every frame passes through this, in both directions. */
+  relay: (pass: () => void) => void;
+  /** Null refuses the connection. */
+  attach(incarnation: Incarnation | null): void;
+  drop(clientLearns: boolean): void;
+}
+
 /** One process of a node: the production node service on simulated ports. */
 export type Incarnation = {
   readonly incarnationId: number;

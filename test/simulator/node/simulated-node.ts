@@ -1,9 +1,9 @@
 import { logIndex, type LogIndex, type Membership, type NodeId } from '@latchkey/raft';
-import { createNodeService } from '@latchkey/node-service';
+import { createNodeService, type Standbys } from '@latchkey/node-service';
 import { createReplica, HistoryLostError, LogStoreError, type Replica, type ReplicaOptions } from '@latchkey/replica';
 import type { ApplyResult, StateReader } from '@latchkey/state-machine';
 import { MemoryDisk } from '@latchkey/storage-memory';
-import { DiskAccess, type SimulatedDisk } from '../disk/disk-access.js';
+import { DiskAccess, type SharedStore, type SimulatedDisk } from '../disk/disk-access.js';
 import { DiskImage } from '../disk/disk-image.js';
 import type { EntryChains } from '../disk/entry-chain.js';
 import { simulatedStores } from '../disk/simulated-stores.js';
@@ -12,7 +12,7 @@ import type { EventQueue } from '../world/event-queue.js';
 import type { NodeSettings } from '../world/node-settings.js';
 import { Random } from '../world/random.js';
 import { SimulatedProcess } from '../world/simulated-process.js';
-import type { Incarnation } from './incarnation.js';
+import type { Incarnation, Visitor } from './incarnation.js';
 import { NodeClock, type MachineTime } from './node-clock.js';
 import type { NodeWatcher, WatchedNode } from './node-watcher.js';
 import { observedCheckpointStore } from './observed-checkpoint-store.js';
@@ -34,6 +34,14 @@ export type NodeWorld = {
   readonly committedChainAt: (index: number) => number | null;
 };
 
+/** What a process with standbys gives the node that it runs. */
+export type Hosting = {
+  readonly time: MachineTime;
+  readonly store: SharedStore;
+  readonly standbys: Standbys;
+  readonly onFailed: (error: Error) => void;
+};
+
 /** A machine with its disk; processes come and go on it. */
 export class SimulatedNode {
   readonly disk: SimulatedDisk;
@@ -41,6 +49,8 @@ export class SimulatedNode {
   incarnation: Incarnation | null = null;
   /** Earlier processes that still run on the same store. */
   readonly replaced = new Set<Incarnation>();
+  /** With standbys, it takes each new client to one of the processes. */
+  balancer: ((visitor: Visitor) => void) | null = null;
   /** Whether the process is restarted after it exits. */
   isSupervised: boolean;
   /** The node's `join` setting: with an empty disk, it joins the existing cluster instead of bootstrapping one. */
@@ -76,7 +86,7 @@ export class SimulatedNode {
   }
 
   start(): void {
-    if (this.isUp) return;
+    if (this.isUp || this.balancer !== null) return;
     const incarnation = this.newIncarnation();
     this.incarnation = incarnation;
     this.world.watcher.note(this, 'start');
@@ -93,6 +103,17 @@ export class SimulatedNode {
     if (this.incarnation !== null) this.replaced.add(this.incarnation);
     this.incarnation = null;
     this.start();
+  }
+
+  /** Builds a node that its host starts and stops. The claim may have moved on since the host saw it. */
+  addHosted(hosting: Hosting): Incarnation {
+    const incarnation = this.newIncarnation(hosting);
+    const [latest, other] = hosting.store.hasClaim()
+      ? [incarnation, this.incarnation]
+      : [this.incarnation, incarnation];
+    if (other !== null) this.replaced.add(other);
+    this.incarnation = latest;
+    return incarnation;
   }
 
   /** The process that a new client reaches. */
@@ -163,7 +184,7 @@ export class SimulatedNode {
     if (index > 0) this.world.watcher.acknowledged(client, logIndex(index));
   }
 
-  private newIncarnation(): Incarnation {
+  private newIncarnation(hosting?: Hosting): Incarnation {
     const { queue, network, settings, watcher } = this.world;
     const incarnationId = this.world.nextIncarnationId();
     const watched: WatchedNode = { id: this.id, disk: this.disk, incarnation: null };
@@ -172,7 +193,7 @@ export class SimulatedNode {
       (run) => void schedule(run),
       () => this.crash({ peersLearn: true }, watched.incarnation),
     );
-    const clock = new NodeClock(queue, process, this.time, {
+    const clock = new NodeClock(queue, process, hosting?.time ?? this.time, {
       workPerStep: settings.workPerStep,
       random: new Random(incarnationId, 'work'),
       onTurnEnded: () => {
@@ -180,9 +201,10 @@ export class SimulatedNode {
       },
     });
     const access = this.newAccess(process, watched);
+    access.shared = hosting?.store;
     const stores = simulatedStores(access);
     const service = createNodeService({
-      options: nodeOptions(this, settings),
+      options: { ...nodeOptions(this, settings), ...(hosting && { standbys: hosting.standbys }) },
       stores: {
         ...stores,
         checkpoints: observedCheckpointStore(stores.checkpoints, (version) => {
@@ -212,7 +234,7 @@ export class SimulatedNode {
       ...initial,
     };
     watched.incarnation = incarnation;
-    this.observe(incarnation, watched);
+    this.observe(incarnation, watched, hosting?.onFailed ?? ((error) => this.failed(error, incarnation)));
     return incarnation;
   }
 
@@ -251,7 +273,7 @@ export class SimulatedNode {
     });
   }
 
-  private observe(incarnation: Incarnation, watched: WatchedNode): void {
+  private observe(incarnation: Incarnation, watched: WatchedNode, onFailed: Hosting['onFailed']): void {
     const { watcher } = this.world;
     const { process } = incarnation;
     const { events } = incarnation.service;
@@ -274,7 +296,7 @@ export class SimulatedNode {
       this.crash({ peersLearn: true }, incarnation);
     });
     events.onFailed((error) => {
-      if (process.isAlive) this.failed(error, incarnation);
+      if (process.isAlive) onFailed(error);
     });
   }
 

@@ -36,6 +36,8 @@ const SCENARIOS: readonly Scenario[] = [
 const SECURE_SCENARIOS: readonly Scenario[] = SCENARIOS.flatMap((scenario) => [scenario, revokeToken]);
 
 const MEAN_THINK_MS = 200;
+/** Takeovers take seconds, so those runs are long. */
+const STANDBYS_THINK_MS = 2_000;
 
 /** Runs all scenarios again and again, in random order, each on a new connection to a random node. */
 export class ScenarioClient {
@@ -50,7 +52,7 @@ export class ScenarioClient {
     const { world, random } = this.context;
     for (;;) {
       for (const scenario of random.shuffled(world.plan.profile === 'secure' ? SECURE_SCENARIOS : SCENARIOS)) {
-        await world.sleep(random.exponential(MEAN_THINK_MS));
+        await world.sleep(random.exponential(world.plan.profile === 'standbys' ? STANDBYS_THINK_MS : MEAN_THINK_MS));
         if (isOver()) return;
         await this.play(scenario);
       }

@@ -52,6 +52,8 @@ export class World implements NodeWatcher {
   onCommitted: (result: ApplyResult, state: StateReader, term: Term) => void = () => undefined;
   /** Called when a process wins an election. */
   onElected: (term: Term) => void = () => undefined;
+  /** Called when a call of the SDK fails, or a client loses its session. */
+  onClientFailed: (client: string, code: string) => void = () => undefined;
   /** The sessions and locks that clients believe they hold, for the invariants to check. */
   beliefs: ClientBeliefs = NO_BELIEFS;
   /** The maximum clock drift in either direction, as a fraction. */

@@ -1,0 +1,33 @@
+import type { Violation } from './all-invariants.js';
+
+/** What may happen until the next incident. */
+export type Allowance = { readonly cause: string; readonly takeovers: number; readonly mayFailClients: boolean };
+
+/** Answers that a healthy node gives too. */
+const REFUSALS: readonly string[] = ['LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'REVISION_MISMATCH'];
+
+/** An incident causes no more takeovers than it needs, and one that standbys exist for fails no client. */
+export class TakeoverLaws {
+  private allowance: Allowance = { cause: 'overlapping incidents', takeovers: Infinity, mayFailClients: true };
+  private claims: string[] = [];
+
+  constructor(private readonly violate: (violation: Violation) => void) {}
+
+  allow(allowance: Allowance): void {
+    [this.allowance, this.claims] = [allowance, []];
+  }
+
+  claimed(id: string): void {
+    if (this.claims.push(id) > this.allowance.takeovers)
+      this.broken('neededTakeovers', `the store was claimed by ${this.claims.join(', then ')}`);
+  }
+
+  clientFailed(client: string, code: string): void {
+    if (!this.allowance.mayFailClients && !REFUSALS.includes(code))
+      this.broken('unnoticedTakeover', `${client} got ${code}`);
+  }
+
+  broken(invariant: 'neededTakeovers' | 'unnoticedTakeover' | 'promptTakeover' | 'oneServes', message: string): void {
+    this.violate({ invariant, message: `after ${this.allowance.cause}, ${message}` });
+  }
+}

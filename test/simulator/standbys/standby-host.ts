@@ -1,0 +1,179 @@
+import { Election, type CandidateNode, type Route } from '@latchkey/node-service';
+import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
+import type { Incarnation } from '../node/incarnation.js';
+import { NodeClock, type MachineTime } from '../node/node-clock.js';
+import { traceLoggers } from '../node/service-parts.js';
+import { SimulatedProcess } from '../world/simulated-process.js';
+import { SimulatedFront } from './simulated-front.js';
+import { SimulatedRoster } from './simulated-roster.js';
+import type { StandbyWorld } from './standby-world.js';
+
+const REPLAY_POLL_MS = 5;
+const OPEN_STORE_MS = 20;
+const DRAIN_MS = 100;
+/** The longest stretch for which a long load blocks its thread. */
+const MAX_BLOCK_MS = 8_000;
+/** How long the database keeps the session of a machine that has vanished. */
+const KEEPALIVE_MS = 30_000;
+
+type Candidate = { readonly id: string; node: Incarnation | null; isStopped: boolean };
+
+/** A process with `LATCHKEY_STANDBY`: the real election, wired as in the server's `StandbyProcess` and `Candidate`. */
+export class StandbyHost {
+  readonly process: SimulatedProcess;
+  readonly roster: SimulatedRoster;
+  readonly front: SimulatedFront;
+  private readonly election: Election;
+  private readonly time: MachineTime;
+  private readonly clock: NodeClock;
+  private readonly nodes = new Set<Incarnation>();
+  private candidate: Candidate | null = null;
+  private candidateCount = 0;
+
+  constructor(
+    private readonly context: StandbyWorld,
+    readonly name: string,
+    frontOf: (name: string) => SimulatedFront,
+  ) {
+    const { world, random, node, note } = context;
+    const process = (this.process = new SimulatedProcess(
+      (run) => void world.queue.schedule(world.nowMs, run),
+      () => this.kill(true),
+    ));
+    // Clients allow for the node's rate, so no machine is faster.
+    const rate = random.between(1 - world.clockDrift, node.time.rate);
+    this.time = { ...node.time, rate, lostMs: -random.between(0, 1e6), wallOffsetMs: random.between(-1e3, 1e3) };
+    this.clock = new NodeClock(world.queue, process, this.time, {
+      workPerStep: 1,
+      random,
+      onTurnEnded: () => undefined,
+    });
+    this.roster = new SimulatedRoster(context, process);
+    this.front = new SimulatedFront(context, { process, frontOf, onLinkChanged: () => this.election.linkChanged() });
+    const log = (message: string, details?: object): void =>
+      note('standby log', `${name} ${message} ${JSON.stringify(details)}`);
+    this.election = new Election({
+      self: {
+        name,
+        contact: { addresses: [name], publicKey: name },
+        build: { version: '0', maxClusterVersion: CURRENT_BEHAVIOUR },
+      },
+      roster: this.roster,
+      clock: this.clock,
+      random: { uuid: () => `${name}.${(this.candidateCount += 1)}` },
+      logger: { ...traceLoggers(note).part('standby'), info: log, warn: log },
+      host: {
+        createNode: (id, onFailed) => this.createNode(id, onFailed),
+        route: (route) => this.follow(route),
+        reachesTarget: () => this.front.reachesTarget,
+        fail: (error) => world.failed(node, error instanceof Error ? error : new Error(String(error))),
+      },
+    });
+    note('standby starts', name);
+    this.election.start();
+  }
+
+  get hasClaim(): boolean {
+    return this.process.isAlive && this.candidate?.id === this.context.database.owner;
+  }
+
+  get serves(): boolean {
+    return this.hasClaim && this.front.mode === 'serve' && this.front.responds && this.front.isReady;
+  }
+
+  /** Nodes that have started and not stopped. */
+  get nodeCount(): number {
+    return this.nodes.size;
+  }
+
+  async stop(): Promise<void> {
+    await this.sleep(0);
+    if (this.front.isStopping) return;
+    this.front.isStopping = true;
+    await this.election.resign();
+    await this.sleep(DRAIN_MS);
+    await this.election.close();
+    this.kill(true);
+  }
+
+  /** @param peersLearn false if the machine vanishes with the process */
+  kill(peersLearn: boolean): void {
+    const { world, node, note } = this.context;
+    if (!this.process.isAlive) return;
+    note('standby ends', this.name);
+    this.process.crash();
+    for (const each of this.nodes) node.crash({ peersLearn }, each);
+    this.front.ended(peersLearn);
+    void world.sleep(peersLearn ? 0 : KEEPALIVE_MS).then(() => this.roster.close());
+  }
+
+  /** @param stopsClock as in a suspended virtual machine */
+  async freeze(durationMs: number, stopsClock = false): Promise<void> {
+    const { world, random } = this.context;
+    if (this.process.paused) return;
+    const parts = [this, ...this.nodes].map(({ process }) => process);
+    for (const part of parts) part.pause();
+    await world.sleep(durationMs);
+    if (stopsClock) this.time.lostMs += durationMs;
+    for (const part of random.shuffled(parts)) part.resume();
+  }
+
+  cutFromDatabase(durationMs: number): void {
+    this.roster.cutUntilMs = this.context.world.nowMs + durationMs;
+    for (const { access } of this.nodes) access.cutUntilMs = this.roster.cutUntilMs;
+  }
+
+  private follow(route: Route): void {
+    if (!this.process.isAlive) return;
+    if (route.type !== this.front.mode) this.context.note(`standby route ${route.type}`, this.name);
+    this.front.follow(route, this.candidate?.node ?? null);
+  }
+
+  private createNode(id: string, onFailed: (error: unknown) => void): CandidateNode {
+    const candidate: Candidate = (this.candidate = { id, node: null, isStopped: false });
+    let starting: Promise<void> | undefined;
+    return {
+      start: () => (starting ??= this.load(candidate, onFailed)),
+      stop: async () => {
+        candidate.isStopped = true;
+        await starting?.catch(() => undefined);
+        if (candidate.node === null) return;
+        await candidate.node.service.stop();
+        this.context.node.crash({ peersLearn: true }, candidate.node);
+        this.nodes.delete(candidate.node);
+      },
+    };
+  }
+
+  private async load(candidate: Candidate, onFailed: (error: unknown) => void): Promise<void> {
+    const { database, random, loadMs, world } = this.context;
+    await this.sleep(OPEN_STORE_MS);
+    for (const endMs = world.nowMs + loadMs; world.nowMs < endMs;) {
+      await this.freeze(Math.min(endMs - world.nowMs + 1, random.between(0, MAX_BLOCK_MS)));
+      await this.sleep(random.exponential(random.pick([REPLAY_POLL_MS, 500])));
+    }
+    const node = (candidate.node = this.context.node.addHosted({
+      time: this.time,
+      standbys: this.election,
+      onFailed,
+      store: {
+        hasClaim: () => database.owner === candidate.id,
+        isDown: () => database.isDown,
+        delayMs: () => database.delayMs(),
+      },
+    }));
+    node.access.cutUntilMs = this.roster.cutUntilMs;
+    this.nodes.add(node);
+    await node.service.start();
+    while (!candidate.isStopped && isReplaying(node)) await this.sleep(REPLAY_POLL_MS);
+  }
+
+  private sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.setTimer(ms, resolve));
+  }
+}
+
+function isReplaying({ replica, service }: Incarnation): boolean {
+  const { phase, storeTrouble } = replica.status();
+  return !service.node.hasCaughtUp && (phase === 'admitting' || phase === 'running') && storeTrouble === null;
+}

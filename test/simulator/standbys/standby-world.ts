@@ -1,0 +1,19 @@
+import type { SimulatedNode } from '../node/simulated-node.js';
+import type { Random } from '../world/random.js';
+import type { World } from '../world/world.js';
+import type { SharedDatabase } from './shared-database.js';
+
+export const POLL_MS = 50;
+
+/** What the processes of the profile `standbys` share. */
+export type StandbyWorld = {
+  readonly world: World;
+  readonly random: Random;
+  readonly node: SimulatedNode;
+  readonly database: SharedDatabase;
+  readonly note: (what: string, detail?: string) => void;
+  /** Until then no process reaches another. */
+  apartUntilMs: number;
+  /** How much longer a load takes now. */
+  loadMs: number;
+};

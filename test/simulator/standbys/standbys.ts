@@ -1,0 +1,123 @@
+import { invariant } from '@latchkey/raft';
+import { TakeoverLaws } from '../invariants/takeover-laws.js';
+import { calmDown } from '../liveness-topology.js';
+import { hasSingleIncidents } from '../plan.js';
+import { Random } from '../world/random.js';
+import type { World } from '../world/world.js';
+import { INCIDENTS, type Incident } from './incidents.js';
+import { Platform } from './platform.js';
+import { SharedDatabase } from './shared-database.js';
+import type { StandbyWorld } from './standby-world.js';
+
+const APART_CHANCE = 0.15;
+const MAX_DURATIONS_MS = [4_000, 12_000];
+const MEAN_GAPS_MS = [1_500, 4_000, 8_000];
+/** It covers a machine that vanishes at the end of a long load, and a statement that waits for its timeout. */
+const SETTLE_MS = 40_000;
+/** Longer than any silence or missing link that could still cause a takeover. */
+const STABLE_MS = 5_000;
+
+/** The profile `standbys`: two or three processes on one store, and their incidents, either one at a time or overlapping. */
+export class Standbys {
+  private readonly context: StandbyWorld;
+  private readonly platform: Platform;
+  private readonly laws: TakeoverLaws;
+  private isSettled = false;
+
+  constructor(private readonly world: World) {
+    const [node] = world.nodes;
+    invariant(node !== undefined, 'a cluster has a node');
+    node.isSupervised = false;
+    const random = new Random(world.plan.seed, 'standbys');
+    const note = (what: string, detail = ''): void => world.trace.note(world.nowMs, null, what, { detail });
+    this.laws = new TakeoverLaws((violation) => world.violate(violation));
+    world.onClientFailed = (client, code) => this.laws.clientFailed(client, code);
+    const database = new SharedDatabase(world, random, node.disk, (id) => {
+      note('standby takeover', id);
+      this.laws.claimed(id);
+    });
+    const isApart = random.chance(APART_CHANCE);
+    if (isApart) note('standby network missing');
+    this.context = { world, random, node, database, note, apartUntilMs: isApart ? Infinity : 0, loadMs: 0 };
+    // Without a network between processes, the manual promises only that one at a time works.
+    this.platform = new Platform(this.context, isApart && hasSingleIncidents(world.plan) ? 1 : random.integer(2, 3));
+  }
+
+  begin(): void {
+    this.platform.begin();
+    void (hasSingleIncidents(this.world.plan) ? this.oneAtATime() : this.overlapping()).then(() => {
+      this.laws.allow({ cause: 'the end of the faults', takeovers: 0, mayFailClients: true });
+      this.isSettled = true;
+    });
+  }
+
+  /** Lets the last incidents end. From then on, one process must serve for good. */
+  async finish(): Promise<void> {
+    await this.world.runUntil(Infinity, () => this.isSettled);
+  }
+
+  private get isOver(): boolean {
+    return this.world.nowMs >= this.world.plan.safetyMs;
+  }
+
+  private async oneAtATime(): Promise<void> {
+    const { world, random } = this.context;
+    const { size } = this.platform;
+    const incidents = Object.entries(INCIDENTS).filter(([, { needsNoStandby }]) => size > 1 || needsNoStandby);
+    this.laws.allow({ cause: 'the first start', takeovers: 1, mayFailClients: false });
+    await this.settle();
+    while (!this.isOver) {
+      const [name, incident] = random.pick(incidents);
+      await world.sleep(random.between(0, 1_000));
+      await this.strike(name, incident);
+      await this.settle();
+      // A session that an outage has doomed may take its TTL to end.
+      if (incident.mayFailClients) await world.sleep(world.plan.leaseTtlMs - STABLE_MS);
+    }
+  }
+
+  private async overlapping(): Promise<void> {
+    const { world, random, database } = this.context;
+    const incidents = Object.entries(INCIDENTS).filter(([name]) => name === 'needless takeover' || random.chance(0.5));
+    const meanGapMs = random.pick(MEAN_GAPS_MS);
+    const begun: Promise<void>[] = [];
+    for (; !this.isOver; await world.sleep(random.between(0, 2 * meanGapMs))) {
+      begun.push(this.strike(...random.pick(incidents)));
+      // As `pg_terminate_backend` or a proxy would.
+      for (const session of database.sessions) if (random.chance(0.05)) database.sessions.delete(session);
+    }
+    await Promise.all(begun);
+    // A long load may still block its thread, and with it an earlier node.
+    await this.platform.within(SETTLE_MS, () => this.platform.living.every(({ front }) => front.responds));
+    calmDown(world);
+    await this.settle();
+  }
+
+  private async strike(name: string, { takeovers, mayFailClients, run }: Incident): Promise<void> {
+    const { context, platform, laws } = this;
+    const { random, note, world } = context;
+    const victim = (random.chance(0.7) ? platform.active : undefined) ?? random.shuffled(platform.living)[0];
+    if (victim === undefined) return;
+    const durationMs = random.integer(100, random.pick(MAX_DURATIONS_MS));
+    const counts = { none: 0, one: 1, ifActive: Number(victim.hasClaim), each: platform.size };
+    const isSingle = hasSingleIncidents(world.plan);
+    const detail = `${victim.name}, ${durationMs} ms`;
+    note(`standby ${name}`, detail);
+    if (isSingle) laws.allow({ cause: `a ${name} (${detail})`, takeovers: counts[takeovers], mayFailClients });
+    const demand = (isKept: boolean, otherwise: string): void => {
+      if (isSingle && !isKept) laws.broken('promptTakeover', otherwise);
+    };
+    await run({ context, platform, victim, durationMs, demand });
+  }
+
+  private async settle(): Promise<void> {
+    const { world, database } = this.context;
+    let last = { atMs: world.nowMs, owner: database.owner, problem: '' };
+    const isStable = (): boolean => {
+      const problem = database.owner === last.owner ? this.platform.whatIsUnsettled() : 'takeovers go on';
+      if (problem !== null) last = { atMs: world.nowMs, owner: database.owner, problem };
+      return world.nowMs >= last.atMs + STABLE_MS;
+    };
+    if (!(await this.platform.within(SETTLE_MS, isStable))) this.laws.broken('oneServes', last.problem);
+  }
+}

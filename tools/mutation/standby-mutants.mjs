@@ -1,0 +1,104 @@
+const tests = ['test/raft/simulation/standbys.deep.test.ts'];
+const ELECTION = { file: 'libs/node-service/src/standby/election.ts', tests };
+const WATCH = { file: 'libs/node-service/src/standby/roster-watch.ts', tests };
+const ON_POSTGRES = ['libs/storage-postgres/src/standby/postgres-roster.test.ts'];
+
+/** Mistakes in the election of standbys. Those of the confirmed claim are in claim-mutants.mjs. */
+export const STANDBY_MUTANTS = [
+  {
+    id: 'claim-from-any-owner',
+    breaks: 'without compare-and-set, the loser of a takeover replaces the winner',
+    ...ELECTION,
+    find: 'await roster.claim(id, owner);',
+    replace:
+      'await roster.claim(id, owner); await this.refresh(); if (this.watch.view.owner !== id) await roster.claim(id, this.watch.view.owner);',
+  },
+  {
+    id: 'postgres-claim-from-any-owner',
+    breaks: 'without compare-and-set, the loser of a takeover replaces the winner',
+    file: 'libs/storage-postgres/src/identity/store-claim.ts',
+    find: '$2 OR owner IS NOT DISTINCT FROM $3',
+    replace: 'true OR $2 OR owner IS NOT DISTINCT FROM $3',
+    tests: ON_POSTGRES,
+  },
+  {
+    id: 'beat-times-out-during-a-load',
+    breaks: 'a load that blocks its thread loses its session, and then its claim',
+    file: 'libs/storage-postgres/src/standby/roster-session.ts',
+    find: "own.state === 'loading'",
+    replace: 'false',
+    tests: ON_POSTGRES,
+  },
+  {
+    id: 'takeover-shortens-leases',
+    breaks: 'a lease ends while its client still counts on the last renewal',
+    file: 'libs/node-service/src/lessor/lessor.ts',
+    find: 'remainingMs: remainingTtlMs ?? ttlMs,',
+    replace: 'remainingMs: remainingTtlMs ?? ttlMs / 4,',
+    tests,
+  },
+  {
+    id: 'silent-owner-kept',
+    breaks: 'a frozen process is never replaced',
+    ...WATCH,
+    find: "this.liveness(owner) === 'silent'",
+    replace: 'false',
+  },
+  {
+    id: 'ended-session-awaited',
+    breaks: 'a crash takes as long to notice as a freeze',
+    ...WATCH,
+    find: 'pulse.isExcused && pulse.silentMs',
+    replace: 'pulse.silentMs',
+  },
+  {
+    id: 'outage-held-against-the-owner',
+    breaks: 'a restart of the database causes a takeover',
+    ...WATCH,
+    find: 'pulse.isExcused && pulse.silentMs',
+    replace: 'false && pulse.silentMs',
+  },
+  {
+    id: 'load-taken-for-a-hang',
+    breaks: 'processes take a large store from each other for ever',
+    ...WATCH,
+    find: "state === 'loading' ?",
+    replace: 'false ?',
+  },
+  {
+    id: 'slow-database-taken-for-a-hang',
+    breaks: 'a slow database causes a takeover',
+    file: 'libs/node-service/src/standby/heartbeat.ts',
+    find: 'isLate ? null :',
+    replace: 'this.hasFailed ? null : durationMs +',
+    tests,
+  },
+  {
+    id: 'unlinked-processes-fight',
+    breaks: 'processes that cannot reach each other take over in turn',
+    ...ELECTION,
+    find: '!this.hasHadClients &&',
+    replace: '',
+  },
+  {
+    id: 'unlinked-process-blocks-a-deploy',
+    breaks: 'a new process that cannot reach the old one never becomes ready',
+    ...ELECTION,
+    find: '!this.hasHadClients &&',
+    replace: 'false &&',
+  },
+  {
+    id: 'cut-off-owner-keeps-clients',
+    breaks: 'clients wait at a process that has been replaced',
+    ...ELECTION,
+    find: 'this.heartbeat.isCutOff && (',
+    replace: 'false && (',
+  },
+  {
+    id: 'replaced-node-not-stopped',
+    breaks: 'a process that stands by again keeps its old node',
+    ...ELECTION,
+    find: 'void node.stop();',
+    replace: '',
+  },
+];
