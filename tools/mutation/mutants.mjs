@@ -725,8 +725,8 @@ export const MUTANTS = [
     breaks: 'a process that was fenced takes the database back (FAILURE-MODES 33)',
     file: 'libs/storage-postgres/src/identity/store-claim.ts',
     tests: LOG_STORE_TESTS,
-    find: '(NOT $2 OR owner = $1) RETURNING',
-    replace: '(NOT $2 OR owner <> $1 OR owner = $1) RETURNING',
+    find: 'IS NOT DISTINCT FROM $3) RETURNING',
+    replace: 'IS NOT DISTINCT FROM $3 OR $3 = $1) RETURNING',
   },
   {
     id: 'database-of-another-node',
