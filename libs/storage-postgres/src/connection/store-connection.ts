@@ -69,12 +69,6 @@ const SESSION_SETTINGS = {
   idle_session_timeout: 0,
 };
 
-/**
- * TypeORM would ask for these in three round trips on each connection. It omits the search schema from table names, so
- * this one makes it qualify them all.
- */
-const DRIVER_FACTS = { version: '13.0', database: 'unused', searchSchema: 'pg_catalog' };
-
 type SessionOptions = { readonly applicationName: string; readonly maxIdleInTransactionMs: number };
 
 /**
@@ -150,7 +144,6 @@ export class StoreConnection {
       poolErrorHandler: () => undefined,
       extra: { keepAlive: true, query_timeout: ANSWER_TIMEOUT_MS, stream: () => tracked(sockets), ...config },
     });
-    Object.assign(dataSource.driver, DRIVER_FACTS);
     try {
       await dataSource.initialize();
       const runner = dataSource.createQueryRunner();
