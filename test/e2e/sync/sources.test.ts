@@ -91,6 +91,16 @@ it('keeps the edit of a field while its map is split and made whole', async () =
   expect((await syncAs('', 'rate: {normal: 6}')).code).toBe(10);
 });
 
+it('does not take a new field for a misspelling of its map', async () => {
+  const team = await teamOf('field');
+  team.commit({ 'base.yaml': 'routes: {/staff/**: a}', 'app.yaml': 'a: 1\nroutes: {/staff/**: b}' });
+  await team.sync();
+  await (await team.serve()).client.layers([team.base, team.app]).live('routes');
+  team.commit({ 'base.yaml': 'routes: {/staff/**: a, /**: c}', 'app.yaml': 'a: 1' });
+  const { code, text } = await team.sync();
+  expect(code, text).toBe(0);
+});
+
 it('only warns of overriding a layer that no sync has written', async () => {
   const { team, syncAs } = await repositories('unsynced');
   await team.person.config(team.base).set('limits/max', 5);

@@ -37,7 +37,9 @@ export function misspellingsOf(
   const fallbacks = effects.filter(isFallback);
   const byLease = new Map(verdicts.map((each) => [each.lease, each]));
   return (added.length === 0 ? [] : placesOf(changes, 'removed')).flatMap((removed) => {
-    const twins = added.filter((each) => each.path !== removed.path && areAlike(removed, each, unused.has(each)));
+    const twins = added.filter(
+      (each) => !overlap(each.path, removed.path) && areAlike(removed, each, unused.has(each)),
+    );
     const falling = twins.length === 0 ? [] : fallbacks.filter(({ path }) => overlap(path, removed.path));
     for (const twin of twins)
       for (const { namespaces, readers } of stacks) {
@@ -75,6 +77,9 @@ function areAlike(one: Place, other: Place, isUnused: boolean): boolean {
       .join('')
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N}]/gu, '');
+  // Signs other than separators have a meaning, as in `/a/*` and `/a/**`.
+  const signs = ({ path }: Place): string => path.replaceAll(/[\p{L}\p{N}\s/._-]/gu, '');
+  if (!isStray && signs(one) !== signs(other)) return false;
   if (bare(left) === bare(right)) return true;
   // A wrong indentation moves a key into or out of a section.
   if (left.length !== right.length) return isStray && left.at(-1) === right.at(-1);
