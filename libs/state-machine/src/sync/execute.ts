@@ -25,7 +25,7 @@ export function* executeSyncCommit(context: ApplyContext, command: SyncCommitCom
   if (parts === null) return refusal('MALFORMED');
   if (yield* isOutdated(context, command, parts)) return refusal('BASIS_CHANGED');
   if (command.rollout !== null) return yield* startRollout(context, command, command.rollout);
-  const refused = refuseChange(state, command) ?? refusePart(state, parts);
+  const refused = refuseChange(state, command) ?? refusePart(state, command, parts);
   if (refused !== null) return refused;
   for (const part of parts) {
     const claimant = { source: command.source, fileName: part.fileName, author: actor?.identity ?? command.author };
@@ -79,11 +79,18 @@ function* isOutdated(
   return false;
 }
 
-function refusePart(state: ReplicatedState, parts: readonly Part[]): Refusal | null {
+function refusePart(
+  state: ReplicatedState,
+  { source, formerSource }: SyncCommitCommand,
+  parts: readonly Part[],
+): Refusal | null {
   for (const { prefix, writes, marks } of parts) {
     const running = writes.length === 0 ? undefined : state.rollouts.running.get(prefix);
     if (running !== undefined) return refusal('ROLLOUT_RUNNING', toRevision(running.rollout.id));
-    const addsClaim = marks.some(({ name }) => state.syncRecords.claimsOf(prefix + name).length === 0);
+    const addsClaim = marks.some(({ name, action }) => {
+      const owners = state.syncRecords.claimsOf(prefix + name).map((claim) => claim.source);
+      return action === 'adopt' && owners.length > 0 && !owners.includes(source) && !owners.includes(formerSource);
+    });
     if (addsClaim && isOverQuota(state)) return refusal('QUOTA_EXCEEDED');
   }
   return null;

@@ -58,10 +58,13 @@ const basesOf = ({ state }: TestMachine, name: string) =>
     ?.map(({ source, base }) => [source, base && new TextDecoder().decode(base)]);
 
 describe('the commit of a sync', () => {
-  it('writes all namespaces under one revision, each with its comment, and counts its claims against the quota', () => {
+  it('writes all namespaces under one revision, each with its comment, and counts only further claims against the quota', () => {
     const [machine, plain, values] = [new TestMachine(), new TestMachine(), { 'a/x': '1', 'b/y': '2' }];
     expect(machine.run(sync(machine, values)).revisions.map(({ events }) => events.length)).toEqual([2]);
     expect(machine.state.configHistory.versions(key(`${B}y`))).toMatchObject([{ comment: `for ${B}` }]);
+    plain.do(edit(values, `for ${A}`));
+    expect(machine.state.dataBytes).toBe(plain.state.dataBytes);
+    machine.do(sync(machine, values, 'another'));
     plain.do(edit(values, `for ${A}`));
     expect(machine.state.dataBytes).toBeGreaterThan(plain.state.dataBytes);
   });
@@ -119,6 +122,15 @@ describe('the record of syncs', () => {
       machine.do(edit({ 'a/x': '3', 'a/y': '3' }, '[sync a.yaml]'));
     }
     expect([basesOf(machine, 'x'), basesOf(machine, 'y')]).toEqual([[['', '1']], undefined]);
+  });
+
+  it('takes none of the quota at the raise to version 8', () => {
+    const machine = new TestMachine();
+    machine.behaviour = BEHAVIOURS.plans;
+    machine.do({ type: 'clusterUpdate', version: BEHAVIOURS.plans, quotaBytes: 0 });
+    machine.run(edit({ 'a/x': '1', 'a/y': '1' }, '[sync a.yaml]'), edit({ 'a/x': '2' }));
+    machine.do({ type: 'clusterUpdate', version: BEHAVIOURS.sources, quotaBytes: machine.state.dataBytes + 1 });
+    expect([basesOf(machine, 'x'), machine.do(edit({ 'a/z': '1' }))]).toMatchObject([[['', '1']], { count: 1 }]);
   });
 
   it('is part of the state hash', () => {

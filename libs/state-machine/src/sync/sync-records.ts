@@ -17,7 +17,6 @@ type Namespace = {
 };
 
 const NO_CLAIMS: readonly Claim[] = [];
-const DROPPED_BYTES = 16;
 
 /** Stores which sources own each setting. The rules for changing that are in `claim-changes.ts`. */
 export class SyncRecords {
@@ -32,7 +31,7 @@ export class SyncRecords {
     return this.#frozen ?? this.#namespaces;
   }
 
-  /** What counts against the quota. */
+  /** What counts against the quota. A key's first claim is free, so that what fitted at cluster version 7 still does. */
   get byteCount(): number {
     return this.#byteCount;
   }
@@ -62,7 +61,7 @@ export class SyncRecords {
 
   setHead(prefix: string, head: SyncHead, hash: StateHash): void {
     this.#heads.set(prefix, head);
-    this.#indexHead(prefix, head);
+    this.#namespace(prefix).head = head;
     hash.mixText(prefix + head.author);
     for (const number of [head.serial, head.revision, Number(head.isPurged), head.dropped.length])
       hash.mixNumber(number);
@@ -88,7 +87,10 @@ export class SyncRecords {
   /** @throws CorruptStateRows or MalformedCommandBatch */
   restore(row: StateRow): void {
     const name = nameOfKey(row.key);
-    if (row.key[0] === SECTIONS.syncHeads) return this.#indexHead(name, this.#heads.restore(row));
+    if (row.key[0] === SECTIONS.syncHeads) {
+      this.#namespace(name).head = this.#heads.restore(row);
+      return;
+    }
     const claim = this.#claims.restore(row);
     const key = name.slice(rowName(claim.source, '').length);
     this.#indexClaims(key, [...this.claimsOf(key), claim]);
@@ -100,19 +102,14 @@ export class SyncRecords {
     return namespace;
   }
 
-  #indexHead(prefix: string, head: SyncHead): void {
-    const namespace = this.#namespace(prefix);
-    this.#byteCount += bytesOfHead(prefix, head) - bytesOfHead(prefix, namespace.head);
-    namespace.head = head;
-  }
-
-  #indexClaims(key: string, claims: readonly Claim[]): void {
+  #indexClaims(key: string, given: readonly Claim[]): void {
+    const claims = given.toSorted(bySource);
     const prefix = namespacePrefixOf(key);
     const [namespace, name] = [this.#namespace(prefix), key.slice(prefix.length)];
     if (this.#frozen?.get(prefix)?.claims === namespace.claims) namespace.claims = new Map(namespace.claims);
     this.#byteCount += bytesOfClaims(key, claims) - bytesOfClaims(key, namespace.claims.get(name) ?? NO_CLAIMS);
     if (claims.length === 0) namespace.claims.delete(name);
-    else namespace.claims.set(name, claims.toSorted(bySource));
+    else namespace.claims.set(name, claims);
     if (claims.some(({ base }) => base !== null)) namespace.copied.add(key);
     else namespace.copied.delete(key);
   }
@@ -121,14 +118,17 @@ export class SyncRecords {
 const rowName = (source: string, key: string): string => `${source.length}:${source}${key}`;
 const bySource = (one: Claim, other: Claim): number => (one.source < other.source ? -1 : 1);
 
-const bytesOfHead = (prefix: string, head: SyncHead): number =>
-  head === NO_HEAD
-    ? 0
-    : RECORD_OVERHEAD_BYTES + prefix.length + head.author.length + DROPPED_BYTES * head.dropped.length;
-
 const bytesOfClaims = (key: string, claims: readonly Claim[]): number =>
-  claims.reduce(
-    (sum, { source, fileName, author, base }) =>
-      sum + RECORD_OVERHEAD_BYTES + key.length + source.length + fileName.length + author.length + (base?.length ?? 0),
-    0,
-  );
+  claims
+    .slice(1)
+    .reduce(
+      (sum, { source, fileName, author, base }) =>
+        sum +
+        RECORD_OVERHEAD_BYTES +
+        key.length +
+        source.length +
+        fileName.length +
+        author.length +
+        (base?.length ?? 0),
+      0,
+    );

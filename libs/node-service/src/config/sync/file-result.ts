@@ -78,7 +78,7 @@ function otherAuthors(parts: ConfigParts, { request, own, file }: Compared, call
 }
 
 function ownerNotes({ changes, own, foreign, released, adopted, request }: Compared, isOther: IsOther): ConfigNote[] {
-  const grouped = (code: string, keys: readonly string[], textOf: (key: string) => string | false): ConfigNote[] => {
+  const noteAbout = (code: string, keys: readonly string[], textOf: (key: string) => string | false): ConfigNote[] => {
     const groups = new Map<string, string[]>();
     for (const key of keys) {
       const text = textOf(key);
@@ -96,15 +96,15 @@ function ownerNotes({ changes, own, foreign, released, adopted, request }: Compa
   };
   const deleted = [...changes.keys()].filter((key) => changes.get(key) === null && own.has(key));
   return [
-    ...grouped('OTHER_AUTHOR', deleted, (key) => {
+    ...noteAbout('OTHER_AUTHOR', deleted, (key) => {
       const author = textOfBytes(own.get(key)?.claim.author ?? '');
       return (
         isOther(author) &&
         `this deletes what ${author || 'an unnamed author'} synced; if that is another folder, give each its own --source`
       );
     }),
-    ...grouped('SHARED', adopted, shared('shared with')),
-    ...grouped('SHARED', released, shared('stays for')),
+    ...noteAbout('SHARED', adopted, shared('shared with')),
+    ...noteAbout('SHARED', released, shared('stays for')),
   ];
 }
 
