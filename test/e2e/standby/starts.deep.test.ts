@@ -1,3 +1,4 @@
+// @module-tag posix
 import { describe, expect, it } from 'vitest';
 import { outsideGate } from '../../support/gate.js';
 import { freePorts } from '../../support/launcher/free-ports.js';

@@ -1,3 +1,4 @@
+// @module-tag posix
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@latchkey/sdk';
 import { describe, expect, it, onTestFinished } from 'vitest';
