@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { reportOf, simulate } from '../../simulator/index.js';
+import { INCIDENTS } from '../../simulator/standbys/incidents.js';
+import { outsideGate } from '../../support/gate.js';
+import { runSimulator } from './run-simulator.js';
+
+/** Together they reach every event. If a change of timing loses one, add a seed that reaches it. */
+const RUNS = [...[2, 4, 8].map((seed) => ({ seed, seconds: 150 })), ...[1, 3].map((seed) => ({ seed, seconds: 40 }))];
+const EVENTS = [...Object.keys(INCIDENTS), 'network missing', 'forwards', 'route refuse', 'takeover'];
+
+describe('simulated standbys', () => {
+  it('keep every invariant through each kind of incident', async () => {
+    const missing = new Set(EVENTS.map((event) => `standby ${event}`));
+    for (const run of RUNS) {
+      const result = await simulate({ ...run, profile: 'standbys' }, ({ what }) => missing.delete(what));
+      if (result.violation !== null) expect.fail(reportOf(result));
+    }
+    expect([...missing]).toEqual([]);
+  });
+
+  it('give the same trace for the same seed', async () => {
+    const options = { seed: 1, seconds: 5, profile: 'standbys' } as const;
+    expect((await simulate(options)).traceHash).toBe((await simulate(options)).traceHash);
+  });
+
+  // Each sweep starts at a seed that has reached its mutant.
+  it.for(
+    outsideGate([
+      ['claim-from-any-owner', 2, 'neededTakeovers'],
+      ['sole-voter-trusts-itself', 3, 'freshReads'],
+      ['takeover-shortens-leases', 2, 'leaseLifetime'],
+      ['silent-owner-kept', 4, 'promptTakeover'],
+      ['ended-session-awaited', 10, 'promptTakeover'],
+      ['load-taken-for-a-hang', 4, 'neededTakeovers'],
+      ['outage-held-against-the-owner', 4, 'neededTakeovers'],
+    ] as const),
+  )('kill the mutant %s', async ([mutant, first, invariant], { signal }) => {
+    const sweep = `--profile standbys --seeds ${first}..${first + 59} --seconds 150 --jobs 1 --stop`;
+    const { stdout, stderr } = await runSimulator(sweep, signal, mutant);
+    expect(stdout + stderr).toContain(`${invariant} is broken`);
+  });
+});
