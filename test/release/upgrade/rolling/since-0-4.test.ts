@@ -1,6 +1,7 @@
 // @module-tag postgres
 import { VERSION } from '@latchkey/node-service';
 import { connect } from '@latchkey/sdk';
+import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { narrowInGate } from '../../../support/gate.js';
 import { isAtLeast, isPrevious } from '../../releases.js';
@@ -10,13 +11,14 @@ import { UpgradeFleet } from './upgrade-fleet.js';
 import { UpgradeLoad } from './upgrade-load.js';
 
 const SINCE_0_4 = RELEASES.filter((release) => isAtLeast(release, '0.4.0'));
+const HELD = { settings: { LATCHKEY_MAX_CLUSTER_VERSION: '7' } };
 
 describe.each(narrowInGate(SINCE_0_4, isPrevious))(
   'a rolling upgrade from $version under load',
   { timeout: 600_000 },
   (release) => {
     it.each(['postgres', 'embedded'] as const)(
-      'replaces it on %s and returns to it, during roll-outs',
+      'replaces it on %s, returns to it and raises the version, during roll-outs',
       async (storage) => {
         const old = { entry: release.server };
         const cluster = await start(storage, old);
@@ -29,12 +31,14 @@ describe.each(narrowInGate(SINCE_0_4, isPrevious))(
         await fleet.addInstance('canary', released.connect, cluster.endpoints);
         await fleet.addInstance('late', connect, cluster.endpoints);
 
-        for (const [round, build] of [{}, old].entries()) {
+        for (const [round, build] of [HELD, old, {}].entries()) {
+          const clusterVersion = round === 2 ? CURRENT_BEHAVIOUR : 7;
           await fleet.rollOutDuring(round + 1, async () => {
             await replace(cluster, load, 'n1', build);
             await lead(cluster, 'n1');
             await replace(cluster, load, 'n2', build);
             await replace(cluster, load, 'n3', build);
+            for (const id of cluster.ids) await expect.poll(() => cluster.status(id)).toMatchObject({ clusterVersion });
           });
           for (const id of cluster.ids) {
             expect(await cluster.status(id)).toMatchObject({ version: build === old ? release.version : VERSION });
