@@ -27,12 +27,17 @@ describe('simulated standbys', () => {
   it.for(
     outsideGate([
       ['claim-from-any-owner', 2, 'neededTakeovers'],
-      ['sole-voter-trusts-itself', 3, 'freshReads'],
+      ['sole-voter-trusts-itself', 1, 'freshReads'],
       ['takeover-shortens-leases', 2, 'leaseLifetime'],
       ['silent-owner-kept', 4, 'promptTakeover'],
       ['ended-session-awaited', 10, 'promptTakeover'],
       ['load-taken-for-a-hang', 4, 'neededTakeovers'],
       ['outage-held-against-the-owner', 4, 'neededTakeovers'],
+      ['replaced-node-not-stopped', 2, 'oneServes'],
+      ['unlinked-process-blocks-a-deploy', 8, 'promptTakeover'],
+      ['unlinked-processes-fight', 15, 'oneServes'],
+      ['sole-voter-renews-unconfirmed', 1, 'leaseLifetime'],
+      ['slow-database-taken-for-a-hang', 7100, 'neededTakeovers'],
     ] as const),
   )('kill the mutant %s', async ([mutant, first, invariant], { signal }) => {
     const sweep = `--profile standbys --seeds ${first}..${first + 59} --seconds 150 --jobs 1 --stop`;

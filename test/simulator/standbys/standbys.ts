@@ -11,6 +11,7 @@ import type { StandbyWorld } from './standby-world.js';
 
 const APART_CHANCE = 0.15;
 const MAX_DURATIONS_MS = [4_000, 12_000];
+const UNAWARE_MS = 4_000;
 const MEAN_GAPS_MS = [1_500, 4_000, 8_000];
 /** It covers a machine that vanishes at the end of a long load, and a statement that waits for its timeout. */
 const SETTLE_MS = 40_000;
@@ -64,10 +65,13 @@ export class Standbys {
     const { world, random } = this.context;
     const { size } = this.platform;
     const incidents = Object.entries(INCIDENTS).filter(([, { needsNoStandby }]) => size > 1 || needsNoStandby);
+    // Every hundredth seed repeats one incident, and so reaches its rare timings.
+    const { seed } = world.plan;
+    const repeated = seed % 100 === 0 ? incidents[(seed / 100) % incidents.length] : undefined;
     this.laws.allow({ cause: 'the first start', takeovers: 1, mayFailClients: false });
     await this.settle();
     while (!this.isOver) {
-      const [name, incident] = random.pick(incidents);
+      const [name, incident] = repeated ?? random.pick(incidents);
       await world.sleep(random.between(0, 1_000));
       await this.strike(name, incident);
       await this.settle();
@@ -82,7 +86,10 @@ export class Standbys {
     const meanGapMs = random.pick(MEAN_GAPS_MS);
     const begun: Promise<void>[] = [];
     for (; !this.isOver; await world.sleep(random.between(0, 2 * meanGapMs))) {
-      begun.push(this.strike(...random.pick(incidents)));
+      const [name, incident] = random.pick(incidents);
+      // The worst takeover is one that the active process cannot see, so that it goes on serving.
+      if (name === 'needless takeover' && random.chance(0.7)) this.platform.active?.cutFromDatabase(UNAWARE_MS);
+      begun.push(this.strike(name, incident));
       // As `pg_terminate_backend` or a proxy would.
       for (const session of database.sessions) if (random.chance(0.05)) database.sessions.delete(session);
     }
