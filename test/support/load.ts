@@ -79,7 +79,7 @@ export function connectSpread(
       return connect({
         endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)],
         requestTimeoutMs,
-        sessionTtlMs,
+        ...(sessionTtlMs !== undefined && { sessionTtlMs }),
       });
     }),
   );

@@ -78,7 +78,8 @@ describe('two processes on one Postgres, behind HAProxy', { tags: ['postgres', '
     const links = new Map<PairProcess, TcpProxy>();
     const running = () => [...links.keys()].filter(({ program }) => program.runs);
     const add = async () => {
-      const port = ports.find((each) => running().every((other) => other.port !== each))!;
+      const port =
+        ports.find((each) => running().every((other) => other.port !== each)) ?? expect.unreachable('no port is free');
       const url = new URL(database.url);
       const link = await TcpProxy.into(url);
       onTestFinished(() => link[Symbol.asyncDispose]());
@@ -88,7 +89,7 @@ describe('two processes on one Postgres, behind HAProxy', { tags: ['postgres', '
     const settled = async () => {
       await expect.poll(() => running().filter(({ isActive }) => isActive).length).toBe(1);
       for (const each of running()) await each.ready().then(() => balancer.uses(each.port));
-      return running().find(({ isActive }) => isActive)!;
+      return running().find(({ isActive }) => isActive) ?? expect.unreachable('no process is active');
     };
     await add();
     await add();
@@ -113,10 +114,10 @@ describe('two processes on one Postgres, behind HAProxy', { tags: ['postgres', '
     expect(cut).not.toBe(frozen);
     await service.survived('SIGCONT');
 
-    links.get(cut)!.blackhole();
+    links.get(cut)?.blackhole();
     await service.survived('a cut link');
     await expect.poll(() => cut.statusOf('/readyz')).toBe(503);
-    links.get(cut)!.pass();
+    links.get(cut)?.pass();
     expect(await settled()).toBe(frozen);
     await service.survived('a repaired link');
 

@@ -1,5 +1,5 @@
 import type { ProcessEntry, RosterView } from '@latchkey/replica';
-import { MemoryProcess } from '../../../libs/storage-memory/src/memory-disk.js';
+import { MemoryProcess } from '@latchkey/storage-memory';
 import type { SimulatedDisk } from '../disk/disk-access.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';

@@ -5,7 +5,11 @@ import { createPluginStores, createPluginTransport } from '../plugins/load-plugi
 import { createEmbeddedStores, createMemoryStores } from '../plugins/stock-adapters.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { SettingsError } from '../settings/settings-error.js';
-import type { CopyWatch } from './postgres-log-store.js';
+import type { CopyWatch, PostgresRoster } from './postgres-log-store.js';
+
+export type { CopyWatch, FoundCopy, Renew } from './postgres-log-store.js';
+
+export type StandbyAdapters = { readonly CopyWatch: typeof CopyWatch; readonly PostgresRoster: typeof PostgresRoster };
 
 /**
  * A write that hangs for this many election timeouts is given up, and the node is silent until its database works. That
@@ -35,6 +39,12 @@ export async function createStores(
     default:
       return createPluginStores(settings.storage, settings, logger);
   }
+}
+
+/** Only Postgres can have standbys. */
+export async function loadStandbyAdapters(): Promise<StandbyAdapters> {
+  const { CopyWatch, PostgresRoster } = await import('./postgres-log-store.js');
+  return { CopyWatch, PostgresRoster };
 }
 
 /** Opens the embedded store in `dataDir` or, if that is empty, the Postgres store at `databaseUrl`. */

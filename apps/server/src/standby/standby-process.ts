@@ -10,7 +10,7 @@ import {
 import { assertNever, invariant } from '@latchkey/raft';
 import type { Contact, Roster } from '@latchkey/replica';
 import { standbyMetrics } from '../metrics/standby-metrics.js';
-import { PostgresRoster } from '../node/postgres-log-store.js';
+import { loadStandbyAdapters } from '../node/adapters.js';
 import { SYSTEM_RANDOM } from '../node/system-random.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { Candidate } from './candidate.js';
@@ -73,8 +73,9 @@ export class StandbyProcess {
       metrics: () => standbyMetrics(started?.front.isReady ?? false),
     });
     const { databaseUrl: url, nodeId, clusterId } = settings;
-    const copies = new CopyGuard(settings, loggers);
-    const roster = new PostgresRoster({ url, nodeId, clusterId, copies: copies.watch });
+    const adapters = await loadStandbyAdapters();
+    const copies = new CopyGuard(settings, loggers, adapters);
+    const roster = new adapters.PostgresRoster({ url, nodeId, clusterId, copies: copies.watch });
     await roster.checkSetup();
     started = new StandbyProcess({ ...parts, copies }, front, roster);
     started.election.start();

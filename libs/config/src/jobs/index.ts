@@ -15,4 +15,17 @@ export type { PrefixSchema } from './namespace-schemas.js';
 export { packValues, valueAt, type PackedSettings } from './packed-values.js';
 export { ValidatorCache } from './validator-cache.js';
 export { isSameJson, settingJson } from './setting-json.js';
-export { FLAG_FIELDS, keysAbove, SecretNames, type SecretValueOf } from '@latchkey/config/rules';
+export {
+  FLAG_FIELDS,
+  hiddenSettings,
+  isFolder,
+  isOverwritten,
+  keysAbove,
+  MergedLayers,
+  SecretNames,
+  withChanges,
+  type Guarded,
+  type Hidden,
+  type LayerSetting,
+  type SecretValueOf,
+} from '@latchkey/config/rules';

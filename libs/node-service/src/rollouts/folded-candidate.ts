@@ -1,6 +1,5 @@
 // An SDK before 0.6 checks a change of one namespace only. This looks for such a change that gives it the same values as one of several.
-import { isSameJson } from '@latchkey/config/jobs';
-import { keysAbove, MergedLayers, withChanges, type LayerSetting } from '@latchkey/config/rules';
+import { isSameJson, keysAbove, MergedLayers, withChanges, type LayerSetting } from '@latchkey/config/jobs';
 import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import {
   folderOf,

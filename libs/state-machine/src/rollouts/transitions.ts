@@ -11,7 +11,7 @@ import { fleetFindings, hasFindings } from './fleet-findings.js';
 import { overriddenKey } from './overridden-key.js';
 import type { Rollout, RolloutAbort } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
-import { claimWrites } from '../sync/claim-changes.js';
+import { claimWrites } from '../sync/claim-writes.js';
 
 const PARTICIPANTS_AT_ONCE = 1_024;
 

@@ -13,7 +13,8 @@ import { ChangedNames } from '../rollouts/reader-view.js';
 import type { RolloutPlan } from '../rollouts/rollout.js';
 import { executeStart } from '../rollouts/start.js';
 import { auditRollout } from '../rollouts/transitions.js';
-import { claimWrites, copyOfBase, newClaim, replaceClaim, type ClaimedWrite } from './claim-changes.js';
+import { copyOfBase, newClaim, replaceClaim } from './claim-changes.js';
+import { claimWrites, type ClaimedWrite } from './claim-writes.js';
 import { MIGRATED_STAMP, type Claimant } from './claims.js';
 import type { SyncCommitCommand, SyncedNamespace } from './command-types.js';
 

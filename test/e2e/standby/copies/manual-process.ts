@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { RosterView } from '@latchkey/replica';
-import { PostgresRoster } from '@latchkey/storage-postgres';
+import { CopyWatch, PostgresRoster } from '@latchkey/storage-postgres';
 import { expect, onTestFinished, vi } from 'vitest';
 import { createLoggers } from '../../../../apps/server/src/logging/part-logger.js';
 import { buildNode, type BuiltNode } from '../../../../apps/server/src/node-process.js';
@@ -36,7 +36,7 @@ export class ManualProcess {
     const settings = (this.settings = readSettings({ ...own, ...variables }));
     this.loggers = createLoggers({ nodeId: settings.nodeId, levels: settings.logLevels });
     vi.stubEnv('XDG_STATE_HOME', machine);
-    this.guard = new CopyGuard(settings, this.loggers);
+    this.guard = new CopyGuard(settings, this.loggers, { CopyWatch });
     this.roster = new PostgresRoster({ ...settings, url, copies: this.guard.watch });
     onTestFinished(() => this.stop().finally(() => vi.unstubAllEnvs()));
   }

@@ -1,7 +1,6 @@
 // A node of 0.5 compares one file at a time, so the CLI looks across the layers that its token can read.
-import { hiddenSettings, isOverwritten, type Guarded } from '@latchkey/config/rules';
+import { hiddenSettingsAtOnce, isOverwritten, type Guarded } from '@latchkey/config/rules';
 import type { HiddenSetting } from '@latchkey/contracts';
-import { atOnce } from '@latchkey/scheduler/steps';
 import { servicesAt, type Fleet } from '../../effects/fleet.js';
 import type { SettingsFile } from '../settings-folder.js';
 import { callSync, type ComparedFile, type SyncJob } from '../sync-job.js';
@@ -43,7 +42,7 @@ export function hiddenInFleet(job: SyncJob, fleet: Fleet, files: readonly Compar
         isKept: false,
       }));
     const all = [...secrets, ...own.flatMap((file) => editsOf(fleet, file))];
-    return atOnce(hiddenSettings({ namespaces, settings, changes }, all)).flatMap(({ guarded, by: causes }) => {
+    return hiddenSettingsAtOnce({ namespaces, settings, changes }, all).flatMap(({ guarded, by: causes }) => {
       const by = causes.flatMap(({ namespace, key }) => {
         const named = job.overwrite.get(namespace);
         const isAllowed = isOverwritten(named === true || new Set(named), key, guarded.secret ? 'key' : 'nothing');

@@ -1,7 +1,6 @@
 import type { Loggers, PartLogger, Stores } from '@latchkey/node-service';
 import { HistoryLostError, LogStoreError } from '@latchkey/replica';
-import { createStores } from '../../node/adapters.js';
-import { CopyWatch, type FoundCopy, type Renew } from '../../node/postgres-log-store.js';
+import { createStores, type CopyWatch, type FoundCopy, type Renew, type StandbyAdapters } from '../../node/adapters.js';
 import { WitnessFile } from '../../node/witness-file.js';
 import type { NodeSettings } from '../../settings/settings.js';
 import { firstRevision } from './first-revision.js';
@@ -15,10 +14,11 @@ export class CopyGuard {
   constructor(
     private readonly settings: NodeSettings,
     loggers: Loggers,
+    adapters: Pick<StandbyAdapters, 'CopyWatch'>,
   ) {
     const logger = (this.logger = loggers.part('store'));
     const { databaseUrl: url, nodeId } = settings;
-    this.watch = new CopyWatch({ url, nodeId, logger, witness: new WitnessFile(settings, logger) });
+    this.watch = new adapters.CopyWatch({ url, nodeId, logger, witness: new WitnessFile(settings, logger) });
   }
 
   /** Stores that fail as `fenced` on a copy. They connect at their first load. */

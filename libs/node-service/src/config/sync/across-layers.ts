@@ -6,7 +6,7 @@ import {
   type Guarded,
   type Hidden,
   type LayerSetting,
-} from '@latchkey/config/rules';
+} from '@latchkey/config/jobs';
 import type { HiddenSetting } from '@latchkey/contracts';
 import { mapInSteps, type Steps } from '@latchkey/scheduler';
 import { ChangedNames, mayStillRead, prefixRange, type Reader } from '@latchkey/state-machine';

@@ -1,5 +1,4 @@
-import { isSameJson, keysAbove, settingJson } from '@latchkey/config/jobs';
-import { isFolder } from '@latchkey/config/rules';
+import { isSameJson, keysAbove, settingJson, isFolder } from '@latchkey/config/jobs';
 import { isSecretValue } from '@latchkey/state-machine';
 
 /** JSON text or a stored secret; null where there is none. */

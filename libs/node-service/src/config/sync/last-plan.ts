@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { createHash } from 'node:crypto';
 import type { RequestOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import type { StateReader } from '@latchkey/state-machine';
@@ -9,7 +9,16 @@ import type { Compared } from './compare-file.js';
 type Request = Omit<RequestOf<'configFolderSync'>, 'basis'>;
 type Kept<File> = { readonly request: Request; readonly schemaRevision: number; readonly files: readonly File[] };
 
-const FIELDS = ['files', 'source', 'takeOver', 'author', 'comment'] as const;
+const digestOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
+
+function summaryOf({ files, source, takeOver, author, comment }: Request): string {
+  const digested = files.map((file) => ({
+    ...file,
+    content: digestOf(file.content),
+    schema: file.schema && digestOf(file.schema),
+  }));
+  return JSON.stringify([digested, source, takeOver, author, comment]);
+}
 
 /**
  * Spares a sync reading its files a second time. A plan holds whole namespaces, so a node keeps only its last one, and only while that
@@ -27,7 +36,7 @@ export class LastPlan<File extends { readonly compared: Compared }> {
     const kept = this.#byConnection.get(connection);
     this.#byConnection.delete(connection);
     if (kept?.schemaRevision !== reader.configSchemas.revision) return null;
-    if (!FIELDS.every((field) => isDeepStrictEqual(kept.request[field], request[field]))) return null;
+    if (summaryOf(kept.request) !== summaryOf(request)) return null;
     for (const { compared } of kept.files) {
       const { namespace } = compared.request;
       const serial = reader.syncRecords.get(settingKey(namespace))?.head.serial ?? 0;

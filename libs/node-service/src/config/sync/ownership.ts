@@ -1,6 +1,5 @@
 // A namespace's bases, as one source sees them.
-import { keysAbove, settingJson } from '@latchkey/config/jobs';
-import { isFolder } from '@latchkey/config/rules';
+import { keysAbove, settingJson, isFolder } from '@latchkey/config/jobs';
 import type { Steps } from '@latchkey/scheduler';
 import type { Snapshot } from '../snapshots.js';
 import type { Base, Bases } from './bases.js';

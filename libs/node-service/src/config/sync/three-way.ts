@@ -1,5 +1,5 @@
 // Compares three values for each key, as `kubectl apply` does: the file's, the stored one, and the base.
-import { FLAG_FIELDS, isOverwritten, keysAbove } from '@latchkey/config/rules';
+import { FLAG_FIELDS, isOverwritten, keysAbove } from '@latchkey/config/jobs';
 import type { HandEdit } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { textOfBytes } from '../../wire/key-text.js';
