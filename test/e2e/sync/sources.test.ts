@@ -101,6 +101,15 @@ it('does not take a new field for a misspelling of its map', async () => {
   expect(code, text).toBe(0);
 });
 
+it('lists the change of a plain value that is named like a secret, behind its mask', async () => {
+  const { team, syncAs } = await repositories('masked');
+  await syncAs('', 'limits: {max: 5}');
+  await team.person.config(team.base).set('limits/max', 7, { secret: true });
+  await team.serve();
+  const { effects } = JSON.parse((await syncAs('', 'limits: {max: 6}', '--json')).stdout);
+  expect(effects).toMatchObject([{ path: 'limits/max', before: '********', after: '********' }]);
+});
+
 it('only warns of overriding a layer that no sync has written', async () => {
   const { team, syncAs } = await repositories('unsynced');
   await team.person.config(team.base).set('limits/max', 5);

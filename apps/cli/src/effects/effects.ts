@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isFolder, keysAbove, SecretNames } from '@latchkey/config/rules';
-import type { ConfigDifference, Latchkey } from '@latchkey/sdk';
+import { SECRET_MASK, type ConfigDifference, type Latchkey } from '@latchkey/sdk';
 import { printable } from '../output/printable.js';
 import { hasMask, isWithin, readFleet, reads, viewOf, type Changes, type Fleet, type Stack } from './fleet.js';
 import { differingParts, partText, reorderedParts, shortJson, type Part } from './value-parts.js';
@@ -76,6 +76,12 @@ function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[
     const differing = differingParts(key, before, after).concat(reorderedParts(key, before, after));
     // The mask hides whether a secret changes.
     if (differing.length === 0 && after !== undefined && !hasMask(after)) differing.push({ path: key, before, after });
+    if (secretKeys.length > 0)
+      differing.push(...maskedParts(key, [old.valueAt(key), now.valueAt(key)], [before, after]));
+    // Both sides may have come masked. The plain settings that they are made of then tell of the change.
+    const plainIn = (view: typeof old): unknown => view.sourcesOf(key).filter(({ secret }) => !secret);
+    if (differing.length === 0 && after !== undefined && !isDeepStrictEqual(plainIn(old), plainIn(now)))
+      differing.push({ path: key, before, after });
     for (const part of differing) {
       const { path } = part;
       const namespace = after === undefined ? null : (now.namespaceAt(path) ?? now.namespaceAt(key) ?? null);
@@ -91,13 +97,23 @@ function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[
   });
 }
 
+/** The plain values that change behind a mask, which they have because they are named like a secret. */
+function maskedParts(path: string, plain: readonly unknown[], shown: readonly unknown[]): readonly Part[] {
+  const [before, after] = shown;
+  if (isDeepStrictEqual(plain[0], plain[1])) return [];
+  if (before === SECRET_MASK && after === SECRET_MASK) return [{ path, before, after }];
+  const fieldOf = (values: readonly unknown[], name: string): unknown[] => values.map((each) => Object(each)[name]);
+  const names = typeof before === 'object' && before !== null ? Object.keys(before) : [];
+  return names.flatMap((name) => maskedParts(`${path}/${name}`, fieldOf(plain, name), fieldOf(shown, name)));
+}
+
 /** Whether the service loses a value, or gets it from an earlier layer than before. */
 export const isFallback = ({ after, namespace, previousNamespace, namespaces }: Effect): boolean =>
   after === undefined || namespaces.indexOf(namespace ?? '') < namespaces.indexOf(previousNamespace ?? '');
 
 export function effectText(effect: Effect): string {
   const { path, before, after, namespace, namespaces } = effect;
-  const isSame = differingParts(path, before, after).length === 0;
+  const isSame = differingParts(path, before, after).length === 0 && !hasMask(after);
   const isReordered = isFolder(before) && isFolder(after) && JSON.stringify(before) !== JSON.stringify(after);
   const order = (value: unknown): string => shortJson(Object.keys(Object(value)));
   const change = isReordered
