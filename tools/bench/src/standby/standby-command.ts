@@ -76,7 +76,7 @@ async function measure(sheet: ResultSheet, hasSizes: boolean): Promise<void> {
       await using failing = await startPair('failing');
       await measurePauses(sheet, failing);
     };
-    await Promise.all([measureOthers(), measureIdleLoad(sheet, counter, server)]);
+    await Promise.all([measureOthers(), measureIdleLoad(sheet, counter, server), measureIdleCpu(sheet, idle)]);
     await measureMemory(sheet, idle);
   }
   if (!hasSizes) return;
@@ -176,6 +176,20 @@ async function measureIdleLoad(sheet: ResultSheet, counter: StatementCounter, se
   const perSecond = (1_000 * (counter.statements - before)) / (performance.now() - fromMs);
   sheet.atMost('statements of an idle pair', { measured: perSecond, limit: 5, unit: 'a second' });
   sheet.atMost('connections of an idle pair', { measured: connections, limit: 6, unit: '' });
+}
+
+async function measureIdleCpu(sheet: ResultSheet, { active, standby }: ProcessPair): Promise<void> {
+  const cpuSeconds = async (): Promise<number> => {
+    const usages = await Promise.all(
+      [active, standby].map(({ program }) => readProcessUsage(program.child.pid ?? NaN)),
+    );
+    return usages.reduce((sum, usage) => sum + usage.cpuSeconds, 0);
+  };
+  await sleep(SETTLE_MS);
+  const before = await cpuSeconds();
+  await sleep(IDLE_SAMPLES * 1_000);
+  const share = ((await cpuSeconds()) - before) / IDLE_SAMPLES;
+  note(sheet, 'CPU of an idle pair, without Postgres', `${(100 * share).toFixed(1)} % of a core`);
 }
 
 /** RSS includes the pages of Node's own executable, which all Node processes of a machine share. */
