@@ -41,6 +41,8 @@ const BEFORE_RELEASE = [
   // Procedures and examples that restart many nodes. The gate tests their parts.
   /^test\/e2e\/(auth\/recovery|backup\/lost-majority|python\/python|secrets\/key-rotation|tls\/(migration|up-secure))\.deep/,
   /^test\/e2e\/(cluster\/(memory-cap|single-founder)|storage\/demo)\.deep/,
+  // The gate takes a pair through its faults, and restores dumps and promotes a stale replica under it.
+  /^test\/e2e\/standby\/(copies\/(restores|trees)|tls-proxy)\.deep/,
   // The gate kills nodes and databases, and simulates these rarer faults of a store.
   /^test\/e2e\/storage\/(database-failures-no-writes|follower-without-room|lost-database|rolled-back-store|store-damage)\.deep/,
 ];
