@@ -55,7 +55,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'A takeover in {{ $labels.job }} may lose locks at the default TTL'
-          description: Delete keys, lower LATCHKEY_HISTORY_REVISIONS, or grow to three nodes.
+          description: Delete keys, lower LATCHKEY_HISTORY_REVISIONS, run closer to the database, or grow to three nodes.
 
       - alert: LatchkeyNodeNotReady
         expr: latchkey_ready == 0 and on (job) max by (job) (latchkey_has_leader) == 1

@@ -32,6 +32,7 @@ const KINDS = {
   replacedWhileFrozen: { heartbeat: 'stuck', liveness: 'silent', state: 'active' },
   crashed: { heartbeat: null, liveness: 'absent' },
   stopping: { state: 'stopping' },
+  lockedOut: { connectProblem: 'the database has too many connections' },
   old: { build: OLD_BUILD },
 } satisfies Record<string, Traits>;
 const KIND_NAMES = Object.keys(KINDS) as (keyof typeof KINDS)[];
@@ -39,6 +40,7 @@ const KIND_NAMES = Object.keys(KINDS) as (keyof typeof KINDS)[];
 /** The node runs in `host0`. It learns of changes to `others` only by a refresh. */
 class Listing implements Standbys {
   cutOffBy: string | null = null;
+  roundTripMs = 0;
   private known: KnownProcess[];
 
   constructor(
@@ -175,6 +177,12 @@ describe('the reports', () => {
     });
   });
 
+  it('warn of a distant database even for an empty store', async () => {
+    const { standbys, findings } = await start();
+    standbys.roundTripMs = 50;
+    expect(findings()).toEqual([expect.stringMatching(/a takeover may lose locks.* at 50 ms for each round trip/)]);
+  });
+
   it('find another key under the same id, but not a rotation in progress', async () => {
     const newKey = (id: string) => [id, createSecretKey(randomBytes(32))] as const;
     const [old, next] = [newKey('old'), newKey('next')];
@@ -192,10 +200,13 @@ describe('the reports', () => {
     [0.51, [expect.stringMatching(/^quota: a takeover may lose locks/)]],
   ])('add up the versions and the bytes of a takeover, at %d of each limit', async (share, expected) => {
     const { service, findings } = await start();
-    const takeoverSize = takeoverSizeOf({
-      versionCount: share * MAX_TAKEOVER_VERSIONS,
-      byteCount: share * MAX_TAKEOVER_BYTES,
-    });
+    const takeoverSize = takeoverSizeOf(
+      {
+        versionCount: share * MAX_TAKEOVER_VERSIONS,
+        byteCount: share * MAX_TAKEOVER_BYTES,
+      },
+      0,
+    );
     const standby = { processes: [], toleratedProcessFailures: 0, takeoverSize };
     expect(findings({ ...service.status.status(), standby })).toEqual(expected);
   });

@@ -9,6 +9,7 @@ import { run, runCli } from '../../support/cli.js';
 import { outsideGate } from '../../support/gate.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { queryOnce } from '../../support/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { PairProcess, startPair } from './pair.js';
 
@@ -128,4 +129,24 @@ it.each(outsideGate(['keys, tokens and versions']))('follows the %s of a standby
   const { stdout } = await run(['secrets', 'reencrypt'], { LATCHKEY_ENDPOINTS: standby.url, LATCHKEY_TOKEN: token });
   expect(stdout).toContain('secrets re-encrypted: 1');
   expect(stdout).toContain(`encrypts on ${nameOf(active)},${nameOf(standby)}`);
+});
+
+it.each(
+  outsideGate([
+    [`PASSWORD 'changed'`, 'the database refuses the role or password'],
+    ['CONNECTION LIMIT 1', 'the database has too many connections'],
+  ]),
+)('does not count on a standby that could not connect after %s', async (change, cause) => {
+  const { database, active, standby } = await startPair();
+  const { username, password } = new URL(database.url);
+  await queryOnce(database.adminUrl, `ALTER ROLE ${username} ${change}`);
+  const problem = `${nameOf(standby)} cannot open a connection: ${cause}`;
+  await expect.poll(() => cli('status', active)).toContain(`no failure of a process: ${problem}`);
+  expect(await cli('wait-safe-to-stop --timeout 3s', active)).toContain(`is still needed: ${problem}`);
+  expect(await cli('doctor', active)).not.toContain('ulimit');
+  await active.program.stop();
+  await expect.poll(() => textOf(standby, '/readyz')).toContain('cannot claim the store');
+  await queryOnce(database.adminUrl, `ALTER ROLE ${username} PASSWORD '${password}' CONNECTION LIMIT -1`);
+  await standby.ready();
+  expect(await cli('status', standby)).toContain('serves');
 });

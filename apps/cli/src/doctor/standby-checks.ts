@@ -18,7 +18,7 @@ export function checkStandbys({ newest }: Evidence): Finding[] {
         [name],
         `${name} cannot take over: it ${problem}`,
         liveness === 'live'
-          ? 'Restart it with the build and the encryption keys of the active process.'
+          ? 'Give all processes the same build, every encryption key in use and a valid database URL, and keep database connections free. Otherwise stop it, because it still tries to take over.'
           : 'Restart it if it has crashed or hangs, and check that it reaches the database.',
       );
     if (reachesActive) return [];
@@ -40,12 +40,12 @@ export function checkProcessEndpoints({ visits, newest }: Evidence): Finding[] {
 
 export function checkTakeoverSize({ newest }: Evidence): Finding[] {
   if (newest?.standby === undefined || newest.standby.takeoverSize.ratio <= 1) return [];
-  const { versionCount, byteCount, ratio } = newest.standby.takeoverSize;
+  const { versionCount, byteCount, roundTripMs, ratio } = newest.standby.takeoverSize;
   return [
     warning(
       [],
-      `a takeover may lose locks at the default TTL: it loads ${versionCount} versions of keys and ${sizeText(byteCount)}, which is ${Math.round(100 * ratio)}% of the limit`,
-      'Delete keys, lower LATCHKEY_HISTORY_REVISIONS, give the clients a longer sessionTtlMs, or grow to three nodes.',
+      `a takeover may lose locks at the default TTL: it loads ${versionCount} versions of keys and ${sizeText(byteCount)} at ${roundTripMs} ms for each round trip, which is ${Math.round(100 * ratio)}% of the limit`,
+      'Delete keys, lower LATCHKEY_HISTORY_REVISIONS, run closer to the database, give the clients a longer sessionTtlMs, or grow to three nodes.',
     ),
   ];
 }

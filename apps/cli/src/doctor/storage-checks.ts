@@ -11,10 +11,14 @@ const MIN_WRITES_FOR_MEAN = 20;
 export const REPAIR_STORE =
   'Check that its database runs or its data directory exists, that it allows writes, that its disk has space, and that no disk quota or file size limit (ulimit -f) is in the way. The node then recovers by itself.';
 
+const REPAIR_DATABASE =
+  'Check that the database runs, accepts the role and password in LATCHKEY_DATABASE_URL, and has free connections and disk space.';
+
 export function checkDisk({ nodes }: Evidence): Finding[] {
-  return nodes.flatMap(({ status: { nodeId, storeTrouble, warnings = [] }, disk }) => {
+  return nodes.flatMap(({ status: { nodeId, storeTrouble, warnings = [], standby }, disk }) => {
+    const repair = standby === undefined ? REPAIR_STORE : REPAIR_DATABASE;
     if (typeof storeTrouble === 'string')
-      return error([nodeId], `${nodeId} cannot use its store: ${storeTrouble}`, REPAIR_STORE);
+      return error([nodeId], `${nodeId} cannot use its store: ${storeTrouble}`, repair);
     const failure =
       warnings.find(({ code }) => code === 'STORE_CORRUPT') ?? warnings.find(({ code }) => code === 'STORE_FAILING');
     if (failure !== undefined)
@@ -23,7 +27,7 @@ export function checkDisk({ nodes }: Evidence): Finding[] {
         `${nodeId}: ${failure.message}`,
         failure.code === 'STORE_CORRUPT'
           ? 'Check its disk. A node with peers rejoins by itself. For a single node, take a backup before it stops, and restore that.'
-          : REPAIR_STORE,
+          : repair,
       );
     if (disk === null)
       return unknown([nodeId], `the metrics of ${nodeId} cannot be read`, 'Allow /metrics in the proxy.');

@@ -42,12 +42,15 @@ function Health({ role, problem, stopping, reachesActive }: ProcessStatus): Reac
   );
 }
 
-export function TakeoverNotice({ takeoverSize: { ratio, versionCount, byteCount } }: StandbyStatus): ReactNode {
+export function TakeoverNotice({
+  takeoverSize: { ratio, versionCount, byteCount, roundTripMs },
+}: StandbyStatus): ReactNode {
   return (
     ratio > 1 && (
       <Notice tone="warn" title="A takeover may lose locks at the default TTL">
-        It loads {formatCount(versionCount)} versions of keys and {formatBytes(byteCount)}. Delete keys, lower
-        LATCHKEY_HISTORY_REVISIONS, give the clients a longer TTL, or grow to three nodes.
+        It loads {formatCount(versionCount)} versions of keys and {formatBytes(byteCount)} at {roundTripMs} ms for each
+        round trip. Run closer to the database, delete keys, lower LATCHKEY_HISTORY_REVISIONS, give the clients a longer
+        TTL, or grow to three nodes.
       </Notice>
     )
   );

@@ -45,7 +45,12 @@ export type StandbyStatus = {
   /** How many processes can fail without an outage. A failure of the database is never tolerated. */
   readonly toleratedProcessFailures: number;
   /** What a takeover loads, history included. Above a `ratio` of 1, it may lose locks at the default TTL. */
-  readonly takeoverSize: { readonly versionCount: number; readonly byteCount: number; readonly ratio: number };
+  readonly takeoverSize: {
+    readonly versionCount: number;
+    readonly byteCount: number;
+    readonly roundTripMs: number;
+    readonly ratio: number;
+  };
 };
 
 export type ProcessStatus = {

@@ -38,7 +38,7 @@ export class ProcessHealth {
     return {
       processes,
       toleratedProcessFailures: this.parts.isReady() ? Math.max(0, spareCount - Number(isLeaving)) : 0,
-      takeoverSize: takeoverSizeOf(this.parts.reader.retained),
+      takeoverSize: takeoverSizeOf(this.parts.reader.retained, this.standbys.roundTripMs),
     };
   }
 
@@ -60,6 +60,7 @@ export class ProcessHealth {
     if (state === 'stopping') return 'is stopping';
     if (liveness === 'absent') return 'has no connection to the database';
     if (liveness === 'silent') return 'sends no heartbeat';
+    if (typeof process.connectProblem === 'string') return `cannot open a connection: ${process.connectProblem}`;
     if (this.isAboutToStop(process)) return 'is about to stop';
     if ((build.supportedClusterVersion ?? build.maxClusterVersion) < clusterVersion)
       return `is too old for cluster version ${clusterVersion}`;

@@ -8,6 +8,7 @@ import {
 } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
 import type { RandomSource } from '../ports/random.js';
+import { whyKeyIsMissing } from '../secrets/key-agreement.js';
 import type { CandidateNode, ElectionHost, Route } from './election-host.js';
 import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS, UNREACHABLE_MS } from './election-times.js';
 import { Heartbeat } from './heartbeat.js';
@@ -43,6 +44,8 @@ export class Election implements Standbys {
   private isClaiming = false;
   private isStopping = false;
   private nextClaimAtMs = -Infinity;
+  /** Why the last claim failed, while the store still needs an owner. */
+  private claimFailure: string | null = null;
   private unreachedMs = 0;
   private hasHadClients = false;
   private trouble: { readonly summary: string; readonly loggedAtMs: number } | null = null;
@@ -65,6 +68,10 @@ export class Election implements Standbys {
 
   get cutOffBy(): string | null {
     return this.heartbeat.isCutOff ? (this.trouble?.summary ?? 'the database does not answer') : null;
+  }
+
+  get roundTripMs(): number {
+    return this.heartbeat.roundTripMs;
   }
 
   start(): void {
@@ -137,6 +144,7 @@ export class Election implements Standbys {
     this.trouble = null;
     if (view.owner !== watch.view.owner) this.unreachedMs = 0;
     watch.take(view, pausedMs);
+    if (watch.vacancy() === null) this.claimFailure = null;
     if (this.isStopping) return this.updateRoute();
     if (view.owner === candidacy.id) {
       if (this.hasClaim) this.forgetObsolete();
@@ -161,6 +169,8 @@ export class Election implements Standbys {
     this.loggedOwner = view.owner;
     if (owner === null) logger.warn(`${UNLISTED_OWNER}; this one takes no clients while that one runs`);
     else logger.info('standing by', { active: owner.name });
+    const lack = whyKeyIsMissing(this.parts.self.build.keys, owner?.build.keys?.[0]);
+    if (lack !== null) logger.warn(`this process could not read the secrets after a takeover: it ${lack}`);
   }
 
   private async claim(reason: string): Promise<void> {
@@ -176,6 +186,7 @@ export class Election implements Standbys {
     } catch (error) {
       if (!isTransient(error)) return host.fail(error);
       logger.warn('cannot claim the store yet', { error: error.message });
+      this.claimFailure = `this process cannot claim the store: ${error.summary}`;
       this.nextClaimAtMs = clock.nowMs() + CLAIM_PAUSE_MS;
     }
     await this.refresh();
@@ -244,6 +255,7 @@ export class Election implements Standbys {
     if (this.heartbeat.isCutOff && (this.hasClaim || !host.reachesTarget()))
       return { type: 'refuse', reason: this.trouble?.summary ?? 'the database does not answer', hasNode };
     if (hasNode) return { type: 'serve' };
+    if (this.claimFailure !== null) return { type: 'refuse', reason: this.claimFailure, hasNode };
     if (view.owner === null || this.hasClaim) return { type: 'hold' };
     if (owner === null) return this.isClaiming ? { type: 'hold' } : { type: 'refuse', reason: UNLISTED_OWNER, hasNode };
     // An address without a heartbeat may have come with a copy of another cluster's database.

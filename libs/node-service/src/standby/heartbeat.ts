@@ -11,6 +11,8 @@ export type HeartbeatParts = {
   readonly isUrgent: () => boolean;
 };
 
+const ROUND_TRIP_SAMPLES = 12;
+
 /** Runs one beat at a time, at a pace that depends on whether something is about to change. */
 export class Heartbeat {
   /** No beat has succeeded for `CUT_OFF_MS`. */
@@ -24,9 +26,14 @@ export class Heartbeat {
   private pauseMs = BEAT_MS;
   private endedAtMs: number | null = null;
   private lastDurationMs = Infinity;
+  private durationsMs: readonly number[] = [];
   private waiting: ((isRead: boolean) => void)[] = [];
 
   constructor(private readonly parts: HeartbeatParts) {}
+
+  get roundTripMs(): number {
+    return this.durationsMs.length < ROUND_TRIP_SAMPLES ? 0 : Math.floor(Math.min(...this.durationsMs));
+  }
 
   /** Beats now, or right after the beat in flight. */
   now(): void {
@@ -92,6 +99,7 @@ export class Heartbeat {
     // Compared with the last, so that a dead owner is still replaced on a database that is always slow.
     const isLate = this.hasFailed || durationMs > this.lastDurationMs + BEAT_MS;
     this.lastDurationMs = durationMs;
+    this.durationsMs = [...this.durationsMs, durationMs].slice(-ROUND_TRIP_SAMPLES);
     this.cutOffTimer?.cancel();
     this.cutOffTimer = null;
     this.isCutOff = false;

@@ -9,6 +9,8 @@ export type KnownProcess = ListedProcess & { readonly liveness: Liveness; readon
 export interface Standbys {
   /** Why this process has lost the database, so that another may have replaced it; null while it has not. */
   readonly cutOffBy: string | null;
+  /** The duration of the quickest recent heartbeat; 0 until there have been a few. */
+  readonly roundTripMs: number;
   /** All of them, this one included, at the last heartbeat. While the database is unreachable, no other counts as live. */
   processes(): readonly KnownProcess[];
   /** Reads the list again. Resolves with false if the database did not respond in time. */

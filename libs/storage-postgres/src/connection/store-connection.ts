@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { invariant } from '@latchkey/raft';
-import type { ClientBase, ClientConfig } from 'pg';
+import { Client, type ClientBase, type ClientConfig } from 'pg';
 import { DataSource, type QueryRunner } from 'typeorm';
 import { ClaimEntity } from '../entities/claim.entity.js';
 import { IdentityEntity } from '../entities/identity.entity.js';
@@ -171,6 +171,21 @@ export class StoreConnection {
   /** The error that ended the connection, even while it was idle; null if none is known. */
   get lostReason(): Error | null {
     return this.lostBecause;
+  }
+
+  /** Opens and closes a second connection like this one, at the cost of one statement. @throws any error of the client */
+  async logInAgain(): Promise<void> {
+    const config: ClientConfig = this.dataSource.options.extra;
+    const client = new Client({ ...config, connectionTimeoutMillis: CONNECT_TIMEOUT_MS });
+    // The call that waits reports the same error.
+    client.on('error', () => undefined);
+    try {
+      await client.connect();
+      // A pooler accepts a login before it has a session to give.
+      await client.query('SELECT');
+    } finally {
+      void client.end();
+    }
   }
 
   /** Closes the sockets immediately. A statement in flight fails here, but the server may still complete it. */

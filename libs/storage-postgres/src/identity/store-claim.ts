@@ -108,13 +108,14 @@ async function createIfNew({ client }: StoreConnection, { nodeId, clusterId }: S
 export async function checkOwnership(
   { runner }: StoreConnection,
   { nodeId, clusterId }: StoreOwnership,
+  advice: string = '',
 ): Promise<void> {
   const store = await runner.manager.findOneBy(StoreEntity, { id: 1 });
   if (store === null) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
   if (store.nodeId !== nodeId || store.clusterId !== clusterId) {
     const message =
       `the database belongs to node ${store.nodeId} of cluster ${store.clusterId}, ` +
-      `not to node ${nodeId} of cluster ${clusterId}`;
+      `not to node ${nodeId} of cluster ${clusterId}${advice}`;
     throw new LogStoreError('foreign', message);
   }
   refuseNewerFormat(store.format);

@@ -7,6 +7,7 @@ import { withTimeout } from '../connection/pg-internals.js';
 import { ANSWER_TIMEOUT_MS, type StoreConnection } from '../connection/store-connection.js';
 import { SIGHTING, type Sighting } from '../copies/sighting.js';
 import { IDENTITY_TABLE, PROCESS_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
+import { LoginProbe } from './login-probe.js';
 
 type Beat = RosterView & { readonly sighting: Sighting };
 
@@ -52,8 +53,11 @@ export class RosterSession {
   private timeoutMs = ANSWER_TIMEOUT_MS;
   /** A load can block the thread, after which a timeout fires before the waiting response is read. */
   private isLoading = false;
+  private readonly probe: LoginProbe;
 
-  constructor(readonly connection: StoreConnection) {}
+  constructor(readonly connection: StoreConnection) {
+    this.probe = new LoginProbe(connection);
+  }
 
   async listen(onChange: () => void): Promise<void> {
     const { client } = this.connection;
@@ -68,7 +72,9 @@ export class RosterSession {
   async beat(own: ProcessEntry): Promise<Beat | null> {
     this.isLoading = own.state === 'loading';
     if (own.id !== this.id) await this.takeKey(own.id);
-    const entry = JSON.stringify(own);
+    const isStandby = own.state === 'standby';
+    if (isStandby) void this.probe.runIfDue();
+    const entry = JSON.stringify({ ...own, connectProblem: isStandby ? this.probe.problem : null });
     if (entry !== this.published) await this.query({ text: PUBLISH, values: [own.id, this.key, entry] });
     this.published = entry;
     const values = [this.key, this.count, (this.count = (this.count + 1) % KEY_RANGE)];

@@ -20,7 +20,11 @@ export async function createRosterTable({ client }: StoreConnection): Promise<vo
 export async function checkStore(connection: StoreConnection, ownership: StoreOwnership): Promise<boolean> {
   const { client } = connection;
   if ((await client.query(`SELECT FROM ${STORE_ROW}`)).rowCount === 0) return false;
-  await checkOwnership(connection, ownership);
+  await checkOwnership(
+    connection,
+    ownership,
+    '; check LATCHKEY_DATABASE_URL, LATCHKEY_NODE_ID and LATCHKEY_CLUSTER_ID',
+  );
   const others = `SELECT node FROM ${PEER_TABLE} WHERE node <> $1 ORDER BY node`;
   const { rows } = await client.query<{ readonly node: string }>(others, [ownership.nodeId]);
   if (rows.length === 0) return true;

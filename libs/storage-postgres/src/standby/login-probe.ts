@@ -1,0 +1,29 @@
+import { LogStoreError } from '@latchkey/replica';
+import { storeFailure } from '../connection/postgres-failure.js';
+import type { StoreConnection } from '../connection/store-connection.js';
+
+const INTERVAL_MS = 5_000;
+
+/** A takeover needs new connections. A standby's open one hides a changed password or a full server, so it tries another. */
+export class LoginProbe {
+  /** Why the last attempt failed, in words that are safe to expose; null if it succeeded. */
+  problem: string | null = null;
+  private dueAtMs = performance.now() + INTERVAL_MS;
+
+  constructor(private readonly connection: StoreConnection) {}
+
+  /** Never rejects. */
+  async runIfDue(): Promise<void> {
+    if (performance.now() < this.dueAtMs) return;
+    this.dueAtMs = Infinity;
+    this.problem = await this.connection.logInAgain().then(() => null, describe);
+    this.dueAtMs = performance.now() + INTERVAL_MS;
+  }
+}
+
+function describe(error: unknown): string {
+  if (error instanceof Error && 'code' in error && String(error.code).startsWith('28'))
+    return 'the database refuses the role or password in LATCHKEY_DATABASE_URL';
+  const failure = storeFailure(error, { stage: 'reading', database: 'database' });
+  return failure instanceof LogStoreError ? failure.summary : failure.name;
+}
