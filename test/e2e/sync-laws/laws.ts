@@ -122,6 +122,9 @@ function* keepsHandEdits({ edits, synced, source, folder, options, before, after
     if (isAdopted(edit, synced[source], folder) || (givesWay && namespace in folder)) continue;
     const what = type === 'secret' ? 'a secret' : 'a hand edit';
     if (!isSame(after.stored[namespace].get(key), value)) yield [`3: ${what} is reverted`, `${namespace}/${key}`];
+    const [was, is] = [before, after].map(({ stored }) => valueAt(merged([stored[namespace]]), key.split('/')));
+    if (value === undefined && was === undefined && is !== undefined)
+      yield ['3: a deleted value is back', `${namespace}/${key} is ${show(is)}`];
     if (givesWay || value === undefined) continue;
     for (const service of SERVICES.filter((each) => LAYERS[each].includes(namespace)))
       // Each text is unique, so a service that has it has it from this edit.

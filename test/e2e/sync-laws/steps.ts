@@ -1,7 +1,7 @@
 // What happens in a run, as data. Any part of a sequence is a sequence too, so a failing one can be shortened.
 import { Random } from '../../simulator/world/random.js';
 import { ENV_NAMESPACE, FILES, NAMESPACES, SOURCES, type Namespace, type Source } from './company.js';
-import type { Json, Path } from './settings.js';
+import { overlap, type Json, type Path } from './settings.js';
 
 export type FileEdit = { readonly file: Namespace; readonly path: Path } & (
   | { readonly type: 'set'; readonly value: Json }
@@ -41,7 +41,7 @@ const VARIABLES: readonly Path[] = [['db_host'], ['DB_HOST'], ['PORT']];
 
 export function stepsOf(seed: number): Step[] {
   const author = new Author(new Random(seed, 'sync laws'));
-  return Array.from({ length: STEP_COUNT }, () => author.step());
+  return [...Array.from({ length: STEP_COUNT }, () => author.step()), ...author.incident()];
 }
 
 class Author {
@@ -79,6 +79,25 @@ class Author {
     if (type === 'secret') return { type, namespace, key, value: `secret-${this.text()}` };
     const value = random.chance(0.25) ? {} : { value: this.value(namespace, path) };
     return { type, namespace, key, ...value, ...(random.chance(0.2) && { imitatesSync: true }) };
+  }
+
+  /** A person deletes a synced key, and the next commit writes above or below it. Single steps seldom meet like this. */
+  incident(): Step[] {
+    const { random } = this;
+    const source = random.pick(this.sources);
+    const file = random.pick(this.files[source].filter((each) => each !== ENV_NAMESPACE));
+    const paths = TOPICS.flat();
+    const around = (path: Path): Path[] =>
+      paths.filter((each) => each.length !== path.length && overlap(each.join('/'), path.join('/')));
+    const path = random.pick(paths.flatMap(around));
+    const key = path.filter((name) => !name.includes('/'));
+    const commit = (at: Path): Commit => ({
+      type: 'commit',
+      source,
+      edits: [{ type: 'set', file, path: at, value: this.text() }],
+      options: [],
+    });
+    return [commit(path), { type: 'hand', namespace: file, key: key.join('/') }, commit(random.pick(around(key)))];
   }
 
   private place(files: readonly Namespace[], chanceOfKnown: number): { file: Namespace; path: Path } {

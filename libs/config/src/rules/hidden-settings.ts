@@ -48,7 +48,7 @@ export function* hiddenSettings<Item extends Guarded>(
       const layers = stack.namespaces.slice(0, stack.namespaces.indexOf(namespace) + 1);
       const own = upTo.get(namespace) ?? (yield* viewsOf(stack, layers));
       upTo.set(namespace, own);
-      lost = lostDeletion(guarded, views, own);
+      lost = lostDeletion(guarded, near(key), views, own);
     } else {
       const edited = editedFields([], base, value);
       lost = (edited.length > 0 ? edited : [[]]).flatMap((names) => {
@@ -80,12 +80,25 @@ function causesAmong(changes: readonly LayerSetting[], { after }: Views): readon
   return standing.length > 0 ? standing : changes;
 }
 
-/** @param own without the layers after that of the deletion */
-function lostDeletion({ namespace, key: path, base, isDropped }: Guarded, views: Views, own: Views) {
+/** @param near the changes at, above and below the deleted key @param own without the layers after that of the deletion */
+function lostDeletion(
+  { namespace, key: path, base, isDropped }: Guarded,
+  near: readonly LayerSetting[],
+  views: Views,
+  own: Views,
+) {
   const [before, after] = [views.before.valueAt(path), views.after.valueAt(path)];
-  const [holder] = views.after.sourcesOf(path);
-  const isInOwnObject = holder?.namespace === namespace && holder.key.length < path.length;
-  const isBack = isSame(after, base) || isInOwnObject || (base === undefined && before === undefined);
+  const changes = new Set(near);
+  // Its own namespace may give it no value, in any form. Another layer may give it no part of the old one.
+  const isRefilled = views.after
+    .sourcesOf(path)
+    .some((each) => each.namespace === namespace && (each.key.length < path.length || changes.has(each)));
+  const hasPart = (value: unknown, names: readonly string[]): boolean =>
+    isSame(fieldAt(value, names), fieldAt(base, names));
+  const isPartBack = editedFields([], undefined, base).some(
+    (names) => hasPart(after, names) && !hasPart(before, names),
+  );
+  const isBack = isRefilled || isPartBack || isSame(after, base) || (base === undefined && before === undefined);
   if (after !== undefined && !isSame(before, after) && isBack) return [{ path, wasSeen: true }];
   if (isDropped === true || isSame(after, own.after.valueAt(path))) return [];
   return [{ path, wasSeen: isSame(before, own.before.valueAt(path)) }];
