@@ -45,6 +45,8 @@ export type ConfigWarning = {
  * - `SCHEMA_NOT_STORED`: a sync checked a file against a schema that the cluster does not enforce.
  * - `SHARED`: another source's file has a key that a sync adopts or drops.
  * - `OTHER_AUTHOR`: a sync without a source deletes what another author synced.
+ * - `OTHER_SOURCE`: another source's key overrides a file's value, or is not taken over.
+ * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
  * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that Latchkey 0.5 stored.
  */

@@ -1,17 +1,11 @@
 // Cases in which release 0.5.0 broke a law of `config sync`.
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { useStages, type Answer } from './stage.js';
+import { exitsWith, useStages } from './stage.js';
 
 const newStage = useStages();
 const LAYERS = ['base', 'orders'];
 const [PLATFORM, SHOP] = [{ source: 'platform' }, { source: 'shop' }];
-
-async function exitsWith(code: number, command: Promise<Answer>): Promise<string> {
-  const answer = await command;
-  expect(answer.code, answer.text).toBe(code);
-  return answer.text;
-}
 
 describe('all or nothing', () => {
   it('writes neither of two files that drop a required key together', async () => {

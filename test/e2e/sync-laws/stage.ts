@@ -25,6 +25,12 @@ type Site = { readonly url: string; readonly token: string; readonly root: strin
 
 const SESSION_TTL_MS = 120_000;
 
+export async function exitsWith(code: number, command: Promise<Answer>): Promise<string> {
+  const answer = await command;
+  expect(answer.code, answer.text).toBe(code);
+  return answer.text;
+}
+
 /** The stages of a test file share one node. */
 export function useStages(): () => Stage {
   const root = scratchDirectory();

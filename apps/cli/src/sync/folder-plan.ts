@@ -11,6 +11,7 @@ import { checkedSteps, type CheckedStep } from './stepwise/checked-steps.js';
 import { mixedMaps, type MixedMap } from './stepwise/mixed-maps.js';
 import { hiddenInFleet } from './stepwise/older-nodes.js';
 import type { ComparedFile, SyncJob } from './sync-job.js';
+import { variableClashes, type VariableClash } from './variable-clashes.js';
 import { hasFailed, mergedVerdicts } from './verdicts.js';
 
 export type FolderPlan = Effects &
@@ -37,6 +38,7 @@ export type FolderPlan = Effects &
     readonly hidden: readonly HiddenSetting[];
     /** As `namespace/key`: what `--overwrite` names in vain. */
     readonly notOverwritten: readonly string[];
+    readonly clashes: readonly VariableClash[];
     readonly mixed: readonly MixedMap[];
     /** The live objects that reject what is stored now. */
     readonly rejecting: readonly ReaderStatus[];
@@ -94,6 +96,7 @@ export async function planFolder(
     overriding: await overridingKeys(job, fleet, files),
     hidden,
     notOverwritten: files.flatMap((file) => notOverwritten(job, file)),
+    clashes: variableClashes(fleet, changes),
     mixed: mixedMaps(fleet, steps),
     rejecting: fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected')),
     misspellings,

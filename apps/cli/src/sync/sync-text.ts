@@ -21,7 +21,7 @@ import { hasFailed } from './verdicts.js';
 const MAX_NAMED_KEYS = 20;
 const MAX_PARTS = 10;
 /** The notes of a node that a plan shows as warnings. */
-const WARNING_NOTES = ['OTHER_AUTHOR', 'BASE_ERASED'];
+const WARNING_NOTES = ['OTHER_AUTHOR', 'OTHER_SOURCE', 'BASE_ERASED', 'FORM_LOST'];
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]
@@ -99,7 +99,11 @@ function linesOfEdit(edit: SettingEdit): readonly string[] {
       : [`! ${key} stays different from the file; ${who}`, `    ${partsOf(file, stored)}`];
   if (edit.secret) return [`! ${key} is in conflict: it is a secret, so take it out of the file; ${who}`];
   if (edit.source !== undefined)
-    return [`! ${key} is in conflict: ${sourceText(edit.source)} has ${text(stored)}, and the file has ${text(file)}`];
+    return [
+      `! ${key} is in conflict: it belongs to ${sourceText(edit.source)}; ${who}`,
+      `    stored: ${text(stored)}`,
+      `    file:   ${text(file)}`,
+    ];
   const unknown = isBaseKnown && !edit.isBaseErased ? 'none' : 'unknown, because its history was purged or cut';
   return [
     `! ${key} is in conflict${edit.updatedAtMs === null ? '' : `; ${who}`}`,
@@ -141,6 +145,10 @@ const warningLines = ({
           `synced before, but not in this folder: ${fileName}. Its settings stay in effect; to delete them, sync an empty file of that name with --allow-empty`,
       ),
     ...notOverwritten.map((key) => `--overwrite ${key} changes nothing: no hand edit has that key`),
+    ...plan.clashes.map(
+      ({ name, paths }) =>
+        `${listed(paths)}: different keys, so none overrides another, and "config exec --layers" cannot set ${name}; spell them alike`,
+    ),
     ...mixed.map(
       ({ path, services }) =>
         `between two writes, ${listed(services)} sees a mix of the old and the new ${path}; to avoid that, move it in one commit and change it in another`,
@@ -251,7 +259,7 @@ function refusalLines(plan: FolderPlan): readonly string[] {
         ]),
     ...Array.from(owners, (owner) => {
       const keys = keysIn(files, ({ state, source }) => state === 'conflict' && source === owner);
-      return `${listed(keys)}: belongs to ${sourceText(owner)}. Take it out of the file, or take the key with ${overwriteFlag(keys)}. If this folder replaces that source, sync once with ${takeOverFlag(owner)}`;
+      return `${listed(keys)}: belongs to ${sourceText(owner)}. If this folder replaces that source, sync once with ${takeOverFlag(owner)}, which keeps hand edits. Otherwise take it out of the file, or replace the stored value with ${overwriteFlag(keys)}`;
     }),
     ...hidden.filter(isRefusal).map(hiddenText),
     ...(instances.some(hasFailed) ? ['not every instance accepts the change'] : []),

@@ -29,6 +29,8 @@ export type ConfigFile = {
   readonly prune?: boolean;
   /** Given for a sync: the stored keys that an earlier file has made. They have no say in how this one is read. */
   readonly syncedKeys?: readonly string[] | undefined;
+  /** Given for a sync: stored keys that are read as if they held these values. */
+  readonly samples?: readonly (readonly [key: string, value: unknown])[] | undefined;
 };
 
 export type ParsedConfigFile = {
@@ -75,18 +77,21 @@ export function formatOfFileName(path: string): ConfigFormat | undefined {
  * @throws ConfigFileError
  */
 export function readConfigFile(
-  { name, format, bytes, documents, depth, prefix = '', hidesValues, prune = false, syncedKeys }: ConfigFile,
+  { name, format, bytes, documents, depth, prefix = '', hidesValues, prune = false, syncedKeys, samples }: ConfigFile,
   current: Settings,
   { schemas = NO_SCHEMAS, secretKeys = [], isUnchanged }: NamespaceRules = {},
 ): ParsedConfigFile {
   const file = new SourceFile(name, bytes, format === 'properties', hidesValues);
   file.syncedKeys = syncedKeys === undefined ? null : new Set(syncedKeys);
+  file.samples = new Map(samples);
   const areFlags = format === 'flagd';
   const syntax = areFlags ? flagdSyntax(name, file) : format;
   if (documents !== undefined && syntax !== 'yaml') throw file.error('only YAML files have documents to choose from');
   if (depth !== undefined && !['json', 'yaml', 'toml'].includes(format))
     throw file.error(`a depth applies only to the formats json, yaml and toml, not to ${format}`);
-  const shaping = syncedKeys ? new Map([...current].filter(([key]) => file.syncedKeys?.has(key) !== true)) : current;
+  const shaping = syncedKeys
+    ? new Map([...current, ...file.samples].filter(([key]) => file.syncedKeys?.has(key) !== true))
+    : current;
   const whole = new WholeValues(file, { current: shaping, schemas, prefix, depth: depth ?? Infinity });
   const settingsOf = (tree: Tree): Settings => {
     const settings = areFlags ? readFlagd(file, tree) : flatten(file, tree, (key, map) => whole.keeps(key, map));

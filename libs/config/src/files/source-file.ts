@@ -23,6 +23,7 @@ export class SourceFile {
   readonly text: string;
   /** Null for an import. See `ConfigFile`. */
   syncedKeys: ReadonlySet<string> | null = null;
+  samples: ReadonlyMap<string, unknown> = new Map();
   readonly #warnings: Warning[] = [];
   readonly #byPlace = new Map<number, Warning[]>();
 

@@ -20,7 +20,7 @@ export function shapedKeys({ file, settings, stored }: Import, schemas: Namespac
   const [keys, synced] = [[...settings.keys()], new Set(file.syncedKeys)];
   if (!keys.some((key) => stored.has(key) && !synced.has(key))) return [];
   try {
-    const alone = readConfigFile(file, new Map(), { schemas }).settings;
+    const alone = readConfigFile({ ...file, samples: [] }, new Map(), { schemas }).settings;
     return keys.filter((key) => !isSameJson(alone.get(key), settings.get(key)));
   } catch (error) {
     if (error instanceof ConfigFileError) return keys;

@@ -51,7 +51,7 @@ export type HandEdit<Value> = {
   readonly isBaseKnown: boolean;
   /** The key has a base, whose value a purge has erased. */
   readonly isBaseErased?: true;
-  /** Another source owns the key, and its file has another value. Empty for the unnamed source. */
+  /** Another source owns the key, and has another value for it, or a hand edit. Empty for the unnamed source. */
   readonly source?: string;
   readonly author: string;
   readonly comment: string;

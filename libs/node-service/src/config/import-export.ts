@@ -56,6 +56,7 @@ export type Import = {
 type Reading = {
   /** Given for a sync; see `ConfigFile`. */
   readonly syncedKeys?: readonly string[];
+  readonly samples?: readonly (readonly [key: string, value: unknown])[];
   readonly stored: Snapshot;
   readonly call: RunCall;
   readonly schema?: Uint8Array | undefined;
@@ -129,7 +130,7 @@ export const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly
 export async function parseFile(
   parts: ConfigParts,
   request: RequestOf<'configImport'> & { readonly format: ConfigFileFormat; readonly fileName: string },
-  { stored, call, schema, edits, syncedKeys }: Reading,
+  { stored, call, schema, edits, syncedKeys, samples }: Reading,
 ): Promise<Import> {
   const { namespace, content: bytes, fileName: name, format, documents, depth, prefix, prune = false } = request;
   const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
@@ -139,7 +140,7 @@ export async function parseFile(
     name: 'importSettings',
     isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
     input: async () => ({
-      file: { name, format, bytes, documents, depth, prefix, hidesValues, prune, syncedKeys },
+      file: { name, format, bytes, documents, depth, prefix, hidesValues, prune, syncedKeys, samples },
       schemas: schemasOf(parts, namespace),
       fileSchema: schema,
       edits,

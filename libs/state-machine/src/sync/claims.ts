@@ -5,11 +5,12 @@ import { decodeChoice, decodeFlag, decodeList, encodePresence, NAME_LENGTH, TEXT
 /**
  * What decided a key's name, type and extent. Logs and checkpoints store indexes into this list, so never reorder it.
  * - `file`: the file alone.
- * - `kept`: a stored setting that the sync adopted. Later files are read in the same way.
- * - `unordered`: as `kept`, and the order of its fields need not be the file's, because Latchkey 0.5 ignored that.
+ * - `text`, `number`, `boolean`, `json`, `map`: a stored setting of that kind, which a sync adopted. Later files are read in the same
+ *   way, whatever values come in between. `map` is one that a file would split, and `json` any other map, a list or null.
+ * - `unordered`: the base, which Latchkey 0.5 stored. The order of its fields need not be the file's, because 0.5 ignored that.
  * - `doubtful`: its history was cut under 0.5, so no sync may ever have written it.
  */
-const FORMS = ['file', 'kept', 'unordered', 'doubtful'] as const;
+const FORMS = ['file', 'text', 'unordered', 'doubtful', 'number', 'boolean', 'json', 'map'] as const;
 
 /** The part of a claim that the proposing node computes. */
 export type Stamp = {

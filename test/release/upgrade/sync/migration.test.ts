@@ -63,6 +63,8 @@ beforeAll(async () => {
   for (const seed of SEEDS) await playPast(seed);
   await person.config('vars').set('port', 80);
   for (const isFinal of [false, true]) await new Pipeline(cluster).commit(oddFiles(isFinal)).syncs('old');
+  await person.config('typed').set('DEBUG', false);
+  await new Pipeline(cluster).commit({ 'typed.env': 'DEBUG=false' }).syncs('old');
   for (const name of EDITED) {
     await new Pipeline(cluster).commit({ [`${name}.yaml`]: TEXT }).syncs('old');
     await person.config(name).set('checkout', false, { author: 'ada', comment: 'incident 7' });
@@ -100,6 +102,11 @@ it('keeps the forms that 0.5.0 took from earlier files, also for a source that t
       '{"db_host":"db1","port":80,"rate":{"normal":5},"routes":{"/a":2,"/b":1}}',
     );
   }
+});
+
+it('gives a type of 0.5.0 back when the first commit after the upgrade is reverted', async () => {
+  for (const text of ['DEBUG=', 'DEBUG=false']) await new Pipeline(cluster).commit({ 'typed.env': text }).syncs('new');
+  expect(await viewOf(person, 'typed')).toBe('{"DEBUG":false}');
 });
 
 it.each(SEEDS)('changes no value for unchanged files, after the past of seed %i', async (seed) => {

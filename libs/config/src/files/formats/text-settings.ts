@@ -22,7 +22,7 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
   for (const { key, text, position } of entries) {
     if (key === '') throw file.error('the key is empty', position);
     const held = current.get(key);
-    const value = file.syncedKeys?.has(key) === true ? text : typedLike(held, text);
+    const value = file.syncedKeys?.has(key) === true ? text : typedLike(file.samples.get(key) ?? held, text);
     warnOfTypeChange(file, { key, held, value }, position);
     // A version such as 1.10 looks like a number.
     if (typeof value === 'number' && String(value) !== text.trim()) {

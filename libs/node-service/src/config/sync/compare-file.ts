@@ -49,10 +49,10 @@ export async function compareFile(parts: ConfigParts, request: FileRequest, call
     return { revision, bases, stored: await snapshotAt(parts, { namespace }, revision) };
   };
   const first = await read();
-  const { settings, syncedKeys } = await scheduler.run(shapeOf(first.stored, first.bases, viewer));
+  const { settings, ...shape } = await scheduler.run(shapeOf(first.stored, first.bases, viewer));
   // With `prune`, the target holds the file's keys and no others. `strict` sets harmless spellings apart.
   const parse = (edits?: KeptEdits): Promise<Import> =>
-    parseFile(parts, { ...request, prune: true, strict: true }, { stored: settings, syncedKeys, call, schema, edits });
+    parseFile(parts, { ...request, prune: true, strict: true }, { stored: settings, ...shape, call, schema, edits });
   const parsed = await parse();
   const { keys, values } = parsed.imported;
   const { target: file, kept, secrets } = await scheduler.run(importTarget(parts, parsed, settings));

@@ -23,8 +23,9 @@ import { warningAbout } from '../planner/warning-text.js';
 import { hasRecords, syncOf } from './bases.js';
 import { viewerOf, type Compared } from './compare-file.js';
 import { isSame, isSecret } from './json-values.js';
+import { otherSourceNotes } from './other-sources.js';
 import { adoptionsOf } from './stepwise/adopt-by-comment.js';
-import { formOf } from './sync-command.js';
+import { adoptedKind, formOf } from './sync-command.js';
 import { vanishedFiles } from './vanished-files.js';
 
 type Result = ResultOf<'configSync'>;
@@ -45,6 +46,7 @@ export async function fileResult(
   );
   const isOther = otherAuthors(parts, compared, call);
   const all = [result.notes ?? [], notes, notesOf(parsed.imported, compared.kept), await schemaNotes(parts, compared)];
+  all.push(await scheduler.run(otherSourceNotes(parts.reader, compared, call.guard.may)));
   const search = { source: viewerOf(request).source, author: authorOf(parts, request, call), isOther };
   return {
     ...result,
@@ -109,13 +111,19 @@ function ownerNotes({ changes, own, foreign, released, adopted, request }: Compa
 }
 
 function baseNotes(compared: Compared): readonly ConfigNote[] {
-  const { edits, assumed, equal, stored, own, parsed, request } = compared;
+  const { edits, assumed, equal, stored, own, parsed, request, changes } = compared;
   return [
     ...warningAbout(
       'BASE_ERASED',
       edits.flatMap(({ key, state }) => (state === 'kept' && assumed.has(key) ? key : [])),
       (named) =>
         `${request.fileName}: ${named}: the last synced value was purged, so the hand edit stays even if the file has changed`,
+    ),
+    ...warningAbout(
+      'FORM_LOST',
+      [...changes.keys()].filter((key) => changes.get(key) === null && adoptedKind(compared, key, null) !== null),
+      (named) =>
+        `${request.fileName}: ${named}: its adopted name, type or whole map ends with the key, so a revert may store another`,
     ),
     ...warningAbout(
       'FORM_KEPT',

@@ -1,9 +1,10 @@
 // A namespace's bases, as one source sees them.
-import { keysAbove, settingJson, isFolder } from '@latchkey/config/jobs';
+import { keysAbove } from '@latchkey/config/jobs';
 import type { Steps } from '@latchkey/scheduler';
 import type { Snapshot } from '../snapshots.js';
 import type { Base, Bases } from './bases.js';
 import type { Fingerprints } from './fingerprints.js';
+import { isKind, kindOf, SAMPLES } from './forms.js';
 import { fieldAbove, isSame, isSecret, type Value } from './json-values.js';
 
 /** The names are UTF-8 bytes. `former` is the source that hands over, or else the same. */
@@ -64,32 +65,32 @@ export function* ownershipOf({ byKey }: Bases, viewer: Viewer, values: Values): 
   return { own, foreign, baseValues, assumed, inherited };
 }
 
-/** `syncedKeys` are in `settings` only to be compared with. */
-export type Shape = { readonly settings: Snapshot; readonly syncedKeys: readonly string[] };
+/** `syncedKeys` are in `settings` only to be compared with. `samples` stand for the forms that were adopted. */
+export type Shape = {
+  readonly settings: Snapshot;
+  readonly syncedKeys: readonly string[];
+  readonly samples: readonly (readonly [string, unknown])[];
+};
 
 /**
  * The settings that a file is read against. They decide what its format leaves open, such as the type of `PORT=80` or whether a map
  * is one value. What an earlier file has decided has no say, and neither has an edit of it.
  */
 export function* shapeOf(stored: Snapshot, { byKey }: Bases, viewer: Viewer): Steps<Shape> {
-  const [settings, syncedKeys] = [new Map(stored), new Array<string>()];
+  const [settings, syncedKeys, samples] = [new Map(stored), new Array<string>(), new Array<[string, unknown]>()];
   for (const [key, bases] of byKey) {
     const [base, held] = [ownIn(bases, viewer), stored.get(key)];
     if (!isSecret(held) && !isSecret(base?.value)) {
       const value = base?.value ?? held ?? UNTYPED;
       settings.set(key, value);
-      if ((base ?? bases[0])?.claim.stamp.form === 'file' || isAlwaysWhole(value)) syncedKeys.push(key);
+      const form = (base ?? bases[0])?.claim.stamp.form;
+      if (form === 'file') syncedKeys.push(key);
+      else samples.push([key, SAMPLES[isKind(form) ? form : kindOf(value)]]);
     }
     for (const above of keysAbove(key)) if (!byKey.has(above) && !isSecret(stored.get(above))) settings.delete(above);
     yield 2;
   }
-  return { settings, syncedKeys };
-}
-
-/** Such a map is one value in any file, so being one tells nothing about the next. */
-function isAlwaysWhole(value: Uint8Array): boolean {
-  const json = settingJson(value);
-  return isFolder(json) && Object.keys(json).some((name) => name === '' || name.includes('/'));
+  return { settings, syncedKeys, samples };
 }
 
 /** Whether the stored value is this source's, and not a person's. */

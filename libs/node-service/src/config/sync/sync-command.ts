@@ -15,6 +15,7 @@ import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, type ConfigParts } from '../config-parts.js';
 import { syncComment } from './comments.js';
 import { viewerOf, type Compared } from './compare-file.js';
+import { isKind, kindOf, type Kind } from './forms.js';
 import { isSame, isSameButForOrder, isSecret, type Value } from './json-values.js';
 
 /** What a command does in one namespace. */
@@ -27,10 +28,22 @@ export type Part = {
 const NO_STAMP: Stamp = { form: 'file', fingerprint: '', isExclusive: false };
 
 /** @param value what is stored for the key after the sync */
-export function formOf({ file, parsed }: Compared, key: string, value: Value): Stamp['form'] {
-  const given = file.get(key) ?? value;
-  if (!isSame(given, value)) return isSameButForOrder(given, value) ? 'unordered' : 'kept';
-  return parsed.shapedKeys.has(key) ? 'kept' : 'file';
+export function formOf(compared: Compared, key: string, value: Value): Stamp['form'] {
+  if (value === null) return 'file';
+  const given = compared.file.get(key) ?? value;
+  if (!isSame(given, value)) return isSameButForOrder(given, value) ? 'unordered' : kindOf(value);
+  return adoptedKind(compared, key, value) ?? (compared.parsed.shapedKeys.has(key) ? kindOf(value) : 'file');
+}
+
+/** The form that an earlier sync has adopted for a key, which now gets `value`. */
+export function adoptedKind({ own, foreign, isText, request }: Compared, key: string, value: Value): Kind | null {
+  const { claim, value: base = null } = own.get(key) ?? foreign.get(key)?.[0] ?? {};
+  const form = claim?.stamp.form;
+  if (isKind(form)) return form;
+  if (form !== 'unordered' || base === null || isSame(base, value)) return null;
+  // Latchkey 0.5 recorded no form, but it must have adopted one that the format cannot express.
+  const kind = kindOf(base);
+  return (isText === true ? kind !== 'text' : kind === 'map' && request.format !== 'flagd') ? kind : null;
 }
 
 const stampOf = (compared: Compared, key: string, value: Value, isExclusive: boolean = false): Stamp => ({

@@ -97,9 +97,11 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
   // The file has the content of the edit, and adds an order.
   if (state === 'conflict' && others === undefined && isSameButForOrder(file, stored))
     return void comparison.changes.set(key, file);
-  const owner = rival !== undefined &&
+  // Without a claim of its own, this source has no base by which to keep an edit of another's key.
+  const holder = rival ?? (own === undefined ? others?.[0] : undefined);
+  const owner = holder !== undefined &&
     state !== 'kept' &&
-    !isSecret(held) && { source: textOfBytes(rival.claim.source) };
+    !isSecret(held) && { source: textOfBytes(holder.claim.source) };
   comparison.edits.push({ key, state, file, stored: state === 'extra' ? null : stored, base, isBaseKnown, ...owner });
   if (state === 'overwritten') comparison.changes.set(key, file);
 }

@@ -1,0 +1,98 @@
+// A value that changes its form or its source.
+import { describe, expect, it } from 'vitest';
+import { exitsWith, useStages } from './stage.js';
+
+const newStage = useStages();
+const LAYERS = ['base', 'orders'];
+const [PLATFORM, SHOP] = [{ source: 'platform' }, { source: 'shop' }];
+const FLAG = '{"state": "ENABLED", "variants": {"yes": true}, "defaultVariant": "yes"}';
+
+describe('a value that was deleted by hand', () => {
+  it.each([
+    [{ 'orders.yaml': 'a: {b: 1, c/d: 1}' }, { 'orders.yaml': 'a: {b: 1}' }],
+    [{ 'orders.yaml': 'a: x' }, { 'orders.yaml': 'a: {url: x}' }],
+    [{ 'orders.flagd.json': `{"flags": {"a": ${FLAG}}}` }, { 'orders.yaml': `a: ${FLAG}` }],
+    [{ 'orders.yaml': 'a: {b: 1, c/d: 1}' }, { 'base.yaml': 'a: {b: 1}', 'orders.yaml': 'z: 1' }],
+  ])('does not come back when %j becomes %j', async (old, files) => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync(old));
+    const orders = await stage.serve('orders', LAYERS);
+    await stage.byHand('orders', (config) => config.delete('a'));
+    expect(await exitsWith(10, stage.sync(files))).toContain('would undo the deletion of orders/a');
+    expect(orders.value).toEqual({});
+    await exitsWith(0, stage.sync(files, { flags: ['--overwrite'] }));
+    expect(orders.value).toHaveProperty('a');
+  });
+});
+
+describe('an adopted form', () => {
+  it.each([
+    ['DEBUG', false, 'orders.env', 'DEBUG=false', 'DEBUG='],
+    ['max-size', 80, 'orders.env', 'MAX_SIZE=80', 'MAX_SIZE=auto'],
+    ['ROUTES', { '/a': 1 }, 'orders.env', 'ROUTES={"/a":1}', 'ROUTES=none'],
+    ['db', { host: 3 }, 'orders.yaml', 'db: {host: 3}', 'db: null'],
+    ['db', { host: 3 }, 'orders.yaml', 'db: {host: 3}', 'db: {host: 3, a/b: 1}'],
+  ])('of %s = %j in %s outlasts %j, %j and a revert', async (key, value, name, first, second) => {
+    await using stage = newStage();
+    await stage.config('orders').set(key, value);
+    for (const text of [first, second]) await exitsWith(0, stage.sync({ [name]: text }));
+    expect(await exitsWith(0, stage.sync({ [name]: second }))).toContain('no changes');
+    await exitsWith(0, stage.sync({ [name]: first }));
+    expect(await stage.config('orders').getAll('')).toMatchObject([{ key, value }]);
+  });
+
+  it('ends with a warning when its key leaves the file', async () => {
+    await using stage = newStage();
+    await stage.config('orders').set('max-size', 1);
+    await exitsWith(0, stage.sync({ 'orders.env': 'MAX_SIZE=1\nA=1\nB=1' }));
+    expect(await exitsWith(0, stage.plan({ 'orders.env': 'A=1' }))).toContain(
+      'warning: orders.env: max-size: its adopted',
+    );
+  });
+});
+
+describe('a plan', () => {
+  it('names the keys and files that --take-over leaves behind', async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'orders.yaml': 'a: 1\nb: 1', 'mail.yaml': 'c: 1' }, PLATFORM));
+    const flags = ['--take-over', `${stage.prefix}platform`];
+    const text = await exitsWith(0, stage.plan({ 'orders.yaml': 'a: 1' }, { ...SHOP, flags }));
+    for (const left of ['orders.yaml: b', 'mail.yaml'])
+      expect(text).toContain(`warning: ${left}: stays with the source platform`);
+  });
+
+  it("advises --take-over for a hand edit of another source's key", async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'orders.yaml': 'a: 1' }));
+    await stage.config('orders').set('a', 2);
+    const text = await exitsWith(10, stage.plan({ 'orders.yaml': 'a: 1' }, SHOP));
+    expect(text).toContain('sync once with --take-over');
+    expect(text).not.toContain('changed by hand and in the file');
+  });
+
+  it.each([
+    ['url', true],
+    ['[url]', true],
+    ['{a/b: 1}', false],
+    ['null', false],
+  ])("says whether another source's db/host overrides db: %s", async (value, isOverridden) => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'base.yaml': 'db: {host: 1}' }, PLATFORM));
+    const text = await exitsWith(0, stage.plan({ 'base.yaml': `db: ${value}` }, SHOP));
+    expect(text.includes('warning: base.yaml: db/host: belongs to the source platform'), text).toBe(isOverridden);
+  });
+
+  it("warns of a new key that has the variable name of another layer's", async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'base.yaml': 'db: {host: a}\nPORT: a' }));
+    await stage.serve('orders', LAYERS);
+    const warningsOf = async (base: string): Promise<unknown> =>
+      JSON.parse(
+        (await stage.plan({ 'base.yaml': base, 'orders.env': 'DB_HOST=b\nPORT=b' }, { flags: ['--json'] })).stdout,
+      ).warnings;
+    expect(await warningsOf('db: {host: a}\nPORT: a')).toEqual([
+      expect.stringContaining('base/db/host, orders/DB_HOST'),
+    ]);
+    expect(await warningsOf('PORT: a')).toEqual([]);
+  });
+});
