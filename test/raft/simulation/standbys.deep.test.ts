@@ -5,7 +5,7 @@ import { outsideGate } from '../../support/gate.js';
 import { runSimulator } from './run-simulator.js';
 
 /** Together they reach every event. If a change of timing loses one, add a seed that reaches it. */
-const RUNS = [...[2, 4, 8].map((seed) => ({ seed, seconds: 150 })), ...[1, 3].map((seed) => ({ seed, seconds: 40 }))];
+const RUNS = [{ seed: 2, seconds: 240 }, ...[1, 3, 8].map((seed) => ({ seed, seconds: 40 }))];
 const EVENTS = [...Object.keys(INCIDENTS), 'network missing', 'forwards', 'route refuse', 'takeover'];
 
 describe('simulated standbys', () => {
@@ -27,20 +27,22 @@ describe('simulated standbys', () => {
   it.for(
     outsideGate([
       ['claim-from-any-owner', 2, 'neededTakeovers'],
-      ['sole-voter-trusts-itself', 1, 'freshReads'],
       ['takeover-shortens-leases', 2, 'leaseLifetime'],
-      ['silent-owner-kept', 4, 'promptTakeover'],
-      ['ended-session-awaited', 10, 'promptTakeover'],
-      ['load-taken-for-a-hang', 4, 'neededTakeovers'],
-      ['outage-held-against-the-owner', 4, 'neededTakeovers'],
+      ['silent-owner-kept', 2, 'promptTakeover'],
+      ['ended-session-awaited', 2, 'promptTakeover'],
+      ['load-taken-for-a-hang', 2, 'neededTakeovers'],
+      ['outage-held-against-the-owner', 2, 'neededTakeovers'],
       ['replaced-node-not-stopped', 2, 'oneServes'],
       ['unlinked-process-blocks-a-deploy', 8, 'promptTakeover'],
+      ['sole-voter-trusts-itself', 1, 'freshReads'],
+      ['sole-voter-renews-unconfirmed', 9, 'leaseLifetime'],
       ['unlinked-processes-fight', 15, 'oneServes'],
-      ['sole-voter-renews-unconfirmed', 1, 'leaseLifetime'],
-      ['slow-database-taken-for-a-hang', 7100, 'neededTakeovers'],
+      ['cut-off-owner-keeps-clients', 700, 'promptTakeover'],
+      ['slow-database-taken-for-a-hang', 5600, 'neededTakeovers'],
+      ['timeout-taken-for-a-crash', 2600, 'neededTakeovers'],
     ] as const),
   )('kill the mutant %s', async ([mutant, first, invariant], { signal }) => {
-    const sweep = `--profile standbys --seeds ${first}..${first + 59} --seconds 150 --jobs 1 --stop`;
+    const sweep = `--profile standbys --seeds ${first}..${first + 59} --seconds 300 --jobs 1 --stop`;
     const { stdout, stderr } = await runSimulator(sweep, signal, mutant);
     expect(stdout + stderr).toContain(`${invariant} is broken`);
   });

@@ -38,7 +38,9 @@ export class SharedDatabase {
   }
 
   delayMs(): number {
-    return this.world.nowMs < this.slowness.untilMs ? this.random.between(0, this.slowness.maxMs) : 0;
+    // A statement that stayed slow on a database that is quick again would look like a cut link.
+    const leftMs = this.slowness.untilMs - this.world.nowMs;
+    return leftMs > 0 ? Math.min(leftMs, this.random.between(0, this.slowness.maxMs)) : 0;
   }
 
   restart(durationMs: number): void {

@@ -23,6 +23,8 @@ export class Standbys {
   private readonly context: StandbyWorld;
   private readonly platform: Platform;
   private readonly laws: TakeoverLaws;
+  /** Draws the incidents, so that a change of timing in the product leaves them as they are. */
+  private readonly story: Random;
   private isSettled = false;
 
   constructor(private readonly world: World) {
@@ -30,6 +32,7 @@ export class Standbys {
     invariant(node !== undefined, 'a cluster has a node');
     node.isSupervised = false;
     const random = new Random(world.plan.seed, 'standbys');
+    this.story = new Random(world.plan.seed, 'incidents');
     const note = (what: string, detail = ''): void => world.trace.note(world.nowMs, null, what, { detail });
     this.laws = new TakeoverLaws((violation) => world.violate(violation));
     world.onClientFailed = (client, code) => this.laws.clientFailed(client, code);
@@ -62,7 +65,7 @@ export class Standbys {
   }
 
   private async oneAtATime(): Promise<void> {
-    const { world, random } = this.context;
+    const { world, story: random } = this;
     const { size } = this.platform;
     const incidents = Object.entries(INCIDENTS).filter(([, { needsNoStandby }]) => size > 1 || needsNoStandby);
     // Every hundredth seed repeats one incident, and so reaches its rare timings.
@@ -70,8 +73,10 @@ export class Standbys {
     const repeated = seed % 100 === 0 ? incidents[(seed / 100) % incidents.length] : undefined;
     this.laws.allow({ cause: 'the first start', takeovers: 1, mayFailClients: false });
     await this.settle();
+    // Each kind comes once before any comes again.
+    const deck = [...random.shuffled(incidents)];
     while (!this.isOver) {
-      const [name, incident] = repeated ?? random.pick(incidents);
+      const [name, incident] = repeated ?? deck.pop() ?? random.pick(incidents);
       await world.sleep(random.between(0, 1_000));
       await this.strike(name, incident);
       await this.settle();
@@ -81,7 +86,8 @@ export class Standbys {
   }
 
   private async overlapping(): Promise<void> {
-    const { world, random, database } = this.context;
+    const { world, story: random } = this;
+    const { database } = this.context;
     const incidents = Object.entries(INCIDENTS).filter(([name]) => name === 'needless takeover' || random.chance(0.5));
     const meanGapMs = random.pick(MEAN_GAPS_MS);
     const begun: Promise<void>[] = [];
@@ -91,7 +97,7 @@ export class Standbys {
       if (name === 'needless takeover' && random.chance(0.7)) this.platform.active?.cutFromDatabase(UNAWARE_MS);
       begun.push(this.strike(name, incident));
       // As `pg_terminate_backend` or a proxy would.
-      for (const session of database.sessions) if (random.chance(0.05)) database.sessions.delete(session);
+      for (const session of database.sessions) if (this.context.random.chance(0.05)) database.sessions.delete(session);
     }
     await Promise.all(begun);
     // A long load may still block its thread, and with it an earlier node.
@@ -101,11 +107,11 @@ export class Standbys {
   }
 
   private async strike(name: string, { takeovers, mayFailClients, run }: Incident): Promise<void> {
-    const { context, platform, laws } = this;
+    const { context, platform, laws, story } = this;
     const { random, note, world } = context;
-    const victim = (random.chance(0.7) ? platform.active : undefined) ?? random.shuffled(platform.living)[0];
+    const victim = (story.chance(0.7) ? platform.active : undefined) ?? random.shuffled(platform.living)[0];
     if (victim === undefined) return;
-    const durationMs = random.integer(100, random.pick(MAX_DURATIONS_MS));
+    const durationMs = story.integer(100, story.pick(MAX_DURATIONS_MS));
     const counts = { none: 0, one: 1, ifActive: Number(victim.hasClaim), each: platform.size };
     const isSingle = hasSingleIncidents(world.plan);
     const detail = `${victim.name}, ${durationMs} ms`;

@@ -10,6 +10,9 @@ export const SILENCE_MS = 2_500;
 export const LOADING_SILENCE_MS = 15_000;
 /** An owner that has had no response for this long sends its clients away, because it is about to be replaced. */
 export const CUT_OFF_MS = 2_000;
+/** A heartbeat that takes this long shows a slow database, which then counts as slow for `SLOW_SPELL_MS`. */
+export const SLOW_BEAT_MS = 400;
+export const SLOW_SPELL_MS = 4_000;
 /** A standby that has had no link to the owner for this long says so. */
 export const UNREACHABLE_MS = 3_000;
 /** An absent process stays listed for this long, and holds the cluster version back, because it may reconnect. */

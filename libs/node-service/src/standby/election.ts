@@ -144,7 +144,7 @@ export class Election implements Standbys {
     this.trouble = null;
     if (view.owner !== watch.view.owner) this.unreachedMs = 0;
     watch.take(view, pausedMs);
-    if (watch.vacancy() === null) this.claimFailure = null;
+    if (watch.vacancy(this.heartbeat.isDatabaseSlow) === null) this.claimFailure = null;
     if (this.isStopping) return this.updateRoute();
     if (view.owner === candidacy.id) {
       if (this.hasClaim) this.forgetObsolete();
@@ -163,7 +163,9 @@ export class Election implements Standbys {
     else if (owner?.state === 'active' && !this.watch.isOwnerOverdue) this.unreachedMs += pausedMs;
     // A deploy would otherwise wait for ever. Each process does this once at most, so two cannot fight.
     const blocksDeploy = !this.hasHadClients && this.unreachedMs >= UNREACHABLE_MS;
-    const reason = this.watch.vacancy() ?? (blocksDeploy ? `this new process cannot reach ${owner?.name}` : null);
+    const reason =
+      this.watch.vacancy(this.heartbeat.isDatabaseSlow) ??
+      (blocksDeploy ? `this new process cannot reach ${owner?.name}` : null);
     if (reason !== null) return void this.claim(reason);
     if (view.owner === this.loggedOwner) return;
     this.loggedOwner = view.owner;

@@ -1,5 +1,5 @@
 import type { Clock, RosterView, Timer } from '@latchkey/replica';
-import { BEAT_MS, CUT_OFF_MS, EAGER_BEAT_MS, QUICK_BEAT_MS } from './election-times.js';
+import { BEAT_MS, CUT_OFF_MS, EAGER_BEAT_MS, QUICK_BEAT_MS, SLOW_BEAT_MS, SLOW_SPELL_MS } from './election-times.js';
 
 export type HeartbeatParts = {
   readonly clock: Clock;
@@ -27,12 +27,17 @@ export class Heartbeat {
   private endedAtMs: number | null = null;
   private lastDurationMs = Infinity;
   private durationsMs: readonly number[] = [];
+  private slowUntilMs = -Infinity;
   private waiting: ((isRead: boolean) => void)[] = [];
 
   constructor(private readonly parts: HeartbeatParts) {}
 
   get roundTripMs(): number {
     return this.durationsMs.length < ROUND_TRIP_SAMPLES ? 0 : Math.floor(Math.min(...this.durationsMs));
+  }
+
+  get isDatabaseSlow(): boolean {
+    return this.parts.clock.nowMs() < this.slowUntilMs;
   }
 
   /** Beats now, or right after the beat in flight. */
@@ -98,6 +103,9 @@ export class Heartbeat {
     const durationMs = this.parts.clock.nowMs() - startedAtMs;
     // Compared with the last, so that a dead owner is still replaced on a database that is always slow.
     const isLate = this.hasFailed || durationMs > this.lastDurationMs + BEAT_MS;
+    // The first beat shares its time with the start of the process.
+    if (durationMs > SLOW_BEAT_MS && this.endedAtMs !== null)
+      this.slowUntilMs = this.parts.clock.nowMs() + SLOW_SPELL_MS;
     this.lastDurationMs = durationMs;
     this.durationsMs = [...this.durationsMs, durationMs].slice(-ROUND_TRIP_SAMPLES);
     this.cutOffTimer?.cancel();

@@ -37,7 +37,7 @@ export class RosterWatch {
   }
 
   /** Why the owner should be replaced now; null if it should not. */
-  vacancy(): string | null {
+  vacancy(isDatabaseSlow: boolean): string | null {
     const pulse = this.pulses.get(this.view.owner ?? '');
     if (pulse === undefined) return 'the store is new';
     const { owner } = this;
@@ -48,8 +48,10 @@ export class RosterWatch {
       return pulse.silentMs >= limitMs ? 'the process without standbys has stopped writing' : null;
     }
     if (owner.state === 'stopping') return `${owner.name} has stopped`;
+    // On a slow database, a healthy owner may have timed out and be reconnecting.
+    const mayReturn = pulse.isExcused || isDatabaseSlow;
     if (owner.heartbeat === null)
-      return pulse.isExcused && pulse.silentMs < SILENCE_MS ? null : `the database session of ${owner.name} has ended`;
+      return mayReturn && pulse.silentMs < SILENCE_MS ? null : `the database session of ${owner.name} has ended`;
     return this.liveness(owner) === 'silent' ? `the heartbeat of ${owner.name} has stopped` : null;
   }
 
