@@ -167,6 +167,7 @@ export type {
 } from './browse.js';
 export { SECRET_MASK, storedSecretBytes, unrevealedChanges } from './secrets.js';
 export { onlyRevision, type Precondition } from './precondition.js';
+export { checkPlan } from './validation/check-rollout.js';
 export { isPlainWrite } from './validation/check-config.js';
 export { checkLabels, STALLED_LABEL, type InstanceInfo, type Labels } from './instance.js';
 export type { INSTANCE_OPERATIONS, ListedInstance } from './operations/instances.js';

@@ -1,7 +1,8 @@
 // A node, services and the command line in the test's process, used only as a user can.
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type ConfigClient, type Latchkey } from '@latchkey/sdk';
+import { syncFile, type SyncedFile } from '@latchkey/sdk-core';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { z } from 'zod';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
@@ -18,6 +19,8 @@ export type Call = {
   /** The token covers only the namespaces of the files. */
   readonly isNarrow?: boolean;
   readonly flags?: readonly string[];
+  /** The command line of another release. */
+  readonly program?: Parameters<typeof callCli>[2];
 };
 export type Answer = { readonly code: number | null; readonly stdout: string; readonly text: string };
 export type Instance = { readonly value: Tree; readonly applied: Tree[]; readonly validated: Tree[] };
@@ -98,11 +101,23 @@ export class Stage implements AsyncDisposable {
     return this.run('sync', files, call);
   }
 
+  /** One request of a sync that goes file by file, with a token for that namespace alone. */
+  async syncFile(name: string, yaml: string, options: Partial<Parameters<typeof syncFile>[1]>): Promise<SyncedFile> {
+    const token = readFileSync(await this.tokenFile(['read', 'write'], [name]), 'utf8');
+    const client = await connect({ endpoints: [this.site.url], token });
+    const file = { namespace: this.prefix + name, fileName: `${name}.yaml`, content: Buffer.from(yaml) };
+    return syncFile(client, { ...file, format: 'yaml', ...options }).finally(() => client.close());
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (const cleanup of this.cleanups.toReversed()) await cleanup();
   }
 
-  private async run(command: 'plan' | 'sync', files: Files, { source, isNarrow, flags = [] }: Call): Promise<Answer> {
+  private async run(
+    command: 'plan' | 'sync',
+    files: Files,
+    { source, isNarrow, flags = [], program }: Call,
+  ): Promise<Answer> {
     const { prefix, site } = this;
     const folder = join(site.root, `${prefix}${source ?? 'settings'}`);
     rmSync(folder, { recursive: true, force: true });
@@ -111,7 +126,11 @@ export class Stage implements AsyncDisposable {
     const namespaces = isNarrow === true ? Object.keys(files).map((name) => name.replace(/\..*/, '')) : ['*'];
     const tokenFile = await this.tokenFile(command === 'plan' ? ['plan'] : ['read', 'write'], namespaces);
     const named = source === undefined ? [] : ['--source', prefix + source];
-    const ended = await callCli([site.url], ['--token-file', tokenFile, 'config', command, folder, ...named, ...flags]);
+    const ended = await callCli(
+      [site.url],
+      ['--token-file', tokenFile, 'config', command, folder, ...named, ...flags],
+      program,
+    );
     const stdout = ended.stdout.replaceAll(prefix, '');
     return { code: ended.code, stdout, text: stdout + ended.stderr.replaceAll(prefix, '') };
   }

@@ -25,6 +25,9 @@ type Options = Omit<Parameters<typeof syncFile>[1], keyof SettingsFile>;
 /** The plan says these itself, for the whole folder. */
 const REPLACED_WARNINGS = ['SHADOWED', 'ROLLOUT_RUNNING'];
 
+export const mustWait = ({ running, changes }: Pick<ComparedFile, 'running' | 'changes'>): boolean =>
+  running !== null && (changes.length > 0 || running.blocksClaims === true);
+
 export const planTimeout = ({ rollout: { timeoutMs } }: SyncJob): { readonly timeoutMs?: number } =>
   timeoutMs === undefined ? {} : { timeoutMs: Math.min(timeoutMs, MAX_PLAN_TIMEOUT_MS) };
 

@@ -15,7 +15,7 @@ import { differingParts, partText, shortJson } from '../effects/value-parts.js';
 import { printable } from '../output/printable.js';
 import { shellWord } from '../output/shell-word.js';
 import { isRefusal, type FolderPlan } from './folder-plan.js';
-import type { ComparedFile } from './sync-job.js';
+import { mustWait, type ComparedFile } from './sync-job.js';
 import { hasFailed } from './verdicts.js';
 
 const MAX_NAMED_KEYS = 20;
@@ -215,7 +215,7 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
     ...files.flatMap(({ file, changes, running }) => {
       const rollout = `roll-out ${running?.id} of ${file.namespace}`;
       if (running?.isReverted === true) return `a sync would abort ${rollout}, which ${file.fileName} reverts`;
-      return running !== null && changes.length > 0 ? `a sync would first wait for ${rollout}` : [];
+      return mustWait({ running, changes }) ? `a sync would first wait for ${rollout}` : [];
     }),
     ...about(
       unchecked,

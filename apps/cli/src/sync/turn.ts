@@ -5,7 +5,7 @@ import { MAX_LABEL_VALUE_BYTES } from '@latchkey/contracts';
 import { instanceText } from '../output/instance-text.js';
 import { printable } from '../output/printable.js';
 import { compareFolder, type Comparison } from './compare-folder.js';
-import type { ComparedFile, SyncJob } from './sync-job.js';
+import { mustWait, type ComparedFile, type SyncJob } from './sync-job.js';
 
 export const TURN_LABEL = 'latchkey/sync';
 const POLL_MS = 250;
@@ -58,9 +58,7 @@ export async function compareInTurn(job: SyncJob, waiting: Waiting, aborted: Rev
     if (reverted.length > 0) continue;
     const awaited = [
       ...before.syncs,
-      ...compared.flatMap(({ file, changes, running }) =>
-        running !== null && changes.length > 0 ? `roll-out ${running.id} of ${file.namespace}` : [],
-      ),
+      ...compared.filter(mustWait).map(({ file, running }) => `roll-out ${running?.id} of ${file.namespace}`),
     ].join(', ');
     isFree = awaited === '';
     if (isFree && comparison.whole?.answers !== null) return comparison;

@@ -111,8 +111,14 @@ type SyncResult = ConfigDiffResult & {
   readonly adoptionCount: number;
   /** The revision of the last write by a sync; 0 if there was none. */
   readonly syncRevision: number;
-  /** The namespace's roll-out. It is reverted if the same source started it, and this file takes back one of its changes. */
-  readonly running: { readonly id: number; readonly isReverted: boolean; readonly otherAuthor?: string } | null;
+  /** The namespace's roll-out. It is reverted if this source or the one of `takeOver` started it, and this file takes back one of its changes. */
+  readonly running: {
+    readonly id: number;
+    readonly isReverted: boolean;
+    readonly otherAuthor?: string;
+    /** The file would claim a key near one that another source rolls out, so it must wait even if it changes no value. */
+    readonly blocksClaims?: true;
+  } | null;
 };
 
 /** A setting that some services would not see after a sync. It has no value, and no author if the caller may not read it. */

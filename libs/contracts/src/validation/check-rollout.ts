@@ -17,7 +17,7 @@ import { refuse } from './invalid-request.js';
 const PLAN_FIELDS = new Set(['stages', 'bakeMs', 'labels', 'timeoutMs', 'ifRunning']);
 const PERCENTAGE = /^(?:100|[1-9]\d?)%$/;
 
-export const checkPlan: FieldCheck = (value, field, request) => {
+export const checkPlan = (value: unknown, field: string, request: Readonly<Record<string, unknown>>): void => {
   const plan = checkObject(value, field);
   checkNoOthers(plan, PLAN_FIELDS, `${field}.`);
   if (request['dryRun'] === true) refuse(field, 'cannot be combined with a dry run');

@@ -13,6 +13,7 @@ import { ChangedNames } from '../rollouts/reader-view.js';
 import type { RolloutPlan } from '../rollouts/rollout.js';
 import { executeStart } from '../rollouts/start.js';
 import { auditRollout } from '../rollouts/transitions.js';
+import { blocksClaims } from './blocked-claims.js';
 import { copyOfBase, newClaim, replaceClaim } from './claim-changes.js';
 import { claimWrites, type ClaimedWrite } from './claim-writes.js';
 import { MIGRATED_STAMP, type Claimant } from './claims.js';
@@ -86,8 +87,9 @@ function refusePart(
   parts: readonly Part[],
 ): Refusal | null {
   for (const { prefix, writes, marks } of parts) {
-    const running = writes.length === 0 ? undefined : state.rollouts.running.get(prefix);
-    if (running !== undefined) return refusal('ROLLOUT_RUNNING', toRevision(running.rollout.id));
+    const running = state.rollouts.running.get(prefix);
+    if (running !== undefined && (writes.length > 0 || blocksClaims(running, source, marks)))
+      return refusal('ROLLOUT_RUNNING', toRevision(running.rollout.id));
     const addsClaim = marks.some(({ name, action }) => {
       const owners = state.syncRecords.claimsOf(prefix + name).map((claim) => claim.source);
       return action === 'adopt' && owners.length > 0 && !owners.includes(source) && !owners.includes(formerSource);

@@ -8,7 +8,7 @@ import { globalOptions, type GlobalOptions } from '../arguments/global-options.j
 import { withChangeFlags } from './change-flags.js';
 import { parseConfigPrefix } from './config-path.js';
 import { deliver, planOrRollOut } from './deliver.js';
-import { instanceTimeoutOption, splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import { instanceTimeoutOption, parseStages, splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { failureMarkdown } from './plan-text.js';
@@ -34,6 +34,7 @@ export function addFileCommands(config: Command, output: Output): void {
 
 const NAMESPACE_HELP = 'with a key prefix (payments/limits/), the file may have only keys under it';
 const FILE_HELP = 'a path, or - for standard input';
+const FOLDER_FLAGS = ['overwrite', 'allowEmpty', 'source', 'takeOver', 'rollout'];
 const FILE_FLAGS = ['format', 'documents', 'depth', 'secret', 'prune', 'strict'];
 
 const withFileFlags = (command: Command): Command =>
@@ -66,16 +67,18 @@ function addPlan(parent: Command, output: Output): void {
     .option('--exit-code', 'exit with 12 if the stored settings differ from the files')
     .option('--markdown', 'print a comment for a pull request')
     .addOption(instanceTimeoutOption());
-  withFolderFlags(plan.optionsGroup('For a folder:'));
+  withFolderFlags(plan.optionsGroup('For a folder:')).option(
+    '--rollout <stages>',
+    'also check each step of a sync with these stages',
+    parseStages,
+  );
   withFileFlags(plan.optionsGroup('For one file:'))
     .option('--strict', 'exit with 10 if there is a warning')
     .action(async (path: string, fileName: string | undefined, given: PlanFlags, command: Command) => {
       const { markdown = false, exitCode = false, ...rest } = given;
       const options = globalOptions(command);
       if (markdown && options.json) throw usageError('--markdown cannot be combined with --json');
-      const misplaced = (fileName === undefined ? FILE_FLAGS : ['overwrite', 'allowEmpty', 'source', 'takeOver']).find(
-        (name) => name in rest,
-      );
+      const misplaced = (fileName === undefined ? FILE_FLAGS : FOLDER_FLAGS).find((name) => name in rest);
       if (misplaced !== undefined) {
         const flag = command.options.find((option) => option.attributeName() === misplaced)?.long;
         throw usageError(`${flag} needs ${fileName === undefined ? 'a namespace and a file' : 'a folder'}`);

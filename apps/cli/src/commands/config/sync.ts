@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { MAX_COMMENT_BYTES, MAX_SOURCE_BYTES } from '@latchkey/contracts';
+import { checkPlan, MAX_COMMENT_BYTES, MAX_SOURCE_BYTES } from '@latchkey/contracts';
 import type { Latchkey } from '@latchkey/sdk';
-import { usageError } from '../../cli-error.js';
+import { messageOf, usageError } from '../../cli-error.js';
 import { listenForInterrupt } from '../../client/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
@@ -76,6 +76,12 @@ export async function planOfFolder(
   options: GlobalOptions,
   output: Output,
 ): Promise<void> {
+  try {
+    // A plan sends no stages, so the SDK does not check them.
+    checkPlan({ stages: flags.rollout ?? [] }, 'rollout', {});
+  } catch (error) {
+    throw usageError(messageOf(error));
+  }
   const jobOf = jobsOf(await readSettingsFolder(path, output), flags);
   await withClient(options, (latchkey) => showFolderPlan(jobOf(latchkey), path, format, output));
 }

@@ -26,7 +26,7 @@ export async function runSteps(run: Run, plan: FolderPlan, written: Written[]): 
     if (run.following.interrupt.signal.aborted) return false;
     const edits = new EditsMeanwhile(run.job.latchkey, plan, step, written);
     await refuseHidden(edits);
-    await refuseHiddenElsewhere(run.job, plan, step);
+    await refuseHiddenOnNode(run.job, plan, step);
     const revision = await write(run, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
     if (revision === null) return false;
     if (revision === 0) continue;
@@ -41,12 +41,19 @@ export async function runSteps(run: Run, plan: FolderPlan, written: Written[]): 
   return areUnchangedApplied(run, files);
 }
 
-/** Only the node sees the edits that were made meanwhile in the layers of other folders. */
-async function refuseHiddenElsewhere(job: SyncJob, { files, stacks }: FolderPlan, step: CheckedStep): Promise<void> {
+/** Only the node sees the edits that were made meanwhile in the layers of other folders, and the deletions that a step would undo. */
+async function refuseHiddenOnNode(
+  job: SyncJob,
+  { files, stacks, steps }: FolderPlan,
+  step: CheckedStep,
+): Promise<void> {
   const isElsewhere = (namespace: string): boolean => !files.some(({ file }) => file.namespace === namespace);
-  if (!stacks.some((layers) => layers.includes(step.namespace) && layers.some(isElsewhere))) return;
+  const followsRollout = job.rollout.stages.length > 0 && step !== steps[0];
+  // A comparison reads the whole folder, so it is not repeated before every step.
+  if (!stacks.some((layers) => layers.includes(step.namespace) && (followsRollout || layers.some(isElsewhere)))) return;
+  const written = new Set(step.changes.map(({ key }) => `${step.namespace}/${key}`));
   const found = (await compareFolder(job, false)).hidden?.find(
-    (each) => isRefusal(each) && isElsewhere(each.namespace),
+    (each) => isRefusal(each) && (isElsewhere(each.namespace) || each.by.some((path) => written.has(path))),
   );
   if (found === undefined) return;
   const reason = `${found.namespace}/${found.key} was changed during this sync, and ${found.by[0]} would hide that`;

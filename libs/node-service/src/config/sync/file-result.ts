@@ -20,11 +20,12 @@ import type { ConfigParts } from '../config-parts.js';
 import { notesOf, schemasOf } from '../import-export.js';
 import { authorOf } from '../planner/replaced-values.js';
 import { warningAbout } from '../planner/warning-text.js';
-import { hasRecords, syncOf } from './bases.js';
+import { hasRecords } from './bases.js';
 import { viewerOf, type Compared } from './compare-file.js';
-import { isSame, isSecret } from './json-values.js';
+import { isSecret } from './json-values.js';
 import { otherSourceNotes } from './other-sources.js';
 import { adoptionsOf } from './stepwise/adopt-by-comment.js';
+import { runningRollout } from './stepwise/running-rollout.js';
 import { adoptedKind, formOf } from './sync-command.js';
 import { vanishedFiles } from './vanished-files.js';
 
@@ -66,7 +67,7 @@ export async function fileResult(
         ]).size
       : adoptionsOf(parts, namespace, compared).reduce((sum, { keys }) => sum + keys.length, 0),
     syncRevision: bases.head.revision,
-    running: runningRollout(parts, compared, isOther),
+    running: await scheduler.run(runningRollout(parts.reader, compared, isOther)),
   };
 }
 
@@ -163,21 +164,6 @@ async function schemaNotes(
   // Not in every pull request: only at first, and while there are hand edits.
   const isNews = bases.head.revision === 0 || staying.length > 0;
   return !isNews || schemasOf(parts, namespace).length > 0 ? [] : [{ code: 'SCHEMA_NOT_STORED', keys: [], message }];
-}
-
-function runningRollout(
-  { reader }: ConfigParts,
-  { request, changes, stored }: Compared,
-  isOther: IsOther,
-): Result['running'] {
-  const running = reader.rollouts.running.get(settingKey(request.namespace));
-  if (running === undefined) return null;
-  const isTakenBack = ([name, value]: readonly [string, Uint8Array | null]): boolean =>
-    !changes.has(textOfBytes(name)) && !isSame(value, stored.get(textOfBytes(name)) ?? null);
-  const isReverted =
-    syncOf(reader, running.rollout)?.source === viewerOf(request).source && [...running.candidate].some(isTakenBack);
-  const otherAuthor = textOfBytes(running.rollout.author);
-  return { id: running.rollout.id, isReverted, ...(isReverted && isOther(otherAuthor) && { otherAuthor }) };
 }
 
 export function lastEditOf(

@@ -2,6 +2,7 @@ import { keysAbove } from '@latchkey/config/jobs';
 import {
   CONFIG_PREFIX,
   isSyncComment,
+  namesOf,
   type ApplyResult,
   type Key,
   type RunningRollout,
@@ -10,11 +11,12 @@ import {
 import { hasRecords, syncOf } from '../bases.js';
 
 type Candidate = RunningRollout['candidate'];
+type Edit = { readonly layer: string; readonly name: string; readonly isDeletion: boolean };
 
 const FOLDERS = new WeakMap<Candidate, ReadonlySet<string>>();
 
 /**
- * Finds the roll-outs of syncs that would override a hand edit which is made in an earlier layer while they run. The
+ * Finds the roll-outs of syncs that would hide or undo a hand edit which is made in any layer while they run. The
  * leader aborts them, because their job may have been cancelled. Every node follows this, so a new leader knows too.
  */
 export class HidingRollouts {
@@ -36,32 +38,52 @@ export class HidingRollouts {
       for (const event of events) {
         const key = event.type === 'put' ? event.record.key : event.key;
         if (!key.startsWith(CONFIG_PREFIX)) continue;
-        for (const each of running) this.#check(each, key, revision);
+        for (const each of running) this.#check(each, key, revision, event.type !== 'put');
       }
     }
   }
 
-  #check({ rollout, candidate }: RunningRollout, key: Key, revision: number): void {
+  #check(running: RunningRollout, key: Key, revision: number, isDeletion: boolean): void {
+    const { rollout, candidate } = running;
     const layer = key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
-    if (this.#reasons.has(rollout.id) || layer === rollout.prefix || !overrides(candidate, key.slice(layer.length)))
-      return;
+    const name = key.slice(layer.length);
+    if (this.#reasons.has(rollout.id) || !namesOf(candidate).touches({ path: name, isLayered: true })) return;
     const isSynced = hasRecords(this.reader)
       ? this.reader.syncRecords.get(layer)?.head.revision === revision
       : isSyncComment(this.reader.configHistory.versions(key).at(-1)?.comment ?? '');
-    if (isSynced) return;
-    for (const readers of this.reader.readers.byView(rollout.prefix)) {
-      const [{ prefixes = [] } = {}] = readers.values();
-      if (!prefixes.slice(0, prefixes.indexOf(rollout.prefix)).includes(layer)) continue;
-      const edited = key.slice(CONFIG_PREFIX.length);
-      return void this.#reasons.set(rollout.id, `${edited} was changed by hand, and this roll-out would hide that`);
-    }
+    if (isSynced || !this.#endangers(running, { layer, name, isDeletion })) return;
+    const edited = key.slice(CONFIG_PREFIX.length);
+    this.#reasons.set(rollout.id, `${edited} was changed by hand, and this roll-out would hide that`);
   }
+
+  /** Goes by the keys alone, to be quick. The next sync compares the values, and starts the roll-out again if it is harmless. */
+  #endangers({ rollout: { prefix }, candidate }: RunningRollout, { layer, name, isDeletion }: Edit): boolean {
+    // Within a layer, the deeper key wins. A write of the same key aborts any roll-out.
+    if (layer === prefix) return hasRecords(this.reader) && !isDeletion && foldersOf(candidate).has(name);
+    // Deleting a key that is in no file only ends an edit.
+    const leavesGap = isDeletion && this.reader.syncRecords.get(layer)?.claims.has(name) === true;
+    const isSet = overrides(candidate, name);
+    for (const readers of this.reader.readers.byView(prefix)) {
+      const [{ prefixes = [] } = {}] = readers.values();
+      const [edited, rolling] = [prefixes.indexOf(layer), prefixes.indexOf(prefix)];
+      // An earlier layer fills a gap with its own value, or by uncovering that of a layer before it.
+      if (edited > rolling ? leavesGap && (isSet || rolling > 0) : edited >= 0 && isSet) return true;
+    }
+    return false;
+  }
+}
+
+/** The keys above those that the candidate sets. */
+function foldersOf(candidate: Candidate): ReadonlySet<string> {
+  const folders =
+    FOLDERS.get(candidate) ?? new Set([...candidate].flatMap(([key, value]) => (value === null ? [] : keysAbove(key))));
+  FOLDERS.set(candidate, folders);
+  return folders;
 }
 
 /** Whether the candidate sets this key, or one above or below it. */
 function overrides(candidate: Candidate, name: string): boolean {
-  const folders =
-    FOLDERS.get(candidate) ?? new Set([...candidate].flatMap(([key, value]) => (value === null ? [] : keysAbove(key))));
-  FOLDERS.set(candidate, folders);
-  return folders.has(name) || [name, ...keysAbove(name)].some((key) => (candidate.get(key) ?? null) !== null);
+  return (
+    foldersOf(candidate).has(name) || [name, ...keysAbove(name)].some((key) => (candidate.get(key) ?? null) !== null)
+  );
 }

@@ -12,6 +12,7 @@ import { compareFile, hasConflict, type Compared } from '../compare-file.js';
 import { fileResult } from '../file-result.js';
 import { commitMarks, commitOf, marksOf } from '../sync-command.js';
 import { adoptByComment } from './adopt-by-comment.js';
+import { withHiddenElsewhere } from './hidden-elsewhere.js';
 
 type Request = RequestOf<'configSync'>;
 
@@ -41,7 +42,10 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
     mayHoldSecrets: compared.parsed.hidesValues,
     fileWarnings: compared.parsed.imported.warnings,
   });
-  return fileResult(parts, compared, result, call);
+  const described = await fileResult(parts, compared, result, call);
+  // A dry run with `check` asks about one step of a folder that has been compared already.
+  if (!dryRun || request.check === true || !hasRecords(parts.reader)) return described;
+  return schedulerOf(parts.clock).run(withHiddenElsewhere(parts, compared, described, call.guard.may));
 }
 
 /** Stores the marks of a comparison, and returns the one after that. */
